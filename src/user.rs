@@ -4,12 +4,16 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::Command;
+use std::sync::OnceLock;
 
-use rustix::process::{Gid, Uid, geteuid};
+use rustix::process::{Gid, Uid, geteuid, getuid};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 
 /// The service's user, and its group.
 const SERVICE: &str = "onceward";
+
+/// The original user, once the process has switched to another one.
+static CALLER: OnceLock<Uid> = OnceLock::new();
 
 /// The system did not let root go on as that user.
 #[derive(Debug, thiserror::Error)]
@@ -26,10 +30,16 @@ pub fn become_owner_of(folder: &Path) -> Result<(), NotPossible> {
     // An application's file may be open to one of its groups only.
     let groups = ask("-G", &folder.uid().to_string()).into_iter().map(Gid::from_raw).collect::<Vec<_>>();
     let (uid, gid) = (Uid::from_raw(folder.uid()), Gid::from_raw(folder.gid()));
+    CALLER.get_or_init(getuid);
     set_thread_groups(&groups)?;
     set_thread_res_gid(gid, gid, gid)?;
     set_thread_res_uid(uid, uid, uid)?;
     Ok(())
+}
+
+/// The user who started this process, even after [`become_owner_of`].
+pub(crate) fn caller() -> Uid {
+    CALLER.get().copied().unwrap_or_else(getuid)
 }
 
 /// Whether root runs this.
@@ -40,6 +50,26 @@ pub fn is_root() -> bool {
 /// User and group of the service, if the package has made them.
 pub fn service() -> Option<(u32, u32)> {
     Some((*ask("-u", SERVICE).first()?, *ask("-g", SERVICE).first()?))
+}
+
+/// Whether the file modes let the service's user reach `state_dir` and create `socket`, if it owned `state_dir`.
+/// A missing folder is no obstacle: `init` or systemd creates it.
+pub(crate) fn service_can_use(state_dir: &Path, socket: &Path) -> bool {
+    const SEARCH: u32 = 0o1;
+    const WRITE: u32 = 0o2;
+    let Some((uid, _)) = service() else { return false };
+    let groups = ask("-G", SERVICE);
+    let permits = |folder: &Path, access: u32| {
+        let mode = match std::fs::metadata(folder) {
+            Ok(found) if found.uid() == uid || folder == state_dir => found.mode() >> 6,
+            Ok(found) if groups.contains(&found.gid()) => found.mode() >> 3,
+            Ok(found) => found.mode(),
+            Err(_) => return true,
+        };
+        mode & access != 0
+    };
+    state_dir.ancestors().chain(socket.ancestors().skip(1)).all(|folder| permits(folder, SEARCH))
+        && socket.parent().is_some_and(|folder| permits(folder, WRITE))
 }
 
 /// `id` knows every kind of user directory.

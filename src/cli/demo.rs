@@ -14,6 +14,7 @@ use crate::clock;
 use crate::config::{SAMPLE_PASSWORD_FILE, Settings, sample};
 use crate::lifecycle::Status;
 use crate::operator::enqueue::Put;
+use crate::operator::init::{Owner, init_for};
 use crate::operator::{AddOptOuts, Enqueue, Kind, Operator, Refusal, Request, Show, lines};
 
 /// Longest wait for the messages' ends.
@@ -103,7 +104,7 @@ fn settings(folder: &Path, vendor: &Sandbox) -> Result<Settings, Refusal> {
     let password = folder.join(SAMPLE_PASSWORD_FILE);
     init::write_new(&password, 0o600, "demo\n")?;
     let settings = Settings::load_with_secrets(&config)?;
-    crate::operator::init::init(&settings.agent.state_dir, &password)?;
+    init_for(Owner::Caller, &settings.agent.state_dir, &password)?;
     Ok(settings)
 }
 

@@ -1,16 +1,17 @@
 //! `init`: a settings file and both databases. What is there already is kept.
 
-use std::fs::OpenOptions;
+use std::fs::{OpenOptions, Permissions};
 use std::io::{ErrorKind, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use crate::config::{DEFAULT_PATH, SAMPLE_PASSWORD_FILE, Settings, sample};
 use crate::inbox;
-use crate::operator::init::cannot;
 pub use crate::operator::init::make_folder;
+use crate::operator::init::{Owner, cannot};
 use crate::operator::{Refusal, init};
 use crate::outbox::sqlite;
+use crate::user;
 
 /// Arguments of `init`.
 #[derive(clap::Args)]
@@ -43,7 +44,11 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     }
     let settings = Settings::load(&config)?;
     let state_dir = &settings.agent.state_dir;
-    let made = init::init(state_dir, &folder.join(SAMPLE_PASSWORD_FILE))?;
+    // Root continues as the owner of the state folder, so an owner that cannot use it would lock root out, too.
+    let is_for_service = config == Path::new(DEFAULT_PATH)
+        || (user::is_root() && user::service_can_use(state_dir, &settings.listen.socket));
+    let owner = if is_for_service { Owner::Service } else { Owner::Caller };
+    let made = init::init_for(owner, state_dir, &folder.join(SAMPLE_PASSWORD_FILE))?;
     say(&sqlite::own_path(state_dir), made.outbox);
     say(&inbox::path(state_dir), made.inbox);
     if made.inbox && !made.outbox {
@@ -71,6 +76,8 @@ fn say(path: &Path, made: bool) {
 /// True if it was written, false if there is one already.
 pub fn write_new(path: &Path, mode: u32, text: &str) -> Result<bool, Refusal> {
     let file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path);
+    // Root's umask must not hide the settings from the service.
+    let file = file.and_then(|file| file.set_permissions(Permissions::from_mode(mode)).map(|()| file));
     match file.and_then(|mut file| file.write_all(text.as_bytes()).and_then(|()| file.sync_all())) {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),

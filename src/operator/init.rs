@@ -24,10 +24,24 @@ pub struct Made {
     pub outbox: bool,
 }
 
+/// Who owns a state folder that root creates.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Owner {
+    /// The service's user, if it exists.
+    Service,
+    /// The user who runs the command.
+    Caller,
+}
+
 /// Makes what is missing. If root runs this, everything belongs to the service's user, and the program goes on as that user.
 /// `secret` is a file beside the settings that only the agent may read.
 pub fn init(state_dir: &Path, secret: &Path) -> Result<Made, Refusal> {
-    make_top_folders(state_dir, secret)?;
+    init_for(Owner::Service, state_dir, secret)
+}
+
+/// As [`init`], with a choice of owner. An initialised state folder keeps its owner.
+pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secret: &Path) -> Result<Made, Refusal> {
+    make_top_folders(new_owner, state_dir, secret)?;
     user::become_owner_of(state_dir)?;
     // Programs of the group write to the outbox; the inbox is the agent's alone.
     make_folder(&state_dir.join("outbox"), 0o2770)?;
@@ -49,7 +63,7 @@ pub fn init(state_dir: &Path, secret: &Path) -> Result<Made, Refusal> {
 }
 
 /// The folders that only root may be able to make.
-fn make_top_folders(state_dir: &Path, secret: &Path) -> Result<(), Refusal> {
+fn make_top_folders(new_owner: Owner, state_dir: &Path, secret: &Path) -> Result<(), Refusal> {
     let is_new = !state_dir.join("inbox").exists();
     make_folder(state_dir, 0o755)?;
     let witness_dir = inbox::witness_dir(state_dir);
@@ -59,7 +73,8 @@ fn make_top_folders(state_dir: &Path, secret: &Path) -> Result<(), Refusal> {
     }
     let owner = std::fs::metadata(state_dir).map(|folder| (folder.uid(), folder.gid()));
     let owner = owner.map_err(|error| cannot(state_dir, &error))?;
-    let (uid, gid) = if is_new && owner.0 == 0 { user::service().unwrap_or(owner) } else { owner };
+    let is_for_service = new_owner == Owner::Service && is_new && owner.0 == 0;
+    let (uid, gid) = if is_for_service { user::service().unwrap_or(owner) } else { owner };
     let witness = witness_dir.join("witness");
     [state_dir, &witness_dir, &witness, secret]
         .into_iter()

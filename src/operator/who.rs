@@ -4,12 +4,16 @@ use std::os::unix::net::UnixStream;
 
 use rustix::net::sockopt::socket_peercred;
 
+use crate::user;
+
 /// What the kernel shows for a user whom the agent's service (`PrivateUsers=yes`) does not have.
 const NOBODY: u32 = 65534;
 
-/// The user of this process; under sudo, the one who called it.
+/// The user who started this process; under sudo, the user who called sudo.
 pub fn this_user() -> String {
-    std::env::var("SUDO_USER").unwrap_or_else(|_| name(rustix::process::getuid().as_raw()))
+    // The name travels in an HTTP header.
+    let is_valid = |name: &String| !name.is_empty() && !name.contains(char::is_control);
+    std::env::var("SUDO_USER").ok().filter(is_valid).unwrap_or_else(|| name(user::caller().as_raw()))
 }
 
 /// The user at the other end of a local socket, by the kernel's word. `own_word` counts where the kernel cannot tell, and for

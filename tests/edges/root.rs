@@ -1,0 +1,54 @@
+//! Root's commands on a system where the package has created the user `onceward`.
+
+use crate::namespace;
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
+fn the_demo_works() {
+    namespace::run("onceward demo --dir kept; onceward --config kept/onceward.toml queue");
+}
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
+fn a_trial_folder_works_wherever_it_is() {
+    namespace::run(
+        "mkdir -m 700 home
+         install -d -o onceward prepared
+         for folder in trial home/trial prepared; do
+           onceward init --dir $folder
+           export ONCEWARD_CONFIG=$folder/onceward.toml
+           start; onceward check; stop
+         done
+         test $(stat -c %U prepared/state) = onceward",
+    );
+}
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
+fn the_default_installation_belongs_to_the_service_whatever_the_umask() {
+    namespace::run(
+        r#"umask 077
+           onceward init
+           install -d -o onceward /run/onceward
+           start; onceward check; stop
+           test -z "$(find /var/lib/onceward* ! -user onceward)""#,
+    );
+}
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
+fn the_audit_log_names_the_caller() {
+    let backup = tempfile::tempdir().unwrap();
+    namespace::run(&format!(
+        r#"onceward init
+           install -d -o onceward /run/onceward
+           act() {{ onceward pause; SUDO_USER=admin onceward resume; SUDO_USER= onceward pause; onceward resume; }}
+           act; start; act; stop
+           onceward backup '{}'"#,
+        backup.path().display()
+    ));
+    let inbox = rusqlite::Connection::open(backup.path().join("inbox.db")).unwrap();
+    let names: String =
+        inbox.query_row("SELECT group_concat(who ORDER BY id) FROM audit", [], |row| row.get(0)).unwrap();
+    assert_eq!(names, "root,admin,root,root,root,admin,root,root");
+}
