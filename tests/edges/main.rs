@@ -6,5 +6,6 @@ mod support;
 #[path = "../support_http/mod.rs"]
 mod support_http;
 
+mod certificates;
 mod namespace;
 mod root;
