@@ -100,6 +100,14 @@ groups:
           summary: "{{ $labels.instance }}: the delivery reports of {{ $labels.destination }} cannot be fetched"
           description: "Vendors keep them for some days only. On that machine, this says why: onceward status"
 
+      - alert: OncewardAlertHookFailing
+        expr: onceward_alert_hook_ok == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the alert {{ $labels.hook }} is failing"
+          description: "The alerts are in the log. On that machine, this says why: onceward status"
+
       - alert: OncewardDiskLow
         expr: onceward_disk_free_bytes < 256 * 1024 * 1024
         for: 10m

@@ -10,7 +10,8 @@ use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::clock;
 use crate::config::{Secret, Settings};
-use crate::vendor::client::{Client, ClientSettings, Exchange};
+use crate::vendor::client::{Answer, Client, ClientSettings, Exchange};
+use crate::vendor::pace;
 
 const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a running program is looked at.
@@ -19,6 +20,50 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 const AT_STOP: Duration = Duration::from_secs(1);
 /// The program gets nothing else of the agent's environment, which may hold secrets.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+/// The only response bodies that are quoted. Any other could echo the webhook's secret URL.
+const SLACK_ERRORS: [&str; 7] = [
+    "action_prohibited",
+    "channel_is_archived",
+    "channel_not_found",
+    "invalid_payload",
+    "invalid_token",
+    "no_service",
+    "user_not_found",
+];
+
+/// Why a hook did not accept an alert.
+#[derive(Debug)]
+pub struct DeliveryError {
+    /// For the log; contains no secret.
+    pub reason: String,
+    /// Repeating the request cannot succeed.
+    pub is_permanent: bool,
+    /// The delay that the receiver asks for before the next request.
+    pub retry_after: Option<Duration>,
+}
+
+impl DeliveryError {
+    fn transient(reason: impl Into<String>) -> Self {
+        Self { reason: reason.into(), is_permanent: false, retry_after: None }
+    }
+
+    fn from_response(response: &Answer) -> Self {
+        let status = response.status;
+        let code = SLACK_ERRORS.iter().find(|code| code.as_bytes() == response.body.trim_ascii());
+        let code = code.map(|code| format!(" ({code})")).unwrap_or_default();
+        Self {
+            reason: format!("it answers with status {status}{code}"),
+            is_permanent: is_permanent(status),
+            retry_after: pace::pause(response),
+        }
+    }
+}
+
+/// Client errors other than timeouts and rate limits, and redirects, which are never followed.
+fn is_permanent(status: u16) -> bool {
+    (300..500).contains(&status) && !matches!(status, 408 | 425 | 429)
+}
 
 /// One way.
 pub enum Hook {
@@ -41,8 +86,8 @@ impl Hook {
                 connect_timeout: WEBHOOK_TIMEOUT / 2,
                 keep_alive: Duration::ZERO,
                 idle_max: 0,
-                ca_file: None,
-                proxy: None,
+                ca_file: alert.ca_file.clone(),
+                proxy: alert.proxy.clone(),
             })?;
             all.push(Self::Webhook(Box::new(client), url.clone()));
         }
@@ -50,6 +95,12 @@ impl Hook {
             all.push(Self::Command(alert.command.clone(), alert.command_timeout));
         }
         Ok(all)
+    }
+
+    /// The names of the configured hooks, without the log.
+    pub fn configured(settings: &Settings) -> impl Iterator<Item = &'static str> {
+        let webhook = settings.alert.webhook.is_some().then_some("webhook");
+        webhook.into_iter().chain((!settings.alert.command.is_empty()).then_some("command"))
     }
 
     /// As the settings call it.
@@ -61,8 +112,8 @@ impl Hook {
         }
     }
 
-    /// Tells lines. They come again if this fails. `stop` ends a program that runs for long.
-    pub fn tell(&self, lines: &[&str], stop: &Receiver<()>) -> Result<(), String> {
+    /// Tells lines. `stop` ends a program that runs for long.
+    pub fn tell(&self, lines: &[&str], stop: &Receiver<()>) -> Result<(), DeliveryError> {
         if let Self::Log = self {
             lines.iter().for_each(|line| log::error!("alert: {line}"));
             return Ok(());
@@ -72,22 +123,31 @@ impl Hook {
         match self {
             Self::Log => Ok(()),
             Self::Webhook(client, url) => post(client, url.reveal(), &text),
-            Self::Command(words, longest) => run(words, *longest, &text, stop),
+            Self::Command(words, longest) => {
+                run(words, *longest, &text, stop).map_err(DeliveryError::transient)
+            }
         }
     }
 }
 
-fn post(client: &Client, url: &str, text: &str) -> Result<(), String> {
+fn post(client: &Client, url: &str, text: &str) -> Result<(), DeliveryError> {
     if url.is_empty() {
-        return Err("its address is a secret, which only the running agent has read. Start the agent".into());
+        return Err(DeliveryError::transient(
+            "its address is a secret, which only the running agent has read. Start the agent",
+        ));
     }
     // The only characters that Slack takes for its own.
     let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     let body = serde_json::json!({ "text": text }).to_string();
     match client.post_once(url, &[("Content-Type", "application/json")], body.as_bytes()).0 {
         Exchange::Answered(answer) if (200..300).contains(&answer.status) => Ok(()),
-        Exchange::Answered(answer) => Err(format!("it answers with status {}", answer.status)),
-        Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => Err(reason),
+        Exchange::Answered(answer) => Err(DeliveryError::from_response(&answer)),
+        // The status decides, even if the body is cut off or too long.
+        Exchange::Unknown { status: Some(200..300), .. } => Ok(()),
+        Exchange::Unknown { status, reason } => {
+            Err(DeliveryError { reason, is_permanent: status.is_some_and(is_permanent), retry_after: None })
+        }
+        Exchange::NotSent { reason, .. } => Err(DeliveryError::transient(reason)),
     }
 }
 

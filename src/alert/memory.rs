@@ -27,6 +27,12 @@ pub struct Lasting {
 pub struct Memory {
     /// The last change of a message that was looked at.
     pub seen: i64,
+    /// Why the last delivery failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
+    /// Number of alerts that were rejected permanently since the last successful delivery.
+    #[serde(default)]
+    pub rejected: usize,
     known: BTreeMap<String, Known>,
     /// What is not as the hook knows it, and since when.
     #[serde(skip)]

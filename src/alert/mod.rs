@@ -2,8 +2,9 @@
 //! whatever else is wrong and lasts. It says no number and no text of a message.
 //!
 //! Each hook has a thread and a memory of its own, so one that hangs holds up no other, and what it could not be told comes
-//! again.
+//! again. An alert that a webhook rejects permanently is logged instead, and the hook is reported as failing.
 
+mod health;
 mod hook;
 mod memory;
 mod wrong;
@@ -15,8 +16,9 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded};
 use rusqlite::Connection;
 
-use self::hook::Hook;
-use self::memory::{Lasting, Memory};
+pub(crate) use self::health::{HookHealth, hook_health};
+use self::hook::{DeliveryError, Hook};
+use self::memory::{Lasting, Memory, News};
 use crate::clock;
 use crate::config::Settings;
 use crate::db::DbError;
@@ -52,6 +54,7 @@ impl Alerts {
                 wrong: Vec::new(),
                 pause: Duration::ZERO,
                 next_try: clock::mono(),
+                was_rejected: false,
                 hook,
             });
         }
@@ -95,6 +98,8 @@ struct Teller {
     /// After a failure.
     pause: Duration,
     next_try: Instant,
+    /// The last request of this run failed permanently, so only a new alert causes another.
+    was_rejected: bool,
 }
 
 impl Teller {
@@ -148,6 +153,9 @@ impl Teller {
                 self.memory.add(in_words(&self.settings, &trouble), trouble.count);
             }
             self.wrong = wrong::now(&self.settings, &inbox)?;
+            let hooks = hook_health(&self.settings, &inbox)?;
+            let others = hooks.iter().filter(|hook| hook.name != self.hook.name());
+            self.wrong.extend(others.filter_map(HookHealth::alert));
             Ok(())
         };
         look().map_err(|error| DbError::new(&path, error))
@@ -163,23 +171,50 @@ impl Teller {
             after: LOOK_EVERY,
         }));
         let news = self.memory.news(&wrong, interval, now, now_ms);
-        if news.is_empty() || now < self.next_try {
+        let rejected = self.memory.rejected;
+        if news.is_empty() && rejected == 0 {
+            self.memory.failure = None; // nothing is left to deliver
             return;
         }
-        let lines: Vec<&str> = news.iter().map(|news| news.line.as_str()).collect();
+        if now < self.next_try || (news.is_empty() && self.was_rejected) {
+            return;
+        }
+        let missed = (rejected > 0)
+            .then(|| format!("Earlier alerts that this webhook rejected: {rejected}. See the log"));
+        let lines: Vec<&str> = news.iter().map(|news| news.line.as_str()).chain(missed.as_deref()).collect();
         match self.hook.tell(&lines, &self.stop) {
             Ok(()) => {
                 self.memory.heard(&news, interval, now_ms);
+                self.memory.failure = None;
+                self.memory.rejected = 0;
+                self.was_rejected = false;
                 self.pause = Duration::ZERO;
             }
-            Err(why) => {
-                if self.pause.is_zero() {
-                    log::warn!("[alert] {}: {why}. It is tried again", self.hook.name());
-                }
-                self.pause = (self.pause * 2).clamp(LOOK_EVERY, PAUSE_MAX);
-                self.next_try = now + self.pause;
-            }
+            Err(error) => self.record_failure(&error, &news, now_ms),
         }
+    }
+
+    /// Backs off, and gives up on `news` if the error is permanent.
+    fn record_failure(&mut self, error: &DeliveryError, news: &[News], now_ms: i64) {
+        let (name, reason) = (self.hook.name(), &error.reason);
+        let next_step = if error.is_permanent {
+            for one in news {
+                log::error!("[alert] {name}: {reason}. Not delivered, and not retried: {}", one.line);
+            }
+            self.memory.heard(news, self.settings.alert.interval, now_ms);
+            self.memory.rejected += news.len();
+            "Rejected alerts are in the log. Fix the webhook, then restart the agent"
+        } else {
+            if self.pause.is_zero() || self.was_rejected {
+                log::warn!("[alert] {name}: {reason}. It is tried again");
+            }
+            "Delivery is retried"
+        };
+        self.memory.failure = Some(format!("{reason}. {next_step}"));
+        self.was_rejected = error.is_permanent;
+        self.pause = (self.pause * 2).clamp(LOOK_EVERY, PAUSE_MAX);
+        // Retry-After counts from the response, not from the request.
+        self.next_try = clock::mono() + self.pause.max(error.retry_after.unwrap_or_default());
     }
 
     /// Writes the memory down. If that fails, the next look tries again.
@@ -211,7 +246,8 @@ fn in_words(settings: &Settings, trouble: &NewTrouble) -> String {
 pub fn try_hooks(settings: &Settings, mut found: impl FnMut(&str, Result<(), String>)) -> Result<(), String> {
     let (_stop, stopped) = bounded(0);
     for hook in Hook::all(settings)? {
-        found(hook.name(), hook.tell(&["This is a test alert. Nothing is wrong"], &stopped));
+        let result = hook.tell(&["This is a test alert. Nothing is wrong"], &stopped);
+        found(hook.name(), result.map_err(|error| error.reason));
     }
     Ok(())
 }

@@ -137,7 +137,7 @@ fn name(text: &str) -> Option<String> {
     ((1..=40).contains(&text.len()) && text.bytes().all(fits)).then(|| text.to_owned())
 }
 
-fn proxy(value: &DeValue<'_>) -> Result<String, String> {
+pub(super) fn proxy(value: &DeValue<'_>) -> Result<String, String> {
     let uri = url(value.as_str().unwrap_or_default())?;
     match uri.path() {
         "" | "/" => Ok(uri.to_string()),

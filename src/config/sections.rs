@@ -8,6 +8,7 @@ use jiff::civil::Time;
 use jiff::tz::TimeZone;
 use toml::de::DeValue;
 
+use super::destination::proxy;
 use super::reader::{Section, nearest, wrong};
 use super::secret::{Secret, Secrets};
 use super::values::{
@@ -265,6 +266,10 @@ impl ListenSettings {
 pub struct AlertSettings {
     /// An address that takes what Slack takes.
     pub webhook: Option<Secret>,
+    /// Proxy for the webhook.
+    pub proxy: Option<String>,
+    /// Trusted certificates for the webhook, instead of the system's.
+    pub ca_file: Option<PathBuf>,
     /// A program and its arguments.
     pub command: Vec<String>,
     /// Longest run of the program.
@@ -291,6 +296,8 @@ impl AlertSettings {
         };
         Self {
             webhook: section.get("webhook", "''", unless_empty(secrets.get(|text| url(text).map(drop)))),
+            proxy: section.get("proxy", "''", unless_empty(proxy)),
+            ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
             command: section.get("command", "[]", command),
             command_timeout: section.get("command_timeout", "'30s'", duration("1s", "5m")),
             interval: section.get("interval", "'15m'", duration("1s", "7d")),

@@ -11,7 +11,7 @@ use crate::db::{self, DbError, Use};
 use crate::dispatcher::Event;
 use crate::inbox;
 use crate::outbox::sqlite;
-use crate::{clock, disk, vendor};
+use crate::{alert, clock, disk, vendor};
 
 /// Tries everything once, with the settings as they are in the file now. A running agent reads them again for this: it alone
 /// may read some secrets, and it is the one that has to start with them.
@@ -97,6 +97,11 @@ impl Request for Check {
                 _ => Err(format!("{}: {}", source.path, source.reason.clone().unwrap_or_default())),
             };
             verdicts.tell(&format!("source {}", source.name), found);
+        }
+        for hook in alert::hook_health(settings, &reader)? {
+            if let Some(failure) = hook.failure {
+                verdicts.add(Grade::Warning, &format!("alert {}", hook.name), failure);
+            }
         }
         let known = inbox::sources(&reader)?;
         drop(reader);

@@ -19,7 +19,7 @@ use super::{GetStatus, Operator, Refusal, Request};
 use crate::config::Settings;
 use crate::lifecycle::Status as State;
 use crate::outbox::{self, sqlite};
-use crate::{clock, db, disk, inbox};
+use crate::{alert, clock, db, disk, inbox};
 
 /// All metrics.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -117,6 +117,9 @@ impl Figures {
         let is_file = |one: &&SourceStatus| !outbox::is_shared(&one.path);
         let oldest = source(&|one| Some(one).filter(is_file)?.waiting.map(|_| age(one.oldest_ms)));
         gauge("outbox_oldest_age_seconds", help, oldest);
+        let hooks = alert::hook_health(settings, &reader)?;
+        let ok = hooks.iter().map(|hook| (vec![("hook", hook.name.into())], flag(hook.failure.is_none())));
+        gauge("alert_hook_ok", "0 if alerts cannot be delivered to this hook.", ok.collect());
         gauge("database_size_bytes", "Size of a database.", files(""));
         gauge("wal_size_bytes", "Size of its write-ahead log.", files("-wal"));
         gauge(

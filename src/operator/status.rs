@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::count::Count;
 use super::obstacle::Obstacles;
 use super::{Operator, Refusal, Request, words};
+use crate::alert::{HookHealth, hook_health};
 use crate::inbox::{self, Load, SourceState};
 #[cfg(feature = "postgres")]
 use crate::outbox::postgres::people::SharingAgent;
@@ -223,6 +224,7 @@ impl Request for GetStatus {
             sources,
         };
         (overview.text, overview.remarks) = tell(&overview, &stops, &obstacles, for_clock, now_ms);
+        overview.remarks.extend(hook_health(settings, &reader)?.iter().filter_map(HookHealth::remark));
         Ok(overview)
     }
 }

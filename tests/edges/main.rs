@@ -9,3 +9,4 @@ mod support_http;
 mod certificates;
 mod namespace;
 mod root;
+mod webhook;
