@@ -216,6 +216,9 @@ impl Dispatcher {
         let housekeeping =
             last.is_none_or(|(at, _)| mono.saturating_duration_since(at) >= HOUSEKEEPING_EVERY);
         let turn = self.inbox.begin(now.ms, &self.rules.policy.day(now.ms))?;
+        if last.is_none() {
+            turn.start_counters(plan.destinations.iter().map(|one| one.name.as_str()))?;
+        }
         let opt_outs = self.rules.opt_outs.last_known();
         let planner =
             Planner { turn: &turn, rules: &self.rules, workers: &self.workers, opt_outs, now, mono };

@@ -7,6 +7,7 @@ mod adopt;
 mod alerts;
 mod changes;
 mod claim;
+pub(crate) mod counters;
 mod destinations;
 mod identity;
 pub mod ledger;
@@ -34,6 +35,7 @@ pub use self::changes::{
     StatusChange, UNDELIVERED, changes_after, last_change, last_changes_of, reason_in_outbox,
 };
 pub use self::claim::{NextStatus, Waiting, next_due_ms};
+pub use self::counters::taken_over;
 pub use self::destinations::DestinationState;
 pub use self::identity::{
     Witness, agent_id, mark_as_copy, needs_adopt, new_agent_id, path, set_agent_id, witness_dir,
@@ -42,7 +44,7 @@ pub use self::list::{Filter, Matches, has_key, named};
 pub use self::logins::{Login, login};
 pub use self::overview::{
     DestinationRow, Load, SourceState, ages, count, deadlines, delivered_on, destinations, ended_on, loads,
-    sources, taken_over, wait_for_clock,
+    sources, wait_for_clock,
 };
 pub use self::people::{By, Move};
 pub use self::record::{

@@ -153,11 +153,6 @@ fn count_where(inbox: &Connection, condition: &str) -> rusqlite::Result<Vec<(Str
         .collect()
 }
 
-/// How many messages the agent has ever taken over.
-pub fn taken_over(inbox: &Connection) -> rusqlite::Result<i64> {
-    inbox.prepare_cached("SELECT coalesce(max(id), 0) FROM inbox")?.query_row([], |row| row.get(0))
-}
-
 /// For how long what waits for a destination has waited, in milliseconds, the longest first.
 pub fn ages(inbox: &Connection, destination: &str, now_ms: i64) -> rusqlite::Result<Vec<i64>> {
     inbox

@@ -138,6 +138,9 @@ impl Turn<'_> {
                 change,
                 fingerprint::of_wiped(&message.recipient, &message.payload),
             ])?;
+        if inserted == 1 {
+            self.count_enqueued()?;
+        }
         if inserted == 1 && status.is_finished() && !matches!(initial, InitialStatus::Ended(..)) {
             self.count(&message.destination, status.as_str(), 1);
         }

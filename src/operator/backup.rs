@@ -56,6 +56,8 @@ pub fn restore(state_dir: &Path, folder: &Path) -> Result<Option<usize>, Refusal
         check_unused(path)?;
     }
     let kept = keep_opt_outs(&sqlite::own_path(state_dir));
+    // If the old inbox is lost or damaged, the counters of the backup apply.
+    let _ = keep_counters(&inbox::path(state_dir));
     // The inbox first: from then on nothing is sent, also if we break off between the two.
     for (path, _, mode) in databases.iter().rev() {
         put_in_place(&db::beside(path, ".new"), path, *mode)?;
@@ -69,6 +71,12 @@ fn keep_opt_outs(outbox: &Path) -> Result<usize, DbError> {
     let restored = db::beside(outbox, ".new");
     let mut new = db::open(&restored, Use::Application)?;
     suppress::copy(&present, &mut new).map_err(|error| DbError::new(outbox, error))
+}
+
+fn keep_counters(path: &Path) -> Result<(), DbError> {
+    let present = db::open(path, Use::Reading)?;
+    let mut restored = db::open(&db::beside(path, ".new"), Use::Application)?;
+    inbox::counters::carry_over(&present, &mut restored).map_err(|error| DbError::new(path, error))
 }
 
 /// Each with its name in a backup, and its mode.

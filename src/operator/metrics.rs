@@ -1,9 +1,10 @@
 //! `metrics`: how everything stands, as Prometheus reads it. Most numbers are those of `status`, and none goes through old
 //! messages.
 //!
-//! Labels hold nothing that programs have written: a destination that the settings do not have is `OTHER`.
+//! Labels hold nothing that programs have written: a destination that the settings do not have is `OTHER`. Counters
+//! keep the series of a destination that was removed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::Path;
 
@@ -16,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::obstacle::Obstacles;
 use super::status::{DestinationStatus, SourceStatus};
 use super::{GetStatus, Operator, Refusal, Request};
-use crate::config::Settings;
+use crate::inbox::counters::{self, OTHER};
 use crate::lifecycle::Status as State;
 use crate::outbox::{self, sqlite};
 use crate::{alert, clock, db, disk, inbox};
@@ -64,11 +65,19 @@ impl Figures {
             let counts = inbox::count(&reader, state)?;
             unfinished.extend(counts.into_iter().map(|(name, count)| (name, state, count)));
         }
-        let unfinished =
-            by_state(settings, "state", |state| !state.is_finished() || state.needs_a_person(), unfinished);
-        let finished =
-            by_state(settings, "outcome", State::is_finished, inbox::ended_on(&reader, inbox::EVER)?);
-        let enqueued = inbox::taken_over(&reader)?;
+        let configured: BTreeSet<String> = settings.destinations.iter().map(|one| one.name.clone()).collect();
+        let unfinished = by_state(
+            &configured,
+            "state",
+            |state| !state.is_finished() || state.needs_a_person(),
+            unfinished,
+        );
+        // A starting agent changes labels and counts together.
+        let snapshot = reader.unchecked_transaction()?;
+        let labels = counters::labels(&snapshot)?.unwrap_or(configured);
+        let finished = by_state(&labels, "outcome", State::is_finished, counters::finished(&snapshot)?);
+        let enqueued = inbox::taken_over(&snapshot)?;
+        drop(snapshot);
 
         let now_ms = clock::wall_ms();
         let age = |since_ms: Option<i64>| since_ms.map_or(0.0, |ms| (now_ms - ms).max(0) as f64 / 1_000.0);
@@ -166,21 +175,23 @@ fn flag(is_so: bool) -> f64 {
 
 /// Counts by destination and state. What has not happened yet is 0, so that its first time is seen as a change.
 fn by_state(
-    settings: &Settings,
+    destinations: &BTreeSet<String>,
     label: &'static str,
     states: fn(State) -> bool,
-    counts: Vec<(String, State, u32)>,
+    counts: Vec<(String, State, impl Into<i64>)>,
 ) -> Vec<Series> {
     let mut table = BTreeMap::new();
-    for name in settings.destinations.iter().map(|one| one.name.as_str()).chain(["OTHER"]) {
-        table.extend(State::ALL.into_iter().filter(|state| states(*state)).map(|state| ((name, state), 0)));
+    for name in destinations.iter().map(String::as_str).chain([OTHER]) {
+        table.extend(
+            State::ALL.into_iter().filter(|state| states(*state)).map(|state| ((name, state), 0_i64)),
+        );
     }
-    for (name, state, count) in &counts {
-        let name = settings.destination(name).map_or("OTHER", |known| &known.name);
-        *table.entry((name, *state)).or_default() += count;
+    for (name, state, count) in counts {
+        let name = destinations.get(&name).map_or(OTHER, String::as_str);
+        *table.entry((name, state)).or_default() += count.into();
     }
     let labels = |name: &str, state: State| {
         vec![("destination", name.to_owned()), (label, state.as_str().to_lowercase())]
     };
-    table.into_iter().map(|((name, state), count)| (labels(name, state), count.into())).collect()
+    table.into_iter().map(|((name, state), count)| (labels(name, state), count as f64)).collect()
 }

@@ -7,6 +7,7 @@ mod support;
 mod support_http;
 
 mod certificates;
+mod counters;
 mod namespace;
 mod root;
 mod webhook;
