@@ -13,6 +13,8 @@
 
 #![allow(dead_code, reason = "each test uses its part of it")]
 
+pub mod programs;
+
 use std::fs::{File, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -20,7 +22,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use onceward_sandbox::{Options, Sandbox};
-use rusqlite::types::FromSql;
+use rusqlite::types::{FromSql, ValueRef};
 use rusqlite::{Connection, OpenFlags};
 
 /// Longest wait for what should happen at once: other tests run, too.
@@ -34,6 +36,22 @@ pub fn wait(what: &str, mut is_so: impl FnMut() -> bool) {
         assert!(Instant::now() < end, "it did not happen: {what}");
         std::thread::sleep(Duration::from_millis(10));
     }
+}
+
+/// Runs one statement and formats its result as psql and sqlite3 do: a line for each row, with `|` between columns.
+pub fn rows_as_text(connection: &Connection, sql: &str) -> rusqlite::Result<String> {
+    let text = |value: ValueRef<'_>| match value {
+        ValueRef::Null => String::new(),
+        ValueRef::Integer(number) => number.to_string(),
+        ValueRef::Real(number) => number.to_string(),
+        ValueRef::Text(bytes) | ValueRef::Blob(bytes) => String::from_utf8_lossy(bytes).into_owned(),
+    };
+    let mut statement = connection.prepare(sql)?;
+    let columns = statement.column_count();
+    let lines = statement.query_map([], |row| {
+        Ok((0..columns).map(|column| text(row.get_ref_unwrap(column))).collect::<Vec<_>>().join("|"))
+    })?;
+    Ok(lines.collect::<rusqlite::Result<Vec<_>>>()?.join("\n"))
 }
 
 pub struct World {
@@ -280,9 +298,10 @@ impl World {
             ),
             ("outbox", "SELECT dedup_key, message_id, status, reason FROM outbox ORDER BY status LIMIT 20"),
         ] {
-            let rows = Command::new("sqlite3").arg("-readonly").arg(self.database(name)).arg(sql).output();
-            let rows = rows.map(|rows| String::from_utf8_lossy(&rows.stdout).into_owned());
-            println!("{name}:\n{}", rows.unwrap_or_default());
+            let connection =
+                Connection::open_with_flags(self.database(name), OpenFlags::SQLITE_OPEN_READ_ONLY);
+            let rows = connection.and_then(|connection| rows_as_text(&connection, sql));
+            println!("{name}:\n{}", rows.unwrap_or_else(|error| error.to_string()));
         }
     }
 
