@@ -44,12 +44,13 @@ systemctl() {
   esac
 }
 trap 'systemctl stop; kill $(jobs -p) 2> /dev/null || true; wait' EXIT
-# Two languages that not every machine has. `.ci/run` tells what it leaves out.
-js() { if node -e 'require("node:sqlite")'; then node -; fi; }
+js() { node -; }
 java() {
   cat > PlaceOrder.java
-  if [ -e /usr/share/java/sqlite-jdbc.jar ]; then command java -cp /usr/share/java/sqlite-jdbc.jar PlaceOrder.java; fi
+  command java -cp "${CLASSPATH:+$CLASSPATH:}/usr/share/java/sqlite-jdbc.jar" PlaceOrder.java
 }
+# The program is built already. `.ci/run` tests the other cargo commands.
+cargo() { if [ "$1" = run ]; then onceward "${@:3}"; fi; }
 
 sqlite3 srv/shop/shop.db 'CREATE TABLE orders (id INTEGER PRIMARY KEY, phone TEXT NOT NULL)'
 cp srv/shop/shop.db var/backups
