@@ -4,11 +4,16 @@
 mod folder;
 #[path = "../tests/support/postgres.rs"]
 mod postgres;
+#[path = "../tests/support/programs.rs"]
+#[allow(dead_code, reason = "only PostgreSQL is needed here")]
+mod programs;
 mod shared;
 mod sink;
 
 /// For the PostgreSQL of the tests.
 mod support {
+    pub(crate) use crate::programs;
+
     pub fn wait(what: &str, mut is_so: impl FnMut() -> bool) {
         let end = std::time::Instant::now() + std::time::Duration::from_secs(60);
         while !is_so() {

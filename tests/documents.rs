@@ -22,6 +22,7 @@ fn files(folder: &str) -> impl Iterator<Item = PathBuf> {
 }
 
 #[test]
+#[ignore = "needs sqlite3, curl, python3, PHP, Node.js 22 and Java with sqlite-jdbc"]
 fn everything_that_the_documents_tell_works() {
     let vendor = Sandbox::start(Options { faults: magic_faults(), ..Options::default() }).expect("it starts");
     let vendor = vendor.address().to_string();
@@ -118,6 +119,7 @@ fn each_row_of_the_failure_table_has_its_test() {
 }
 
 #[test]
+#[ignore = "needs python3 and curl"]
 fn the_shop_texts_its_customers() {
     let mut start = Command::new("python3");
     start.args(["examples/shop/start.py", env!("CARGO_BIN_EXE_onceward")]).current_dir(REPOSITORY);

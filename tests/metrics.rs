@@ -15,7 +15,7 @@ fn value(metrics: &str, series: &str) -> f64 {
     line.unwrap_or_else(|| panic!("no {series} in:\n{metrics}")).parse().expect("a number")
 }
 
-/// Runs promtool, if it is installed: a part of Debian's package `prometheus`.
+/// Runs promtool, which comes with Prometheus.
 fn promtool(arguments: &[&str], input: &str) {
     let mut command = Command::new("promtool");
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("monitoring");
@@ -25,9 +25,7 @@ fn promtool(arguments: &[&str], input: &str) {
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
-    let Ok(mut child) = command.spawn() else {
-        return eprintln!("promtool is not installed: `promtool {}` is left out", arguments.join(" "));
-    };
+    let mut child = command.spawn().expect("promtool is on PATH");
     child.stdin.take().expect("a pipe").write_all(input.as_bytes()).expect("written");
     let done = child.wait_with_output().expect("it ends");
     let said = [done.stdout, done.stderr].concat();
@@ -36,6 +34,17 @@ fn promtool(arguments: &[&str], input: &str) {
 
 #[test]
 fn metrics_say_what_status_says_and_counters_outlast_restarts() {
+    compare_metrics_with_status(|_| ());
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn prometheus_accepts_the_metrics() {
+    compare_metrics_with_status(|metrics| promtool(&["check", "metrics"], metrics));
+}
+
+/// With messages in many states, first while the agent runs and then after it has stopped. `inspect` gets both outputs.
+fn compare_metrics_with_status(inspect: impl Fn(&str)) {
     let world = World::new();
     let agent = world.start();
     world.ends(&world.insert("sent"), "SENT", 1);
@@ -88,7 +97,7 @@ fn metrics_say_what_status_says_and_counters_outlast_restarts() {
                 );
             }
         }
-        promtool(&["check", "metrics"], &metrics);
+        inspect(&metrics);
     }
 }
 
@@ -103,6 +112,11 @@ fn alerts_and_dashboard_use_metrics_that_there_are() {
             assert!(metrics.contains(&format!("# TYPE {name} ")), "{file} uses {name}");
         }
     }
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn the_alert_rules_fire_when_they_should() {
     promtool(&["check", "rules", "alerts.yml"], "");
     promtool(&["test", "rules", "alerts_test.yml"], "");
 }

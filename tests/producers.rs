@@ -24,10 +24,11 @@ fn counts(path: &Path, first: &str, second: &str) -> (i64, i64) {
 }
 
 fn run(command: &mut Command) -> Output {
-    command.output().expect("python3 and sqlite3 are on every machine that runs these tests")
+    command.output().expect("sqlite3 is on PATH")
 }
 
 #[test]
+#[ignore = "needs sqlite3"]
 fn f23_the_first_row_of_a_key_stands_whatever_statement_comes_second() {
     let dir = tempfile::tempdir().expect("a folder");
     for journal in JOURNALS {

@@ -336,6 +336,7 @@ fn parsed(answer: &str) -> Value {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_question_has_one_answer_whichever_way_it_is_asked() {
     // Another agent has some messages to the same customer, and one waits for any agent.
     let server = postgres::Server::start();

@@ -7,7 +7,7 @@
 //!
 //! The bridges are killed again and again, and their connections cut. Each vendor must get each message once.
 //!
-//! Needs Debian's `rabbitmq-server`, and the bridge: `cargo build -p onceward-bridge`.
+//! `cargo test` does not build the bridge's binary: run `cargo build` first.
 
 #[path = "../support/postgres.rs"]
 mod postgres;
@@ -32,6 +32,7 @@ const KILLS: usize = 6;
 const MESSAGE: &str = r#"{"kind": "K", "recipient": "01000000001", "payload": {}}"#;
 
 #[test]
+#[ignore = "needs RabbitMQ, PostgreSQL and PgBouncer"]
 fn each_message_goes_once_through_a_broker_and_bridges_that_fail() {
     let rabbitmq = RabbitMq::start();
     let server = Server::start();
@@ -160,7 +161,7 @@ impl Bridge {
             .env("DATABASE", database)
             .stderr(log)
             .spawn();
-        let bridge = Self(bridge.expect("run `cargo build -p onceward-bridge` first"));
+        let bridge = Self(bridge.expect("run `cargo build` first"));
         if arguments.contains(&"--listen") {
             wait("the bridge listens", || TcpStream::connect(("127.0.0.1", rabbitmq.free_port)).is_ok());
         }

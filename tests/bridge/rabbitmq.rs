@@ -1,13 +1,11 @@
-//! Debian's RabbitMQ for one test: on loopback, in a folder of its own, and gone with the test.
+//! A RabbitMQ server for one test: on loopback, in a folder of its own, and gone with the test.
 
 use std::fs::File;
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use crate::support::wait;
-
-const PROGRAMS: &str = "/usr/lib/rabbitmq/bin";
+use crate::support::{programs, wait};
 
 pub struct RabbitMq {
     folder: tempfile::TempDir,
@@ -26,10 +24,11 @@ impl RabbitMq {
         let ports = [first, first + 1, first + 2, first + 3];
         let mut server = Self { folder, ports, free_port: first + 4, children: Vec::new() };
         server.make_certificate();
-        let epmd = server.run("epmd").args(["-address", "127.0.0.1"]).spawn().expect("epmd runs");
+        let epmd =
+            server.run(&programs::find("epmd")).args(["-address", "127.0.0.1"]).spawn().expect("epmd runs");
         server.children.push(epmd);
         let log = File::create(server.folder.path().join("log")).expect("made");
-        let started = server.run(&format!("{PROGRAMS}/rabbitmq-server")).stdout(log).spawn();
+        let started = server.run(&programs::rabbitmq("rabbitmq-server")).stdout(log).spawn();
         server.children.push(started.expect("rabbitmq-server is installed"));
         wait("RabbitMQ listens", || {
             ports[..2].iter().all(|port| TcpStream::connect(("127.0.0.1", *port)).is_ok())
@@ -71,7 +70,7 @@ impl RabbitMq {
     #[track_caller]
     pub fn ctl(&self, arguments: &[&str]) -> String {
         let done =
-            self.run(&format!("{PROGRAMS}/rabbitmqctl")).arg("-q").args(arguments).output().expect("it runs");
+            self.run(&programs::rabbitmq("rabbitmqctl")).arg("-q").args(arguments).output().expect("it runs");
         let text = String::from_utf8_lossy(&[done.stdout, done.stderr].concat()).into_owned();
         assert!(done.status.success(), "{arguments:?}: {text}");
         text
@@ -82,7 +81,7 @@ impl RabbitMq {
         self.ctl(&["list_queues", "--no-table-headers", "name", "messages"])
     }
 
-    fn run(&self, program: &str) -> Command {
+    fn run(&self, program: &Path) -> Command {
         let folder: &Path = self.folder.path();
         let on_loopback = "-kernel inet_dist_use_interface {127,0,0,1}";
         let mut command = Command::new(program);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rusqlite::Connection;
 
-use crate::support::{World, wait};
+use crate::support::{World, programs, wait};
 
 /// Moves or copies files as people do.
 fn shell(command: &str, arguments: &[&Path]) {
@@ -318,10 +318,9 @@ fn f33_an_old_copy_of_an_application_sends_nothing_twice() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn what_root_does_belongs_to_the_owner_of_the_state_folder() {
-    if !rustix::process::geteuid().is_root() {
-        return;
-    }
+    programs::require_root();
     let world = World::new();
     let user = 54_321;
     shell("chmod 755", &[world.folder.path()]);
@@ -342,7 +341,8 @@ fn what_root_does_belongs_to_the_owner_of_the_state_folder() {
     assert_eq!(world.command(&["source", "list"]).code, 0);
     let strangers =
         Command::new("find").arg(world.path("state")).args(["!", "-user", &user.to_string()]).output();
-    assert_eq!(String::from_utf8_lossy(&strangers.expect("find runs").stdout), "");
+    let strangers = strangers.expect("find runs");
+    assert!(strangers.status.success() && strangers.stdout.is_empty(), "{strangers:?}");
 }
 
 #[test]

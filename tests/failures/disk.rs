@@ -7,7 +7,7 @@ use std::process::Command;
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::support::{Agent, SOON, World, wait};
+use crate::support::{Agent, SOON, World, programs, wait};
 
 /// An ext4 of its own under the databases of a world. Only root can mount one.
 struct Disk<'a> {
@@ -16,8 +16,8 @@ struct Disk<'a> {
 }
 
 impl<'a> Disk<'a> {
-    /// None if this machine does not allow it.
-    fn under(world: &'a World, size: u64) -> Option<Self> {
+    fn under(world: &'a World, size: u64) -> Self {
+        programs::require_root();
         for folder in ["state", "state-witness"] {
             std::fs::remove_dir_all(world.path(folder)).expect("removed");
         }
@@ -25,20 +25,18 @@ impl<'a> Disk<'a> {
         std::fs::create_dir(&disk.state).expect("made");
         let image = world.path("disk");
         File::create(&image).and_then(|file| file.set_len(size)).expect("a sparse file");
-        let made = Command::new("mkfs.ext4").args(["-q", "-m", "0"]).arg(&image).status();
-        if !made.is_ok_and(|made| made.success()) || !disk.mount() {
-            eprintln!("LEFT OUT: only root can mount a disk for this test");
-            return None;
-        }
+        let made = Command::new(programs::find("mkfs.ext4")).args(["-q", "-m", "0"]).arg(&image).status();
+        assert!(made.expect("mkfs.ext4 runs").success());
+        disk.mount();
         let init = world.command(&["init"]);
         assert_eq!(init.code, 0, "{}", init.text());
-        Some(disk)
+        disk
     }
 
-    fn mount(&self) -> bool {
+    fn mount(&self) {
         let mut mount = Command::new("mount");
         mount.args(["-o", "loop"]).arg(self.world.path("disk")).arg(&self.state);
-        mount.status().is_ok_and(|mounted| mounted.success())
+        assert!(mount.status().expect("mount runs").success(), "cannot mount a loop device");
     }
 
     /// Takes the power from the disk and the agent. Whatever was not synced is lost.
@@ -52,7 +50,7 @@ fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587D, struct.pack('I', 2))"
         assert!(cut.expect("python3 runs").success());
         agent.kill();
         self.unmount();
-        assert!(self.mount());
+        self.mount();
     }
 
     fn unmount(&self) {
@@ -89,9 +87,10 @@ impl Drop for Disk<'_> {
 }
 
 #[test]
+#[ignore = "needs root, a loop device and python3"]
 fn f17_power_cuts_lose_no_message_and_send_none_twice() {
     let world = World::with("close_after_unknown = 0");
-    let Some(disk) = Disk::under(&world, 128 << 20) else { return };
+    let disk = Disk::under(&world, 128 << 20);
     world.faults(&["every=5,reset", "delay=5ms"]);
     let mut ids = Vec::new();
     for cut in 0..3 {
@@ -115,9 +114,10 @@ fn f17_power_cuts_lose_no_message_and_send_none_twice() {
 }
 
 #[test]
+#[ignore = "needs root and a loop device"]
 fn f18_a_full_disk_stops_everything_until_there_is_room() {
     let world = World::new();
-    let Some(disk) = Disk::under(&world, 160 << 20) else { return };
+    let disk = Disk::under(&world, 160 << 20);
     world.faults(&["delay=1s"]);
     let agent = world.start();
     let ids: Vec<String> = (0..10).map(|number| world.insert(&number.to_string())).collect();

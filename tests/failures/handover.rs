@@ -26,6 +26,7 @@ fn dies_before_its_commit(database: &Path, sql: &str) {
 }
 
 #[test]
+#[ignore = "needs sqlite3"]
 fn f01_a_program_that_dies_before_its_commit_can_do_it_again() {
     let world = World::new();
     let agent = world.start();
@@ -38,6 +39,7 @@ fn f01_a_program_that_dies_before_its_commit_can_do_it_again() {
 }
 
 #[test]
+#[ignore = "needs sqlite3"]
 fn f01_people_see_what_waits_in_a_file_whose_program_has_died_in_its_transaction() {
     let world = World::new();
     let till = world.path("till.db");

@@ -1,4 +1,4 @@
-//! A real Chromium, driven as the WebDriver standard says, by Debian's `chromium-driver`.
+//! A real Chromium, driven as the WebDriver standard says, by the `chromedriver` on `PATH`.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};

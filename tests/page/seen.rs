@@ -47,6 +47,7 @@ impl Page {
 }
 
 #[test]
+#[ignore = "needs Chromium and chromedriver"]
 fn every_page_fits_a_phone_and_nothing_that_others_wrote_runs() {
     let quoted = format!("'{}'", HOSTILE.replace('\'', "''"));
     let payload = format!("'{}'", json!({ "text": HOSTILE }).to_string().replace('\'', "''"));
@@ -130,6 +131,7 @@ fn faults(browser: &Browser, path: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs Chromium and chromedriver"]
 fn everything_can_be_done_without_javascript_and_by_keyboard_alone() {
     const MANY: i64 = 1_005; // takes two steps
     let mut ids = Vec::new();
@@ -230,6 +232,7 @@ fn everything_can_be_done_without_javascript_and_by_keyboard_alone() {
 }
 
 #[test]
+#[ignore = "needs Chromium and chromedriver"]
 fn an_open_page_does_not_disturb_and_survives_a_restart() {
     let mut page = Page::with(|world| world.faults(&["status=500"]));
     let browser = page.browser();

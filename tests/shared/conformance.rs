@@ -10,6 +10,7 @@ use onceward::outbox::{OWN, Outbox, Place, Row, Source, Taken, Wanted};
 
 use crate::outbox;
 use crate::postgres::Server;
+use crate::support::rows_as_text;
 
 /// An outbox, as its relay and as a program see it.
 struct Bench {
@@ -125,18 +126,15 @@ fn an_outbox_in_a_file_keeps_its_promises() {
         let path = folder.path().join("outbox.db");
         let made = db::create(&path, db::schema("outbox")).expect("made");
         sqlite::bind(&made, OWN, "agent").expect("bound");
-        let source = Source { name: OWN.into(), path: path.clone() };
+        let source = Source { name: OWN.into(), path };
         let outbox = SqliteOutbox::new(source, "agent", Waker::new().expect("a waker"));
-        let sql = move |sql: &str| {
-            let run =
-                std::process::Command::new("sqlite3").arg(&path).arg(sql).output().expect("sqlite3 runs");
-            String::from_utf8_lossy(&run.stdout).trim().to_owned()
-        };
+        let sql = move |sql: &str| rows_as_text(&made, sql).expect(sql);
         run(&mut Bench { outbox: Box::new(outbox), sql: Box::new(sql) });
     }
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_shared_outbox_keeps_its_promises() {
     let server = std::rc::Rc::new(Server::start());
     for (case, run) in CASES {

@@ -32,6 +32,7 @@ fn is_copy(world: &World) -> bool {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn of_two_copies_of_a_machine_one_sends() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");
@@ -48,6 +49,7 @@ fn of_two_copies_of_a_machine_one_sends() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_machine_that_went_back_to_a_snapshot_sends_nothing_again() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");
@@ -77,6 +79,7 @@ fn a_machine_that_went_back_to_a_snapshot_sends_nothing_again() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_machine_that_went_back_with_its_memory_stops_by_itself() {
     let server = Server::start();
     let worlds = agents(1, server.port, "");
@@ -93,6 +96,7 @@ fn a_machine_that_went_back_with_its_memory_stops_by_itself() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn a_copy_waits_for_an_agent_that_lives_on_another_machine() {
     let server = Server::start();
     let compare = |outbox: &mut PostgresOutbox, runs: &[&str]| {

@@ -13,6 +13,7 @@ fn the_wait_is_over(server: &Server) {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn a_standby_that_has_forgotten_commits_learns_them_from_the_agents() {
     let server = Server::start();
     let standby = server.standby();
@@ -39,6 +40,7 @@ fn a_standby_that_has_forgotten_commits_learns_them_from_the_agents() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn f33_a_restored_backup_sends_nothing_again() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");
@@ -57,6 +59,7 @@ fn f33_a_restored_backup_sends_nothing_again() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn an_agent_that_is_lost_in_a_failover_leaves_nothing_to_be_sent_by_itself() {
     let server = Server::start();
     let standby = server.standby();
@@ -96,6 +99,7 @@ fn an_agent_that_is_lost_in_a_failover_leaves_nothing_to_be_sent_by_itself() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn other_content_that_an_agent_has_put_back_does_not_stop_one_that_comes_later() {
     let server = Server::start();
     let worlds = agents(1, server.port, "");
@@ -122,6 +126,7 @@ fn other_content_that_an_agent_has_put_back_does_not_stop_one_that_comes_later()
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn an_event_that_is_just_being_inserted_again_is_not_sent_again() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");
@@ -154,6 +159,7 @@ fn an_event_that_is_just_being_inserted_again_is_not_sent_again() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn an_earlier_state_of_the_same_disk_sends_nothing_again() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");

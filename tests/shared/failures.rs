@@ -3,7 +3,7 @@
 use onceward::outbox::Outbox;
 
 use crate::postgres::{PgBouncer, Server};
-use crate::support::{Agent, World, wait};
+use crate::support::{Agent, World, rows_as_text, wait};
 use crate::{agents, outbox, the_vendor_agrees};
 
 const DAY_MS: i64 = 86_400_000;
@@ -25,16 +25,19 @@ fn dies_and_comes_back(point: &str) {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn f03_dies_after_the_claim_in_a_shared_outbox() {
     dies_and_comes_back("relay-before-handover");
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn f05_dies_before_a_shared_outbox_says_published() {
     dies_and_comes_back("relay-after-handover");
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn f04_f06_two_agents_send_different_messages_and_a_lost_answer_is_no_harm() {
     let server = Server::start();
     let pgbouncer = PgBouncer::start(&server);
@@ -50,6 +53,7 @@ fn f04_f06_two_agents_send_different_messages_and_a_lost_answer_is_no_harm() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn f11_dies_before_a_shared_outbox_hears_the_outcome() {
     let server = Server::start();
     let worlds = agents(1, server.port, "");
@@ -66,6 +70,7 @@ fn f11_dies_before_a_shared_outbox_hears_the_outcome() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn f13_f23_f24_copies_at_once_other_content_and_events_that_come_again() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");
@@ -98,6 +103,7 @@ fn f13_f23_f24_copies_at_once_other_content_and_events_that_come_again() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn messages_of_one_ordering_key_go_one_after_another_whichever_agent_sends_them() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");
@@ -122,6 +128,7 @@ fn messages_of_one_ordering_key_go_one_after_another_whichever_agent_sends_them(
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn messages_of_one_ordering_key_keep_their_order_when_they_were_held() {
     let server = Server::start();
     let worlds = agents(1, server.port, "threads = 8");
@@ -175,6 +182,7 @@ fn one_is_lost(server: &Server, worlds: &[World]) -> Agent {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn an_agent_that_never_comes_back_loses_its_messages_to_another_one() {
     let server = Server::start();
     let worlds = agents(2, server.port, "threads = 2");
@@ -193,6 +201,7 @@ fn an_agent_that_never_comes_back_loses_its_messages_to_another_one() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn an_agent_that_comes_back_after_its_rows_were_deleted_sends_none_of_them() {
     let server = Server::start();
     let worlds = agents(2, server.port, "threads = 2");
@@ -227,8 +236,8 @@ fn a_shared_outbox_that_cannot_be_opened_stops_no_other_and_is_shown() {
     let agent = world.start();
     let shop = world.path("shop.db");
     let sqlite = |sql: &str| {
-        let run = std::process::Command::new("sqlite3").arg(&shop).arg(sql).output().expect("sqlite3 runs");
-        String::from_utf8_lossy(&run.stdout).trim().to_owned()
+        let connection = rusqlite::Connection::open(&shop).expect("opens");
+        rows_as_text(&connection, sql).expect(sql)
     };
     sqlite("CREATE TABLE orders (id)");
     let added = world.command(&["source", "add", "shop", shop.to_str().expect("text")]);
@@ -241,6 +250,7 @@ fn a_shared_outbox_that_cannot_be_opened_stops_no_other_and_is_shown() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn a_program_that_never_commits_holds_no_agent_up() {
     let server = Server::start();
     let worlds = agents(1, server.port, "timeout = '1s'");
@@ -277,6 +287,7 @@ fn a_program_that_never_commits_holds_no_agent_up() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn messages_that_may_not_go_yet_keep_no_others_back() {
     let server = Server::start();
     let other = "[[destination]]\nname = 'other'\ntype = 'http'\nurl = 'http://VENDOR/send'";
@@ -304,6 +315,7 @@ fn messages_that_may_not_go_yet_keep_no_others_back() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn an_agent_that_is_gone_with_messages_is_missed() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");
@@ -327,6 +339,7 @@ fn an_agent_that_is_gone_with_messages_is_missed() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn long_lines_keep_no_others_back() {
     let server = Server::start();
     let worlds = agents(1, server.port, "");
@@ -378,6 +391,7 @@ fn rows_read(server: &Server) -> u64 {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn cleaning_up_waits_for_no_program() {
     let server = Server::start();
     server.insert("old", 3);
@@ -398,6 +412,7 @@ fn cleaning_up_waits_for_no_program() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn an_agent_with_a_wrong_clock_leaves_the_messages_to_others() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");

@@ -1,6 +1,6 @@
 //! Everything at once: agents are killed again and again, the server fails over in the middle, and the vendor breaks in its ways.
 //!
-//! The long proof: `SHARED_AGENTS=3 SHARED_MESSAGES=50000 SHARED_KILLS=10 cargo test --test shared storm -- --nocapture`
+//! The long proof: `SHARED_AGENTS=3 SHARED_MESSAGES=50000 SHARED_KILLS=10 cargo test --test shared storm -- --ignored --nocapture`
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::{scope, sleep};
@@ -28,6 +28,7 @@ fn number(name: &str, default: u32) -> u32 {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL and PgBouncer"]
 fn a_storm_of_kills_sends_nothing_twice_and_loses_nothing() {
     let (count, kills) = (number("SHARED_MESSAGES", 2_000), number("SHARED_KILLS", 3));
     let begun = Instant::now();

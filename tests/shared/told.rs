@@ -19,6 +19,7 @@ fn told(world: &World, question: &[&str]) -> Vec<(String, String, bool)> {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn each_server_knows_what_the_others_have_sent_and_what_waits() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");
@@ -75,6 +76,7 @@ fn each_server_knows_what_the_others_have_sent_and_what_waits() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn each_server_knows_what_did_not_arrive() {
     let server = Server::start();
     let worlds = agents(
@@ -105,6 +107,7 @@ fn each_server_knows_what_did_not_arrive() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn status_counts_what_waits_in_a_shared_outbox_and_says_first_if_it_cannot_be_used() {
     let server = Server::start();
     let worlds = agents(1, server.port, "");
@@ -161,6 +164,7 @@ fn nobody_waits_long_for_a_server_that_does_not_answer() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn whoever_opts_out_on_one_server_gets_nothing_from_any() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");

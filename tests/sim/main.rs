@@ -47,9 +47,13 @@ fn no_world_sends_twice_or_loses_a_message() {
 #[test]
 fn a_disk_that_never_syncs_is_found_out() {
     let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
-    let search =
-        || (0..2_000).any(|seed| std::panic::catch_unwind(|| world::run_on_a_lying_disk(seed)).is_err());
-    // The world that fails leaves files open, until its thread ends.
-    let found = std::thread::spawn(search).join().expect("no panic gets out");
+    // Such a disk also loses messages and damages files. Only the check for duplicates counts here.
+    let found = (0..2_000).any(|seed| {
+        // A world that fails leaves files open until its thread ends.
+        let panic = std::thread::spawn(move || world::run_on_a_lying_disk(seed)).join().err();
+        panic
+            .and_then(|panic| panic.downcast::<String>().ok())
+            .is_some_and(|text| text.contains(world::DUPLICATE))
+    });
     assert!(found, "2,000 worlds on a disk that loses claims, and nothing was sent twice");
 }

@@ -87,6 +87,9 @@ impl Dice {
     }
 }
 
+/// How the failure message begins when the vendor has received a message more than once.
+pub const DUPLICATE: &str = "duplicate send";
+
 /// The files as `init` leaves them. The simulated disk has their content; the real ones are there to be looked at.
 struct Stage {
     settings: Settings,
@@ -460,7 +463,11 @@ impl World {
         for (key, id, status, reason) in &statuses {
             let truth = self.vendor.truth(id);
             arrived_for_known += truth.arrived;
-            assert!(truth.arrived <= 1, "{key} was sent {} times ({status} {reason})", truth.arrived);
+            assert!(
+                truth.arrived <= 1,
+                "{DUPLICATE}: {key} was sent {} times ({status} {reason})",
+                truth.arrived
+            );
             match status {
                 Status::Sent => assert!(truth.delivered, "{key} is SENT, and the vendor does not have it"),
                 Status::Failed => {

@@ -1,17 +1,20 @@
-//! A PostgreSQL server of Debian's for one test, if need be with PgBouncer before it and a standby behind it. On loopback, in a folder
+//! A PostgreSQL server for one test, if need be with PgBouncer before it and a standby behind it. On loopback, in a folder
 //! of its own, and gone with the test.
 
 #![allow(dead_code, reason = "each test uses its part of it")]
 
+use std::ffi::OsStr;
 use std::fs::File;
 use std::net::TcpListener;
 use std::os::unix::fs::{PermissionsExt, chown};
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use crate::support::wait;
+use crate::support::{programs, wait};
 
-const BIN: &str = "/usr/lib/postgresql/15/bin";
+/// User and group id of the servers when the tests run as root: `nobody`, which exists however PostgreSQL was installed.
+const NOBODY: u32 = 65_534;
 
 /// A running server.
 pub struct Server {
@@ -21,12 +24,11 @@ pub struct Server {
 }
 
 /// PostgreSQL and PgBouncer refuse to run as root.
-fn as_postgres(program: &str) -> Command {
-    if !rustix::process::getuid().is_root() {
-        return Command::new(program);
+fn as_postgres(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    if rustix::process::getuid().is_root() {
+        command.uid(NOBODY).gid(NOBODY).current_dir("/");
     }
-    let mut command = Command::new("setpriv");
-    command.args(["--reuid=postgres", "--regid=postgres", "--clear-groups", program]);
     command
 }
 
@@ -42,8 +44,7 @@ fn folder() -> PathBuf {
     let folder = tempfile::tempdir_in("/tmp").expect("a folder").keep();
     std::fs::set_permissions(&folder, std::fs::Permissions::from_mode(0o700)).expect("set");
     if rustix::process::getuid().is_root() {
-        let id = |flag| run(Command::new("id").args([flag, "postgres"])).parse().expect("a number");
-        chown(&folder, Some(id("-u")), Some(id("-g"))).expect("given");
+        chown(&folder, Some(NOBODY), Some(NOBODY)).expect("given");
     }
     folder
 }
@@ -54,13 +55,15 @@ fn free_port() -> u16 {
 
 /// The files of a new server. They take seconds to make, so all tests copy the same ones.
 fn template() -> PathBuf {
-    let template =
-        std::env::temp_dir().join(format!("onceward-postgres-{}", rustix::process::getuid().as_raw()));
+    let initdb = programs::postgres("initdb");
+    let version =
+        run(Command::new(&initdb).arg("--version")).replace(|letter: char| !letter.is_ascii_digit(), "");
+    let user = rustix::process::getuid().as_raw();
+    let template = PathBuf::from(format!("/tmp/onceward-postgres-{user}-{version}"));
     let lock = File::create(template.with_extension("lock")).expect("made");
     lock.lock().expect("locked");
     if !template.exists() {
         let new = folder();
-        let initdb = format!("{BIN}/initdb");
         run(as_postgres(&initdb)
             .args(["--no-sync", "-A", "trust", "-U", "postgres", "-E", "UTF8", "--locale=C", "-D"])
             .arg(&new));
@@ -85,7 +88,7 @@ impl Server {
         let port = free_port();
         let log =
             File::options().create(true).append(true).open(folder.with_extension("log")).expect("a log");
-        let child = as_postgres(&format!("{BIN}/postgres"))
+        let child = as_postgres(programs::postgres("postgres"))
             .arg("-D")
             .arg(&folder)
             .args(["-p", &port.to_string(), "-k", ""])
@@ -120,7 +123,7 @@ impl Server {
     pub fn standby(&self) -> Self {
         let data = folder();
         let port = self.port.to_string();
-        run(as_postgres(&format!("{BIN}/pg_basebackup"))
+        run(as_postgres(programs::postgres("pg_basebackup"))
             .args(["-h", "127.0.0.1", "-p", &port, "-U", "postgres", "--no-sync", "-c", "fast", "-R", "-D"])
             .arg(&data));
         let standby = Self::launch(data);
@@ -143,7 +146,7 @@ impl Server {
     }
 
     fn psql(&self, sql: &str) -> Command {
-        let mut psql = Command::new(format!("{BIN}/psql"));
+        let mut psql = Command::new(programs::postgres("psql"));
         psql.args([
             "-h",
             "127.0.0.1",
@@ -178,7 +181,7 @@ impl Server {
     /// A backup of the shared outbox, as SQL.
     pub fn dump(&self) -> String {
         let port = self.port.to_string();
-        let dump = run(Command::new(format!("{BIN}/pg_dump")).args([
+        let dump = run(Command::new(programs::postgres("pg_dump")).args([
             "-h",
             "127.0.0.1",
             "-p",
@@ -228,7 +231,7 @@ impl PgBouncer {
     pub fn start(server: &Server) -> Self {
         let (folder, port) = (folder(), free_port());
         write(&folder, port, server);
-        let child = as_postgres("/usr/sbin/pgbouncer")
+        let child = as_postgres(programs::find("pgbouncer"))
             .arg("-q")
             .arg(folder.join("ini"))
             .stdout(Stdio::null())

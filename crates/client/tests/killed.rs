@@ -13,18 +13,12 @@ mod points;
 
 const EVENTS: usize = 30;
 
-/// The consumer: this program, started again with this test alone.
-#[test]
-fn consumer() {
-    if let Ok(file) = std::env::var("POINTS_FILE") {
-        println!(); // the test runner leaves its line open
-        points::work(&file, std::io::stdin().lock(), std::io::stdout().lock()).expect("it works");
-    }
-}
+const TEST: &str = "each_event_has_one_effect_and_one_message_whenever_its_consumer_is_killed";
 
+/// Starts a consumer: this test again, in a child process with `POINTS_FILE` set.
 fn start(file: &Path) -> Child {
     Command::new(std::env::current_exe().expect("this program"))
-        .args(["--exact", "consumer", "--nocapture"])
+        .args(["--exact", TEST, "--nocapture"])
         .env("POINTS_FILE", file)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -67,6 +61,18 @@ fn deliver(file: &Path, mut random: u64) -> usize {
 
 #[test]
 fn each_event_has_one_effect_and_one_message_whenever_its_consumer_is_killed() {
+    match std::env::var("POINTS_FILE") {
+        Ok(file) => consume(&file),
+        Err(_) => deliver_and_count(),
+    }
+}
+
+fn consume(file: &str) {
+    println!(); // the test runner leaves its line open
+    points::work(file, std::io::stdin().lock(), std::io::stdout().lock()).expect("it works");
+}
+
+fn deliver_and_count() {
     let dir = tempfile::tempdir().expect("a folder");
     for journal in ["WAL", "DELETE"] {
         let file = dir.path().join(journal);
