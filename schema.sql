@@ -35,6 +35,7 @@ CREATE TABLE outbox_conflict (
   id INTEGER PRIMARY KEY, dedup_key TEXT NOT NULL, kind, recipient, payload, class, destination, ordering_key, priority,
   not_before_ms, expires_at_ms, traceparent, created_at_ms
 );
+CREATE INDEX outbox_conflict_key ON outbox_conflict (dedup_key);
 CREATE TRIGGER outbox_same_key BEFORE INSERT ON outbox
 WHEN EXISTS (SELECT 1 FROM outbox WHERE dedup_key = NEW.dedup_key)
 BEGIN
@@ -93,7 +94,7 @@ END;
 
 -- name: under which name the agent knows this file. served_by: which agent. told: the last change of status written here.
 CREATE TABLE outbox_meta (key TEXT PRIMARY KEY NOT NULL, value) WITHOUT ROWID;
-INSERT INTO outbox_meta (key, value) VALUES ('schema', 1), ('told', 0);
+INSERT INTO outbox_meta (key, value) VALUES ('schema', 2), ('told', 0);
 
 -- part: opt-outs
 -- In outbox.db only. Whoever is listed gets nothing that the row covers; an empty column covers everything.
@@ -220,6 +221,15 @@ CREATE TABLE attempt (
   PRIMARY KEY (message, number)
 ) STRICT, WITHOUT ROWID;
 
+-- Messages that may have been sent although they are not in ERROR: a request to a receiver that deduplicates had an unknown outcome.
+CREATE TABLE doubt (
+  message         INTEGER PRIMARY KEY,        -- inbox.id
+  scope           INTEGER NOT NULL,           -- hash of the receiver's settings and the boot id; a retry needs the same
+  until_uptime_ms INTEGER,                    -- end of the idempotency window since boot; NULL: finished under release 0.1.0
+  until_ms        INTEGER NOT NULL            -- the same by the wall clock
+) STRICT;
+CREATE INDEX doubt_until ON doubt (until_uptime_ms);
+
 -- What vendors said later. An item that comes twice is one row.
 CREATE TABLE report (
   id          INTEGER PRIMARY KEY,
@@ -296,12 +306,17 @@ CREATE TABLE day (
 ) STRICT, WITHOUT ROWID;
 
 -- The number of the last turn of the dispatcher, and of the last change of a status.
-CREATE TABLE turn (number INTEGER NOT NULL, change INTEGER NOT NULL) STRICT;
-INSERT INTO turn VALUES (0, 0);
+CREATE TABLE turn (number INTEGER NOT NULL, change INTEGER NOT NULL, checked INTEGER NOT NULL DEFAULT 0) STRICT;
+INSERT INTO turn (number, change) VALUES (0, 0);
+-- Release 0.1.0 ignores the format version and does not set `checked`, so this trigger refuses all of its commits.
+CREATE TRIGGER turn_format BEFORE UPDATE OF number ON turn WHEN NEW.number <> OLD.number AND NEW.checked <> NEW.number
+BEGIN
+  SELECT RAISE(ABORT, 'the format version is 2 or later, and this program supports only version 1. Install the newer Onceward again');
+END;
 
 -- agent: the id of this agent. held: why nothing is taken over or sent until `onceward adopt`. runs: its last starts.
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '1');
+INSERT INTO meta (key, value) VALUES ('schema', '2');
 
 -- For people with a sqlite3 shell: local times, masked numbers, no texts. `onceward show` says more.
 

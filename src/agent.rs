@@ -2,6 +2,7 @@
 
 mod relays;
 
+use std::path::Path;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
@@ -10,6 +11,8 @@ use crossbeam_channel::{Sender, bounded, unbounded};
 use self::relays::Relays;
 use crate::alert::Alerts;
 use crate::config::Settings;
+use crate::db::migrate::OUTBOX;
+use crate::db::{self, DbError, Use};
 use crate::dispatcher::{Dispatcher, Event, Rules, ToDispatcher, Workers};
 use crate::inbox::{self, Inbox, Witness};
 use crate::lock::{Lock, LockError};
@@ -63,7 +66,7 @@ impl Agent {
         }
         let state_dir = &settings.agent.state_dir;
         let lock = Lock::take(state_dir)?;
-        let mut inbox = Inbox::open(&inbox::path(state_dir))?;
+        let mut inbox = open_and_migrate(state_dir)?;
         inbox.compare_with(Witness::open(state_dir)?)?;
         let policy = Arc::new(Policy::new(settings));
         let opt_outs = Arc::new(OptOutList::new(&sqlite::own_path(state_dir)));
@@ -143,6 +146,20 @@ impl Agent {
         self.to_dispatcher.send(Event::End);
         let _ = self.dispatcher.join();
     }
+}
+
+/// Migrates both of our files, or neither if one of them is too new.
+fn open_and_migrate(state_dir: &Path) -> Result<Inbox, StartError> {
+    let outbox_path = sqlite::own_path(state_dir);
+    let mut outbox = OUTBOX.open(&outbox_path, Use::Application)?;
+    let inbox =
+        Inbox::open(&inbox::path(state_dir)).inspect_err(|_| db::skip_checkpoint_on_close(&outbox))?;
+    match OUTBOX.migrate(&mut outbox, &outbox_path) {
+        // The relay works with every version, so a producer's long transaction need not keep the agent down.
+        Err(error @ DbError::Locked { .. }) => log::warn!("{error}. Run `onceward migrate outbox` later"),
+        migrated => drop(migrated?),
+    }
+    Ok(inbox)
 }
 
 fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> std::io::Result<JoinHandle<()>> {

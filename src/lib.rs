@@ -35,4 +35,5 @@ pub mod disk;
 pub mod json;
 pub mod kill;
 pub mod lock;
+mod systemd;
 pub mod user;

@@ -1,4 +1,4 @@
-//! `backup`, `restore`, `adopt`, `source` and `purge`.
+//! `backup`, `restore`, `adopt`, `migrate`, `source` and `purge`.
 
 use std::path::{Path, PathBuf};
 
@@ -8,7 +8,10 @@ use super::reach::Context;
 use crate::config::Settings;
 #[cfg(feature = "postgres")]
 use crate::operator::Reassign;
-use crate::operator::{AddSource, Adopt, Kind, ListSources, Purge, Refusal, RemoveSource, backup, words};
+use crate::operator::{
+    AddSource, Adopt, Kind, ListSources, Migrate, MigrationScript, Purge, Refusal, RemoveSource, backup,
+    words,
+};
 #[cfg(feature = "postgres")]
 use crate::outbox::postgres::people::SharingAgent;
 
@@ -135,4 +138,33 @@ pub fn adopt(context: &Context) -> Result<(), Refusal> {
         eprintln!("{name}: {why}");
     }
     if adopted.left.is_empty() { Ok(()) } else { Err(Refusal::new(Kind::TryAgain, "")) }
+}
+
+/// Arguments of `migrate`.
+#[derive(clap::Args)]
+pub struct MigrateArgs {
+    #[command(flatten)]
+    request: Migrate,
+    /// Print the SQL statements instead of running them
+    #[arg(long)]
+    sql: bool,
+}
+
+/// Runs `migrate`. The exit code is that of the first source that failed.
+pub fn migrate(context: &Context, args: MigrateArgs) -> Result<(), Refusal> {
+    if args.sql {
+        print!("{}", context.ask(&MigrationScript(args.request))?);
+        return Ok(());
+    }
+    let mut outcome = Ok(());
+    for result in context.ask(&args.request)? {
+        match result {
+            Ok(line) => println!("{line}"),
+            Err(refusal) => {
+                eprintln!("onceward: {}", print::plain(&refusal.text));
+                outcome = outcome.and(Err(Refusal::new(refusal.kind, "")));
+            }
+        }
+    }
+    outcome
 }

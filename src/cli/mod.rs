@@ -35,7 +35,7 @@ const GROUPS: [(&str, &[&str]); 4] = [
     ("Set up", &["init", "check", "run", "demo"]),
     ("Messages", &["enqueue", "queue", "show", "hold", "release", "cancel", "settle"]),
     ("Flow", &["status", "pause", "resume", "drain", "page"]),
-    ("Data", &["backup", "restore", "adopt", "source", "suppress"]),
+    ("Data", &["backup", "restore", "adopt", "migrate", "source", "suppress"]),
 ];
 
 /// No list of packages shows which SQLite is compiled in.
@@ -93,6 +93,8 @@ enum Command {
     Restore(data::FolderArgs),
     /// Start sending again after a restore or on a copied server
     Adopt,
+    /// Upgrade the outbox schema in applications' databases
+    Migrate(data::MigrateArgs),
     /// Manage outboxes in applications' own databases
     #[command(subcommand)]
     Source(data::Source),
@@ -180,6 +182,7 @@ impl Command {
             Self::Backup(args) => data::backup(path, &args),
             Self::Restore(args) => data::restore(path, &args),
             Self::Adopt => data::adopt(&context()?),
+            Self::Migrate(args) => data::migrate(&context()?, args),
             Self::Source(what) => data::source(&context()?, what),
             Self::Suppress(what) => opt_outs::run(&context()?, what),
             Self::Purge => data::purge(&context()?),

@@ -36,7 +36,7 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
         }
     };
     log::info!("onceward {} is ready. Settings: {}", env!("CARGO_PKG_VERSION"), path.display());
-    tell_systemd(&[NotifyState::Ready]);
+    tell_systemd(&[NotifyState::Ready, NotifyState::Status("Started.")]);
 
     let watchdog = sd_notify::watchdog_enabled();
     let tick = watchdog.map_or(TELL_EVERY, |longest| longest / 3);

@@ -1,9 +1,10 @@
-//! Opening SQLite files, and what their errors mean. Knows no table.
+//! Opening SQLite files, and what their errors mean.
 //!
 //! Database files are never opened, read or copied by other means than SQLite: closing such a file would drop SQLite's
 //! locks on it, and two processes could write at once.
 
 pub mod holder;
+pub(crate) mod migrate;
 pub mod pool;
 
 use std::path::{Path, PathBuf};
@@ -178,17 +179,21 @@ fn prepare(connection: Connection, purpose: Use) -> rusqlite::Result<Connection>
     connection
         .execute_batch("PRAGMA temp_store = MEMORY; PRAGMA mmap_size = 0; PRAGMA cache_size = -2000")?;
     if purpose == Use::Own {
-        let journal: String = connection.query_row("PRAGMA journal_mode = WAL", [], |row| row.get(0))?;
-        if journal != "wal" {
-            return Err(other("WAL mode is not possible here (a network file system?)"));
-        }
-        connection.execute_batch(
-            "PRAGMA synchronous = FULL; PRAGMA cache_size = -4000; PRAGMA foreign_keys = OFF",
-        )?;
-        let _: i64 = connection.query_row("PRAGMA wal_autocheckpoint = 2000", [], |row| row.get(0))?;
-        let _: i64 = connection.query_row("PRAGMA journal_size_limit = 33554432", [], |row| row.get(0))?;
+        prepare_own(&connection)?;
     }
     Ok(connection)
+}
+
+fn prepare_own(connection: &Connection) -> rusqlite::Result<()> {
+    let journal: String = connection.query_row("PRAGMA journal_mode = WAL", [], |row| row.get(0))?;
+    if journal != "wal" {
+        return Err(other("WAL mode is not possible here (a network file system?)"));
+    }
+    connection
+        .execute_batch("PRAGMA synchronous = FULL; PRAGMA cache_size = -4000; PRAGMA foreign_keys = OFF")?;
+    let _: i64 = connection.query_row("PRAGMA wal_autocheckpoint = 2000", [], |row| row.get(0))?;
+    let _: i64 = connection.query_row("PRAGMA journal_size_limit = 33554432", [], |row| row.get(0))?;
+    Ok(())
 }
 
 /// Copies the log back into the database, and begins a new one. If a sync has failed before, the log may have a hole that only
@@ -200,6 +205,11 @@ pub fn begin_new_log(connection: &Connection) -> rusqlite::Result<()> {
         return Err(rusqlite::Error::SqliteFailure(busy, None));
     }
     Ok(())
+}
+
+/// Leaves the file and its WAL untouched when this connection closes.
+pub(crate) fn skip_checkpoint_on_close(connection: &Connection) {
+    let _ = connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true);
 }
 
 /// One part of `schema.sql`.
@@ -251,4 +261,12 @@ pub fn beside(path: &Path, suffix: &str) -> PathBuf {
 /// Our own words in SQLite's error type.
 pub fn other(text: impl Into<String>) -> rusqlite::Error {
     rusqlite::Error::ToSqlConversionFailure(text.into().into())
+}
+
+/// The error of a [`crate::kill::point`] that a test makes fail.
+pub(crate) fn simulated_disk_full() -> rusqlite::Error {
+    rusqlite::Error::SqliteFailure(
+        rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_FULL),
+        Some("a test wants it".into()),
+    )
 }

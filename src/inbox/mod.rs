@@ -55,6 +55,7 @@ pub use self::reports::ReportsTaken;
 pub use self::retention::{Aged, forgotten_before_ms};
 pub use self::sharing::{GIVEN_AWAY, MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from};
 pub use self::take_over::{Arrival, InitialStatus, new_message_id};
+use crate::db::migrate::INBOX;
 use crate::db::{self, DbError, FilePlace, Use, from_row};
 use crate::kill;
 use crate::lifecycle::Status;
@@ -86,9 +87,15 @@ struct Numbers {
 }
 
 impl Inbox {
-    /// Opens an existing inbox for writing.
+    /// Opens an existing inbox for writing, and migrates it to the current format.
     pub fn open(path: &Path) -> Result<Self, DbError> {
-        let connection = db::open(path, Use::Own)?;
+        let mut inbox = Self::open_as_it_is(path)?;
+        INBOX.migrate(&mut inbox.connection, path)?;
+        Ok(inbox)
+    }
+
+    fn open_as_it_is(path: &Path) -> Result<Self, DbError> {
+        let connection = INBOX.open(path, Use::Own)?;
         let last = connection
             .query_row("SELECT number, change FROM turn", [], |row| {
                 Ok(Numbers { turn: row.get(0)?, change: row.get(1)? })
@@ -100,7 +107,7 @@ impl Inbox {
     /// Opens the file anew, with a new log: at a start, and after a commit that reported an error and may be in the file all the
     /// same.
     pub fn reopen(&mut self) -> Result<(), DbError> {
-        let anew = Self::open(&self.path)?;
+        let anew = Self::open_as_it_is(&self.path)?;
         db::begin_new_log(&anew.connection).map_err(|error| DbError::new(&self.path, error))?;
         if !(self.last.turn..=self.last.turn + 1).contains(&anew.last.turn) {
             return Err(DbError::unusable(&self.path, ANOTHER_COPY));
@@ -111,7 +118,7 @@ impl Inbox {
 
     /// Opens an existing inbox for reading.
     pub fn open_reader(path: &Path) -> Result<Connection, DbError> {
-        db::open(path, Use::Reading)
+        INBOX.open(path, Use::Reading)
     }
 
     /// Begins a turn. `day` is the local one, by which ends are counted.
@@ -224,14 +231,14 @@ impl Turn<'_> {
         let witness = self.witness.filter(|_| matches!(needs_adopt(&self.tx), Ok(None)));
         let follows = self
             .tx
-            .prepare_cached("UPDATE turn SET number = ?1, change = ?2 WHERE number = ?3")?
+            .prepare_cached("UPDATE turn SET number = ?1, checked = ?1, change = ?2 WHERE number = ?3")?
             .execute([next.turn, next.change, self.last.turn])?;
         if follows != 1 {
             return Err(db::other(ANOTHER_COPY));
         }
-        kill::point("turn-before-commit").map_err(|_| disk_full())?;
+        kill::point("turn-before-commit").map_err(|_| db::simulated_disk_full())?;
         self.tx.commit()?;
-        kill::point("turn-commit-lies").map_err(|_| disk_full())?;
+        kill::point("turn-commit-lies").map_err(|_| db::simulated_disk_full())?;
         *self.last = next;
         if let Some(witness) = witness {
             witness.saw(next.turn);
@@ -289,13 +296,6 @@ fn note(inbox: &Connection, key: &str) -> rusqlite::Result<Option<String>> {
 
 fn set_note(inbox: &Connection, key: &str, value: &str) -> rusqlite::Result<()> {
     inbox.prepare_cached("INSERT OR REPLACE INTO meta VALUES (?1, ?2)")?.execute([key, value]).map(drop)
-}
-
-fn disk_full() -> rusqlite::Error {
-    rusqlite::Error::SqliteFailure(
-        rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_FULL),
-        Some("a test wants it".into()),
-    )
 }
 
 /// The columns that [`message`] reads, in its order.

@@ -11,6 +11,7 @@ use rusqlite::Connection;
 use super::init::{cannot, make_folder, put_in_place, remove};
 use super::{Kind, Refusal};
 use crate::clock;
+use crate::db::migrate::{INBOX, OUTBOX, Store};
 use crate::db::{self, DbError, Use};
 use crate::inbox;
 use crate::kill;
@@ -19,6 +20,9 @@ use crate::outbox::{sqlite, suppress};
 
 /// Copies both databases into a new folder, at any time.
 pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
+    for Database { path, store, .. } in databases(state_dir) {
+        store.open(&path, Use::Reading)?;
+    }
     make_folder(folder, 0o700)?;
     let mut files = std::fs::read_dir(folder).map_err(|error| cannot(folder, &error))?;
     if files.next().is_some() {
@@ -26,7 +30,7 @@ pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Re
         return Err(Refusal::new(Kind::CannotCreate, text));
     }
     // The outbox first: what had left it by then is in the inbox that is copied after it.
-    for (path, name, _) in databases(state_dir) {
+    for Database { path, name, .. } in databases(state_dir) {
         let copy = folder.join(name);
         copy_database(&path, &copy)?;
         std::fs::set_permissions(&copy, Permissions::from_mode(0o600))
@@ -46,20 +50,24 @@ pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Re
 pub fn restore(state_dir: &Path, folder: &Path) -> Result<Option<usize>, Refusal> {
     let _lock = Lock::take(state_dir)?;
     let databases = databases(state_dir);
-    for (path, name, _) in &databases {
+    for Database { name, store, .. } in &databases {
+        store.open(&folder.join(name), Use::Reading)?;
+    }
+    for Database { path, name, store, .. } in &databases {
         let new = db::beside(path, ".new");
         remove(&new)?;
         copy_database(&folder.join(name), &new)?;
+        store.migrate(&mut db::open(&new, Use::Application)?, &new)?;
     }
     mark_as_copy(&db::beside(&inbox::path(state_dir), ".new"), "inbox.db was restored from a backup")?;
-    for (path, ..) in &databases {
+    for Database { path, .. } in &databases {
         check_unused(path)?;
     }
     let kept = keep_opt_outs(&sqlite::own_path(state_dir));
     // If the old inbox is lost or damaged, the counters of the backup apply.
     let _ = keep_counters(&inbox::path(state_dir));
     // The inbox first: from then on nothing is sent, also if we break off between the two.
-    for (path, _, mode) in databases.iter().rev() {
+    for Database { path, mode, .. } in databases.iter().rev() {
         put_in_place(&db::beside(path, ".new"), path, *mode)?;
         let _ = kill::point("restore-one-in-place");
     }
@@ -79,9 +87,20 @@ fn keep_counters(path: &Path) -> Result<(), DbError> {
     inbox::counters::carry_over(&present, &mut restored).map_err(|error| DbError::new(path, error))
 }
 
-/// Each with its name in a backup, and its mode.
-fn databases(state_dir: &Path) -> [(PathBuf, &'static str, u32); 2] {
-    [(sqlite::own_path(state_dir), "outbox.db", 0o660), (inbox::path(state_dir), "inbox.db", 0o600)]
+/// One of our two databases.
+struct Database {
+    path: PathBuf,
+    /// Its file name in a backup.
+    name: &'static str,
+    mode: u32,
+    store: Store,
+}
+
+fn databases(state_dir: &Path) -> [Database; 2] {
+    [
+        Database { path: sqlite::own_path(state_dir), name: "outbox.db", mode: 0o660, store: OUTBOX },
+        Database { path: inbox::path(state_dir), name: "inbox.db", mode: 0o600, store: INBOX },
+    ]
 }
 
 /// Makes a copy by SQLite itself, as of one moment. A damaged file fails.

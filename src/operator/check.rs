@@ -7,10 +7,11 @@ use serde::{Deserialize, Serialize};
 use super::obstacle::{Obstacles, PRACTICE};
 use super::{Operator, Refusal, Request};
 use crate::config::{DestinationSettings, Settings};
-use crate::db::{self, DbError, Use};
+use crate::db::migrate::{Migrations, OUTBOX};
+use crate::db::{DbError, Use};
 use crate::dispatcher::Event;
 use crate::inbox;
-use crate::outbox::sqlite;
+use crate::outbox::{OWN, sqlite};
 use crate::{alert, clock, disk, vendor};
 
 /// Tries everything once, with the settings as they are in the file now. A running agent reads them again for this: it alone
@@ -60,6 +61,17 @@ impl Verdicts {
         self.verdicts.push(Checked { verdict, what: what.to_owned(), text: text.into() });
     }
 
+    /// Points to `onceward migrate` if a source has an earlier format version.
+    pub(super) fn warn_if_outdated(&mut self, source: &str, version: u32, migrations: &Migrations) {
+        let latest = migrations.latest();
+        if version < latest {
+            let text = format!(
+                "has format version {version} and keeps working. `onceward migrate {source}` upgrades it to version {latest}"
+            );
+            self.add(Grade::Warning, &format!("source {source}"), text);
+        }
+    }
+
     fn tell(&mut self, what: &str, found: Result<String, String>) {
         match found {
             Ok(text) => self.add(Grade::Ok, what, text),
@@ -91,12 +103,8 @@ impl Request for Check {
         verdicts
             .tell("inbox.db", commit(&inbox, || operator.write(|turn| turn.prove()).map_err(|why| why.text)));
         let reader = operator.read()?;
-        for source in operator.sources(&reader)?.iter().skip(1) {
-            let found = match source.state.as_str() {
-                "OK" => Ok(source.path.clone()),
-                _ => Err(format!("{}: {}", source.path, source.reason.clone().unwrap_or_default())),
-            };
-            verdicts.tell(&format!("source {}", source.name), found);
+        for source in operator.sources(&reader)? {
+            file_source(&mut verdicts, &source);
         }
         for hook in alert::hook_health(settings, &reader)? {
             if let Some(failure) = hook.failure {
@@ -169,6 +177,27 @@ impl Check {
     }
 }
 
+/// Opens an outbox file, because its relay may not have looked at it yet.
+fn file_source(verdicts: &mut Verdicts, source: &inbox::SourceState) {
+    let what = format!("source {}", source.name);
+    match sqlite::format_version(source.path.as_ref()) {
+        Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
+        Ok(_) if source.state != "OK" => {
+            verdicts.add(
+                Grade::Bad,
+                &what,
+                format!("{}: {}", source.path, source.reason.as_deref().unwrap_or_default()),
+            );
+        }
+        Ok(version) => {
+            if source.name != OWN {
+                verdicts.add(Grade::Ok, &what, &source.path);
+            }
+            verdicts.warn_if_outdated(&source.name, version, &OUTBOX.migrations);
+        }
+    }
+}
+
 /// A commit that is really written and synced, and how long it took.
 fn commit(path: &Path, write: impl FnOnce() -> Result<(), String>) -> Result<String, String> {
     let begun = clock::mono();
@@ -179,7 +208,7 @@ fn commit(path: &Path, write: impl FnOnce() -> Result<(), String>) -> Result<Str
 
 fn prove_outbox(path: &Path) -> Result<(), String> {
     let prove = || {
-        let connection = db::open(path, Use::Own)?;
+        let connection = OUTBOX.open(path, Use::Own)?;
         sqlite::prove(&connection).map_err(|error| DbError::new(path, error))
     };
     prove().map_err(|error| error.to_string())

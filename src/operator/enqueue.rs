@@ -6,7 +6,8 @@ use serde_json::value::RawValue;
 
 use super::{Operator, Refusal, Request, words};
 use crate::config::Settings;
-use crate::db::{self, DbError, Use};
+use crate::db::migrate::OUTBOX;
+use crate::db::{DbError, Use};
 use crate::message::{Class, DestinationName, Message, MessageId};
 use crate::outbox::sqlite::{self, put, put::put};
 use crate::policy::route;
@@ -109,7 +110,7 @@ impl Request for Enqueue {
         let checked: Vec<_> = self.messages.iter().map(|one| one.check(settings, now_ms)).collect();
         let good: Vec<Message> = checked.iter().flatten().map(|(message, _)| message.clone()).collect();
         let path = sqlite::own_path(&settings.agent.state_dir);
-        let mut outbox = db::open(&path, Use::Own)?;
+        let mut outbox = OUTBOX.open(&path, Use::Own)?;
         let mut done = put(&mut outbox, &good).map_err(|error| DbError::new(&path, error))?.into_iter();
         let told = |checked: Result<(Message, Vec<String>), Put>| match checked {
             Err(bad) => bad,

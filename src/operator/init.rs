@@ -136,7 +136,7 @@ pub(super) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Ref
 
 /// Removes what an earlier try has left.
 pub(super) fn remove(path: &Path) -> Result<(), Refusal> {
-    let files: Vec<PathBuf> = ["", "-wal", "-shm"].map(|suffix| db::beside(path, suffix)).into();
+    let files: Vec<PathBuf> = ["", "-wal", "-shm", "-journal"].map(|suffix| db::beside(path, suffix)).into();
     files
         .iter()
         .filter(|file| file.exists())

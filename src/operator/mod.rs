@@ -17,6 +17,7 @@ pub mod init;
 pub mod ledger;
 pub mod lines;
 pub mod metrics;
+pub(crate) mod migrate;
 pub mod moment;
 pub mod named;
 pub mod obstacle;
@@ -57,6 +58,7 @@ pub use self::enqueue::Enqueue;
 pub use self::flow::{Pause, Probe, Resume};
 pub use self::ledger::Ledger;
 pub use self::metrics::Metrics;
+pub(crate) use self::migrate::{Migrate, MigrationScript};
 pub use self::opt_outs::{AddOptOuts, ListOptOuts, RemoveOptOuts};
 pub use self::page::OpenPage;
 pub use self::purge::{Purge, Purged};
@@ -69,6 +71,7 @@ pub use self::show::Show;
 pub use self::sources::{AddSource, ListSources, RemoveSource};
 pub use self::status::GetStatus;
 use crate::config::{DEFAULT_PATH, Settings};
+use crate::db::migrate::INBOX;
 use crate::db::pool::{Pool, Reader};
 use crate::dispatcher::{ToDispatcher, WriteError};
 pub use crate::inbox::Filter;
@@ -122,6 +125,7 @@ macro_rules! requests {
 requests! {
     GetStatus Queue Show Change Settle Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
     Enqueue ListSources AddSource RemoveSource Adopt Ledger Check TryAlerts Metrics OpenPage Purge
+    Migrate MigrationScript
     #[cfg(feature = "postgres")] Reassign
 }
 
@@ -151,7 +155,9 @@ impl Operator {
 
     /// A reader of `inbox.db`.
     pub fn read(&self) -> Result<Reader<'_>, Refusal> {
-        Ok(self.inbox.get()?)
+        let reader = self.inbox.get()?;
+        INBOX.check(&reader, &inbox::path(&self.settings.agent.state_dir))?;
+        Ok(reader)
     }
 
     /// Every outbox in a file, with its whole path.

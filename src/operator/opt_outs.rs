@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::{Kind, Operator, Refusal, Request, words};
 use crate::clock;
 use crate::config::{DestinationSettings, VendorSettings};
-use crate::db::{self, DbError, Use};
+use crate::db::migrate::OUTBOX;
+use crate::db::{DbError, Use};
 use crate::inbox::By;
 use crate::message::Class;
 use crate::outbox::sqlite;
@@ -242,6 +243,6 @@ fn in_outbox<T>(
     work: impl FnOnce(&mut Connection) -> rusqlite::Result<T>,
 ) -> Result<T, Refusal> {
     let path = sqlite::own_path(&operator.settings.agent.state_dir);
-    let mut outbox = db::open(&path, purpose)?;
+    let mut outbox = OUTBOX.open(&path, purpose)?;
     work(&mut outbox).map_err(|error| DbError::new(&path, error).into())
 }

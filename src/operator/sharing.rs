@@ -12,6 +12,7 @@ use super::{Kind, Operator, Refusal, Request, words};
 use crate::clock;
 use crate::config::{Settings, SourceSettings};
 use crate::db::DbError;
+use crate::db::migrate::POSTGRES;
 use crate::inbox::{self, By, Filter};
 use crate::message::DestinationName;
 use crate::outbox::postgres::people::{Among, Reassigned, SharedRow, SharingAgent};
@@ -23,7 +24,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// After that they do not wait for it again at once: a page asks every few seconds.
 const PAUSE: Duration = Duration::from_secs(10);
 /// A million messages change hands in a few minutes.
-const LONG: Duration = Duration::from_secs(540);
+pub(super) const LONG: Duration = Duration::from_secs(540);
 /// So many messages are fetched at once.
 const FETCH_MAX: u32 = 10_000;
 /// The agent takes at least one of them over in this time.
@@ -287,7 +288,7 @@ impl Operator {
     }
 
     /// A connection to a shared outbox, with passwords, and the name that this agent has there.
-    fn connect(&self, name: &str) -> Result<(Server, String), Refusal> {
+    pub(super) fn connect(&self, name: &str) -> Result<(Server, String), Refusal> {
         // A command has to read the passwords for itself.
         let settings = match self.settings.with_secrets {
             true => self.settings.clone(),
@@ -314,15 +315,17 @@ impl Operator {
 pub(super) fn check(verdicts: &mut Verdicts, source: &SourceSettings) {
     let what = format!("source {}", source.name);
     let begun = clock::mono();
-    match Server::new(source).check() {
+    let mut server = Server::new(source);
+    match server.check().and_then(|warnings| Ok((warnings, server.format_version()?))) {
         Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
-        Ok(warnings) => {
+        Ok((warnings, version)) => {
             let ms = clock::mono().saturating_duration_since(begun).as_millis();
             verdicts.add(
                 Grade::Ok,
                 &what,
                 format!("{}: connected, with a transaction, in {ms} ms", source.url),
             );
+            verdicts.warn_if_outdated(&source.name, version, &POSTGRES);
             warnings.into_iter().for_each(|text| verdicts.add(Grade::Warning, &what, text));
         }
     }

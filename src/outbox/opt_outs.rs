@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 use rusqlite::Connection;
 
 use crate::clock;
-use crate::db::{self, DbError, FilePlace, Use};
+use crate::db::migrate::OUTBOX;
+use crate::db::{DbError, FilePlace, Use};
 use crate::policy::consent::{OptOut, OptOuts};
 
 /// A look into the file counts as current for this long.
@@ -82,7 +83,7 @@ impl OptOutList {
         let reader = match &mut *read {
             Some(reader) => reader,
             None => {
-                let connection = db::open(&self.path, Use::Reading)?;
+                let connection = OUTBOX.open(&self.path, Use::Reading)?;
                 self.place.get_or_init(|| FilePlace::of(&self.path));
                 read.insert(Reader { connection, version: -1, whole: Whole::default() })
             }
@@ -159,7 +160,7 @@ mod tests {
         let path = folder.path().join("outbox.db");
         let schema = [db::schema("outbox"), db::schema("opt-outs")].concat();
         let program = db::create(&path, &schema).expect("made");
-        let connection = db::open(&path, Use::Reading).expect("opens");
+        let connection = OUTBOX.open(&path, Use::Reading).expect("opens");
         let mut reader = Reader { connection, version: -1, whole: Whole::default() };
         for (change, listed) in [
             ("INSERT INTO suppress (recipient) VALUES ('a')", "a"),

@@ -17,6 +17,7 @@ use self::watch::Watch;
 use super::waker::Waker;
 use super::{Look, OWN, Outbox, Place, Row, Source, Taken, Wanted};
 use crate::clock::wall_ms;
+use crate::db::migrate::OUTBOX;
 use crate::db::{self, DbError, FilePlace, Use};
 use crate::inbox::{InitialStatus, StatusChange};
 use crate::message::{Class, DestinationName, Message, MessageId};
@@ -67,7 +68,7 @@ impl SqliteOutbox {
             let in_place = self.place.as_ref().map_or(Ok(()), FilePlace::check);
             in_place.map_err(|why| DbError::unusable(path, why))?;
             let purpose = if self.is_own() { Use::Own } else { Use::Application };
-            let connection = db::open(path, purpose)?;
+            let connection = OUTBOX.open(path, purpose)?;
             check_owner(&connection, &self.source, &self.agent)?;
             keep_log_short(&connection).map_err(|error| DbError::new(path, error))?;
             self.place = self.is_own().then(|| FilePlace::of(path));
@@ -126,6 +127,7 @@ impl Outbox for SqliteOutbox {
             if meta(&tx, "served_by")? != Some(agent) {
                 return Err(db::other("another agent has just taken it over"));
             }
+            OUTBOX.version(&tx)?;
             mark_published(&tx, taken)?;
             write_changes(&tx, changes)?;
             let rows = if most > 0 { claim(&tx, most)? } else { Vec::new() };
@@ -361,6 +363,7 @@ pub fn install(path: &Path, name: &str, agent: &str) -> Result<String, DbError> 
         if !is_there {
             tx.execute_batch(db::schema("outbox"))?;
         }
+        OUTBOX.version(&tx)?;
         if meta(&tx, "served_by")?.is_none() {
             bind(&tx, name, agent)?;
         }
@@ -377,6 +380,11 @@ pub fn install(path: &Path, name: &str, agent: &str) -> Result<String, DbError> 
         )),
         (_, served_by) => Ok(served_by.unwrap_or_default()),
     }
+}
+
+/// The format version of an outbox file.
+pub(crate) fn format_version(path: &Path) -> Result<u32, DbError> {
+    OUTBOX.check(&db::open(path, Use::Application)?, path)
 }
 
 /// Where `outbox.db` lies.

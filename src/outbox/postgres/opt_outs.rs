@@ -5,7 +5,8 @@ use rusqlite::{Connection, OptionalExtension};
 use tokio_postgres::types::Type;
 
 use super::{BEGIN, PostgresOutbox, Server};
-use crate::db::{self, DbError, Use};
+use crate::db::migrate::OUTBOX;
+use crate::db::{DbError, Use};
 use crate::outbox::suppress;
 use crate::policy::consent::OptOut;
 
@@ -50,7 +51,7 @@ impl Server {
 impl PostgresOutbox {
     /// Writes what is new there into this agent's list. Doing it twice is safe.
     pub(super) fn follow_opt_outs(&mut self, (server, last): LastRow) -> Result<(), DbError> {
-        let mut own = db::open(&self.own, Use::Own)?;
+        let mut own = OUTBOX.open(&self.own, Use::Own)?;
         let key = format!("opt_outs of {}", self.server.settings.name);
         let wrong = |error| DbError::new(&self.own, error);
         let known: Option<String> = own

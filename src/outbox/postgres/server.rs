@@ -1,7 +1,7 @@
 //! The connection to a PostgreSQL server. Gives up on one that does not answer, and connects anew after every error.
 
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::runtime::{Builder, Runtime};
 use tokio_postgres::config::SslMode;
@@ -10,12 +10,17 @@ use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Config, NoTls, Row};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
+use crate::clock;
 use crate::config::SourceSettings;
 use crate::db::DbError;
+use crate::db::migrate::POSTGRES;
 use crate::vendor::client::{tls, tls_reason};
 
 /// Longest time of one piece of work, with connecting.
 const PATIENCE: Duration = Duration::from_secs(15);
+
+/// How often an open connection checks whether the schema has been migrated.
+const VERSION_EVERY: Duration = Duration::from_secs(1);
 
 /// A server, connected or not.
 pub struct Server {
@@ -23,6 +28,9 @@ pub struct Server {
     pub(super) patience: Duration,
     runtime: Option<Runtime>,
     client: Option<Client>,
+    /// The format version, as of the last successful check.
+    version: u32,
+    next_version_check: Instant,
 }
 
 impl Drop for Server {
@@ -37,7 +45,14 @@ impl Drop for Server {
 impl Server {
     /// Connects to nothing yet.
     pub fn new(settings: &SourceSettings) -> Self {
-        Self { settings: settings.clone(), patience: PATIENCE, runtime: None, client: None }
+        Self {
+            settings: settings.clone(),
+            patience: PATIENCE,
+            runtime: None,
+            client: None,
+            version: 0,
+            next_version_check: clock::mono(),
+        }
     }
 
     /// The same for somebody who does not wait so long.
@@ -77,11 +92,17 @@ impl Server {
                 .map_err(|error| self.error(error.to_string()))?,
         };
         let (settings, patience) = (&self.settings, self.patience);
+        let checks_version = known.is_none() || self.next_version_check <= clock::mono();
         let work = async {
             let client = match known {
                 Some(client) => client,
                 None => connect(settings).await?,
             };
+            if checks_version {
+                let stored = stored_version(&client).await.map_err(|error| in_words(&error))?;
+                self.version = POSTGRES.supported(stored.as_deref())?;
+                self.next_version_check = clock::mono() + VERSION_EVERY;
+            }
             let done = work(&client).await.map_err(|error| in_words(&error))?;
             Ok::<_, String>((done, client))
         };
@@ -98,10 +119,28 @@ impl Server {
         }
     }
 
+    /// The format version of the shared outbox.
+    pub(crate) fn format_version(&mut self) -> Result<u32, DbError> {
+        self.next_version_check = clock::mono();
+        self.ask("SELECT FROM onceward.server", &[])?; // fails if there is no outbox at all
+        Ok(self.version)
+    }
+
     /// An error with the server's name.
     pub(super) fn error(&self, what: impl Into<String>) -> DbError {
         DbError::unusable(Path::new(&self.settings.url), what)
     }
+}
+
+async fn stored_version(client: &Client) -> Result<Option<String>, tokio_postgres::Error> {
+    let is_first = "SELECT pg_catalog.to_regclass('onceward.schema_version') IS NULL";
+    if client.query_typed_one(is_first, &[]).await?.try_get(0)? {
+        return Ok(Some("1".into()));
+    }
+    client
+        .query_typed_one("SELECT pg_catalog.max(version)::text FROM onceward.schema_version", &[])
+        .await?
+        .try_get(0)
 }
 
 async fn connect(settings: &SourceSettings) -> Result<Client, String> {

@@ -5,7 +5,8 @@ use std::path::Path;
 use rusqlite::params;
 
 use super::{MESSAGE, bind, meta, read};
-use crate::db::{self, DbError, Use};
+use crate::db::migrate::OUTBOX;
+use crate::db::{DbError, Use};
 use crate::inbox::InitialStatus;
 use crate::lifecycle::Status;
 use crate::outbox::{Place, Row, Source};
@@ -15,7 +16,7 @@ pub const MAY_BE_SENT: &str = "ADOPTED: another agent, or an earlier state of th
 
 /// The agent that a file belongs to, if it belongs to one.
 pub fn served_by(source: &Source) -> Result<Option<String>, DbError> {
-    let outbox = db::open(&source.path, Use::Application)?;
+    let outbox = OUTBOX.open(&source.path, Use::Application)?;
     let found = meta(&outbox, "name").and_then(|name| Ok((name, meta(&outbox, "served_by")?)));
     match found.map_err(|error| DbError::new(&source.path, error))? {
         (Some(name), _) if name != source.name => {
@@ -27,7 +28,7 @@ pub fn served_by(source: &Source) -> Result<Option<String>, DbError> {
 
 /// The next rows after that one, each with the state in which it begins here: as the outbox knows it, or HELD.
 pub fn rows_after(path: &Path, id: i64, most: u32) -> Result<Vec<(Row, InitialStatus)>, DbError> {
-    let outbox = db::open(path, Use::Application)?;
+    let outbox = OUTBOX.open(path, Use::Application)?;
     let rows = || -> rusqlite::Result<_> {
         outbox
             .prepare(&format!(
@@ -47,6 +48,6 @@ pub fn rows_after(path: &Path, id: i64, most: u32) -> Result<Vec<(Row, InitialSt
 
 /// From now on the file belongs to this agent, and no other one claims anything there.
 pub fn take(source: &Source, agent: &str) -> Result<(), DbError> {
-    let outbox = db::open(&source.path, Use::Application)?;
+    let outbox = OUTBOX.open(&source.path, Use::Application)?;
     bind(&outbox, &source.name, agent).map_err(|error| DbError::new(&source.path, error))
 }

@@ -7,6 +7,7 @@ use rusqlite::types::Value;
 use rusqlite::{Connection, params_from_iter};
 
 use super::{MESSAGE, read};
+use crate::db::migrate::OUTBOX;
 use crate::db::{self, DbError, Use};
 use crate::inbox::Filter;
 use crate::outbox::{Place, Row};
@@ -78,7 +79,7 @@ fn look<T>(
     work: impl FnOnce(&Connection) -> rusqlite::Result<T>,
 ) -> Result<T, DbError> {
     // Whoever opens a file whose program has died in a transaction must be able to take that back.
-    let outbox = db::open(path, Use::Application)?;
+    let outbox = OUTBOX.open(path, Use::Application)?;
     let done = outbox.busy_timeout(patience).and_then(|()| work(&outbox));
     done.map_err(|error| DbError::new(path, error))
 }
