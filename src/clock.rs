@@ -55,13 +55,36 @@ pub fn mono() -> Instant {
     if let Some(mono) = simulated::mono() {
         return mono;
     }
+    let (begin, at_begin) = begin();
+    begin + since_boot().saturating_sub(at_begin) + skipped()
+}
+
+/// A moment of [`mono`] in milliseconds since boot. Unlike an `Instant`, it can be stored and compared after a restart of the agent,
+/// as long as the [`boot_id`] is the same.
+pub(crate) fn uptime_ms(moment: Instant) -> i64 {
+    let (begin, at_begin) = begin();
+    ms((at_begin + moment.saturating_duration_since(begin))
+        .saturating_sub(begin.saturating_duration_since(moment)))
+}
+
+/// Identifies this boot of this machine. If the system does not tell, it identifies this process.
+pub(crate) fn boot_id() -> &'static str {
+    static ID: OnceLock<String> = OnceLock::new();
+    ID.get_or_init(|| match std::fs::read_to_string("/proc/sys/kernel/random/boot_id") {
+        Ok(id) if !id.trim().is_empty() && from_a_test("ONCEWARD_REBOOTED_FILE") == 0 => id.trim().to_owned(),
+        _ => format!("{}-{}", std::process::id(), since_boot().as_nanos()),
+    })
+}
+
+/// One moment, as an `Instant` and as time since boot.
+fn begin() -> (Instant, Duration) {
     static BEGIN: OnceLock<(Instant, Duration)> = OnceLock::new();
-    let since_boot = || {
-        let time = clock_gettime(ClockId::Boottime);
-        Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec as u32)
-    };
-    let (begin, at_begin) = BEGIN.get_or_init(|| (Instant::now(), since_boot()));
-    *begin + since_boot().saturating_sub(*at_begin) + skipped()
+    *BEGIN.get_or_init(|| (Instant::now(), since_boot()))
+}
+
+fn since_boot() -> Duration {
+    let time = clock_gettime(ClockId::Boottime);
+    Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec as u32)
 }
 
 /// The time of day, for decisions.

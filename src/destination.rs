@@ -8,8 +8,10 @@ use std::time::{Duration, Instant};
 
 use self::breaker::{BreakerState, CircuitBreaker, Pauses};
 use self::polls::Polls;
+use crate::clock;
 use crate::config::{DestinationSettings, Rate};
 use crate::message::{DestinationName, NotSentKind, Outcome};
+use crate::policy::idempotency::Receiver;
 
 /// Pauses while a destination cannot be reached. A link that is back is used within a minute.
 const UNREACHABLE: Pauses = (Duration::from_secs(1), Duration::from_secs(60));
@@ -58,6 +60,7 @@ pub struct Destination {
     /// Kinds whose last outcome was unknown; the one that was tried last is the last. Nearly always empty.
     kinds: Vec<Kind>,
     polls: Polls,
+    pub(crate) receiver: Receiver,
 }
 
 /// A kind of message whose last outcome was unknown.
@@ -120,6 +123,7 @@ impl Destination {
             unknown_in_a_row: 0,
             kinds: Vec::new(),
             polls: Polls::new(settings, now),
+            receiver: Receiver::new(settings, clock::boot_id()),
         }
     }
 

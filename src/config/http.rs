@@ -23,6 +23,8 @@ pub struct HttpSettings {
     pub reference_bytes_max: usize,
     /// Set only if the receiver drops repeats by it; empty = none.
     pub idempotency_header: String,
+    /// How long after the first attempt an unknown outcome may be retried with the same key.
+    pub idempotency_window: Duration,
     /// Of the body.
     pub content_type: String,
     /// Without it the payload is sent as it is.
@@ -82,6 +84,7 @@ impl HttpSettings {
             reference_header: section.get("reference_header", "'X-Reference'", header_name_or_none),
             reference_bytes_max: section.get("reference_bytes_max", "32", whole(30, 1_000)) as usize,
             idempotency_header: section.get("idempotency_header", "''", header_name_or_none),
+            idempotency_window: section.get("idempotency_window", "'5m'", duration("1s", "30d")),
             headers: headers(&section.table("headers"), secrets),
             accepted: Match::read(section, "accepted", "['2xx']"),
             rejected: Match::read(section, "rejected", "[400, 404, 422]"),

@@ -28,6 +28,7 @@ use crate::message::{Message, MessageId, Sending};
 use crate::outbox::opt_outs::OptOutList;
 use crate::outbox::waker::Wakers;
 use crate::policy::Policy;
+use crate::policy::idempotency;
 use crate::vendor::Vendor;
 
 /// A turn takes no more events than this, and goes on no longer than [`TURN_MAX`]. The rest follows in the next one.
@@ -226,6 +227,9 @@ impl Dispatcher {
         for event in kept.chain(arrived) {
             planner.apply(event, plan)?;
         }
+        if housekeeping {
+            turn.stop_overdue_retries(clock::uptime_ms(mono), EXPIRED_MAX)?;
+        }
         if housekeeping && now.trusted {
             turn.expire(EXPIRED_MAX)?;
             planner.record(|turn| turn.age(&self.retention, false).map(|aged| aged.more))?;
@@ -342,6 +346,9 @@ fn clean_up(inbox: &mut Inbox, settings: &Settings, now_ms: i64, policy: &Policy
         settings.destinations.iter().map(|destination| destination.name.as_str()).collect();
     let turn = inbox.begin(now_ms, &policy.day(now_ms))?;
     let lost = turn.recover()?;
+    let scope = |destination| idempotency::Receiver::new(destination, clock::boot_id()).scope;
+    let scopes: Vec<i64> = settings.destinations.iter().map(scope).collect();
+    turn.stop_retries_outside(settings.with_secrets.then_some(&scopes))?;
     turn.forget_waits()?;
     turn.park_removed(&names)?;
     let closed = turn.closed()?;

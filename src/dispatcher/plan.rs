@@ -1,7 +1,7 @@
 //! What one turn writes and decides. Everything here counts only after the commit.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::{Event, FinishedRequest, Job, Rules, SourcePermission, Workers};
 use crate::clock::{self, Now};
@@ -12,6 +12,7 @@ use crate::inbox::{DestinationState, NextStatus, Turn, Waiting};
 use crate::lifecycle::Status;
 use crate::message::{Message, MessageId, NotSentKind, Outcome};
 use crate::policy::consent::OptOuts;
+use crate::policy::idempotency::{Moment, NoRetry};
 use crate::policy::retry;
 use crate::policy::{Stage, Verdict};
 use crate::reports::LookedUp;
@@ -43,7 +44,7 @@ pub(super) struct Plan {
 pub(super) struct Claim {
     pub(super) destination: usize,
     pub(super) waiting: Waiting,
-    /// Its shared outbox may give it to another agent some time after this.
+    /// The end of the lease from its shared outbox, or of its idempotency window.
     pub(super) begin_before: Option<Instant>,
 }
 
@@ -101,8 +102,30 @@ impl Planner<'_> {
             true if destination.is_unclear() => Unknown::AgainForFree,
             true => Unknown::Again,
         };
-        let next = next_status(&reply.outcome, unknown, done.attempt, &self.rules.retry, self.now.ms);
+        if unknown != Unknown::Error && matches!(reply.outcome, Outcome::Unknown { .. }) {
+            let elapsed = self.mono.saturating_duration_since(done.began);
+            self.turn.add_doubt(done.id, destination.receiver.doubt(elapsed, self.moment()))?;
+        }
+        let mut next = next_status(&reply.outcome, unknown, done.attempt, &self.rules.retry, self.now.ms);
+        if next.status == Status::Pending
+            && let Some(window) = self.retry_window(done.id, destination)?
+        {
+            next = within_window(next, &reply.outcome, window, self.now.ms);
+        }
         self.record(|turn| turn.finish(&destination.name, done.id, &done.finished, &next))
+    }
+
+    /// For a message in doubt: the time left to retry it at this destination.
+    fn retry_window(
+        &self,
+        id: i64,
+        destination: &Destination,
+    ) -> rusqlite::Result<Option<Result<Duration, NoRetry>>> {
+        Ok(self.turn.doubt(id)?.map(|doubt| destination.receiver.time_left(doubt, self.moment())))
+    }
+
+    fn moment(&self) -> Moment {
+        Moment { uptime_ms: clock::uptime_ms(self.mono), wall_ms: self.now.ms }
     }
 
     /// Claims the next messages of a destination for its free workers.
@@ -140,6 +163,14 @@ impl Planner<'_> {
                     self.turn.postpone(waiting.id, self.now.ms + NOT_OURS_MS, &reason)?;
                     continue;
                 }
+                let window_end = match self.retry_window(waiting.id, destination)?.transpose() {
+                    Ok(left) => left.map(|left| self.mono + left),
+                    Err(cause) => {
+                        self.turn.stop_retries(waiting.id, Status::Pending, Some(&cause.to_string()))?;
+                        continue;
+                    }
+                };
+                let begin_before = begin_before.into_iter().chain(window_end).min();
                 match self.judge(&waiting.message, destination) {
                     Verdict::Go(_) => {
                         if self.turn.claim(waiting.id)? {
@@ -282,6 +313,24 @@ fn next_status(
             | NotSentKind::Denied
             | NotSentKind::Refused => keeps_its_place,
         },
+    }
+}
+
+/// Fits the retry of a message in doubt into its idempotency window, or gives up.
+fn within_window(
+    retry: NextStatus,
+    outcome: &Outcome,
+    window: Result<Duration, NoRetry>,
+    now_ms: i64,
+) -> NextStatus {
+    let is_refusal =
+        matches!(outcome, Outcome::NotSent { kind: NotSentKind::Refused | NotSentKind::Denied, .. });
+    match window {
+        Ok(left) if !is_refusal => {
+            let latest_ms = now_ms + clock::ms(left / 2);
+            NextStatus { due_ms: retry.due_ms.map(|due_ms| due_ms.min(latest_ms)), ..retry }
+        }
+        _ => NextStatus { status: Status::Error, due_ms: Some(now_ms), counts: true },
     }
 }
 

@@ -111,7 +111,12 @@ impl Turn<'_> {
         else {
             return Ok(false);
         };
-        let status = or_as_reported(next.status, delivery);
+        let mut status = or_as_reported(next.status, delivery);
+        let mut reason = columns.reason.map(str::to_owned);
+        // Whatever stopped this request says nothing about an earlier one with an unknown outcome.
+        if status != Status::Pending && self.remove_doubt(id)? && status != Status::Sent {
+            (status, reason) = (Status::Error, Some(super::doubt::reason(columns.reason)));
+        }
         let finishes = status.is_finished() || status.needs_a_person();
         self.prepare_cached(
             "UPDATE inbox SET status = ?2, reason = ?3, vendor_code = coalesce(?4, vendor_code), vendor_ref = coalesce(?5, vendor_ref),
@@ -121,7 +126,7 @@ impl Turn<'_> {
         .execute(params![
             id,
             status,
-            columns.reason,
+            reason,
             columns.code,
             columns.vendor_ref,
             next.due_ms,

@@ -9,6 +9,7 @@ mod changes;
 mod claim;
 pub(crate) mod counters;
 mod destinations;
+mod doubt;
 mod identity;
 pub mod ledger;
 mod list;
@@ -37,6 +38,7 @@ pub use self::changes::{
 pub use self::claim::{NextStatus, Waiting, next_due_ms};
 pub use self::counters::taken_over;
 pub use self::destinations::DestinationState;
+pub(crate) use self::doubt::is_in_doubt;
 pub use self::identity::{
     Witness, agent_id, mark_as_copy, needs_adopt, new_agent_id, path, set_agent_id, witness_dir,
 };
@@ -246,12 +248,17 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Moves a message from one state to another; false if it is not in that state any more.
+    /// Moves a message from one state to another; false if it is not in that state any more. A message in doubt can only become SENT or
+    /// ERROR: any other move makes it ERROR, and returns false.
     pub fn move_on(&self, id: i64, from: Status, to: Status, reason: Option<&str>) -> rusqlite::Result<bool> {
+        if !matches!(to, Status::Sent | Status::Error) && !from.is_finished() && self.doubt(id)?.is_some() {
+            return self.stop_retries(id, from, reason).map(|()| false);
+        }
         let moved = self
             .prepare_cached("UPDATE inbox SET status = ?3, reason = ?4, change = ?5, updated_at_ms = ?6 WHERE id = ?1 AND status = ?2")?
             .execute(params![id, from, to, reason, self.next_change(), self.now_ms])?;
         if moved == 1 && (from.is_finished() || to.is_finished()) {
+            self.remove_doubt(id)?;
             let destination = self
                 .prepare_cached("SELECT destination FROM inbox WHERE id = ?1")?
                 .query_row([id], |row| row.get(0))?;

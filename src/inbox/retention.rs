@@ -142,6 +142,7 @@ impl Turn<'_> {
             .query_row([id], |row| row.get(0))
             .optional()?;
         let Some(message_id) = message_id else { return Ok(false) };
+        self.remove_doubt(id)?;
         self.prepare_cached("DELETE FROM attempt WHERE message = ?1")?.execute([id])?;
         self.prepare_cached("DELETE FROM report WHERE message_id = ?1")?.execute([&message_id])?;
         self.prepare_cached("DELETE FROM audit WHERE target = ?1")?.execute([&message_id])?;

@@ -108,19 +108,23 @@ impl Changes<'_> {
         let (changed, late) = self.operator.write(move |turn| {
             let mut late = Vec::new();
             for one in &moves {
-                if !turn.change(one, &by)? {
-                    late.push(one.message_id.clone());
+                let was_in_doubt = turn.doubt(one.id)?.is_some();
+                if turn.change(one, &by)? {
+                    continue;
                 }
+                let why = if was_in_doubt && turn.doubt(one.id)?.is_none() {
+                    turn.audit(&by, one.message_id.as_str(), Some(one.from.as_str()), Some(Status::Error.as_str()))?;
+                    "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`"
+                } else {
+                    "its state has just changed. Look at it, then try again"
+                };
+                late.push((one.message_id.clone(), why));
             }
             Ok((moves.len() - late.len(), late))
         })?;
         done.changed += changed as u32;
-        for message_id in late {
-            done.refuse(
-                message_id.as_str(),
-                false,
-                "its state has just changed. Look at it, then try again".into(),
-            );
+        for (message_id, why) in late {
+            done.refuse(message_id.as_str(), false, why.into());
         }
         Ok(())
     }

@@ -30,7 +30,16 @@ impl Telling<'_> {
         let record = self.record;
         let at = self.obstacles.time(record.updated_at_ms);
         let why = words::reason(record.reason.as_deref().unwrap_or("no reason given"));
+        let is_in_doubt = inbox::is_in_doubt(self.reader, record.id)?;
+        let doubt = "It may have been sent: an earlier request had an unknown outcome.";
         Ok(match record.status {
+            Status::Pending if is_in_doubt => (
+                format!("{doubt} It is retried with the same idempotency key, and becomes ERROR unless a retry is accepted in time."),
+                self.waits_for()?,
+            ),
+            status if is_in_doubt && !matches!(status, Status::Sending | Status::Sent | Status::Error) => {
+                (format!("{doubt} It became {status} at {at}: {why}."), String::new())
+            }
             Status::Pending => (self.tried(), self.waits_for()?),
             Status::Sending if self.operator.dispatcher.is_none() => (
                 "It was being sent when the agent stopped.".into(),

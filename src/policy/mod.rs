@@ -4,6 +4,7 @@
 pub mod consent;
 pub mod environment;
 pub mod fingerprint;
+pub(crate) mod idempotency;
 pub mod number;
 pub mod retry;
 pub mod route;

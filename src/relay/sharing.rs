@@ -117,6 +117,8 @@ impl Relay {
         if inbox::is_sending_from(&self.inbox, &source).map_err(wrong)? {
             return Ok(SOON);
         }
+        let name = source.clone();
+        self.write(move |turn| turn.stop_retries_from(&name))?;
         let mut runs = self.sharing.as_ref().map(|state| state.runs.clone()).unwrap_or_default();
         if runs.is_empty() {
             runs = self.write(|turn| turn.begin_run())?;

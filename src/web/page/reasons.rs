@@ -12,6 +12,7 @@ type Row = (&'static str, &'static str, &'static str);
 const CODES: &[Row] = &[
     ("AGENT_DIED", "Onceward stopped while it was being sent", "발송하는 동안 프로그램이 멈췄습니다"),
     ("INTERNAL", "Onceward failed while it was being sent", "발송하는 동안 프로그램 오류가 났습니다"),
+    ("IN_DOUBT", "The vendor never confirmed it", "발송 업체의 접수 여부를 확인하지 못했습니다"),
     ("CLAIM_FAILED", "The server could not write to its disk", "서버의 디스크에 기록하지 못했습니다"),
     ("ADOPTED", "Another copy of this server may have sent it", "다른 서버에서 이미 보냈을 수 있습니다"),
     ("OTHER_CONTENT", "The same key came before with another text", "같은 키가 다른 내용으로 이미 있습니다"),

@@ -1,0 +1,20 @@
+//! Ways to send twice or to fail silently that lie next to the failure table, each tried on the real program.
+
+#[path = "../support/mod.rs"]
+mod support;
+
+mod doubt;
+
+use support::World;
+
+/// Runs a command that must succeed, and returns its output.
+#[track_caller]
+fn run(world: &World, arguments: &[&str]) -> String {
+    let done = world.command(arguments);
+    assert_eq!(done.code, 0, "{arguments:?}: {}", done.text());
+    done.out
+}
+
+fn reason(world: &World, id: &str) -> String {
+    world.ask("inbox", &format!("SELECT reason FROM inbox WHERE message_id = '{id}'")).unwrap_or_default()
+}
