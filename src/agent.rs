@@ -14,7 +14,7 @@ use crate::config::Settings;
 use crate::db::migrate::OUTBOX;
 use crate::db::{self, DbError, Use};
 use crate::dispatcher::{Dispatcher, Event, Rules, ToDispatcher, Workers};
-use crate::inbox::{self, Inbox, Witness};
+use crate::inbox::{Inbox, Witness};
 use crate::lock::{Lock, LockError};
 use crate::outbox::opt_outs::OptOutList;
 use crate::outbox::sqlite;
@@ -152,8 +152,7 @@ impl Agent {
 fn open_and_migrate(state_dir: &Path) -> Result<Inbox, StartError> {
     let outbox_path = sqlite::own_path(state_dir);
     let mut outbox = OUTBOX.open(&outbox_path, Use::Application)?;
-    let inbox =
-        Inbox::open(&inbox::path(state_dir)).inspect_err(|_| db::skip_checkpoint_on_close(&outbox))?;
+    let inbox = Inbox::open_at_start(state_dir).inspect_err(|_| db::skip_checkpoint_on_close(&outbox))?;
     match OUTBOX.migrate(&mut outbox, &outbox_path) {
         // The relay works with every version, so a producer's long transaction need not keep the agent down.
         Err(error @ DbError::Locked { .. }) => log::warn!("{error}. Run `onceward migrate outbox` later"),

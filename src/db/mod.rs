@@ -207,6 +207,19 @@ pub fn begin_new_log(connection: &Connection) -> rusqlite::Result<()> {
     Ok(())
 }
 
+/// Like [`begin_new_log`], but fails at once instead of waiting for a reader or writer.
+pub(crate) fn try_truncate_wal(connection: &Connection) -> rusqlite::Result<()> {
+    connection.busy_timeout(Duration::ZERO)?;
+    let truncated = begin_new_log(connection);
+    connection.busy_timeout(BUSY_TIMEOUT)?;
+    truncated
+}
+
+/// Whether an error only means that another connection holds a lock.
+pub(crate) fn is_busy(error: &rusqlite::Error) -> bool {
+    matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked))
+}
+
 /// Leaves the file and its WAL untouched when this connection closes.
 pub(crate) fn skip_checkpoint_on_close(connection: &Connection) {
     let _ = connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true);

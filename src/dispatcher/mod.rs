@@ -20,7 +20,7 @@ use self::plan::{Claim, Plan, Planner};
 use self::trouble::{Trouble, UncertainCommit};
 use crate::clock::{self, Now};
 use crate::config::{RetentionSettings, RetrySettings, Settings};
-use crate::db::DbError;
+use crate::db::{self, DbError};
 use crate::destination::{Destination, Permit};
 use crate::disk;
 use crate::inbox::{self, DestinationState, Inbox};
@@ -153,7 +153,7 @@ impl Dispatcher {
             let wait = self.next_turn.saturating_duration_since(clock::mono());
             let first = self.events.recv_timeout(wait).ok();
             if self.turn(first) {
-                return;
+                return self.inbox.close(&self.state_dir);
             }
         }
     }
@@ -183,6 +183,9 @@ impl Dispatcher {
         match self.try_turn(&mut plan, &mut arrived, mono) {
             Ok(()) => self.committed(plan, arrived, mono),
             Err(error) => {
+                if db::is_about_the_file(&error) && !db::is_busy(&error) {
+                    self.inbox.distrust_wal();
+                }
                 let claims = plan.claims.iter().map(|claim| claim.waiting.id).collect();
                 let uncertain = UncertainCommit { turn: self.inbox.last_turn() + 1, claims };
                 let why = DbError::new(self.inbox.path(), error).to_string();

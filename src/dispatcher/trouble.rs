@@ -69,14 +69,14 @@ impl Dispatcher {
         }
     }
 
-    /// Opens the file anew, with a new log. Its turn number tells whether the commit had landed after all. Then the claims of
+    /// Opens the file anew. Its turn number tells whether the commit had landed after all. Then the claims of
     /// that turn are taken back, since nobody has sent them; its outcomes are there, and writing them again changes nothing.
     pub(super) fn recover(&mut self) -> Result<(), String> {
         let path = self.inbox.path().to_owned();
         self.inbox.check_place().map_err(|why| DbError::unusable(&path, why).to_string())?;
         let Some(trouble) = &mut self.trouble else { return Ok(()) };
         let mut reopen = || -> Result<(), DbError> {
-            self.inbox.reopen()?;
+            self.inbox.reconnect()?;
             let landed =
                 trouble.uncertain.as_ref().filter(|uncertain| self.inbox.last_turn() >= uncertain.turn);
             if let Some(uncertain) = landed {
@@ -86,7 +86,9 @@ impl Dispatcher {
                     turn.take_back(&uncertain.claims)?;
                     turn.commit()
                 };
-                take_back(&mut self.inbox).map_err(|error| DbError::new(&path, error))?;
+                take_back(&mut self.inbox)
+                    .inspect_err(|_| self.inbox.distrust_wal())
+                    .map_err(|error| DbError::new(&path, error))?;
             }
             Ok(())
         };

@@ -7,6 +7,7 @@ mod adopt;
 mod alerts;
 mod changes;
 mod claim;
+mod clean_stop;
 pub(crate) mod counters;
 mod destinations;
 mod doubt;
@@ -72,6 +73,8 @@ pub struct Inbox {
     last: Numbers,
     /// None where nobody compares: in tests, and until an agent starts.
     witness: Option<Witness>,
+    /// A sync of the WAL may have failed, so later commits are not durable until the WAL is truncated. See [`db::begin_new_log`].
+    wal_in_doubt: bool,
 }
 
 /// A turn is written only on top of the one before it.
@@ -92,6 +95,8 @@ impl Inbox {
     /// Opens an existing inbox for writing, and migrates it to the current format.
     pub fn open(path: &Path) -> Result<Self, DbError> {
         let mut inbox = Self::open_as_it_is(path)?;
+        // Before our first write: no reader can keep an empty WAL from being truncated.
+        inbox.wal_in_doubt = db::try_truncate_wal(&inbox.connection).is_err();
         INBOX.migrate(&mut inbox.connection, path)?;
         Ok(inbox)
     }
@@ -103,18 +108,37 @@ impl Inbox {
                 Ok(Numbers { turn: row.get(0)?, change: row.get(1)? })
             })
             .map_err(|error| DbError::new(path, error))?;
-        Ok(Self { path: path.to_owned(), connection, place: FilePlace::of(path), last, witness: None })
+        Ok(Self {
+            path: path.to_owned(),
+            connection,
+            place: FilePlace::of(path),
+            last,
+            witness: None,
+            wal_in_doubt: true,
+        })
     }
 
-    /// Opens the file anew, with a new log: at a start, and after a commit that reported an error and may be in the file all the
-    /// same.
+    /// Opens the file anew and truncates its WAL: after a commit that reported an error and may be in the file all the same.
     pub fn reopen(&mut self) -> Result<(), DbError> {
+        self.distrust_wal();
+        self.reconnect()
+    }
+
+    /// A write has failed in a way that may have left a hole in the WAL.
+    pub(crate) fn distrust_wal(&mut self) {
+        self.wal_in_doubt = true;
+    }
+
+    /// Opens the file anew. Waits for readers only if the WAL is in doubt.
+    pub(crate) fn reconnect(&mut self) -> Result<(), DbError> {
         let anew = Self::open_as_it_is(&self.path)?;
-        db::begin_new_log(&anew.connection).map_err(|error| DbError::new(&self.path, error))?;
+        if self.wal_in_doubt {
+            db::begin_new_log(&anew.connection).map_err(|error| DbError::new(&self.path, error))?;
+        }
         if !(self.last.turn..=self.last.turn + 1).contains(&anew.last.turn) {
             return Err(DbError::unusable(&self.path, ANOTHER_COPY));
         }
-        *self = Self { witness: self.witness.take(), ..anew };
+        *self = Self { witness: self.witness.take(), wal_in_doubt: false, ..anew };
         Ok(())
     }
 

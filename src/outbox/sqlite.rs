@@ -78,9 +78,7 @@ impl SqliteOutbox {
         let connection = self.connection.as_mut().expect("just opened");
         if self.has_old_log {
             // While a program reads in it, it goes on: taking over what is there is more urgent than waiting.
-            let _ = connection.busy_timeout(Duration::ZERO);
-            self.has_old_log = db::begin_new_log(connection).is_err();
-            let _ = connection.busy_timeout(db::BUSY_TIMEOUT);
+            self.has_old_log = db::try_truncate_wal(connection).is_err();
         }
         let done = work(connection);
         done.map_err(|error| {

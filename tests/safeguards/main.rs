@@ -4,6 +4,7 @@
 mod support;
 
 mod doubt;
+mod readers;
 
 use support::World;
 
