@@ -32,6 +32,7 @@ pub mod web;
 pub mod clock;
 pub mod db;
 pub mod disk;
+mod health;
 pub mod json;
 pub mod kill;
 pub mod lock;

@@ -15,6 +15,7 @@ use self::sharing::{Join, SharedState};
 use crate::clock;
 use crate::disk;
 use crate::dispatcher::{ToDispatcher, WriteError};
+use crate::health::{Health, Thread};
 use crate::inbox::{self, Arrival, InitialStatus, StatusChange, Turn};
 use crate::kill;
 use crate::message::{DestinationName, Message, MessageId};
@@ -81,6 +82,8 @@ pub struct Relay {
     up_to_date: Option<(i64, Instant)>,
     /// What people are told of the outbox: how it is, and why. None: nothing yet.
     shown: Option<(&'static str, Option<String>)>,
+    /// False if writing `shown` to the inbox failed and has to be repeated.
+    is_shown_stored: bool,
     failing_since: Option<Instant>,
     next_delete: Instant,
 }
@@ -106,6 +109,7 @@ impl Relay {
             changes_wait_since: None,
             up_to_date: None,
             shown: None,
+            is_shown_stored: false,
             failing_since: None,
             next_delete: clock::mono(),
         }
@@ -255,8 +259,10 @@ impl Relay {
     fn hand_over(&mut self, rows: Vec<Row>) -> Result<(), String> {
         let opt_outs = self.context.intake.opt_outs.current().map_err(|error| error.to_string())?;
         let places: Vec<Place> = rows.iter().map(|row| row.place).collect();
-        let arrivals: Vec<Arrival> =
-            rows.into_iter().map(|row| self.context.intake.judge(row, &opt_outs)).collect();
+        let arrivals: Vec<Arrival> = rows
+            .into_iter()
+            .map(|row| self.context.intake.judge(row, &opt_outs, &self.context.dispatcher.health))
+            .collect();
         let source = self.source.name.clone();
         let confirmed = self.sharing.as_ref().map(|sharing| sharing.confirmed.clone());
         let ids = self.write(move |turn| {
@@ -311,29 +317,39 @@ impl Relay {
     fn show(&mut self, state: &'static str, reason: Option<String>) {
         let new = Some((state, reason.clone()));
         let before = std::mem::replace(&mut self.shown, new.clone());
-        if before == new {
+        if before == new && self.is_shown_stored {
             return;
         }
         let name = self.source.name.clone();
         match (state, &reason) {
+            _ if before == new => {}
             ("OK", None) if before.is_some() => log::info!("source {name}: works again"),
             ("OK", None) => {}
             (_, reason) => log::warn!("source {name}: {}", reason.as_deref().unwrap_or(state)),
         }
-        let _ = self.context.dispatcher.write(move |turn| turn.show_source(&name, state, reason.as_deref()));
+        self.is_shown_stored =
+            self.write(move |turn| turn.show_source(&name, state, reason.as_deref())).is_ok();
     }
 }
 
 impl Intake {
     /// Finds the message's destination, and whether it can ever be sent.
-    fn judge(&self, row: Row, opt_outs: &OptOuts) -> Arrival {
+    fn judge(&self, row: Row, opt_outs: &OptOuts, health: &Health) -> Arrival {
         let mut message = row.message;
         if message.destination.as_str().is_empty()
             && let Some(destination) = route::destination(&self.routes, &message.kind)
         {
             message.destination = DestinationName::new(destination);
         }
-        let initial = row.initial.unwrap_or_else(|| self.initial_status(&message, opt_outs));
+        // A message that crashes its adapter must not keep the rest of the outbox back.
+        let initial = row
+            .initial
+            .or_else(|| health.guard(Thread::Relay, || self.initial_status(&message, opt_outs)))
+            .unwrap_or_else(|| {
+                InitialStatus::Park(
+                    "INTERNAL: validating this message crashed; please report this bug".into(),
+                )
+            });
         let initial = match (row.place, initial) {
             // The first row of its key may be gone: the program deleted it in time.
             (Place::Conflict(_), InitialStatus::Wait) => {
@@ -358,6 +374,7 @@ impl Intake {
         if let Verdict::Skip(reason) = self.policy.judge(message, Stage::TakeOver, clock::now()) {
             return InitialStatus::Skip(reason);
         }
+        let _ = kill::point("relay-before-prepare");
         match vendor.prepare(message) {
             Ok(_) => InitialStatus::Wait,
             Err(unfit) => InitialStatus::Park(unfit.reason),

@@ -2,7 +2,6 @@
 
 mod reports;
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -11,6 +10,7 @@ use crossbeam_channel::Receiver;
 pub use self::reports::Fetcher;
 use crate::clock;
 use crate::dispatcher::{Event, Job, ToDispatcher};
+use crate::health::Thread;
 use crate::kill;
 use crate::message::{Finished, Message, NotSentKind, NotSentProof, Outcome, Reply, Sending};
 use crate::outbox::opt_outs::OptOutList;
@@ -49,20 +49,21 @@ impl Worker {
         match job {
             // If it breaks off, `sending` is dropped, and reports "unknown".
             Job::Send(sending, message, begin_before) => {
-                without_panic(|| self.send(sending, &message, begin_before));
+                self.guard(|| self.send(sending, &message, begin_before));
             }
             Job::Probe => {
                 let broke_off = || Outcome::Unknown { code: None, reason: BROKE_OFF.into() };
-                let outcome = without_panic(|| self.probe()).unwrap_or_else(|| Err(broke_off()));
+                let outcome = self.guard(|| self.probe()).unwrap_or_else(|| Err(broke_off()));
                 self.dispatcher.send(Event::Probed { destination, outcome });
             }
             Job::FetchReports => {
-                let outcome = without_panic(|| self.reports.fetch(&*self.vendor, &self.dispatcher))
+                let outcome = self
+                    .guard(|| self.reports.fetch(&*self.vendor, &self.dispatcher))
                     .unwrap_or_else(|| Err(NoReports { reason: BROKE_OFF.into(), wait: None }));
                 self.dispatcher.send(Event::Fetched { destination, outcome });
             }
             Job::LookUp(id, message_id) => {
-                let answer = without_panic(|| self.vendor.look_up(&message_id)).flatten();
+                let answer = self.guard(|| self.vendor.look_up(&message_id)).flatten();
                 self.dispatcher.send(Event::LookedUp { destination, id, message_id, answer });
             }
         }
@@ -110,15 +111,11 @@ impl Worker {
         self.vendor.ready().map_err(|reply| reply.outcome)?;
         self.vendor.probe().map(drop).map_err(|reason| not_sent(NotSentKind::Unreachable, reason))
     }
-}
 
-/// Runs a job. None if it panics: a bug in one job must not end the worker.
-fn without_panic<T>(job: impl FnOnce() -> T) -> Option<T> {
-    let done = catch_unwind(AssertUnwindSafe(job));
-    if done.is_err() {
-        log::error!("a worker has crashed. This is a bug: please report it");
+    /// Runs a job. None if it panics: a bug in one job must not end the worker.
+    fn guard<T>(&self, job: impl FnOnce() -> T) -> Option<T> {
+        self.dispatcher.health.guard(Thread::Worker, job)
     }
-    done.ok()
 }
 
 fn not_sent(kind: NotSentKind, reason: String) -> Outcome {

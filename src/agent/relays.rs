@@ -11,6 +11,8 @@ use rusqlite::Connection;
 
 use super::{StartError, spawn};
 use crate::config::Settings;
+use crate::dispatcher::ToDispatcher;
+use crate::health::{CRASHED, Thread};
 use crate::inbox::{self, Inbox};
 use crate::outbox::sqlite::{self, SqliteOutbox};
 use crate::outbox::waker::{Waker, Wakers};
@@ -49,9 +51,10 @@ impl Relays {
 
     /// Runs until the other end of the channel is gone. Then each relay tells its outbox the last changes.
     pub(super) fn run(mut self, stop: &Receiver<()>) {
+        let health = self.context.dispatcher.health.clone();
         loop {
-            if let Err(error) = self.follow() {
-                log::error!("the relays cannot be started or stopped: {error}");
+            if let Some(Err(error)) = health.guard(Thread::Relay, || self.follow()) {
+                health.report(Thread::Relay, format!("relays cannot be started or stopped: {error}"));
             }
             if stop.recv_timeout(LOOK_EVERY) != Err(RecvTimeoutError::Timeout) {
                 return end(self.running);
@@ -73,7 +76,14 @@ impl Relays {
             if self.running.iter().all(|relay| relay.source != source) {
                 match self.start(source.clone(), &agent) {
                     Ok(relay) => self.running.push(relay),
-                    Err(error) => log::error!("source {}: its relay cannot start: {error}", source.name),
+                    Err(error) => {
+                        let dispatcher = &self.context.dispatcher;
+                        dispatcher.health.report(
+                            Thread::Relay,
+                            format!("cannot start for source {}: {error}", source.name),
+                        );
+                        show_failure(dispatcher, source.name, &error.to_string());
+                    }
                 }
             }
         }
@@ -116,9 +126,20 @@ impl Relays {
         let outbox = self.open(&source, agent, &waker)?;
         let inbox = Inbox::open_reader(&inbox::path(&self.state_dir))?;
         let relay = Relay::new(source.clone(), outbox, waker.clone(), inbox, self.context.clone());
-        let thread = spawn("relay", || relay.run())?;
+        let (dispatcher, name) = (self.context.dispatcher.clone(), source.name.clone());
+        let thread = spawn("relay", move || {
+            if dispatcher.health.guard(Thread::Relay, || relay.run()).is_none() {
+                show_failure(&dispatcher, name, CRASHED);
+            }
+        })?;
         Ok(Running { source, waker, thread })
     }
+}
+
+/// Marks a source as TROUBLE until a new relay has completed a round.
+fn show_failure(dispatcher: &ToDispatcher, source: String, cause: &str) {
+    let reason = format!("its relay failed: {cause}");
+    let _ = dispatcher.write(move |turn| turn.show_source(&source, "TROUBLE", Some(&reason)));
 }
 
 fn end(relays: Vec<Running>) {

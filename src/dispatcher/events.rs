@@ -9,6 +9,7 @@ use crossbeam_channel::Sender;
 use crossbeam_channel::TryRecvError;
 
 use crate::db;
+use crate::health::Health;
 use crate::inbox::Turn;
 use crate::message::{Finished, MessageId, Outcome};
 use crate::reports::LookedUp;
@@ -99,12 +100,13 @@ pub enum WriteError {
 #[derive(Clone)]
 pub struct ToDispatcher {
     pub(super) events: Sender<Event>,
+    pub(crate) health: Health,
     trouble: Arc<Mutex<Option<String>>>,
 }
 
 impl ToDispatcher {
     pub(super) fn new(events: Sender<Event>) -> Self {
-        Self { events, trouble: Arc::default() }
+        Self { events, health: Health::default(), trouble: Arc::default() }
     }
 
     /// Why `inbox.db` cannot be written now.

@@ -23,6 +23,7 @@ use crate::config::{RetentionSettings, RetrySettings, Settings};
 use crate::db::{self, DbError};
 use crate::destination::{Destination, Permit};
 use crate::disk;
+use crate::health::Thread;
 use crate::inbox::{self, DestinationState, Inbox};
 use crate::message::{Message, MessageId, Sending};
 use crate::outbox::opt_outs::OptOutList;
@@ -152,8 +153,14 @@ impl Dispatcher {
         loop {
             let wait = self.next_turn.saturating_duration_since(clock::mono());
             let first = self.events.recv_timeout(wait).ok();
-            if self.turn(first) {
-                return self.inbox.close(&self.state_dir);
+            match self.handle.health.clone().guard(Thread::Dispatcher, || self.turn(first)) {
+                Some(false) => {}
+                Some(true) => return self.inbox.close(&self.state_dir),
+                None => {
+                    return self
+                        .handle
+                        .set_trouble(Some("the dispatcher crashed, and the agent is about to exit".into()));
+                }
             }
         }
     }
@@ -224,18 +231,26 @@ impl Dispatcher {
             turn.start_counters(plan.destinations.iter().map(|one| one.name.as_str()))?;
         }
         let opt_outs = self.rules.opt_outs.last_known();
-        let planner =
-            Planner { turn: &turn, rules: &self.rules, workers: &self.workers, opt_outs, now, mono };
+        let planner = Planner {
+            turn: &turn,
+            rules: &self.rules,
+            workers: &self.workers,
+            health: &self.handle.health,
+            opt_outs,
+            now,
+            mono,
+        };
         let kept = self.trouble.iter_mut().flat_map(|trouble| &mut trouble.kept);
         for event in kept.chain(arrived) {
             planner.apply(event, plan)?;
         }
         if housekeeping {
+            turn.check_can_record()?;
             turn.stop_overdue_retries(clock::uptime_ms(mono), EXPIRED_MAX)?;
         }
         if housekeeping && now.trusted {
             turn.expire(EXPIRED_MAX)?;
-            planner.record(|turn| turn.age(&self.retention, false).map(|aged| aged.more))?;
+            planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
         }
         if housekeeping && last.is_some_and(|last| has_jumped(last, (mono, now))) {
             turn.forget_waits()?;

@@ -8,6 +8,7 @@ use crate::clock::{self, Now};
 use crate::config::RetrySettings;
 use crate::db;
 use crate::destination::{Destination, Permit, State};
+use crate::health::{Health, Thread};
 use crate::inbox::{DestinationState, NextStatus, Turn, Waiting};
 use crate::lifecycle::Status;
 use crate::message::{Message, MessageId, NotSentKind, Outcome};
@@ -53,6 +54,7 @@ pub(super) struct Planner<'a> {
     pub(super) turn: &'a Turn<'a>,
     pub(super) rules: &'a Rules,
     pub(super) workers: &'a [Workers],
+    pub(super) health: &'a Health,
     pub(super) opt_outs: Arc<OptOuts>,
     pub(super) now: Now,
     pub(super) mono: Instant,
@@ -112,7 +114,8 @@ impl Planner<'_> {
         {
             next = within_window(next, &reply.outcome, window, self.now.ms);
         }
-        self.record(|turn| turn.finish(&destination.name, done.id, &done.finished, &next))
+        // An error fails the whole turn: the outcome is kept, and nothing is claimed until it is recorded.
+        self.turn.finish(&destination.name, done.id, &done.finished, &next).map(drop)
     }
 
     /// For a message in doubt: the time left to retry it at this destination.
@@ -190,21 +193,18 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Writes something that nobody waits for. If the database refuses just that, the turn goes on without it.
-    pub(super) fn record(
+    /// Writes something that is repeated later anyway. If the database refuses just that, the failure is reported and the turn goes on.
+    pub(super) fn attempt<T>(
         &self,
-        work: impl FnOnce(&Turn<'_>) -> rusqlite::Result<bool>,
+        what: &str,
+        work: impl FnOnce(&Turn<'_>) -> rusqlite::Result<T>,
     ) -> rusqlite::Result<()> {
         match self.turn.alone(work) {
-            Err(error) if db::is_about_the_file(&error) => Err(error),
-            Err(error) => {
-                log::error!(
-                    "an outcome could not be recorded: {error}. If its message is SENDING, it becomes ERROR at the next start"
-                );
-                Ok(())
-            }
-            Ok(_) => Ok(()),
+            Err(error) if db::is_about_the_file(&error) => return Err(error),
+            Err(error) => self.health.report(Thread::Dispatcher, format!("cannot {what}: {error}")),
+            Ok(_) => {}
         }
+        Ok(())
     }
 
     /// Lets a free worker fetch reports, or ask what became of an ERROR.
@@ -234,7 +234,7 @@ impl Planner<'_> {
     ) -> rusqlite::Result<()> {
         let never_received = answer.is_some_and(|found| found.status == Status::Pending);
         let is_believed = destination.finish_look_up(id, never_received, self.mono);
-        self.record(|turn| match answer {
+        self.attempt("record a lookup", |turn| match answer {
             Some(found) if is_believed || !never_received => turn.settle_by_lookup(id, message_id, found),
             _ => turn.look_up_later(id),
         })

@@ -5,12 +5,21 @@ use rusqlite::{Connection, OptionalExtension, params};
 use super::{MESSAGE, Turn, message};
 use crate::clock::us;
 use crate::db::from_row;
+use crate::db::migrate::INBOX;
 use crate::lifecycle::Status;
 use crate::message::{DestinationName, Finished, Message, Outcome};
 use crate::reports::Delivery;
 
 /// All there are. The list lets SQLite walk an index in order, without sorting.
 pub(super) const URGENCIES: &str = "0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19";
+
+const FINISH: &str =
+    "UPDATE inbox SET status = ?2, reason = ?3, vendor_code = coalesce(?4, vendor_code), vendor_ref = coalesce(?5, vendor_ref),
+                      due_ms = coalesce(?6, due_ms), attempts = attempts - ?7, change = coalesce(?8, change), updated_at_ms = ?9
+      WHERE id = ?1 AND status = 'SENDING'";
+const INSERT_ATTEMPT: &str =
+    "INSERT INTO attempt (message, number, started_at_ms, connect_us, answer_us, outcome, http_status, code, reason)
+     VALUES (?1, (SELECT coalesce(max(number), 0) + 1 FROM attempt WHERE message = ?1), ?2, ?3, ?4, ?5, ?6, ?7, ?8)";
 
 /// A message whose turn has come.
 #[derive(Clone, Debug)]
@@ -95,6 +104,14 @@ impl Turn<'_> {
         Ok(())
     }
 
+    /// Fails if the schema has changed so that an outcome could not be recorded. Otherwise each start would make requests before it noticed.
+    pub(crate) fn check_can_record(&self) -> rusqlite::Result<()> {
+        INBOX.version(self)?;
+        [FINISH, INSERT_ATTEMPT, super::ADD_TO_TALLY]
+            .into_iter()
+            .try_for_each(|sql| self.prepare(sql).map(drop))
+    }
+
     /// Records what came of a request. False if it is not SENDING any more.
     pub fn finish(
         &self,
@@ -118,12 +135,7 @@ impl Turn<'_> {
             (status, reason) = (Status::Error, Some(super::doubt::reason(columns.reason)));
         }
         let finishes = status.is_finished() || status.needs_a_person();
-        self.prepare_cached(
-            "UPDATE inbox SET status = ?2, reason = ?3, vendor_code = coalesce(?4, vendor_code), vendor_ref = coalesce(?5, vendor_ref),
-                              due_ms = coalesce(?6, due_ms), attempts = attempts - ?7, change = coalesce(?8, change), updated_at_ms = ?9
-              WHERE id = ?1 AND status = 'SENDING'",
-        )?
-        .execute(params![
+        self.prepare_cached(FINISH)?.execute(params![
             id,
             status,
             reason,
@@ -134,11 +146,7 @@ impl Turn<'_> {
             finishes.then(|| self.next_change()),
             self.now_ms,
         ])?;
-        self.prepare_cached(
-            "INSERT INTO attempt (message, number, started_at_ms, connect_us, answer_us, outcome, http_status, code, reason)
-             VALUES (?1, (SELECT coalesce(max(number), 0) + 1 FROM attempt WHERE message = ?1), ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
-        )?
-        .execute(params![
+        self.prepare_cached(INSERT_ATTEMPT)?.execute(params![
             id,
             finished.started_at_ms,
             us(finished.reply.timing.connecting),

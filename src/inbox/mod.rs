@@ -84,6 +84,9 @@ const ANOTHER_COPY: &str =
 /// In the place of a day: since `onceward init`. These counts never fall.
 pub const EVER: &str = "";
 
+const ADD_TO_TALLY: &str = "INSERT INTO tally (day, destination, status, count) VALUES (?1, ?2, ?3, ?4)
+                         ON CONFLICT (day, destination, status) DO UPDATE SET count = count + ?4";
+
 /// What is counted without end: turns, and changes of a status that an outbox should know.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Numbers {
@@ -244,12 +247,7 @@ impl Turn<'_> {
         for (destination, status, count) in self.ended.take() {
             let days: &[&str] = if count > 0 { &[&self.day, EVER] } else { &[&self.day] };
             for day in days {
-                self.tx
-                    .prepare_cached(
-                        "INSERT INTO tally (day, destination, status, count) VALUES (?1, ?2, ?3, ?4)
-                         ON CONFLICT (day, destination, status) DO UPDATE SET count = count + ?4",
-                    )?
-                    .execute(params![day, destination, status, count])?;
+                self.tx.prepare_cached(ADD_TO_TALLY)?.execute(params![day, destination, status, count])?;
             }
         }
         let next = self.next.get();

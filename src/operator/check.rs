@@ -121,6 +121,9 @@ impl Request for Check {
                 verdicts.add(Grade::Warning, &format!("source {}", source.name), why);
             }
         }
+        for failure in operator.health().failures() {
+            verdicts.add(Grade::Bad, &format!("{} thread", failure.thread.name()), failure.cause);
+        }
         verdicts.tell("disk", free(state_dir));
         let now = clock::now();
         let (grade, text) = if now.trusted {

@@ -74,6 +74,7 @@ use crate::config::{DEFAULT_PATH, Settings};
 use crate::db::migrate::INBOX;
 use crate::db::pool::{Pool, Reader};
 use crate::dispatcher::{ToDispatcher, WriteError};
+use crate::health::Health;
 pub use crate::inbox::Filter;
 use crate::inbox::{self, SourceState, Turn};
 use crate::outbox;
@@ -144,6 +145,11 @@ impl Operator {
             file => format!("onceward --config {} run", file.display()),
         };
         self.dispatcher.is_none().then(|| format!("the agent is not running. Start it with `{start}`"))
+    }
+
+    /// Failures of the running agent's threads.
+    pub(crate) fn health(&self) -> Health {
+        self.dispatcher.as_ref().map(|dispatcher| dispatcher.health.clone()).unwrap_or_default()
     }
 
     fn answer_json<R: Request>(&self, request: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {

@@ -43,6 +43,9 @@ pub struct Overview {
     pub paused_note: Option<String>,
     /// What else stops all sending, in a word and in a sentence.
     pub fault: Option<(String, String)>,
+    /// Kinds of threads that failed within the last two minutes, such as `relay`. `remarks` has the causes.
+    #[serde(default)]
+    pub failing_threads: Vec<String>,
     /// Messages that have reached their customers today, by their vendors' reports.
     pub delivered_today: u32,
     /// Messages that wait and expire within 24 hours.
@@ -207,6 +210,7 @@ impl Request for GetStatus {
         };
         let stops = obstacles.stops();
         let (paused_at_ms, paused_note) = obstacles.all_paused().unzip();
+        let failures = operator.health().failures();
         let mut overview = Overview {
             agent: inbox::agent_id(&reader)?,
             text: String::new(),
@@ -215,6 +219,7 @@ impl Request for GetStatus {
             paused_at_ms,
             paused_note: paused_note.flatten(),
             fault: obstacles.causes().into_iter().find_map(|(cause, why)| Some((cause.to_owned(), why?))),
+            failing_threads: failures.iter().map(|failure| failure.thread.name().to_owned()).collect(),
             delivered_today: inbox::delivered_on(&reader, &day)?,
             expiring,
             expires_at_ms,
@@ -225,6 +230,10 @@ impl Request for GetStatus {
         };
         (overview.text, overview.remarks) = tell(&overview, &stops, &obstacles, for_clock, now_ms);
         overview.remarks.extend(hook_health(settings, &reader)?.iter().filter_map(HookHealth::remark));
+        overview.remarks.splice(
+            ..0,
+            failures.iter().map(|failure| format!("{}: {}.", failure.headline(), failure.cause)),
+        );
         Ok(overview)
     }
 }
@@ -253,7 +262,8 @@ fn tell(
                     let unusable = sources.iter().filter(|source| source.state != "OK");
                     let unusable: Vec<String> = unusable.map(|source| words::outbox(&source.name)).collect();
                     match unusable.as_slice() {
-                        [] => format!("{begin}."),
+                        [] if overview.failing_threads.is_empty() => format!("{begin}."),
+                        [] => format!("{begin}, but a thread has failed."),
                         names => format!("{begin}, but {} cannot be used.", names.join(" and ")),
                     }
                 }

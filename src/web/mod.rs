@@ -27,6 +27,7 @@ use rustix::net::{SocketFlags, accept_with, sockopt};
 
 use self::guard::Token;
 use crate::config::ListenSettings;
+use crate::health::{CRASHED, Thread};
 use crate::operator::{Operator, who};
 use crate::outbox::waker::Waker;
 
@@ -137,7 +138,10 @@ fn accept(shared: &Arc<Shared>, doors: &[Door]) {
                 }
             };
             if let Err(error) = begun {
-                log::warn!("a connection to the API could not be served: {error}");
+                shared
+                    .operator
+                    .health()
+                    .report(Thread::Api, format!("a connection could not be served: {error}"));
                 // Most likely there are no file descriptors left.
                 std::thread::sleep(Duration::from_millis(100));
             }
@@ -175,7 +179,12 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, door: &Door) -> io::Result<()
                 None => who::peer(&connection.socket, head.header("Onceward-User")),
             };
             let Ok(body) = connection.body(&head) else { return };
-            let answer = shared.answer(&head, body, &who, token.is_none());
+            let answer = shared
+                .operator
+                .health()
+                .guard(Thread::Api, || shared.answer(&head, body, &who, token.is_none()));
+            let answer =
+                answer.unwrap_or_else(|| Answer::text(500, format!("The request failed: {CRASHED}\n")));
             if connection.answer(&answer, head.keep_alive).is_err() || !head.keep_alive {
                 return;
             }
@@ -186,6 +195,7 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, door: &Door) -> io::Result<()
 
 impl Shared {
     fn answer(&self, head: &Head, body: &[u8], who: &str, on_socket: bool) -> Answer {
+        let _ = crate::kill::point("api-before-answer");
         match head.path().strip_prefix("/v1/ask/") {
             Some(name) if on_socket => ask::by_name(&self.operator, name, body, who),
             _ if page::is_at(head.path()) => page::answer(&self.operator, head, body),
