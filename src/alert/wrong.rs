@@ -61,7 +61,7 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
             }
         }
         let due_ms = inbox::next_due_ms(inbox, &DestinationName::new(name))?;
-        let late_ms = due_ms.map_or(0, |due_ms| now.ms - due_ms);
+        let late_ms = due_ms.map_or(0, |due_ms| now.ms.saturating_sub(due_ms));
         if now.trusted && late_ms > clock::ms(settings.alert.backlog_age) {
             let why = format!("the oldest has waited for {} min", late_ms / 60_000);
             add(format!("Messages for {name} are late"), why, AT_ONCE);

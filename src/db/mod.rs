@@ -4,6 +4,7 @@
 //! locks on it, and two processes could write at once.
 
 pub mod holder;
+mod lossy;
 pub(crate) mod migrate;
 pub mod pool;
 
@@ -13,6 +14,8 @@ use std::time::Duration;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags, TransactionBehavior};
 
+pub(crate) use self::lossy::Lossy;
+
 /// A struct from a row: its fields are the columns in their order, from the first or the given one on. A field may also come
 /// with its value.
 macro_rules! from_row {
@@ -21,7 +24,7 @@ macro_rules! from_row {
         let mut columns = $columns;
         Ok($name { $($field: $crate::db::from_row!(@ $row columns $($value)?)),+ })
     }};
-    (@ $row:ident $columns:ident) => { $row.get::<usize, _>($columns.next().unwrap_or_default())? };
+    (@ $row:ident $columns:ident) => { $crate::db::Lossy::lossy($row, $columns.next().unwrap_or_default())? };
     (@ $row:ident $columns:ident $value:expr) => { $value };
 }
 pub(crate) use from_row;
@@ -173,7 +176,7 @@ pub fn create(path: &Path, schema: &str) -> Result<Connection, DbError> {
 
 fn prepare(connection: Connection, purpose: Use) -> rusqlite::Result<Connection> {
     connection.busy_timeout(BUSY_TIMEOUT)?;
-    connection.set_prepared_statement_cache_capacity(64);
+    connection.set_prepared_statement_cache_capacity(96);
     // Plans do not depend on bound values; else SQLite plans some statements anew at each run.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     connection

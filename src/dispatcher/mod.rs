@@ -262,6 +262,7 @@ impl Dispatcher {
             let destination = &mut plan.destinations[at];
             destination.paused = paused.iter().any(|name| name == "ALL" || name == destination.name.as_str());
             if plan.may_send && housekeeping {
+                turn.park_unreachable(&destination.name)?;
                 planner.poll(at, plan)?;
             }
             if plan.may_send {
@@ -339,7 +340,9 @@ impl Dispatcher {
             let moment = match destination.permit(mono) {
                 Permit::Nothing(moment) => moment,
                 _ => self.inbox.next_due_ms(&destination.name).map(|due_ms| {
-                    mono + Duration::from_millis(u64::try_from(due_ms - now_ms).unwrap_or(0).max(1))
+                    mono + Duration::from_millis(
+                        u64::try_from(due_ms.saturating_sub(now_ms)).unwrap_or(0).max(1),
+                    )
                 }),
             };
             next = moment.map_or(next, |moment| next.min(moment));

@@ -3,6 +3,7 @@
 use rusqlite::Connection;
 
 use super::{Turn, note, set_note};
+use crate::db::Lossy;
 use crate::lifecycle::Status;
 
 /// Messages that got into the same trouble.
@@ -24,9 +25,9 @@ pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewT
     const IN_TROUBLE: &str = "(status = 'ERROR' OR status = 'HELD' OR status = 'PARKED' OR status = 'FAILED' OR status = 'EXPIRED' OR delivery = 'UNDELIVERED')";
     let last: Option<i64> = inbox
         .prepare_cached(&format!(
-            "SELECT max(change) FROM inbox INDEXED BY inbox_alert WHERE {IN_TROUBLE} AND change > ?1"
+            "SELECT max(change) FROM inbox INDEXED BY inbox_alert WHERE {IN_TROUBLE} AND change > ?1 AND change <= (SELECT change FROM turn)"
         ))?
-        .query_row([after], |row| row.get(0))?;
+        .query_row([after], |row| row.lossy(0))?;
     let Some(last) = last else { return Ok((Vec::new(), after)) };
     let found = inbox
         .prepare_cached(&format!(
@@ -38,10 +39,10 @@ pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewT
         ))?
         .query_map([after, last], |row| {
             Ok(NewTrouble {
-                status: row.get(0)?,
-                destination: row.get(1)?,
-                cause: row.get::<_, Option<String>>(2)?.unwrap_or_default(),
-                count: row.get(3)?,
+                status: row.lossy(0)?,
+                destination: row.lossy(1)?,
+                cause: row.lossy::<Option<String>>(2)?.unwrap_or_default(),
+                count: row.lossy(3)?,
             })
         })?
         .collect::<rusqlite::Result<_>>()?;

@@ -3,7 +3,7 @@
 
 use rusqlite::{Connection, Row, params};
 
-use crate::db::from_row;
+use crate::db::{Lossy, from_row};
 use crate::lifecycle::Status;
 use crate::message::MessageId;
 
@@ -47,10 +47,11 @@ const SELECT: &str =
 
 /// The number of the last change.
 pub fn last_change(inbox: &Connection) -> rusqlite::Result<i64> {
-    inbox.prepare_cached("SELECT change FROM turn")?.query_row([], |row| row.get(0))
+    inbox.prepare_cached("SELECT change FROM turn")?.query_row([], |row| row.lossy(0))
 }
 
-/// The next changes after that number, oldest first.
+/// The next changes after that number, oldest first. A damaged number beyond the last change would move the outbox's cursor
+/// past all future changes, so it is left out.
 pub fn changes_after(
     inbox: &Connection,
     source: &str,
@@ -58,7 +59,7 @@ pub fn changes_after(
     most: u32,
 ) -> rusqlite::Result<Vec<StatusChange>> {
     inbox
-        .prepare_cached(&format!("{SELECT} WHERE source = ?1 AND change > ?2 ORDER BY change LIMIT ?3"))?
+        .prepare_cached(&format!("{SELECT} WHERE source = ?1 AND change > ?2 AND change <= (SELECT change FROM turn) ORDER BY change LIMIT ?3"))?
         .query_map(params![source, change, most], read)?
         .collect()
 }
@@ -79,8 +80,8 @@ pub fn last_changes_of(
 }
 
 fn read(row: &Row<'_>) -> rusqlite::Result<StatusChange> {
-    let (delivery, reason): (Option<String>, Option<String>) = (row.get(7)?, row.get(4)?);
-    let reason = reason_in_outbox(row.get(3)?, delivery.as_deref(), reason.as_deref()).map(str::to_owned);
+    let (delivery, reason): (Option<String>, Option<String>) = (row.lossy(7)?, row.lossy(4)?);
+    let reason = reason_in_outbox(row.lossy(3)?, delivery.as_deref(), reason.as_deref()).map(str::to_owned);
     let change: rusqlite::Result<StatusChange> =
         from_row!(row => StatusChange { change, dedup_key, message_id, status, reason, at_ms, fingerprint });
     Ok(StatusChange { reason, ..change? })

@@ -2,9 +2,10 @@
 
 use rusqlite::{Connection, OptionalExtension, params};
 
+use super::damage::damaged_column;
 use super::{MESSAGE, Turn, message};
 use crate::clock::us;
-use crate::db::from_row;
+use crate::db::Lossy;
 use crate::db::migrate::INBOX;
 use crate::lifecycle::Status;
 use crate::message::{DestinationName, Finished, Message, Outcome};
@@ -47,7 +48,7 @@ pub struct NextStatus {
 }
 
 impl Turn<'_> {
-    /// The next messages of a destination, in their order.
+    /// The next messages of a destination, in their order. Damaged rows among them are parked instead.
     pub fn due(&self, destination: &DestinationName, most: u32) -> rusqlite::Result<Vec<Waiting>> {
         self.due_where("", params![destination, self.now_ms, most])
     }
@@ -70,17 +71,31 @@ impl Turn<'_> {
     }
 
     fn due_where(&self, and: &str, params: impl rusqlite::Params) -> rusqlite::Result<Vec<Waiting>> {
-        self.prepare_cached(&format!(
-            "SELECT {MESSAGE}, id, attempts, source FROM inbox
+        let rows: Vec<(Waiting, Option<String>)> = self
+            .prepare_cached(&format!(
+                "SELECT {MESSAGE}, id, attempts, source FROM inbox
               WHERE destination = ?1 AND status = 'PENDING' AND behind = 0 AND due_ms <= ?2 {and}
                 AND urgency IN ({URGENCIES})
               ORDER BY urgency, due_ms LIMIT ?3"
-        ))?
-        .query_map(
-            params,
-            |row| from_row!(row, 13.. => Waiting { message: message(row)?, id, attempts, source }),
-        )?
-        .collect()
+            ))?
+            .query_map(params, |row| {
+                let waiting = Waiting {
+                    message: message(row)?,
+                    id: row.get("id")?,
+                    attempts: row.lossy("attempts")?,
+                    source: row.lossy("source")?,
+                };
+                Ok((waiting, damaged_column(row)?))
+            })?
+            .collect::<rusqlite::Result<_>>()?;
+        let mut intact = Vec::with_capacity(rows.len());
+        for (waiting, damage) in rows {
+            match damage {
+                Some(column) => self.park_damaged(waiting.id, &column)?,
+                None => intact.push(waiting),
+            }
+        }
+        Ok(intact)
     }
 
     /// Claims a message: after the commit, and only then, it may be sent. False if it is not PENDING any more. Reports of an
@@ -123,7 +138,7 @@ impl Turn<'_> {
         let columns = OutcomeColumns::of(&finished.reply.outcome);
         let Some(delivery) = self
             .prepare_cached("SELECT delivery FROM inbox WHERE id = ?1 AND status = 'SENDING'")?
-            .query_row([id], |row| row.get(0))
+            .query_row([id], |row| row.lossy(0))
             .optional()?
         else {
             return Ok(false);
@@ -178,7 +193,7 @@ impl Turn<'_> {
     pub fn recover(&self) -> rusqlite::Result<usize> {
         let left = self
             .prepare("SELECT id, delivery FROM inbox WHERE status = 'SENDING'")?
-            .query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?
+            .query_map([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
             .collect::<rusqlite::Result<Vec<(i64, Option<Delivery>)>>>()?;
         let mut lost = 0;
         for (id, delivery) in left {
@@ -194,7 +209,7 @@ impl Turn<'_> {
     pub fn expire(&self, most: u32) -> rusqlite::Result<usize> {
         let ids = self
             .prepare_cached("SELECT id FROM inbox WHERE status = 'PENDING' AND expires_at_ms <= ?1 LIMIT ?2")?
-            .query_map(params![self.now_ms, most], |row| row.get(0))?
+            .query_map(params![self.now_ms, most], |row| row.lossy(0))?
             .collect::<rusqlite::Result<Vec<i64>>>()?;
         for id in &ids {
             self.move_on(*id, Status::Pending, Status::Expired, Some("DEADLINE: expires_at_ms has passed"))?;
@@ -220,7 +235,7 @@ impl Turn<'_> {
                 "SELECT id FROM inbox WHERE status = 'PENDING' AND destination IN (
                    SELECT DISTINCT destination FROM inbox WHERE status = 'PENDING' AND destination NOT IN (SELECT value FROM json_each(?1)))",
             )?
-            .query_map([known], |row| row.get(0))?
+            .query_map([known], |row| row.lossy(0))?
             .collect::<rusqlite::Result<Vec<i64>>>()?;
         for id in &ids {
             let reason = "NO_DESTINATION: the settings do not have its destination any more";
@@ -248,7 +263,7 @@ pub fn next_due_ms(inbox: &Connection, destination: &DestinationName) -> rusqlit
                         WHERE destination = ?1 AND urgency = each.value AND status = 'PENDING' AND behind = 0) AS due
                  FROM json_each('[{URGENCIES}]') AS each)"
         ))?
-        .query_row([destination], |row| row.get(0))
+        .query_row([destination], |row| row.lossy(0))
 }
 
 /// An outcome in the words of the tables.

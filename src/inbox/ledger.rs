@@ -2,13 +2,14 @@
 
 use rusqlite::{Connection, OptionalExtension};
 
+use crate::db::Lossy;
 use crate::lifecycle::Status;
 
 /// How many messages are in each state.
 pub fn by_state(inbox: &Connection) -> rusqlite::Result<Vec<(Status, u32)>> {
     inbox
         .prepare("SELECT status, count(*) FROM inbox GROUP BY status")?
-        .query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?
+        .query_map([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
         .collect()
 }
 
@@ -32,7 +33,7 @@ pub fn stuck(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
 }
 
 fn ids(inbox: &Connection, sql: &str) -> rusqlite::Result<Vec<String>> {
-    inbox.prepare(sql)?.query_map([], |row| row.get(0))?.collect()
+    inbox.prepare(sql)?.query_map([], |row| row.lossy(0))?.collect()
 }
 
 /// What an outbox should say of a message.
@@ -59,7 +60,7 @@ pub fn entry(
               ORDER BY message_id = ?3 DESC LIMIT 1",
         )?
         .query_row([source, dedup_key, message_id], |row| {
-            Ok(Entry { message_id: row.get(0)?, status: row.get(1)?, change: row.get(2)? })
+            Ok(Entry { message_id: row.lossy(0)?, status: row.lossy(1)?, change: row.lossy(2)? })
         })
         .optional()
 }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::overview::{NOT_ARRIVED, undelivered_since};
 use crate::clock::{self, wall_ms};
+use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::policy::number;
 
@@ -142,7 +143,7 @@ impl Filter {
             .prepare_cached(
                 "SELECT (SELECT coalesce(min(id), 0) FROM inbox), (SELECT coalesce(max(id), 0) FROM inbox)",
             )?
-            .query_row([], |row| Ok((row.get(0)?, row.get(1)?)))?;
+            .query_row([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?;
         let mut first =
             self.since_ms.map_or(Ok(first), |since_ms| first_since(inbox, since_ms, first, last))?;
         if self.to.is_some() {
@@ -159,7 +160,7 @@ impl Filter {
             let from = before.saturating_sub(step).max(first);
             let left = most - found.ids.len() as u32;
             values[..3].clone_from_slice(&[from.into(), before.into(), left.into()]);
-            for id in statement.query_map(params_from_iter(&values), |row| row.get(0))? {
+            for id in statement.query_map(params_from_iter(&values), |row| row.lossy(0))? {
                 found.ids.push(id?);
             }
             before = from;
@@ -248,7 +249,7 @@ impl Filter {
                    SELECT 1 FROM inbox {BY_KEY} WHERE source IN ({SOURCES}) AND source = coalesce(?1, source)
                       AND dedup_key >= ?2 AND dedup_key < ?2 || char(1114111) LIMIT 5000)"
             ))?
-            .query_row((&self.source, begin), |row| row.get(0))
+            .query_row((&self.source, begin), |row| row.lossy(0))
     }
 }
 
@@ -258,7 +259,7 @@ fn first_with_number(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
         .prepare_cached(&format!(
             "SELECT id / 2000 * 2000 FROM inbox {BY_NUMBER} WHERE recipient <> '' ORDER BY id / 2000 LIMIT 1"
         ))?
-        .query_row([], |row| row.get(0))
+        .query_row([], |row| row.lossy(0))
         .optional()
 }
 
@@ -270,7 +271,7 @@ fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusq
     while low < high {
         let middle = low + (high - low) / 2;
         let found: Option<(i64, i64)> =
-            at.query_row([middle], |row| Ok((row.get(0)?, row.get(1)?))).optional()?;
+            at.query_row([middle], |row| Ok((row.lossy(0)?, row.lossy(1)?))).optional()?;
         match found {
             Some((id, taken_at_ms)) if taken_at_ms < since_ms => low = id + 1,
             _ => high = middle,
@@ -283,7 +284,7 @@ fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusq
 pub fn named(inbox: &Connection, name: &str, source: Option<&str>) -> rusqlite::Result<Vec<i64>> {
     let by_id = inbox
         .prepare_cached("SELECT id FROM inbox WHERE message_id = ?1")?
-        .query_row([name], |row| row.get(0))
+        .query_row([name], |row| row.lossy(0))
         .optional()?;
     if let Some(id) = by_id {
         return Ok(vec![id]);
@@ -292,7 +293,7 @@ pub fn named(inbox: &Connection, name: &str, source: Option<&str>) -> rusqlite::
         .prepare_cached(&format!(
             "SELECT id FROM inbox WHERE dedup_key = ?1 AND source IN ({SOURCES}) AND source = coalesce(?2, source)"
         ))?
-        .query_map((name, source), |row| row.get(0))?
+        .query_map((name, source), |row| row.lossy(0))?
         .collect()
 }
 
@@ -300,7 +301,7 @@ pub fn named(inbox: &Connection, name: &str, source: Option<&str>) -> rusqlite::
 pub fn has_key(inbox: &Connection, source: &str, dedup_key: &str) -> rusqlite::Result<bool> {
     inbox
         .prepare_cached("SELECT EXISTS (SELECT 1 FROM inbox WHERE source = ?1 AND dedup_key = ?2)")?
-        .query_row([source, dedup_key], |row| row.get(0))
+        .query_row([source, dedup_key], |row| row.lossy(0))
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use rusqlite::{OptionalExtension, params};
 
 use super::{By, Move, Turn};
+use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::message::{DestinationName, MessageId};
 use crate::reports::LookedUp;
@@ -19,7 +20,7 @@ impl Turn<'_> {
             "SELECT id, message_id FROM inbox WHERE status = 'ERROR' AND destination = ?1 AND due_ms NOT BETWEEN ?2 + 1 AND ?2 + ?3
               ORDER BY due_ms LIMIT 1",
         )?
-        .query_row(params![destination, self.now_ms, PAUSE_MS.1], |row| Ok((row.get(0)?, row.get(1)?)))
+        .query_row(params![destination, self.now_ms, PAUSE_MS.1], |row| Ok((row.lossy(0)?, row.lossy(1)?)))
         .optional()
     }
 
@@ -73,6 +74,6 @@ impl Turn<'_> {
             "SELECT NOT EXISTS (SELECT 1 FROM audit WHERE target = ?1 AND did = 'LOOKUP' AND after = 'PENDING')
                 AND NOT EXISTS (SELECT 1 FROM report WHERE message_id = ?1)",
         )?
-        .query_row([message_id], |row| row.get(0))
+        .query_row([message_id], |row| row.lossy(0))
     }
 }

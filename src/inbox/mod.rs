@@ -9,6 +9,7 @@ mod changes;
 mod claim;
 mod clean_stop;
 pub(crate) mod counters;
+mod damage;
 mod destinations;
 mod doubt;
 mod identity;
@@ -59,7 +60,7 @@ pub use self::retention::{Aged, forgotten_before_ms};
 pub use self::sharing::{GIVEN_AWAY, MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from};
 pub use self::take_over::{Arrival, InitialStatus, new_message_id};
 use crate::db::migrate::INBOX;
-use crate::db::{self, DbError, FilePlace, Use, from_row};
+use crate::db::{self, DbError, FilePlace, Lossy, Use, from_row};
 use crate::kill;
 use crate::lifecycle::Status;
 use crate::message::{Class, DestinationName, Message};
@@ -283,7 +284,7 @@ impl Turn<'_> {
             self.remove_doubt(id)?;
             let destination = self
                 .prepare_cached("SELECT destination FROM inbox WHERE id = ?1")?
-                .query_row([id], |row| row.get(0))?;
+                .query_row([id], |row| row.lossy(0))?;
             // An unknown outcome that is settled now was counted as an ERROR before.
             if from.is_finished() {
                 self.count(&destination, from.as_str(), -1);
@@ -334,7 +335,7 @@ const MESSAGE: &str =
 
 /// A message from a row that begins with the columns of [`MESSAGE`].
 fn message(row: &Row<'_>) -> rusqlite::Result<Message> {
-    let class = Class::parse(row.get_ref(12)?.as_str()?).unwrap_or(Class::Transactional);
+    let class = Class::parse(&row.lossy::<String>(12)?).unwrap_or(Class::Transactional);
     from_row!(row => Message {
         message_id, dedup_key, kind, class: class, destination, recipient, payload, ordering_key, priority, not_before_ms,
         expires_at_ms, created_at_ms, traceparent

@@ -4,7 +4,7 @@
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use crate::db::from_row;
+use crate::db::{Lossy, from_row};
 use crate::lifecycle::Status;
 
 /// What waits for a destination.
@@ -82,7 +82,7 @@ pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, L
         .prepare_cached(
             // The oldest is nearly always the first to arrive; a retry has moved its due time.
             "SELECT destination, waiting, later, next,
-                    min(due, coalesce((SELECT not_before_ms FROM inbox WHERE id = first), due))
+                    max(0, min(due, coalesce((SELECT not_before_ms FROM inbox WHERE id = first), due)))
                FROM (SELECT destination, sum(due_ms <= ?1) AS waiting, sum(due_ms > ?1) AS later,
                             min(CASE WHEN due_ms > ?1 THEN due_ms END) AS next,
                             min(CASE WHEN due_ms <= ?1 THEN due_ms END) AS due,
@@ -91,13 +91,13 @@ pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, L
         )?
         .query_map([now_ms], |row| {
             let load = Load {
-                waiting: row.get(1)?,
-                later: row.get(2)?,
-                next_ms: row.get(3)?,
-                oldest_ms: row.get(4)?,
+                waiting: row.lossy(1)?,
+                later: row.lossy(2)?,
+                next_ms: row.lossy(3)?,
+                oldest_ms: row.lossy(4)?,
                 ..Load::default()
             };
-            Ok((row.get(0)?, load))
+            Ok((row.lossy(0)?, load))
         })?
         .collect::<rusqlite::Result<_>>()?;
     let mut add = |counts: Vec<(String, u32)>, field: fn(&mut Load) -> &mut u32| {
@@ -135,7 +135,7 @@ pub fn wait_for_clock(inbox: &Connection, now_ms: i64) -> rusqlite::Result<u32> 
             "SELECT count(*) FROM inbox INDEXED BY inbox_due
               WHERE status = 'PENDING' AND due_ms BETWEEN ?1 - 1000 AND ?1 + 600000 AND reason GLOB 'CLOCK:*'",
         )?
-        .query_row([now_ms], |row| row.get(0))
+        .query_row([now_ms], |row| row.lossy(0))
 }
 
 /// How many messages of each destination are being sent, or need a person. (Other states may take long to count.)
@@ -149,7 +149,7 @@ fn count_where(inbox: &Connection, condition: &str) -> rusqlite::Result<Vec<(Str
         .prepare_cached(&format!(
             "SELECT destination, count(*) FROM inbox WHERE {condition} GROUP BY destination"
         ))?
-        .query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?
+        .query_map([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
         .collect()
 }
 
@@ -160,7 +160,7 @@ pub fn ages(inbox: &Connection, destination: &str, now_ms: i64) -> rusqlite::Res
             "SELECT ?2 - min(not_before_ms, ?2) AS age FROM inbox INDEXED BY inbox_due
               WHERE status = 'PENDING' AND destination = ?1 AND due_ms <= ?2 ORDER BY age DESC",
         )?
-        .query_map((destination, now_ms), |row| row.get(0))?
+        .query_map((destination, now_ms), |row| row.lossy(0))?
         .collect()
 }
 
@@ -190,7 +190,7 @@ pub fn ended_on(inbox: &Connection, day: &str) -> rusqlite::Result<Vec<(String, 
         .prepare_cached(
             "SELECT destination, status, count FROM tally WHERE day = ?1 AND count > 0 AND status <> 'DELIVERED' ORDER BY count DESC",
         )?
-        .query_map([day], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?
+        .query_map([day], |row| Ok((row.lossy(0)?, row.lossy(1)?, row.lossy(2)?)))?
         .collect()
 }
 
@@ -198,7 +198,7 @@ pub fn ended_on(inbox: &Connection, day: &str) -> rusqlite::Result<Vec<(String, 
 pub fn delivered_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
     inbox
         .prepare_cached("SELECT coalesce(sum(count), 0) FROM tally WHERE day = ?1 AND status = 'DELIVERED'")?
-        .query_row([day], |row| row.get(0))
+        .query_row([day], |row| row.lossy(0))
 }
 
 /// How many waiting messages have a deadline before this time, and the first one, UTC milliseconds.
@@ -208,5 +208,5 @@ pub fn deadlines(inbox: &Connection, before_ms: i64) -> rusqlite::Result<(u32, O
             "SELECT count(*), min(expires_at_ms) FROM inbox INDEXED BY inbox_deadline
               WHERE status = 'PENDING' AND expires_at_ms IS NOT NULL AND expires_at_ms < ?1",
         )?
-        .query_row([before_ms], |row| Ok((row.get(0)?, row.get(1)?)))
+        .query_row([before_ms], |row| Ok((row.lossy(0)?, row.lossy(1)?)))
 }

@@ -4,7 +4,7 @@ use rusqlite::{Connection, OptionalExtension, Row};
 use serde::{Deserialize, Serialize};
 
 use super::{MESSAGE, message};
-use crate::db::from_row;
+use crate::db::{Lossy, from_row};
 use crate::lifecycle::Status;
 use crate::message::{Message, MessageId};
 
@@ -151,7 +151,7 @@ pub fn other_content(inbox: &Connection, record: &Record) -> rusqlite::Result<Op
             "SELECT message_id FROM inbox WHERE source = ?1 AND dedup_key > ?2 || '#' AND dedup_key < ?2 || '$'
                 AND status = 'HELD' AND reason GLOB 'OTHER_CONTENT:*' LIMIT 1",
         )?
-        .query_row((&record.source, &record.message.dedup_key), |row| row.get(0))
+        .query_row((&record.source, &record.message.dedup_key), |row| row.lossy(0))
         .optional()
 }
 
@@ -163,7 +163,7 @@ pub fn first_in_line(inbox: &Connection, record: &Record) -> rusqlite::Result<Op
               WHERE source = ?1 AND ordering_key = ?2 AND behind & 1 = 0 AND id <> ?3
                 AND (status = 'PENDING' OR status = 'SENDING' OR status = 'HELD' OR status = 'PARKED') ORDER BY id LIMIT 1",
         )?
-        .query_row((&record.source, &record.message.ordering_key, record.id), |row| Ok((row.get(0)?, row.get(1)?)))
+        .query_row((&record.source, &record.message.ordering_key, record.id), |row| Ok((row.lossy(0)?, row.lossy(1)?)))
         .optional()
 }
 
@@ -175,5 +175,5 @@ pub fn ahead(inbox: &Connection, record: &Record, now_ms: i64) -> rusqlite::Resu
               WHERE status = 'PENDING' AND behind = 0 AND destination = ?1 AND due_ms <= ?3
                 AND (urgency, due_ms) < (SELECT urgency, due_ms FROM inbox WHERE id = ?2)",
         )?
-        .query_row((&record.message.destination, record.id, now_ms), |row| row.get(0))
+        .query_row((&record.message.destination, record.id, now_ms), |row| row.lossy(0))
 }

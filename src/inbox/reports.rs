@@ -3,6 +3,7 @@
 use rusqlite::{OptionalExtension, params};
 
 use super::Turn;
+use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::message::DestinationName;
 use crate::reports::{Delivery, Report};
@@ -49,7 +50,7 @@ impl Turn<'_> {
             taken.new += 1;
             let found: Option<(i64, Status)> = self
                 .prepare_cached("SELECT id, status FROM inbox WHERE message_id = ?1")?
-                .query_row([&report.message_id], |row| Ok((row.get(0)?, row.get(1)?)))
+                .query_row([&report.message_id], |row| Ok((row.lossy(0)?, row.lossy(1)?)))
                 .optional()?;
             match (found, report.delivery) {
                 (None, _) => taken.strange += 1,
@@ -69,7 +70,7 @@ impl Turn<'_> {
                 "SELECT inbox.status, report.delivery, report.text FROM inbox JOIN report USING (message_id)
                   WHERE inbox.id = ?1 AND report.delivery IS NOT NULL ORDER BY report.delivery = 'DELIVERED' DESC LIMIT 1",
             )?
-            .query_row([id], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))
+            .query_row([id], |row| Ok((row.lossy(0)?, row.lossy(1)?, row.lossy(2)?)))
             .optional()?;
         match kept {
             Some((status, delivery, text)) => self.believe_report(id, status, delivery, &text).map(drop),
@@ -88,7 +89,7 @@ impl Turn<'_> {
         if self.note_delivery(id, status, delivery)? && delivery == Delivery::Delivered {
             let destination = self
                 .prepare_cached("SELECT destination FROM inbox WHERE id = ?1")?
-                .query_row([id], |row| row.get(0))?;
+                .query_row([id], |row| row.lossy(0))?;
             self.count(&destination, "DELIVERED", 1);
         }
         match delivery.settles(status) {

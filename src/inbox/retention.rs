@@ -12,6 +12,7 @@ use super::list::SOURCES;
 use super::{Turn, note, set_note};
 use crate::clock::{self, ms};
 use crate::config::RetentionSettings;
+use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::policy::fingerprint;
 
@@ -34,7 +35,7 @@ pub struct Aged {
 /// What ended before then is forgotten. Also by the days that have begun, and not by a clock.
 pub fn forgotten_before_ms(inbox: &Connection, wiped_after: Duration) -> rusqlite::Result<i64> {
     let first_day_ms: Option<i64> =
-        inbox.prepare_cached("SELECT min(began_ms) FROM day")?.query_row([], |row| row.get(0))?;
+        inbox.prepare_cached("SELECT min(began_ms) FROM day")?.query_row([], |row| row.lossy(0))?;
     Ok(first_day_ms.map_or(0, |began_ms| began_ms - ms(wiped_after)))
 }
 
@@ -51,7 +52,7 @@ impl Turn<'_> {
             self.change_before(self.now_ms - rest_ms)?
         } else {
             self.prepare_cached("SELECT change FROM day ORDER BY change DESC LIMIT 1 OFFSET ?1")?
-                .query_row([rest_ms / DAY_MS], |row| row.get(0))
+                .query_row([rest_ms / DAY_MS], |row| row.lossy(0))
                 .optional()?
                 .unwrap_or(0)
         };
@@ -65,7 +66,7 @@ impl Turn<'_> {
     /// The last change before the last day that began before then.
     fn change_before(&self, ms: i64) -> rusqlite::Result<i64> {
         self.prepare_cached("SELECT coalesce(max(change), 0) FROM day WHERE began_ms <= ?1")?
-            .query_row([ms], |row| row.get(0))
+            .query_row([ms], |row| row.lossy(0))
     }
 
     /// Does `work` to the next finished messages, in the order of their last change, up to that one. Notes for each source how far
@@ -81,7 +82,7 @@ impl Turn<'_> {
         // Also those that were removed.
         let sources: Vec<String> = self
             .prepare_cached(SOURCES)?
-            .query_map([], |row| row.get(0))?
+            .query_map([], |row| row.lossy(0))?
             .collect::<rusqlite::Result<_>>()?;
         for source in sources {
             let mark = format!("{what} {source}");
@@ -110,7 +111,7 @@ impl Turn<'_> {
         self.prepare_cached(
             "SELECT id, change, status FROM inbox WHERE source = ?1 AND change > ?2 AND change <= ?3 ORDER BY change LIMIT ?4",
         )?
-        .query_map(params![source, from, up_to, ROWS], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?
+        .query_map(params![source, from, up_to, ROWS], |row| Ok((row.lossy(0)?, row.lossy(1)?, row.lossy(2)?)))?
         .collect()
     }
 
@@ -121,8 +122,8 @@ impl Turn<'_> {
                 "SELECT kind, recipient, payload FROM inbox WHERE id = ?1 AND fingerprint IS NULL",
             )?
             .query_row([id], |row| {
-                let text = |at| row.get_ref(at)?.as_str().map_err(rusqlite::Error::from);
-                Ok(fingerprint::of_parts(text(0)?, text(1)?, text(2)?))
+                let text = |at| row.lossy::<String>(at);
+                Ok(fingerprint::of_parts(&text(0)?, &text(1)?, &text(2)?))
             })
             .optional()?;
         let Some(fingerprint) = fingerprint else { return Ok(false) };
@@ -139,7 +140,7 @@ impl Turn<'_> {
             .prepare_cached(
                 "DELETE FROM inbox WHERE id = ?1 AND fingerprint IS NOT NULL RETURNING message_id",
             )?
-            .query_row([id], |row| row.get(0))
+            .query_row([id], |row| row.lossy(0))
             .optional()?;
         let Some(message_id) = message_id else { return Ok(false) };
         self.remove_doubt(id)?;

@@ -51,7 +51,7 @@ pub fn changed_after(
 ) -> rusqlite::Result<Vec<(i64, i64)>> {
     inbox
         .prepare_cached(
-            "SELECT id, change FROM inbox WHERE source = ?1 AND change > ?2 ORDER BY change LIMIT ?3",
+            "SELECT id, change FROM inbox WHERE source = ?1 AND change > ?2 AND change <= (SELECT change FROM turn) ORDER BY change LIMIT ?3",
         )?
         .query_map(params![source, change, most], |row| Ok((row.get(0)?, row.get(1)?)))?
         .collect()

@@ -4,6 +4,7 @@ use rusqlite::{OptionalExtension, params};
 
 use super::Turn;
 use crate::clock::wall_ms;
+use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::message::{Class, Message, MessageId};
 use crate::policy::fingerprint;
@@ -152,15 +153,15 @@ impl Turn<'_> {
             "SELECT id, message_id, kind, recipient, payload, fingerprint FROM inbox WHERE source = ?1 AND dedup_key = ?2",
         )?
         .query_row([source, dedup_key], |row| {
-            let fingerprint = match row.get(5)? {
+            let fingerprint = match row.lossy(5)? {
                 Some(fingerprint) => fingerprint,
                 None => fingerprint::of_parts(
-                    row.get_ref(2)?.as_str()?,
-                    row.get_ref(3)?.as_str()?,
-                    row.get_ref(4)?.as_str()?,
+                    &row.lossy::<String>(2)?,
+                    &row.lossy::<String>(3)?,
+                    &row.lossy::<String>(4)?,
                 ),
             };
-            Ok(Known { id: row.get(0)?, message_id: row.get(1)?, fingerprint })
+            Ok(Known { id: row.lossy(0)?, message_id: row.lossy(1)?, fingerprint })
         })
         .optional()
     }

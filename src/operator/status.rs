@@ -271,7 +271,7 @@ fn tell(
         }
     };
     let plus = if overview.more { "+" } else { "" };
-    let mut counts = match (total.waiting, total.oldest_ms.map(|ms| words::span(now_ms - ms))) {
+    let mut counts = match (total.waiting, total.oldest_ms.map(|ms| words::span(now_ms.saturating_sub(ms)))) {
         (0, _) if sources.iter().any(|source| source.waiting.is_none()) => "Nothing else waits.".into(),
         (0, _) => "Nothing waits.".into(),
         (1, Some(age)) => format!("1 waits, for {age}."),

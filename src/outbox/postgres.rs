@@ -30,7 +30,7 @@ use crate::clock;
 use crate::config::Route;
 use crate::db::DbError;
 use crate::inbox::{InitialStatus, Record, StatusChange};
-use crate::message::{Class, DestinationName, Message, MessageId};
+use crate::message::{DestinationName, Message, MessageId};
 
 /// So long after it has heard from the server, an agent may begin to send what it has claimed there.
 ///
@@ -400,7 +400,7 @@ async fn claim(
             ],
         )
         .await?;
-    Ok(rows.iter().map(read).collect())
+    rows.iter().map(read).collect()
 }
 
 /// The routes as `onceward.goes_to` knows them.
@@ -413,28 +413,40 @@ fn like(pattern: &str) -> String {
     pattern.replace('\\', "\\\\").replace('%', "\\%").replace('_', "\\_").replace('*', "%")
 }
 
-fn read(row: &SqlRow) -> Row {
-    let created_at_ms = row.get::<_, Option<i64>>(12).unwrap_or_else(clock::wall_ms);
-    let reason: Option<String> = row.get(13);
-    let initial = reason.map(|reason| match reason.starts_with(people::REASSIGNED) {
-        true => InitialStatus::Ended(crate::lifecycle::Status::Error, Some(reason)),
-        false => InitialStatus::Hold(reason),
-    });
+/// A missing value parks its row. A column of another type is an error, since it concerns all rows.
+fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
+    let mut damage = None;
+    let class = super::read_class(row.try_get("class")?, &mut damage);
+    let mut required = |column: &str| {
+        let text: Option<String> = row.try_get(column)?;
+        if text.is_none() {
+            damage = Some(format!("DAMAGED: {column} is NULL"));
+        }
+        Ok::<_, tokio_postgres::Error>(text.unwrap_or_default())
+    };
+    let created_at_ms = row.try_get::<_, Option<i64>>("created_at_ms")?.unwrap_or_else(clock::wall_ms);
     let message = Message {
-        message_id: MessageId::new(row.get::<_, String>(1)),
-        dedup_key: row.get(2),
-        kind: row.get(3),
-        recipient: row.get(4),
-        payload: row.get(5),
-        class: Class::parse(row.get(6)).unwrap_or(Class::Transactional),
-        destination: DestinationName::new(row.get::<_, String>(7)),
+        message_id: MessageId::new(row.try_get::<_, &str>("message_id")?),
+        dedup_key: row.try_get("dedup_key")?,
+        kind: required("kind")?,
+        recipient: required("recipient")?,
+        payload: required("payload")?,
+        class,
+        destination: DestinationName::new(required("destination")?),
         // The outbox itself gives them out one after another.
-        ordering_key: row.get(14),
-        priority: row.get::<_, i32>(8).clamp(0, 9) as u8,
-        not_before_ms: row.get::<_, Option<i64>>(9).unwrap_or(created_at_ms),
-        expires_at_ms: row.get(10),
-        traceparent: row.get(11),
+        ordering_key: row.try_get("ordering_key")?,
+        priority: row.try_get::<_, Option<i32>>("priority")?.unwrap_or(5).clamp(0, 9) as u8,
+        not_before_ms: row.try_get::<_, Option<i64>>("not_before_ms")?.unwrap_or(created_at_ms),
+        expires_at_ms: row.try_get("expires_at_ms")?,
+        traceparent: row.try_get("traceparent")?,
         created_at_ms,
     };
-    Row { place: Place::Outbox(row.get(0)), message, initial }
+    let initial = match row.try_get::<_, Option<String>>("reason")? {
+        Some(reason) if reason.starts_with(people::REASSIGNED) => {
+            Some(InitialStatus::Ended(crate::lifecycle::Status::Error, Some(reason)))
+        }
+        Some(reason) => Some(InitialStatus::Hold(reason)),
+        None => damage.map(InitialStatus::Park),
+    };
+    Ok(Row { place: Place::Outbox(row.try_get("id")?), message, initial })
 }

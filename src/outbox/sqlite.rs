@@ -20,7 +20,7 @@ use crate::clock::wall_ms;
 use crate::db::migrate::OUTBOX;
 use crate::db::{self, DbError, FilePlace, Use};
 use crate::inbox::{InitialStatus, StatusChange};
-use crate::message::{Class, DestinationName, Message, MessageId};
+use crate::message::{DestinationName, Message, MessageId};
 
 /// The columns of a message, which `outbox` and `outbox_conflict` share.
 const MESSAGE: &str =
@@ -321,6 +321,7 @@ fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
     let destination = text(7, "destination")?.unwrap_or_default();
     let ordering_key = text(8, "ordering_key")?;
     let traceparent = text(12, "traceparent")?;
+    let class = super::read_class(class.as_deref(), &mut damage);
     let mut number = |at: usize, name: &str| {
         row.get::<_, Option<i64>>(at).unwrap_or_else(|_| {
             damage = Some(format!("DAMAGED: {name} is not a number"));
@@ -333,7 +334,7 @@ fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
         message_id,
         dedup_key,
         kind,
-        class: class.as_deref().and_then(Class::parse).unwrap_or(Class::Transactional),
+        class,
         destination: DestinationName::new(destination),
         recipient,
         payload,

@@ -209,7 +209,9 @@ impl Server {
             "SELECT {MESSAGE}, {STATUS}, claimed_by, claimed_at_ms, updated_at_ms, status = 'PUBLISHING' FROM onceward.outbox WHERE {condition}"
         );
         let rows = self.ask(&sql, values)?;
-        Ok(rows.iter().map(|row| shared_row(row, &self.settings.name, this)).collect())
+        let read =
+            |row| shared_row(row, &self.settings.name, this).map_err(|error| self.error(error.to_string()));
+        rows.iter().map(read).collect()
     }
 
     /// Who shares the outbox, and holds what.
@@ -322,8 +324,12 @@ impl Server {
 }
 
 /// Reads [`MESSAGE`] and what follows it.
-fn shared_row(row: &tokio_postgres::Row, source: &str, this: &str) -> SharedRow {
-    let message = read(row).message;
+fn shared_row(
+    row: &tokio_postgres::Row,
+    source: &str,
+    this: &str,
+) -> Result<SharedRow, tokio_postgres::Error> {
+    let message = read(row)?.message;
     let (status, agent): (&str, Option<String>) = (row.get(15), row.get(16));
     let (reason, is_claimed): (Option<String>, bool) = (row.get(13), row.get(19));
     let did_not_arrive = status == "SENT" && reason.as_deref() == Some(UNDELIVERED);
@@ -347,5 +353,5 @@ fn shared_row(row: &tokio_postgres::Row, source: &str, this: &str) -> SharedRow 
     };
     // This agent is about to write it down.
     let is_on_its_way = is_claimed && agent.as_deref() == Some(this);
-    SharedRow { record, agent: agent.filter(|_| !is_on_its_way) }
+    Ok(SharedRow { record, agent: agent.filter(|_| !is_on_its_way) })
 }

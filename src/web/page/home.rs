@@ -48,7 +48,7 @@ impl Visit<'_> {
         let (words, all) = (self.words, &self.overview);
         let destinations = all.destinations.iter().map(|one| {
             let (icon, state) = words.destination(one);
-            let oldest = one.load.oldest_ms.map(|ms| words.span(words.now_ms - ms));
+            let oldest = one.load.oldest_ms.map(|ms| words.span(words.now_ms.saturating_sub(ms)));
             context! { name => one.name.as_str(), icon, state, oldest, sends => one.sends(), waiting => one.load.waiting,
                        is_stopped => one.is_stopped_alone() }
         });

@@ -1,0 +1,28 @@
+//! Reading rows that damage or a careless UPDATE may have changed. One such row must not fail a query about all the others.
+
+use rusqlite::types::{FromSql, ValueRef};
+use rusqlite::{Row, RowIndex};
+
+pub(crate) trait Lossy {
+    /// Like `get`, but replaces invalid UTF-8, and reads an impossible value as NULL or 0. A row is validated strictly before it is sent.
+    fn lossy<T: FromSql>(&self, column: impl RowIndex + Copy) -> rusqlite::Result<T>;
+}
+
+impl Lossy for Row<'_> {
+    fn lossy<T: FromSql>(&self, column: impl RowIndex + Copy) -> rusqlite::Result<T> {
+        self.get(column).or_else(|error| {
+            let replaced = match self.get_ref(column)? {
+                ValueRef::Text(bytes) | ValueRef::Blob(bytes) => {
+                    T::column_result(ValueRef::Text(String::from_utf8_lossy(bytes).as_bytes())).ok()
+                }
+                _ => None,
+            };
+            let empty = || {
+                [ValueRef::Null, ValueRef::Integer(0)]
+                    .into_iter()
+                    .find_map(|value| T::column_result(value).ok())
+            };
+            replaced.or_else(empty).ok_or(error)
+        })
+    }
+}
