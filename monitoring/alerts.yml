@@ -108,6 +108,13 @@ groups:
           summary: "{{ $labels.instance }}: the alert {{ $labels.hook }} is failing"
           description: "The alerts are in the log. On that machine, this says why: onceward status"
 
+      - alert: OncewardThreadFailing
+        expr: onceward_thread_ok == 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the {{ $labels.thread }} thread failed"
+          description: "Run onceward status on that machine to see the cause."
+
       - alert: OncewardDiskLow
         expr: onceward_disk_free_bytes < 256 * 1024 * 1024
         for: 10m

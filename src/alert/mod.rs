@@ -23,6 +23,7 @@ use crate::clock;
 use crate::config::Settings;
 use crate::db::DbError;
 use crate::dispatcher::ToDispatcher;
+use crate::health::Thread;
 use crate::inbox::{self, Inbox, NewTrouble};
 use crate::lifecycle::Status;
 
@@ -105,21 +106,26 @@ struct Teller {
 impl Teller {
     fn run(mut self) {
         loop {
-            if let Err(error) = self.look() {
-                // What was wrong before is taken to be so still.
-                self.wrong.retain(|one| one.what != UNREADABLE);
-                self.wrong.push(Lasting {
-                    what: UNREADABLE.into(),
-                    why: error.to_string(),
-                    after: Duration::ZERO,
-                });
-            }
-            self.tell();
-            self.note();
+            self.dispatcher.health.clone().guard(Thread::Alert, || self.round());
             if self.stop.recv_timeout(LOOK_EVERY) != Err(RecvTimeoutError::Timeout) {
                 return;
             }
         }
+    }
+
+    fn round(&mut self) {
+        let _ = crate::kill::point("alert-before-round");
+        if let Err(error) = self.look() {
+            // What was wrong before is taken to be so still.
+            self.wrong.retain(|one| one.what != UNREADABLE);
+            self.wrong.push(Lasting {
+                what: UNREADABLE.into(),
+                why: error.to_string(),
+                after: Duration::ZERO,
+            });
+        }
+        self.tell();
+        self.note();
     }
 
     /// Reads what the hook has heard. A new one begins where the log is: it does not want to hear old stories.
@@ -169,6 +175,12 @@ impl Teller {
             what: "inbox.db cannot be written".into(),
             why: format!("{why}. Nothing is sent until it can"),
             after: LOOK_EVERY,
+        }));
+        let failures = self.dispatcher.health.failures().into_iter();
+        wrong.extend(failures.map(|failure| Lasting {
+            what: failure.headline(),
+            why: failure.cause,
+            after: Duration::ZERO,
         }));
         let news = self.memory.news(&wrong, interval, now, now_ms);
         let rejected = self.memory.rejected;

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::obstacle::Obstacles;
 use super::status::{DestinationStatus, SourceStatus};
 use super::{GetStatus, Operator, Refusal, Request};
+use crate::health::Thread;
 use crate::inbox::counters::{self, OTHER};
 use crate::lifecycle::Status as State;
 use crate::outbox::{self, sqlite};
@@ -108,6 +109,12 @@ impl Figures {
         let mut gauge = |name, help, series| page.0.push((MetricType::Gauge, name, help, series));
         gauge("build_info", "The versions of Onceward and of SQLite in it.", vec![(versions, 1.0)]);
         gauge("held", "1 if nothing is sent for this reason.", held.into());
+        let threads = Thread::ALL.map(|thread| {
+            let name = thread.name().to_owned();
+            let is_ok = !overview.failing_threads.contains(&name);
+            (vec![("thread", name)], flag(is_ok))
+        });
+        gauge("thread_ok", "0 if a thread of this kind failed within the last two minutes.", threads.into());
         gauge("messages", "Messages that have not ended, or need a person.", unfinished);
         gauge("messages_due", "Messages that could be sent now.", each(&|one| one.load.waiting.into()));
         let help = "For how long the oldest of them has waited; 0 if there is none.";
