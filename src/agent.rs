@@ -16,6 +16,7 @@ use crate::db::{self, DbError, Use};
 use crate::dispatcher::{Dispatcher, Event, Rules, ToDispatcher, Workers};
 use crate::inbox::{Inbox, Witness};
 use crate::lock::{Lock, LockError};
+use crate::maintenance::{Maintenance, OwnFiles};
 use crate::outbox::opt_outs::OptOutList;
 use crate::outbox::sqlite;
 use crate::outbox::waker::Wakers;
@@ -30,6 +31,8 @@ pub struct Agent {
     dispatcher: JoinHandle<()>,
     workers: Vec<JoinHandle<()>>,
     relays: JoinHandle<()>,
+    maintenance: JoinHandle<()>,
+    /// Dropping it stops the relays and the maintenance thread.
     relays_run: Sender<()>,
     /// None in a command that sends nothing.
     alerts: Option<Alerts>,
@@ -68,6 +71,12 @@ impl Agent {
         let lock = Lock::take(state_dir)?;
         let mut inbox = open_and_migrate(state_dir)?;
         inbox.compare_with(Witness::open(state_dir)?)?;
+        let files = OwnFiles::new(state_dir);
+        if let Err(error) = files.erase_inherited(&mut inbox) {
+            log::warn!(
+                "text that release 0.1.0 deleted is not erased yet: {error}. Run `onceward purge` once that is fixed"
+            );
+        }
         let policy = Arc::new(Policy::new(settings));
         let opt_outs = Arc::new(OptOutList::new(&sqlite::own_path(state_dir)));
         opt_outs.current()?;
@@ -114,13 +123,15 @@ impl Agent {
         };
         let relays = Relays::new(settings, context, wakers)?;
         let (relays_run, stop_relays) = bounded(0);
+        let (maintenance, stop) = (Maintenance::new(files, to_dispatcher.clone())?, stop_relays.clone());
+        let maintenance = spawn("maintenance", move || maintenance.run(&stop))?;
         let relays = spawn("relays", move || relays.run(&stop_relays))?;
         let dispatcher = spawn("dispatcher", || dispatcher.run())?;
         let alerts = sends
             .then(|| Alerts::start(settings, &to_dispatcher))
             .transpose()
             .map_err(StartError::Settings)?;
-        Ok(Self { to_dispatcher, dispatcher, workers, relays, relays_run, alerts, _lock: lock })
+        Ok(Self { to_dispatcher, dispatcher, workers, relays, maintenance, relays_run, alerts, _lock: lock })
     }
 
     /// The way to the dispatcher.
@@ -142,6 +153,7 @@ impl Agent {
         let _ = self.to_dispatcher.write(|_| Ok(()));
         drop(self.relays_run);
         let _ = self.relays.join();
+        let _ = self.maintenance.join();
         drop(self.alerts);
         self.to_dispatcher.send(Event::End);
         let _ = self.dispatcher.join();

@@ -36,5 +36,6 @@ mod health;
 pub mod json;
 pub mod kill;
 pub mod lock;
+mod maintenance;
 mod systemd;
 pub mod user;

@@ -180,7 +180,7 @@ fn prepare(connection: Connection, purpose: Use) -> rusqlite::Result<Connection>
     // Plans do not depend on bound values; else SQLite plans some statements anew at each run.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     connection
-        .execute_batch("PRAGMA temp_store = MEMORY; PRAGMA mmap_size = 0; PRAGMA cache_size = -2000")?;
+        .execute_batch("PRAGMA temp_store = MEMORY; PRAGMA mmap_size = 0; PRAGMA cache_size = -2000; PRAGMA secure_delete = ON")?;
     if purpose == Use::Own {
         prepare_own(&connection)?;
     }

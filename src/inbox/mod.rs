@@ -12,6 +12,7 @@ pub(crate) mod counters;
 mod damage;
 mod destinations;
 mod doubt;
+mod erasure;
 mod identity;
 pub mod ledger;
 mod list;
@@ -41,6 +42,7 @@ pub use self::claim::{NextStatus, Waiting, next_due_ms};
 pub use self::counters::taken_over;
 pub use self::destinations::DestinationState;
 pub(crate) use self::doubt::is_in_doubt;
+pub(crate) use self::erasure::Erasure;
 pub use self::identity::{
     Witness, agent_id, mark_as_copy, needs_adopt, new_agent_id, path, set_agent_id, witness_dir,
 };

@@ -46,6 +46,7 @@ impl Turn<'_> {
             .execute(params![self.day, self.now_ms, self.next.get().change])?;
         let bodies = self.change_before(self.now_ms - ms(settings.bodies))?;
         let (wiped, more_to_wipe) = self.walk("wiped", bodies, Self::wipe)?;
+        self.track_wipes(wiped, more_to_wipe)?;
         // Wiping is a message's last change, so the rest of its time is counted from there.
         let rest_ms = ms(settings.keys.saturating_sub(settings.bodies));
         let keys = if at_once {

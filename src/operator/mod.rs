@@ -188,14 +188,16 @@ impl Operator {
         names.join(", ")
     }
 
+    fn running(&self) -> Result<&ToDispatcher, Refusal> {
+        self.dispatcher.as_ref().ok_or_else(|| Refusal::unavailable("the agent is not running"))
+    }
+
     /// Has something written, and waits until it is on disk.
     pub fn write<T: Send + 'static>(
         &self,
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
     ) -> Result<T, Refusal> {
-        let dispatcher =
-            self.dispatcher.as_ref().ok_or_else(|| Refusal::unavailable("the agent is not running"))?;
-        dispatcher.write(work).map_err(|error| match error {
+        self.running()?.write(work).map_err(|error| match error {
             WriteError::NotNow(why) => Refusal::try_again(format!("inbox.db cannot be written now: {why}")),
             WriteError::Refused(error) => Refusal::new(Kind::Io, error.to_string()),
         })

@@ -6,6 +6,8 @@ mod support;
 mod damage;
 mod doubt;
 mod readers;
+mod retention;
+mod threads;
 
 use support::World;
 

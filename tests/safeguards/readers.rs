@@ -3,7 +3,7 @@
 use rusqlite::Connection;
 
 use crate::run;
-use crate::support::World;
+use crate::support::{World, wait};
 
 pub fn reader(world: &World, database: &str) -> Connection {
     let reader = world.open(database);
@@ -21,4 +21,17 @@ fn a_reader_does_not_stop_sending_after_a_clean_restart() {
         agent.stop();
         run(&world, &["check"]);
     }
+}
+
+#[test]
+fn the_outbox_wal_shrinks_after_a_long_reader_without_further_writes() {
+    let world = World::new();
+    let _agent = world.start();
+    world.ends(&world.insert("order"), "SENT", 1);
+    let reader = reader(&world, "outbox");
+    world.open("outbox").execute_batch("CREATE TABLE ballast AS SELECT zeroblob(40000000)").unwrap();
+    let size = || std::fs::metadata(world.path("state/outbox/outbox.db-wal")).unwrap().len();
+    assert!(size() > 40_000_000);
+    drop(reader);
+    wait("it shrinks", || size() < 1 << 20);
 }
