@@ -86,6 +86,7 @@ pub struct Relay {
     is_shown_stored: bool,
     failing_since: Option<Instant>,
     next_delete: Instant,
+    has_restored_keys: bool,
 }
 
 impl Relay {
@@ -112,6 +113,7 @@ impl Relay {
             is_shown_stored: false,
             failing_since: None,
             next_delete: clock::mono(),
+            has_restored_keys: false,
         }
     }
 
@@ -152,6 +154,7 @@ impl Relay {
             return Ok(Some(REFILL));
         }
         let look = self.outbox.look().map_err(|error| error.to_string())?;
+        self.restore_keys()?;
         if let Some(permission) = &look.permission {
             match self.join(permission, look.last_change)? {
                 Join::Go => {}
@@ -195,6 +198,23 @@ impl Relay {
         }
         // What waits there may be for other agents.
         Ok(is_idle.then_some(self.context.poll))
+    }
+
+    /// Once, before the first claim: recovers from an outbox file the keys that release 0.1.0 could not read.
+    fn restore_keys(&mut self) -> Result<(), String> {
+        if self.has_restored_keys || self.sharing.is_some() {
+            return Ok(());
+        }
+        let source = self.source.name.clone();
+        let ids =
+            inbox::with_lost_keys(&self.inbox, &source).map_err(|error| format!("inbox.db: {error}"))?;
+        if !ids.is_empty() {
+            let keys = outbox::sqlite::key::of_messages(&self.source.path, &ids)
+                .map_err(|error| error.to_string())?;
+            self.write(move |turn| keys.iter().try_for_each(|(id, key)| turn.restore_key(&source, id, key)))?;
+        }
+        self.has_restored_keys = true;
+        Ok(())
     }
 
     fn exchange(

@@ -64,6 +64,7 @@ impl Turn<'_> {
     /// Takes a message over, and tells under which id it is known from now on. Doing it twice is safe.
     pub fn take_over(&self, source: &str, arrival: &Arrival) -> rusqlite::Result<MessageId> {
         let Arrival { message, initial } = arrival;
+        self.restore_key(source, &message.message_id, &message.dedup_key)?;
         if self.insert(source, message, initial)? {
             if let InitialStatus::Hold(_) | InitialStatus::Ended(..) = initial {
                 self.heed_kept_reports(self.last_insert_rowid())?;

@@ -4,6 +4,7 @@
 //! copies a backup over it. Its journal mode stays as the application has it.
 
 pub mod adopt;
+pub(crate) mod key;
 pub mod put;
 pub mod waiting;
 mod watch;
@@ -222,33 +223,16 @@ pub fn prove(connection: &Connection) -> rusqlite::Result<()> {
 /// that was used before (the application put an old copy of its file back, say): it hears nothing, and is taken over first.
 fn write_changes(tx: &Connection, changes: &[StatusChange]) -> rusqlite::Result<()> {
     let Some(last) = changes.last() else { return Ok(()) };
-    let mut update = tx.prepare_cached(
-        "UPDATE outbox SET status = ?4, reason = ?5, updated_at_ms = ?6
-          WHERE dedup_key IN (?1, ?2) AND message_id = ?3 AND status <> 'PENDING' AND status <> 'PUBLISHING'",
-    )?;
+    let mut update =
+        tx.prepare_cached("UPDATE outbox SET status = ?2, reason = ?3, updated_at_ms = ?4 WHERE id = ?1")?;
     // After the status: a trigger keeps what is not finished from being changed.
-    let mut wipe = tx.prepare_cached(
-        "UPDATE outbox SET recipient = '', payload = ?4 WHERE dedup_key IN (?1, ?2) AND message_id = ?3 AND status = ?5",
-    )?;
+    let mut wipe = tx.prepare_cached("UPDATE outbox SET recipient = '', payload = ?2 WHERE id = ?1")?;
     for one in changes {
-        // A message that was set aside for its other content is known as KEY#FINGERPRINT.
-        let key_in_outbox = one.dedup_key.rsplit_once('#').map(|(key, _)| key);
-        update.execute(params![
-            one.dedup_key,
-            key_in_outbox,
-            one.message_id,
-            one.status.in_outbox(),
-            one.reason,
-            one.at_ms,
-        ])?;
-        if one.fingerprint.is_some() {
-            wipe.execute(params![
-                one.dedup_key,
-                key_in_outbox,
-                one.message_id,
-                one.fingerprint,
-                one.status.in_outbox()
-            ])?;
+        for id in key::rows_of(tx, &one.dedup_key, &one.message_id)? {
+            update.execute(params![id, one.status.in_outbox(), one.reason, one.at_ms])?;
+            if one.fingerprint.is_some() && one.status.is_finished() {
+                wipe.execute(params![id, one.fingerprint])?;
+            }
         }
     }
     tx.prepare_cached("UPDATE outbox_meta SET value = max(value, ?1) WHERE key = 'told'")?
@@ -313,7 +297,9 @@ fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
         }
     };
     let message_id = text(1, "message_id")?.map_or_else(crate::inbox::new_message_id, MessageId::new);
-    let dedup_key = text(2, "dedup_key")?.unwrap_or_else(|| message_id.to_string());
+    let raw_key = row.get_ref(2)?;
+    let dedup_key =
+        text(2, "dedup_key")?.or_else(|| key::read(raw_key)).unwrap_or_else(|| message_id.to_string());
     let kind = text(3, "kind")?.unwrap_or_default();
     let recipient = text(4, "recipient")?.unwrap_or_default();
     let payload = text(5, "payload")?.unwrap_or_default();

@@ -5,6 +5,7 @@ mod support;
 
 mod damage;
 mod doubt;
+mod keys;
 mod readers;
 mod retention;
 mod threads;

@@ -6,9 +6,9 @@ use std::time::Duration;
 use rusqlite::types::Value;
 use rusqlite::{Connection, params_from_iter};
 
-use super::{MESSAGE, read};
+use super::{MESSAGE, key, read};
 use crate::db::migrate::OUTBOX;
-use crate::db::{self, DbError, Use};
+use crate::db::{self, DbError, Lossy, Use};
 use crate::inbox::Filter;
 use crate::outbox::{Place, Row};
 
@@ -36,8 +36,8 @@ pub fn count(
         )?;
         let mut rows = first.query([CLAIMED_MAX])?;
         while let Some(row) = rows.next()? {
-            if !row.get::<_, bool>(2)? || !is_taken(row.get_ref(0)?.as_str()?)? {
-                return Ok((count, row.get(1)?));
+            if !row.get::<_, bool>(2)? || !is_taken(&key::read(row.get_ref(0)?).unwrap_or_default())? {
+                return Ok((count, row.lossy(1)?));
             }
             count -= 1;
         }
@@ -103,7 +103,14 @@ pub fn page(path: &Path, after: i64, most: u32) -> Result<OutboxPage, DbError> {
             .prepare(
                 "SELECT id, dedup_key, message_id, status FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2",
             )?
-            .query_map((after, most), |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?)))?
+            .query_map((after, most), |row| {
+                Ok((
+                    row.get(0)?,
+                    key::read(row.get_ref(1)?).unwrap_or_default(),
+                    row.lossy(2)?,
+                    row.lossy(3)?,
+                ))
+            })?
             .collect::<rusqlite::Result<_>>()?;
         Ok(OutboxPage { last_change, rows })
     })

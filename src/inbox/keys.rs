@@ -1,0 +1,36 @@
+//! The deduplication keys of a source.
+
+use rusqlite::{Connection, params};
+
+use super::Turn;
+use crate::db::Lossy;
+use crate::message::MessageId;
+
+/// Precedes the hex digits of a key that is not UTF-8 text.
+pub(crate) const BINARY_KEY_PREFIX: &str = "not-utf8:";
+
+/// Release 0.1.0 replaced such a key with the message id. Returns the ids of these messages.
+pub(crate) fn with_lost_keys(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<String>> {
+    inbox
+        .prepare("SELECT message_id FROM inbox WHERE source = ?1 AND dedup_key > 'ow-' AND dedup_key < 'ow.' AND dedup_key = message_id")?
+        .query_map([source], |row| row.lossy(0))?
+        .collect()
+}
+
+impl Turn<'_> {
+    /// Gives such a message its real key, and has its status written back.
+    pub(crate) fn restore_key(
+        &self,
+        source: &str,
+        message_id: &MessageId,
+        key: &str,
+    ) -> rusqlite::Result<()> {
+        if key.starts_with(BINARY_KEY_PREFIX) {
+            self.prepare_cached(
+                "UPDATE OR IGNORE inbox SET dedup_key = ?3, change = ?4 WHERE source = ?1 AND dedup_key = ?2 AND message_id = ?2",
+            )?
+            .execute(params![source, message_id, key, self.next_change()])?;
+        }
+        Ok(())
+    }
+}
