@@ -121,6 +121,11 @@ impl DestinationSettings {
         self.url.trim_end_matches('/') == "http://127.0.0.1:7790"
     }
 
+    /// Whether this destination fetches the delivery reports of the account that `other` sends with.
+    pub(crate) fn polls_for(&self, other: &Self) -> bool {
+        matches!(&other.vendor, VendorSettings::BizPpurio(vendor) if self.polled_account() == Some((&other.url, &vendor.account)))
+    }
+
     /// Where it asks for reports.
     fn polled_account(&self) -> Option<(&str, &str)> {
         match &self.vendor {

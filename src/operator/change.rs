@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 pub use super::changes::Changed;
 use super::changes::Changes;
+use super::report_check::ReportCheck;
 use super::{Filter, Kind, Operator, Queue, Refusal, Request, words};
 use crate::clock;
 use crate::inbox::{self, By, Move, Record};
@@ -61,11 +62,12 @@ impl Request for Change {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        let reports = ReportCheck::new(operator);
         let changes = Changes {
             operator,
             by: By { who: who.to_owned(), did: self.action.name(), note: self.note.clone() },
             dry_run: self.dry_run,
-            plan: &|record| self.plan(record, operator),
+            plan: &|record| self.plan(record, operator, &reports),
         };
         let mut changed = match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => {
@@ -155,7 +157,7 @@ impl Change {
     }
 
     /// What this action does to a message, or why it does not fit.
-    fn plan(&self, record: &Record, operator: &Operator) -> Result<Move, String> {
+    fn plan(&self, record: &Record, operator: &Operator, reports: &ReportCheck<'_>) -> Result<Move, String> {
         let was_fetched = record.reason.as_deref() == Some(FETCHED);
         if !was_fetched && !self.action.states().contains(&record.status) {
             return Err(unfitting(self.action, record.status));
@@ -169,6 +171,9 @@ impl Change {
             return Err("it is already due".into());
         }
         let goes = to == Status::Pending;
+        if goes && !self.dry_run && words::may_be_sent(record.reason.as_deref()) {
+            reports.allows_resend(record)?;
+        }
         let why = self.note.as_deref().unwrap_or(NO_NOTE);
         let reason = || format!("{}: {why}", self.action.name());
         Ok(Move {

@@ -26,6 +26,7 @@ pub mod page;
 pub mod purge;
 pub mod queue;
 pub mod refusal;
+mod report_check;
 pub mod reports;
 pub mod settle;
 #[cfg(feature = "postgres")]
@@ -186,6 +187,14 @@ impl Operator {
     pub fn shared(&self) -> String {
         let names: Vec<&str> = self.settings.sources.iter().map(|one| one.name.as_str()).collect();
         names.join(", ")
+    }
+
+    /// While the agent is stopped, a command has to read the secrets itself.
+    fn settings_with_secrets(&self) -> Result<Arc<Settings>, Refusal> {
+        if self.settings.with_secrets {
+            return Ok(self.settings.clone());
+        }
+        Ok(Arc::new(Settings::load_with_secrets(&self.settings.file)?))
     }
 
     fn running(&self) -> Result<&ToDispatcher, Refusal> {

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::change::can_go;
 use super::changes::{Changed, Changes};
+use super::report_check::ReportCheck;
 use super::{Kind, Operator, Refusal, Request};
 use crate::inbox::{By, Move, Record};
 use crate::lifecycle::Status;
@@ -47,11 +48,12 @@ impl Request for Settle {
                         customer gets it twice";
             return Err(Refusal::new(Kind::Usage, text));
         }
+        let reports = ReportCheck::new(operator);
         let changes = Changes {
             operator,
             by: By { who: who.to_owned(), did: "SETTLE", note: self.note.clone() },
             dry_run: false,
-            plan: &|record| self.plan(record, operator),
+            plan: &|record| self.plan(record, operator, &reports),
         };
         let mut changed = Changed::default();
         changes.named(&self.messages, self.source.as_deref(), &mut changed)?;
@@ -65,7 +67,7 @@ impl Request for Settle {
 }
 
 impl Settle {
-    fn plan(&self, record: &Record, operator: &Operator) -> Result<Move, String> {
+    fn plan(&self, record: &Record, operator: &Operator, reports: &ReportCheck<'_>) -> Result<Move, String> {
         if record.status != Status::Error {
             return Err(format!("only messages in ERROR can be settled, and this one is {}", record.status));
         }
@@ -77,6 +79,9 @@ impl Settle {
         let goes = to == Status::Pending;
         if goes && record.delivery.as_deref() == Some("DELIVERED") {
             return Err("the vendor has reported that it was delivered".into());
+        }
+        if goes {
+            reports.allows_resend(record)?;
         }
         let how = self.note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
         Ok(Move {

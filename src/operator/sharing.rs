@@ -1,6 +1,6 @@
 //! Outboxes in PostgreSQL, which several agents share: who they are, what each holds, and what becomes of it if one never comes back.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -10,7 +10,7 @@ use super::changes::Changed;
 use super::check::{Grade, Verdicts};
 use super::{Kind, Operator, Refusal, Request, words};
 use crate::clock;
-use crate::config::{Settings, SourceSettings};
+use crate::config::SourceSettings;
 use crate::db::DbError;
 use crate::db::migrate::POSTGRES;
 use crate::inbox::{self, By, Filter};
@@ -289,11 +289,7 @@ impl Operator {
 
     /// A connection to a shared outbox, with passwords, and the name that this agent has there.
     pub(super) fn connect(&self, name: &str) -> Result<(Server, String), Refusal> {
-        // A command has to read the passwords for itself.
-        let settings = match self.settings.with_secrets {
-            true => self.settings.clone(),
-            false => Arc::new(Settings::load_with_secrets(&self.settings.file)?),
-        };
+        let settings = self.settings_with_secrets()?;
         let source = settings.sources.iter().find(|source| source.name == name);
         let source =
             source.ok_or_else(|| Refusal::not_found(format!("the settings have no [[source]] {name:?}")))?;

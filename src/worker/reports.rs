@@ -1,8 +1,9 @@
 //! Fetches the reports of one account: first they are stored, and only then confirmed at the vendor.
 
+use std::collections::BTreeMap;
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::dispatcher::ToDispatcher;
 use crate::kill;
@@ -16,20 +17,19 @@ const REPORTS_IN_A_TURN: usize = 50;
 /// Shared by the workers of a destination.
 pub struct Fetcher {
     destination: DestinationName,
-    /// Held until the process ends.
-    only_asker: Mutex<Option<UnixDatagram>>,
 }
 
 impl Fetcher {
     /// Fetches nothing yet.
     pub fn new(destination: &str) -> Self {
-        Self { destination: DestinationName::new(destination), only_asker: Mutex::default() }
+        Self { destination: DestinationName::new(destination) }
     }
 
     /// Fetches what waits. True if there may be more.
-    pub(super) fn fetch(&self, vendor: &dyn Vendor, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
+    pub(crate) fn fetch(&self, vendor: &dyn Vendor, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
         let Some(source) = vendor.report_source() else { return Ok(false) };
-        self.be_the_only_asker(source)?;
+        let account = reserve(source)?;
+        let _one_at_a_time = account.lock().unwrap_or_else(PoisonError::into_inner);
         let fetched = source.fetch()?;
         for part in fetched.reports.chunks(REPORTS_IN_A_TURN) {
             let (destination, part) = (self.destination.clone(), part.to_vec());
@@ -44,25 +44,25 @@ impl Fetcher {
         }
         Ok(fetched.more)
     }
+}
 
-    /// Another agent on this machine would take reports that are ours. An abstract socket with the account's name keeps it
-    /// out; the system frees it when the process ends.
-    fn be_the_only_asker(&self, source: &dyn ReportSource) -> Result<(), NoReports> {
-        let mut only_asker = self.only_asker.lock().unwrap_or_else(PoisonError::into_inner);
-        if only_asker.is_none() {
-            let name = format!("onceward-reports-{}", fingerprint::of_parts("", "", &source.account()));
-            let bound = SocketAddr::from_abstract_name(name)
-                .and_then(|address| UnixDatagram::bind_addr(&address))
-                .map_err(|_| {
-                    refused(
-                        "another agent on this machine fetches them. Stop it, or set reports = \"off\" here"
-                            .into(),
-                    )
-                })?;
-            *only_asker = Some(bound);
-        }
-        Ok(())
+/// Another agent on this machine would take reports that are ours. An abstract socket with the account's name keeps it
+/// out; the system frees it when the process ends. Workers and `settle` share it.
+fn reserve(source: &dyn ReportSource) -> Result<Arc<Mutex<UnixDatagram>>, NoReports> {
+    static RESERVED: Mutex<BTreeMap<String, Arc<Mutex<UnixDatagram>>>> = Mutex::new(BTreeMap::new());
+    let name = format!("onceward-reports-{}", fingerprint::of_parts("", "", &source.account()));
+    let mut reserved = RESERVED.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(socket) = reserved.get(&name) {
+        return Ok(socket.clone());
     }
+    let socket = SocketAddr::from_abstract_name(&name)
+        .and_then(|address| UnixDatagram::bind_addr(&address))
+        .map_err(|_| {
+            refused(
+                "another agent on this machine fetches them. Stop it, or set reports = \"off\" here".into(),
+            )
+        })?;
+    Ok(reserved.entry(name).or_insert(Arc::new(Mutex::new(socket))).clone())
 }
 
 fn refused(reason: String) -> NoReports {

@@ -7,6 +7,7 @@ mod damage;
 mod doubt;
 mod keys;
 mod readers;
+mod reports;
 mod retention;
 mod threads;
 
