@@ -6,12 +6,12 @@ use super::flow::source_row;
 use super::print;
 use super::reach::Context;
 use crate::config::Settings;
-#[cfg(feature = "postgres")]
-use crate::operator::Reassign;
 use crate::operator::{
     AddSource, Adopt, Kind, ListSources, Migrate, MigrationScript, Purge, Refusal, RemoveSource, backup,
     words,
 };
+#[cfg(feature = "postgres")]
+use crate::operator::{ImportKeys, Reassign};
 #[cfg(feature = "postgres")]
 use crate::outbox::postgres::people::SharingAgent;
 
@@ -35,6 +35,9 @@ pub enum Source {
     /// Take over the messages of an agent that never comes back, where several agents share an outbox in PostgreSQL
     #[cfg(feature = "postgres")]
     Reassign(Reassign),
+    /// Copy the deduplication keys of a source into a PostgreSQL outbox, when an application moves there
+    #[cfg(feature = "postgres")]
+    ImportKeys(ImportKeys),
     /// Stop sending from an outbox; its file stays as it is
     Remove(RemoveSource),
 }
@@ -51,6 +54,8 @@ pub fn source(context: &Context, what: Source) -> Result<(), Refusal> {
         Source::Remove(request) => println!("{}", context.ask(&request)?),
         #[cfg(feature = "postgres")]
         Source::Reassign(request) => println!("{}", context.ask(&request)?),
+        #[cfg(feature = "postgres")]
+        Source::ImportKeys(request) => println!("{}", context.ask(&request)?),
         Source::List { json } => list(context, json)?,
     }
     Ok(())

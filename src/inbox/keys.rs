@@ -17,6 +17,22 @@ pub(crate) fn with_lost_keys(inbox: &Connection, source: &str) -> rusqlite::Resu
         .collect()
 }
 
+/// The next rows of a source in the order of their keys.
+pub(crate) fn by_key_after(
+    inbox: &Connection,
+    source: &str,
+    row: Option<i64>,
+    limit: u32,
+) -> rusqlite::Result<Vec<i64>> {
+    inbox
+        .prepare_cached(
+            "SELECT id FROM inbox WHERE source = ?1 AND dedup_key > coalesce((SELECT dedup_key FROM inbox WHERE id = ?2), '')
+              ORDER BY dedup_key LIMIT ?3",
+        )?
+        .query_map(params![source, row, limit], |row| row.get(0))?
+        .collect()
+}
+
 impl Turn<'_> {
     /// Gives such a message its real key, and has its status written back.
     pub(crate) fn restore_key(

@@ -13,6 +13,8 @@ pub mod check;
 pub mod count;
 pub mod enqueue;
 pub mod flow;
+#[cfg(feature = "postgres")]
+mod import_keys;
 pub mod init;
 pub mod ledger;
 pub mod lines;
@@ -57,6 +59,8 @@ pub use self::check::Check;
 use self::count::LastCount;
 pub use self::enqueue::Enqueue;
 pub use self::flow::{Pause, Probe, Resume};
+#[cfg(feature = "postgres")]
+pub(crate) use self::import_keys::ImportKeys;
 pub use self::ledger::Ledger;
 pub use self::metrics::Metrics;
 pub(crate) use self::migrate::{Migrate, MigrationScript};
@@ -129,6 +133,7 @@ requests! {
     Enqueue ListSources AddSource RemoveSource Adopt Ledger Check TryAlerts Metrics OpenPage Purge
     Migrate MigrationScript
     #[cfg(feature = "postgres")] Reassign
+    #[cfg(feature = "postgres")] ImportKeys
 }
 
 impl Operator {

@@ -9,6 +9,7 @@
 
 mod compare;
 mod insert;
+pub(crate) mod keys;
 pub(crate) mod migrate;
 mod opt_outs;
 pub mod people;

@@ -1,5 +1,6 @@
 //! One event is one message, whatever its key looks like.
 
+use crate::postgres::Server;
 use crate::run;
 use crate::support::{World, wait};
 
@@ -18,4 +19,24 @@ fn a_key_that_is_not_utf8_gets_its_status_and_is_recognised_again() {
     wait("both are recognised", are_sent);
     assert_eq!(world.vendor.ledger().totals().arrived, 2);
     run(&world, &["check", "--ledger"]);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn an_application_keeps_its_keys_when_it_moves_to_postgres() {
+    let server = Server::start();
+    let world = World::with(&Server::settings(server.port));
+    (1..=300).for_each(|number| drop(world.insert(&format!("order:{number}"))));
+    let agent = world.start();
+    wait("all are sent", || world.count("SENT") == 300);
+    agent.stop();
+    server.insert("order", 1); // too early
+    assert_eq!(world.command(&["source", "import-keys", "shop", "--from", "typo"]).code, 66);
+    for added in [": 299 added", ": 0 added"] {
+        assert!(run(&world, &["source", "import-keys", "shop", "--from", "outbox"]).contains(added));
+    }
+    server.insert("order", 302);
+    let _agent = world.start();
+    run(&world, &["drain"]);
+    assert_eq!((world.count("HELD"), world.vendor.ledger().totals().arrived), (1, 302));
 }

@@ -1,5 +1,7 @@
 //! Ways to send twice or to fail silently that lie next to the failure table, each tried on the real program.
 
+#[path = "../support/postgres.rs"]
+mod postgres;
 #[path = "../support/mod.rs"]
 mod support;
 
