@@ -1,7 +1,7 @@
 //! The one place that reads the clocks, and whether the time of day can be trusted.
 //!
-//! It is trusted when the system reports a synchronised clock, when a database server's clock shows the same, or after ten minutes
-//! without a jump. Waits are measured by [`mono`], which never jumps.
+//! It is trusted when the system reports a synchronised clock, when the clock of a database server or a vendor agrees, or after ten
+//! minutes without a jump. Waits are measured by [`mono`], which never jumps.
 
 #[cfg(debug_assertions)]
 #[doc(hidden)]
@@ -15,7 +15,7 @@ use jiff::{Timestamp, ZonedDateTime};
 use rustix::time::{ClockId, clock_gettime};
 
 /// So long without a jump, and a clock is trusted that nobody synchronises.
-const STEADY: Duration = Duration::from_secs(600);
+pub(crate) const STEADY: Duration = Duration::from_secs(600);
 /// A difference between the two clocks that no slow correction makes.
 pub const JUMP_MS: i64 = 2_000;
 
@@ -103,10 +103,21 @@ pub fn now() -> Now {
 
 /// The clock of another machine shows the same as this one's, or another time. The first is as good as ten steady minutes.
 pub fn compared(is_same: bool) {
-    let since = if is_same { mono().checked_sub(STEADY) } else { Some(mono()) };
-    if let (Some(watch), Some(since)) = (&mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner), since) {
+    set_steady_for(if is_same { STEADY } else { Duration::ZERO });
+}
+
+/// The clock is known not to have jumped for this long, perhaps since before this process started.
+pub(crate) fn set_steady_for(span: Duration) {
+    if let (Some(watch), Some(since)) =
+        (&mut *WATCH.lock().unwrap_or_else(PoisonError::into_inner), mono().checked_sub(span))
+    {
         watch.steady_since = since;
     }
+}
+
+/// Whether a test has set this process's clock apart from that of its machine.
+pub(crate) fn is_set_by_a_test() -> bool {
+    from_a_test("ONCEWARD_CLOCK_FILE") != 0
 }
 
 static WATCH: Mutex<Option<Watch>> = Mutex::new(None);

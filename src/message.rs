@@ -250,6 +250,8 @@ impl NotSentProof {
 /// commit. Whoever drops it without an answer, say in a panic, reports "unknown".
 pub struct Sending {
     message_id: MessageId,
+    /// The dispatcher has checked its times relative to its arrival, so it may go although the clock is not trusted.
+    pub(crate) is_timed_by_arrival: bool,
     report: Option<Box<dyn FnOnce(Finished) + Send>>,
 }
 
@@ -265,13 +267,13 @@ pub struct Finished {
 impl Sending {
     /// For the dispatcher alone, after its commit.
     pub(crate) fn committed(message_id: MessageId, report: impl FnOnce(Finished) + Send + 'static) -> Self {
-        Self { message_id, report: Some(Box::new(report)) }
+        Self { message_id, is_timed_by_arrival: false, report: Some(Box::new(report)) }
     }
     /// For adapters' tests.
     #[doc(hidden)]
     #[cfg(debug_assertions)]
     pub fn for_tests(message_id: MessageId) -> Self {
-        Self { message_id, report: None }
+        Self { message_id, is_timed_by_arrival: false, report: None }
     }
     /// The message that may be sent.
     pub fn message_id(&self) -> &MessageId {

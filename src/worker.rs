@@ -72,7 +72,7 @@ impl Worker {
     fn send(&self, sending: Sending, message: &Message, begin_before: Option<Instant>) {
         let _ = kill::point("worker-before-request");
         let started_at_ms = clock::wall_ms();
-        let reply = match self.final_check(message) {
+        let reply = match self.final_check(&sending, message) {
             Err(outcome) => Reply::without_answer(outcome),
             Ok(begin_before_ms) => match self.vendor.prepare(message) {
                 Err(unfit) => Reply::without_answer(not_sent(NotSentKind::Refused, unfit.reason)),
@@ -91,7 +91,7 @@ impl Worker {
     }
 
     /// The rules once more, right before the request. Says until when it has to begin.
-    fn final_check(&self, message: &Message) -> Result<Option<i64>, Outcome> {
+    fn final_check(&self, sending: &Sending, message: &Message) -> Result<Option<i64>, Outcome> {
         let opt_outs = self.opt_outs.current().map_err(|error| {
             not_sent(NotSentKind::Postponed, format!("OPT_OUTS: the list cannot be read: {error}"))
         })?;
@@ -101,6 +101,7 @@ impl Worker {
         let now = clock::now();
         match self.policy.judge(message, Stage::Request, now) {
             Verdict::Go(begin_before_ms) => Ok(begin_before_ms),
+            Verdict::Wait { .. } if sending.is_timed_by_arrival => Ok(None), // the job has its deadline
             Verdict::Wait { reason, .. } => Err(not_sent(NotSentKind::Postponed, reason)),
             Verdict::Skip(reason) => Err(not_sent(NotSentKind::NotAllowed, reason)),
             Verdict::Expire(reason) => Err(not_sent(NotSentKind::Expired, reason)),

@@ -5,7 +5,9 @@
 //! after the commit, so a turn can be thrown away. `plan.rs` has what a turn decides, `events.rs` what can be sent to it,
 //! `trouble.rs` what follows a failed commit.
 
+mod epoch;
 mod events;
+mod outcome;
 mod plan;
 mod trouble;
 
@@ -15,6 +17,7 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, Sender, unbounded};
 
+use self::epoch::Epoch;
 pub use self::events::{Event, FinishedRequest, SourcePermission, ToDispatcher, Write, WriteError};
 use self::plan::{Claim, Plan, Planner};
 use self::trouble::{Trouble, UncertainCommit};
@@ -94,6 +97,7 @@ pub struct Dispatcher {
     trouble: Option<Trouble>,
     /// When that was done last, and what the clock said.
     last_housekeeping: Option<(Instant, Now)>,
+    epoch: Option<Epoch>,
     next_turn: Instant,
 }
 
@@ -109,6 +113,7 @@ impl Dispatcher {
         wakers: Wakers,
     ) -> Result<(Self, ToDispatcher), DbError> {
         let (now, mono) = (clock::now(), clock::mono());
+        let epoch = Epoch::resume(inbox.clock_epoch().as_deref(), now, mono);
         let Found { lost, closed, shared } = clean_up(&mut inbox, settings, now.ms, &rules.policy)
             .map_err(|error| DbError::new(inbox.path(), error))?;
         if lost > 0 {
@@ -143,6 +148,7 @@ impl Dispatcher {
             stopping: false,
             trouble: Some(Trouble::new(mono)),
             last_housekeeping: None,
+            epoch,
             next_turn: mono,
         };
         Ok((dispatcher, handle))
@@ -222,7 +228,8 @@ impl Dispatcher {
 
     /// Writes what has arrived, and claims what is next. Changes only the plan, which counts after the commit.
     fn try_turn(&mut self, plan: &mut Plan, arrived: &mut [Event], mono: Instant) -> rusqlite::Result<()> {
-        let now = clock::now();
+        // Read together: recovery may have waited for a lock since `mono`.
+        let (now, read_at) = (clock::now(), clock::mono());
         let last = self.last_housekeeping;
         let housekeeping =
             last.is_none_or(|(at, _)| mono.saturating_duration_since(at) >= HOUSEKEEPING_EVERY);
@@ -230,12 +237,14 @@ impl Dispatcher {
         if last.is_none() {
             turn.start_counters(plan.destinations.iter().map(|one| one.name.as_str()))?;
         }
+        let epoch = Epoch::advance(self.epoch.as_ref(), &turn, now, read_at)?;
         let opt_outs = self.rules.opt_outs.last_known();
         let planner = Planner {
             turn: &turn,
             rules: &self.rules,
             workers: &self.workers,
             health: &self.handle.health,
+            epoch: &epoch,
             opt_outs,
             now,
             mono,
@@ -273,6 +282,7 @@ impl Dispatcher {
         }
         plan.status_changed = turn.has_changes();
         turn.commit()?;
+        self.epoch = Some(epoch);
         if housekeeping {
             self.last_housekeeping = Some((mono, now));
         }
@@ -310,12 +320,17 @@ impl Dispatcher {
         };
     }
 
-    fn send_job(&self, Claim { destination, waiting, begin_before }: Claim, began: Instant) -> Job {
+    fn send_job(
+        &self,
+        Claim { destination, waiting, begin_before, is_timed_by_arrival }: Claim,
+        began: Instant,
+    ) -> Job {
         let (handle, id, attempt, kind) =
             (self.handle.clone(), waiting.id, waiting.attempts + 1, waiting.message.kind.clone());
-        let sending = Sending::committed(waiting.message.message_id.clone(), move |finished| {
+        let mut sending = Sending::committed(waiting.message.message_id.clone(), move |finished| {
             handle.send(Event::Finished(FinishedRequest { destination, id, kind, began, attempt, finished }));
         });
+        sending.is_timed_by_arrival = is_timed_by_arrival;
         Job::Send(sending, waiting.message, begin_before)
     }
 

@@ -3,18 +3,18 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::epoch::Epoch;
+use super::outcome::{Unknown, next_status, within_window};
 use super::{Event, FinishedRequest, Job, Rules, SourcePermission, Workers};
 use crate::clock::{self, Now};
-use crate::config::RetrySettings;
 use crate::db;
 use crate::destination::{Destination, Permit, State};
 use crate::health::{Health, Thread};
-use crate::inbox::{DestinationState, NextStatus, Turn, Waiting};
+use crate::inbox::{DestinationState, Turn, Waiting};
 use crate::lifecycle::Status;
-use crate::message::{Message, MessageId, NotSentKind, Outcome};
+use crate::message::{Message, MessageId, Outcome};
 use crate::policy::consent::OptOuts;
 use crate::policy::idempotency::{Moment, NoRetry};
-use crate::policy::retry;
 use crate::policy::{Stage, Verdict};
 use crate::reports::LookedUp;
 
@@ -22,8 +22,6 @@ use crate::reports::LookedUp;
 const CHECKED_MAX: usize = 256;
 /// A message from a shared outbox that does not answer is tried again after this, or once the outbox answers.
 const NOT_OURS_MS: i64 = 5_000;
-/// A message whose request began too late, or whose rules could not be read, is tried again after this.
-const POSTPONED_MS: i64 = 1_000;
 
 /// The memory as it will be after the commit, and the jobs to hand out then.
 pub(super) struct Plan {
@@ -45,8 +43,10 @@ pub(super) struct Plan {
 pub(super) struct Claim {
     pub(super) destination: usize,
     pub(super) waiting: Waiting,
-    /// The end of the lease from its shared outbox, or of its idempotency window.
+    /// The end of the lease from its shared outbox, the end of its idempotency window, or its deadline.
     pub(super) begin_before: Option<Instant>,
+    /// It goes although the clock is not trusted: see [`Epoch::vouches_for`].
+    pub(super) is_timed_by_arrival: bool,
 }
 
 /// What a turn decides by.
@@ -55,6 +55,7 @@ pub(super) struct Planner<'a> {
     pub(super) rules: &'a Rules,
     pub(super) workers: &'a [Workers],
     pub(super) health: &'a Health,
+    pub(super) epoch: &'a Epoch,
     pub(super) opt_outs: Arc<OptOuts>,
     pub(super) now: Now,
     pub(super) mono: Instant,
@@ -159,38 +160,54 @@ impl Planner<'_> {
             }
             for waiting in candidates {
                 checked += 1;
-                let shared = plan.shared.iter().find(|shared| shared.source == waiting.source);
-                let begin_before = shared.map(|shared| shared.until);
-                if begin_before.is_some_and(|until| until <= self.mono) {
-                    let reason = format!("OUTBOX: the outbox of {} does not answer", waiting.source);
-                    self.turn.postpone(waiting.id, self.now.ms + NOT_OURS_MS, &reason)?;
-                    continue;
-                }
-                let window_end = match self.retry_window(waiting.id, destination)?.transpose() {
-                    Ok(left) => left.map(|left| self.mono + left),
-                    Err(cause) => {
-                        self.turn.stop_retries(waiting.id, Status::Pending, Some(&cause.to_string()))?;
-                        continue;
-                    }
-                };
-                let begin_before = begin_before.into_iter().chain(window_end).min();
-                match self.judge(&waiting.message, destination) {
-                    Verdict::Go(_) => {
-                        if self.turn.claim(waiting.id)? {
-                            destination.start_message(&waiting.message.kind, self.mono);
-                            plan.claims.push(Claim { destination: at, waiting, begin_before });
-                        }
-                    }
-                    Verdict::Wait { until_ms, reason } => {
-                        self.turn.postpone(waiting.id, until_ms, &reason)?;
-                    }
-                    Verdict::Skip(reason) => self.end(waiting.id, Status::Skipped, &reason)?,
-                    Verdict::Expire(reason) => self.end(waiting.id, Status::Expired, &reason)?,
+                let lease = plan.shared.iter().find(|shared| shared.source == waiting.source);
+                if let Some(claim) =
+                    self.claim_one(at, destination, waiting, lease.map(|lease| lease.until))?
+                {
+                    destination.start_message(&claim.waiting.message.kind, self.mono);
+                    plan.claims.push(claim);
                 }
             }
         }
         plan.more = true;
         Ok(())
+    }
+
+    /// Claims a due message, or records why it cannot go now.
+    fn claim_one(
+        &self,
+        at: usize,
+        destination: &Destination,
+        waiting: Waiting,
+        lease_end: Option<Instant>,
+    ) -> rusqlite::Result<Option<Claim>> {
+        let id = waiting.id;
+        if lease_end.is_some_and(|until| until <= self.mono) {
+            let reason = format!("OUTBOX: the outbox of {} does not answer", waiting.source);
+            return self.turn.postpone(id, self.now.ms + NOT_OURS_MS, &reason).map(|()| None);
+        }
+        let window_end = match self.retry_window(id, destination)?.transpose() {
+            Ok(left) => left.map(|left| self.mono + left),
+            Err(cause) => {
+                return self.turn.stop_retries(id, Status::Pending, Some(&cause.to_string())).map(|()| None);
+            }
+        };
+        let is_timed_by_arrival =
+            !self.now.trusted && self.epoch.vouches_for(&waiting, self.turn.taken_at_ms(id)?, self.now.ms);
+        match self.judge(&waiting.message, destination, is_timed_by_arrival) {
+            Verdict::Go(deadline_ms) => {
+                let deadline = deadline_ms
+                    .filter(|_| is_timed_by_arrival)
+                    .map(|ms| self.mono + Duration::from_millis(ms.abs_diff(self.now.ms)));
+                let begin_before = [lease_end, window_end, deadline].into_iter().flatten().min();
+                let claim = Claim { destination: at, waiting, begin_before, is_timed_by_arrival };
+                return Ok(self.turn.claim(id)?.then_some(claim));
+            }
+            Verdict::Wait { until_ms, reason } => self.turn.postpone(id, until_ms, &reason)?,
+            Verdict::Skip(reason) => self.end(id, Status::Skipped, &reason)?,
+            Verdict::Expire(reason) => self.end(id, Status::Expired, &reason)?,
+        }
+        Ok(None)
     }
 
     /// Writes something that is repeated later anyway. If the database refuses just that, the failure is reported and the turn goes on.
@@ -244,7 +261,7 @@ impl Planner<'_> {
         self.turn.move_on(id, Status::Pending, status, Some(reason)).map(drop)
     }
 
-    fn judge(&self, message: &Message, destination: &Destination) -> Verdict {
+    fn judge(&self, message: &Message, destination: &Destination, is_timed_by_arrival: bool) -> Verdict {
         if let Some(wait) = destination.kind_waits(&message.kind, self.mono) {
             let reason =
                 format!("KIND_WAITS: the last messages of kind {} had no clear outcome", message.kind);
@@ -252,7 +269,10 @@ impl Planner<'_> {
         }
         match self.opt_outs.judge(message) {
             Some(reason) => Verdict::Skip(reason),
-            None => self.rules.policy.judge(message, Stage::Claim, self.now),
+            None => match self.rules.policy.judge(message, Stage::Claim, self.now) {
+                Verdict::Wait { .. } if is_timed_by_arrival => Verdict::Go(message.expires_at_ms),
+                verdict => verdict,
+            },
         }
     }
 
@@ -271,69 +291,6 @@ impl Planner<'_> {
     }
 }
 
-/// What an unknown outcome means at a destination.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Unknown {
-    /// Never sent again by itself.
-    Error,
-    /// The receiver really deduplicates.
-    Again,
-    /// The same, and no message gets a clear answer: then the message loses no attempt.
-    AgainForFree,
-}
-
-/// What an outcome means for the message.
-fn next_status(
-    outcome: &Outcome,
-    unknown: Unknown,
-    attempt: u32,
-    retry: &RetrySettings,
-    now_ms: i64,
-) -> NextStatus {
-    let next = |status, due_ms, counts| NextStatus { status, due_ms: Some(due_ms), counts };
-    let keeps_its_place = NextStatus { status: Status::Pending, due_ms: None, counts: false };
-    match outcome {
-        Outcome::Accepted { .. } => next(Status::Sent, now_ms, true),
-        Outcome::Rejected { .. } => next(Status::Failed, now_ms, true),
-        Outcome::Unknown { .. } if unknown == Unknown::Error => next(Status::Error, now_ms, true),
-        Outcome::Unknown { .. } if unknown == Unknown::AgainForFree => keeps_its_place,
-        Outcome::Unknown { .. } | Outcome::NotSent { kind: NotSentKind::Refused, .. } => {
-            match retry::pause(retry, attempt) {
-                Some(pause) => next(Status::Pending, now_ms + clock::ms(pause), true),
-                None => next(Status::Parked, now_ms, true),
-            }
-        }
-        Outcome::NotSent { kind, .. } => match kind {
-            NotSentKind::NotAllowed => next(Status::Skipped, now_ms, false),
-            NotSentKind::Expired => next(Status::Expired, now_ms, false),
-            NotSentKind::Postponed => next(Status::Pending, now_ms + POSTPONED_MS, false),
-            // The destination's trouble, not the message's.
-            NotSentKind::Unreachable
-            | NotSentKind::Throttled(_)
-            | NotSentKind::Denied
-            | NotSentKind::Refused => keeps_its_place,
-        },
-    }
-}
-
-/// Fits the retry of a message in doubt into its idempotency window, or gives up.
-fn within_window(
-    retry: NextStatus,
-    outcome: &Outcome,
-    window: Result<Duration, NoRetry>,
-    now_ms: i64,
-) -> NextStatus {
-    let is_refusal =
-        matches!(outcome, Outcome::NotSent { kind: NotSentKind::Refused | NotSentKind::Denied, .. });
-    match window {
-        Ok(left) if !is_refusal => {
-            let latest_ms = now_ms + clock::ms(left / 2);
-            NextStatus { due_ms: retry.due_ms.map(|due_ms| due_ms.min(latest_ms)), ..retry }
-        }
-        _ => NextStatus { status: Status::Error, due_ms: Some(now_ms), counts: true },
-    }
-}
-
 /// How a destination is, for people.
 fn shown(destination: &Destination, mono: Instant, now_ms: i64) -> DestinationState {
     let at_ms = |moment: Instant| Some(now_ms + clock::ms(moment.saturating_duration_since(mono)));
@@ -347,49 +304,4 @@ fn shown(destination: &Destination, mono: Instant, now_ms: i64) -> DestinationSt
         State::Closed(reason, next_try) => ("CLOSED", Some(reason.to_owned()), next_try.and_then(at_ms)),
     };
     DestinationState { state, reason, until_ms, reports: destination.reports_trouble().map(str::to_owned) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::config::Settings;
-    use crate::message::NotSentProof;
-
-    #[test]
-    fn what_an_outcome_means_for_the_message() {
-        let settings: Settings = "[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'"
-            .parse()
-            .expect("settings");
-        let not_sent = |kind| Outcome::NotSent {
-            kind,
-            code: None,
-            reason: String::new(),
-            proof: NotSentProof::before_the_request(),
-        };
-        let unknown = Outcome::Unknown { code: None, reason: String::new() };
-        for (outcome, told, attempt, status, wait_s, counts) in [
-            (&unknown, Unknown::Error, 1, Status::Error, 0, true),
-            (&unknown, Unknown::Again, 1, Status::Pending, 1, true),
-            (&unknown, Unknown::Again, 6, Status::Parked, 0, true),
-            // While nobody gets an answer, nothing is parked, however long it takes.
-            (&unknown, Unknown::AgainForFree, 100, Status::Pending, 0, false),
-            (&not_sent(NotSentKind::Unreachable), Unknown::Error, 100, Status::Pending, 0, false),
-            (&not_sent(NotSentKind::Throttled(None)), Unknown::Error, 100, Status::Pending, 0, false),
-            (&not_sent(NotSentKind::Denied), Unknown::Error, 100, Status::Pending, 0, false),
-            (&not_sent(NotSentKind::Refused), Unknown::Error, 3, Status::Pending, 600, true),
-            (&not_sent(NotSentKind::Refused), Unknown::Error, 6, Status::Parked, 0, true),
-            (&not_sent(NotSentKind::Postponed), Unknown::Error, 100, Status::Pending, 1, false),
-            (&not_sent(NotSentKind::NotAllowed), Unknown::Error, 1, Status::Skipped, 0, false),
-            (&not_sent(NotSentKind::Expired), Unknown::Error, 1, Status::Expired, 0, false),
-        ] {
-            // Without a wait it keeps its place.
-            let due_ms = (status != Status::Pending || wait_s > 0).then_some(1_000 * wait_s);
-            let expected = NextStatus { status, due_ms, counts };
-            assert_eq!(
-                next_status(outcome, told, attempt, &settings.retry, 0),
-                expected,
-                "{outcome:?} {attempt}"
-            );
-        }
-    }
 }

@@ -12,6 +12,7 @@ pub(crate) mod counters;
 mod damage;
 mod destinations;
 mod doubt;
+mod epoch;
 mod erasure;
 mod identity;
 mod keys;

@@ -5,6 +5,7 @@ mod postgres;
 #[path = "../support/mod.rs"]
 mod support;
 
+mod clock;
 mod damage;
 mod doubt;
 mod keys;

@@ -1,0 +1,28 @@
+//! What the dispatcher stores about its clock, and what tells it whether a message arrived since the clock last jumped.
+
+use super::{Inbox, Turn, note, set_note};
+use crate::db::Lossy;
+
+const KEY: &str = "clock epoch";
+
+impl Inbox {
+    /// An unreadable note counts as none: the clock then has to earn trust again.
+    pub(crate) fn clock_epoch(&self) -> Option<String> {
+        note(&self.connection, KEY).ok().flatten()
+    }
+}
+
+impl Turn<'_> {
+    pub(crate) fn store_clock_epoch(&self, epoch: &str) -> rusqlite::Result<()> {
+        set_note(self, KEY, epoch)
+    }
+
+    pub(crate) fn last_row(&self) -> rusqlite::Result<i64> {
+        self.query_row("SELECT coalesce(max(id), 0) FROM inbox", [], |row| row.get(0))
+    }
+
+    pub(crate) fn taken_at_ms(&self, id: i64) -> rusqlite::Result<i64> {
+        self.prepare_cached("SELECT taken_at_ms FROM inbox WHERE id = ?1")?
+            .query_row([id], |row| row.lossy(0))
+    }
+}
