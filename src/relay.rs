@@ -269,7 +269,9 @@ impl Relay {
         if self.next_delete <= now {
             let before_ms = inbox::forgotten_before_ms(&self.inbox, self.context.wiped_after)
                 .map_err(|error| format!("inbox.db: {error}"))?;
-            let more = self.outbox.delete_old(before_ms).map_err(|error| error.to_string())?;
+            let is_retained = |id: &str| inbox::is_retained(&self.inbox, id).unwrap_or(true);
+            let more =
+                self.outbox.delete_old_except(before_ms, &is_retained).map_err(|error| error.to_string())?;
             self.next_delete = now + if more { RETRY } else { DELETE_EVERY };
         }
         Ok(())

@@ -61,6 +61,7 @@ pub use self::record::{
     reports,
 };
 pub use self::reports::ReportsTaken;
+pub(crate) use self::retention::is_retained;
 pub use self::retention::{Aged, forgotten_before_ms};
 pub use self::sharing::{GIVEN_AWAY, MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from};
 pub use self::take_over::{Arrival, InitialStatus, new_message_id};

@@ -39,6 +39,11 @@ pub fn forgotten_before_ms(inbox: &Connection, wiped_after: Duration) -> rusqlit
     Ok(first_day_ms.map_or(0, |began_ms| began_ms - ms(wiped_after)))
 }
 
+/// Whether the inbox still has this message.
+pub(crate) fn is_retained(inbox: &Connection, message_id: &str) -> rusqlite::Result<bool> {
+    inbox.prepare_cached("SELECT 1 FROM inbox WHERE message_id = ?1")?.exists([message_id])
+}
+
 impl Turn<'_> {
     /// One small step. `at_once`: a person wants all done that is due by the calendar.
     pub fn age(&self, settings: &RetentionSettings, at_once: bool) -> rusqlite::Result<Aged> {

@@ -60,3 +60,21 @@ fn automatic_retention_leaves_no_trace() {
     world.skip(31 * DAY);
     wait("the text is erased", || traces(&world) == 0);
 }
+
+#[test]
+fn a_row_that_was_sent_under_a_1970_clock_stays_in_the_outbox() {
+    let world = World::new();
+    world.set_clock_off(10_000 - world.now_ms());
+    let _agent = world.start();
+    let id = world.insert("order");
+    world.ends(&id, "SENT", 1);
+    // A row that the inbox has forgotten shows when the outbox has been cleaned.
+    let forgotten = "BEGIN IMMEDIATE; INSERT INTO outbox (dedup_key, kind, recipient, payload, message_id) VALUES ('old', 'K', '1', '{}', 'old');
+                     UPDATE outbox SET status = 'SENT', updated_at_ms = 1 WHERE message_id = 'old'; COMMIT";
+    world.open("outbox").execute_batch(forgotten).unwrap();
+    world.set_clock_off(0);
+    wait("the first day begins", || world.ask("inbox", "SELECT count(*) > 0 FROM day") == Some(true));
+    world.skip(DAY);
+    wait("the outbox is cleaned", || world.told("old").is_empty());
+    assert_eq!(world.told(&id), "SENT");
+}
