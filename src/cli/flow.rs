@@ -133,7 +133,7 @@ pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
         });
         // Nobody knows what waits in an outbox that cannot be read.
         let unread = overview.sources.iter().find(|one| one.waiting.is_none() && one.state != "OK");
-        let is_empty = total.waiting + total.sending == 0 && unread.is_none();
+        let is_empty = total.waiting + total.sending + overview.waiting_for_clock == 0 && unread.is_none();
         if is_empty && total.next_ms.is_none_or(|next_ms| next_ms > end_ms) {
             match later {
                 None => println!("Nothing is left to send."),

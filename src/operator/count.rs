@@ -9,6 +9,8 @@ use rusqlite::Connection;
 use super::Operator;
 use crate::clock;
 use crate::inbox::{self, Load};
+use crate::lifecycle::Status;
+use crate::message::DestinationName;
 
 /// Fewer are always counted anew.
 const MANY: u32 = 50_000;
@@ -30,8 +32,12 @@ impl Operator {
     /// Counts what waits. Whoever asks meanwhile gets the same answer.
     pub fn count(&self, reader: &Connection, now_ms: i64) -> rusqlite::Result<Count> {
         let mut last = self.last_count.0.lock().unwrap_or_else(PoisonError::into_inner);
+        // One snapshot: a message that goes from SENDING back to PENDING must be in one of the counts.
+        let _snapshot = reader.is_autocommit().then(|| reader.unchecked_transaction()).transpose()?;
         let begun = clock::mono();
-        if let Some((_, count)) = last.as_ref().filter(|(until, _)| begun < *until) {
+        if let Some((_, count)) = last.as_ref().filter(|(until, _)| begun < *until)
+            && !is_falsely_idle(count, reader, self, now_ms)?
+        {
             return Ok(count.clone());
         }
         let count =
@@ -41,4 +47,24 @@ impl Operator {
         *last = is_much.then(|| (end + 10 * end.saturating_duration_since(begun), count.clone()));
         Ok(count)
     }
+}
+
+/// Whether a cached count says that nothing is due although something is. `drain` relies on that answer.
+fn is_falsely_idle(
+    cached: &Count,
+    reader: &Connection,
+    operator: &Operator,
+    now_ms: i64,
+) -> rusqlite::Result<bool> {
+    if cached.loads.iter().any(|(_, load)| load.waiting + load.sending > 0) {
+        return Ok(false);
+    }
+    let cached_next_ms = cached.loads.iter().filter_map(|(_, load)| load.next_ms).min().unwrap_or(i64::MAX);
+    for destination in &operator.settings.destinations {
+        let next_ms = inbox::next_due_ms(reader, &DestinationName::new(&destination.name))?;
+        if next_ms.is_some_and(|next_ms| next_ms <= now_ms || next_ms < cached_next_ms) {
+            return Ok(true);
+        }
+    }
+    Ok(!inbox::count(reader, Status::Sending)?.is_empty())
 }

@@ -52,6 +52,9 @@ pub struct Overview {
     pub expiring: u32,
     /// When the first of them does, UTC milliseconds.
     pub expires_at_ms: Option<i64>,
+    /// Messages that wait only because the clock is not trusted. `total` counts them as due later.
+    #[serde(default)]
+    pub waiting_for_clock: u32,
     /// What waits in all, in outboxes too.
     pub total: Load,
     /// More may wait in PostgreSQL than were counted.
@@ -165,10 +168,12 @@ impl Request for GetStatus {
     type Answer = Overview;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Overview, Refusal> {
-        let now_ms = clock::wall_ms();
         let obstacles = Obstacles::now(operator)?;
         let reader = operator.read()?;
         let settings = &operator.settings;
+        // In the direction in which messages move, so that one that moves meanwhile is counted twice rather than missed.
+        let sources = if self.destination.is_none() { sources(operator, &reader)? } else { Vec::new() };
+        let now_ms = clock::wall_ms();
         let Count { mut loads, for_clock } = operator.count(&reader, now_ms)?;
         for known in &settings.destinations {
             if !loads.iter().any(|(name, _)| *name == known.name) {
@@ -199,7 +204,6 @@ impl Request for GetStatus {
             let today = mine.map(|(_, status, count)| (*status, *count)).collect();
             destinations.push(DestinationStatus { load, today, by_age, ..obstacles.of(&name) });
         }
-        let sources = if self.destination.is_none() { sources(operator, &reader)? } else { Vec::new() };
         for source in &sources {
             let SourceStatus { waiting, oldest_ms, later, next_ms, .. } = *source;
             total.add(&Load { waiting: waiting.unwrap_or(0), oldest_ms, later, next_ms, ..Load::default() });
@@ -223,12 +227,13 @@ impl Request for GetStatus {
             delivered_today: inbox::delivered_on(&reader, &day)?,
             expiring,
             expires_at_ms,
+            waiting_for_clock: for_clock,
             total,
             more: sources.iter().any(is_cut),
             destinations,
             sources,
         };
-        (overview.text, overview.remarks) = tell(&overview, &stops, &obstacles, for_clock, now_ms);
+        (overview.text, overview.remarks) = tell(&overview, &stops, &obstacles, now_ms);
         overview.remarks.extend(hook_health(settings, &reader)?.iter().filter_map(HookHealth::remark));
         overview.remarks.splice(
             ..0,
@@ -243,7 +248,6 @@ fn tell(
     overview: &Overview,
     stops: &[String],
     obstacles: &Obstacles<'_>,
-    wait_for_clock: u32,
     now_ms: i64,
 ) -> (String, Vec<String>) {
     let Overview { total, destinations, sources, .. } = overview;
@@ -307,9 +311,12 @@ fn tell(
     }
     remarks.extend(obstacles.without_reports());
     remarks.extend(obstacles.practice());
-    if wait_for_clock > 0 {
-        let wait =
-            words::count(wait_for_clock, "message depends on it and waits", "messages depend on it and wait");
+    if overview.waiting_for_clock > 0 {
+        let wait = words::count(
+            overview.waiting_for_clock,
+            "message depends on it and waits",
+            "messages depend on it and wait",
+        );
         remarks.push(format!("The clock may be wrong: {wait}."));
     }
     (text, remarks)
@@ -326,11 +333,26 @@ fn by_age(ages: &[i64]) -> Vec<u32> {
 /// Each outbox, with what still waits there. One that is locked, gone or does not answer says so.
 pub(super) fn sources(operator: &Operator, reader: &Connection) -> Result<Vec<SourceStatus>, Refusal> {
     let mut all = files(operator, reader)?;
-    for source in inbox::sources(reader)?.into_iter().filter(|source| outbox::is_shared(&source.path)) {
+    let mut listed = inbox::sources(reader)?;
+    // The agent lists a new [[source]] only once it has started.
+    for shared in &operator.settings.sources {
+        if listed.iter().all(|source| source.name != shared.name) {
+            let (name, path) = (shared.name.clone(), shared.url.clone());
+            listed.push(SourceState { name, path, state: "OK".into(), reason: None, since_ms: None });
+        }
+    }
+    for source in listed.into_iter().filter(|source| outbox::is_shared(&source.path)) {
         let waiting = Err(source.reason.clone().unwrap_or_else(|| "the settings do not have it".into()));
         #[cfg(feature = "postgres")]
         let waiting = match operator.settings.sources.iter().find(|shared| shared.name == source.name) {
-            Some(shared) => operator.ask_shared(shared, |server, _| server.waiting(COUNTED)),
+            Some(shared) => operator.ask_shared(shared, |server, this| {
+                let mut load = server.waiting(COUNTED)?;
+                let is_in_transit =
+                    |key: &&String| !inbox::has_key(reader, &source.name, key).unwrap_or(false);
+                load.waiting +=
+                    server.claimed_keys(this, COUNTED)?.iter().filter(is_in_transit).count() as u32;
+                Ok(load)
+            }),
             None => waiting,
         };
         all.push(SourceStatus::new(source, waiting));

@@ -8,6 +8,7 @@ mod support;
 mod clock;
 mod damage;
 mod doubt;
+mod drain;
 mod keys;
 mod readers;
 mod reports;

@@ -104,6 +104,14 @@ impl Server {
         Ok(rows.first().map(load).unwrap_or_default())
     }
 
+    /// The keys of rows that `this` agent has claimed and may not have stored yet.
+    pub(crate) fn claimed_keys(&mut self, this: &str, limit: u32) -> Result<Vec<String>, DbError> {
+        let sql =
+            "SELECT dedup_key FROM onceward.outbox WHERE claimed_by = $1 AND status = 'PUBLISHING' LIMIT $2";
+        let rows = self.ask(sql, &[(&this, Type::TEXT), (&i64::from(limit), Type::INT8)])?;
+        Ok(rows.iter().map(|row| row.get("dedup_key")).collect())
+    }
+
     /// The message with this id or key.
     pub fn find(&mut self, name: &str, this: &str) -> Result<Option<SharedRow>, DbError> {
         let sql = "message_id = $1 OR dedup_key = $1 ORDER BY message_id = $1 DESC LIMIT 1";

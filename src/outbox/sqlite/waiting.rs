@@ -25,6 +25,7 @@ pub fn count(
     is_taken: impl Fn(&str) -> rusqlite::Result<bool>,
 ) -> Result<(u32, Option<i64>), DbError> {
     look(path, PATIENCE, |outbox| {
+        let outbox = outbox.unchecked_transaction()?;
         let mut count: u32 = outbox.query_row(
             "SELECT count(*) FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING'",
             [],
