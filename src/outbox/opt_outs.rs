@@ -152,6 +152,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::db;
     use crate::message::{Class, DestinationName, Message, MessageId};
 
     #[test]
