@@ -1,0 +1,31 @@
+//! Upgrades from release 0.1.0, and the way back. Most tests start from files that 0.1.0 wrote (see `fixtures/0.1.0/generate`).
+//! Some run that release itself:
+//!
+//! `ONCEWARD_0_1_0=$(tests/support/build-release 0.1.0) cargo test --test upgrade -- --include-ignored`
+
+#[cfg(feature = "postgres")]
+#[path = "../support/postgres.rs"]
+mod postgres;
+#[path = "../support/mod.rs"]
+mod support;
+
+mod fixture;
+mod inspect;
+mod release;
+
+mod application_file;
+mod downgrade;
+mod interrupted;
+mod messages;
+mod own_files;
+#[cfg(feature = "postgres")]
+mod rolling;
+#[cfg(feature = "postgres")]
+mod shared_outbox;
+mod too_new;
+
+/// The current format version of each store. Release 0.1.0 wrote version 1.
+const INBOX_VERSION: u32 = 2;
+const OUTBOX_VERSION: u32 = 2;
+#[cfg(feature = "postgres")]
+const POSTGRES_VERSION: u32 = 2;

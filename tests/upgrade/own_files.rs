@@ -1,0 +1,101 @@
+//! When `inbox.db` and `outbox.db` are migrated, and to what.
+
+use crate::fixture::{self, UNFINISHED_IN_DOUBT, assert_requests, assert_upgrade_completes};
+use crate::inspect::{Snapshot, bytes, own_versions, query, schema, version};
+use crate::release::Release::Current;
+use crate::support::World;
+use crate::{INBOX_VERSION, OUTBOX_VERSION};
+
+#[track_caller]
+fn assert_equals_fresh(world: &World) {
+    let fresh = World::new();
+    assert_eq!([own_versions(world), own_versions(&fresh)], [[INBOX_VERSION, OUTBOX_VERSION]; 2]);
+    for name in ["inbox", "outbox"] {
+        assert_eq!(schema(&world.database(name)), schema(&fresh.database(name)), "{name}");
+    }
+}
+
+#[test]
+fn run_migrates_to_the_schema_of_a_fresh_installation() {
+    let world = fixture::world();
+    assert_upgrade_completes(&world);
+    assert_equals_fresh(&world);
+    // A second start finds nothing to do.
+    assert_upgrade_completes(&world);
+}
+
+#[test]
+fn a_command_that_writes_migrates_and_sends_nothing() {
+    for command in [&["resume"][..], &["suppress", "add", "01000000009"], &["migrate"]] {
+        let world = fixture::world();
+        Current.run(&world, command);
+        assert_equals_fresh(&world);
+        assert_requests(&world, &[]);
+        assert_upgrade_completes(&world);
+    }
+}
+
+#[test]
+fn enqueue_works_before_the_first_start() {
+    let world = fixture::world();
+    Current.run(&world, crate::too_new::ENQUEUE);
+    let id = query(&world.database("outbox"), "SELECT message_id FROM outbox WHERE dedup_key = 'enqueued'");
+    let _agent = Current.start(&world);
+    world.ends(&id, "SENT", 1);
+}
+
+#[test]
+fn read_only_commands_work_on_version_1_without_migrating() {
+    let world = fixture::world();
+    let files = [world.database("inbox"), world.database("outbox"), world.path("shop.db")];
+    let before = files.map(|file| (Snapshot::of(&file), schema(&file), file));
+    for (command, expected) in [
+        (&["status"][..], "gateway"),
+        (&["queue", "--state", "HELD"], "doubt-held"),
+        (&["show", "doubt-pending"], "PENDING"),
+        (&["show", "doubt-expired"], "EXPIRED"),
+        (&["source", "list"], "shop"),
+        (&["suppress", "list"], "by phone"),
+        (&["metrics"], "onceward_"),
+        (&["sql", "SELECT * FROM v_trouble"], "doubt-parked"),
+    ] {
+        // Exit code 1 reports that the agent is not running.
+        let done = world.command(command);
+        assert!(matches!(done.code, 0 | 1) && done.out.contains(expected), "{command:?}: {}", done.text());
+        assert!(!done.text().contains("no such"), "{command:?}: {}", done.text());
+    }
+    Current.run(&world, &["backup", "copy"]);
+    assert_eq!(["copy/inbox.db", "copy/outbox.db"].map(|name| version(&world.path(name))), [1, 1]);
+    for (rows, old_schema, file) in before {
+        assert_eq!((version(&file), schema(&file)), (1, old_schema));
+        rows.assert_survives_in(&file);
+    }
+}
+
+#[test]
+fn restore_migrates_a_backup_and_recovers_its_doubt() {
+    let world = fixture::world();
+    let backup = || ["backup/inbox.db", "backup/outbox.db"].map(|name| bytes(&world.path(name)));
+    let before = backup();
+    Current.run(&world, &["restore", "backup"]);
+    assert_equals_fresh(&world);
+    assert!(backup() == before, "the backup has changed");
+    let messages = "SELECT message_id, status, payload, fingerprint FROM inbox ORDER BY id";
+    assert_eq!(query(&world.database("inbox"), messages), query(&world.path("backup/inbox.db"), messages));
+
+    let agent = Current.start(&world);
+    Current.run(&world, &["adopt"]);
+    fixture::wait_until_idle(&world);
+    assert_requests(&world, &[]);
+    Current.run(&world, &["release", "--all", "--yes"]);
+    fixture::wait_until_idle(&world);
+    agent.stop();
+    for id in UNFINISHED_IN_DOUBT {
+        assert_eq!(world.status(id), "ERROR", "{id}");
+    }
+    // "new" was inserted after the backup. Releasing "parked" gives it the destination of its route.
+    assert_requests(
+        &world,
+        &["held", "parked", "pending", "settled-not-sent", "shop-new", "shop-pending", "throttled"],
+    );
+}
