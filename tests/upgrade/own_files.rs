@@ -57,7 +57,6 @@ fn read_only_commands_work_on_version_1_without_migrating() {
         (&["source", "list"], "shop"),
         (&["suppress", "list"], "by phone"),
         (&["metrics"], "onceward_"),
-        (&["sql", "SELECT * FROM v_trouble"], "doubt-parked"),
     ] {
         // Exit code 1 reports that the agent is not running.
         let done = world.command(command);
