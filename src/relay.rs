@@ -243,6 +243,9 @@ impl Relay {
         let ids: Vec<&MessageId> = self.taken.iter().map(|taken| &taken.message_id).collect();
         let mut changes = inbox::last_changes_of(&self.inbox, last_change, &ids)?;
         changes.extend(inbox::changes_after(&self.inbox, &self.source.name, last_change, BATCH)?);
+        // A damaged number would move the outbox's cursor past all future changes.
+        let latest = inbox::last_change(&self.inbox)?;
+        changes.retain(|change| change.change <= latest);
         Ok(changes)
     }
 

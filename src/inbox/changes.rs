@@ -50,8 +50,7 @@ pub fn last_change(inbox: &Connection) -> rusqlite::Result<i64> {
     inbox.prepare_cached("SELECT change FROM turn")?.query_row([], |row| row.lossy(0))
 }
 
-/// The next changes after that number, oldest first. A damaged number beyond the last change would move the outbox's cursor
-/// past all future changes, so it is left out.
+/// The next changes after that number, oldest first.
 pub fn changes_after(
     inbox: &Connection,
     source: &str,
@@ -59,7 +58,7 @@ pub fn changes_after(
     most: u32,
 ) -> rusqlite::Result<Vec<StatusChange>> {
     inbox
-        .prepare_cached(&format!("{SELECT} WHERE source = ?1 AND change > ?2 AND change <= (SELECT change FROM turn) ORDER BY change LIMIT ?3"))?
+        .prepare_cached(&format!("{SELECT} WHERE source = ?1 AND change > ?2 ORDER BY change LIMIT ?3"))?
         .query_map(params![source, change, most], read)?
         .collect()
 }
