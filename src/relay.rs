@@ -205,13 +205,20 @@ impl Relay {
         if self.has_restored_keys || self.sharing.is_some() {
             return Ok(());
         }
-        let source = self.source.name.clone();
-        let ids =
-            inbox::with_lost_keys(&self.inbox, &source).map_err(|error| format!("inbox.db: {error}"))?;
-        if !ids.is_empty() {
-            let keys = outbox::sqlite::key::of_messages(&self.source.path, &ids)
+        let mut after = 0;
+        while inbox::has_lost_keys(&self.inbox, &self.source.name)
+            .map_err(|error| format!("inbox.db: {error}"))?
+        {
+            let page = outbox::sqlite::waiting::page(&self.source.path, after, BATCH)
                 .map_err(|error| error.to_string())?;
-            self.write(move |turn| keys.iter().try_for_each(|(id, key)| turn.restore_key(&source, id, key)))?;
+            after = page.rows.last().map_or(after, |(row, ..)| *row);
+            let source = self.source.name.clone();
+            self.write(move |turn| match &page.rows[..] {
+                [] => turn.mark_keys_restored(&source),
+                rows => rows
+                    .iter()
+                    .try_for_each(|(_, key, id, _)| turn.restore_key(&source, &MessageId::new(id), key)),
+            })?;
         }
         self.has_restored_keys = true;
         Ok(())

@@ -5,11 +5,11 @@ use rusqlite::{Row, RowIndex};
 
 pub(crate) trait Lossy {
     /// Like `get`, but replaces invalid UTF-8, and reads an impossible value as NULL or 0. A row is validated strictly before it is sent.
-    fn lossy<T: FromSql>(&self, column: impl RowIndex + Copy) -> rusqlite::Result<T>;
+    fn lossy<T: FromSql>(&self, column: impl RowIndex) -> rusqlite::Result<T>;
 }
 
 impl Lossy for Row<'_> {
-    fn lossy<T: FromSql>(&self, column: impl RowIndex + Copy) -> rusqlite::Result<T> {
+    fn lossy<T: FromSql>(&self, column: impl RowIndex) -> rusqlite::Result<T> {
         self.get(column).or_else(|error| {
             let replaced = match self.get_ref(column)? {
                 ValueRef::Text(bytes) | ValueRef::Blob(bytes) => {

@@ -2,19 +2,15 @@
 
 use rusqlite::{Connection, params};
 
-use super::Turn;
-use crate::db::Lossy;
+use super::{Turn, note};
 use crate::message::MessageId;
 
 /// Precedes the hex digits of a key that is not UTF-8 text.
 pub(crate) const BINARY_KEY_PREFIX: &str = "not-utf8:";
 
-/// Release 0.1.0 replaced such a key with the message id. Returns the ids of these messages.
-pub(crate) fn with_lost_keys(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<String>> {
-    inbox
-        .prepare("SELECT message_id FROM inbox WHERE source = ?1 AND dedup_key > 'ow-' AND dedup_key < 'ow.' AND dedup_key = message_id")?
-        .query_map([source], |row| row.lossy(0))?
-        .collect()
+/// Whether release 0.1.0 may have replaced such keys of this source with message ids.
+pub(crate) fn has_lost_keys(inbox: &Connection, source: &str) -> rusqlite::Result<bool> {
+    Ok(note(inbox, &format!("lost keys {source}"))?.is_some())
 }
 
 /// The next rows of a source in the order of their keys.
@@ -34,7 +30,11 @@ pub(crate) fn by_key_after(
 }
 
 impl Turn<'_> {
-    /// Gives such a message its real key, and has its status written back.
+    pub(crate) fn mark_keys_restored(&self, source: &str) -> rusqlite::Result<()> {
+        self.execute("DELETE FROM meta WHERE key = 'lost keys ' || ?1", [source]).map(drop)
+    }
+
+    /// Gives a message whose key was lost its real key, and has its status written back.
     pub(crate) fn restore_key(
         &self,
         source: &str,

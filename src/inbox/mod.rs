@@ -48,7 +48,7 @@ pub(crate) use self::erasure::Erasure;
 pub use self::identity::{
     Witness, agent_id, mark_as_copy, needs_adopt, new_agent_id, path, set_agent_id, witness_dir,
 };
-pub(crate) use self::keys::{BINARY_KEY_PREFIX, by_key_after, with_lost_keys};
+pub(crate) use self::keys::{BINARY_KEY_PREFIX, by_key_after, has_lost_keys};
 pub use self::list::{Filter, Matches, has_key, named};
 pub use self::logins::{Login, login};
 pub use self::overview::{

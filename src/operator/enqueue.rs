@@ -6,13 +6,13 @@ use serde_json::value::RawValue;
 
 use super::{Operator, Refusal, Request, words};
 use crate::config::Settings;
-use crate::db::migrate::OUTBOX;
-use crate::db::{DbError, Use};
+use crate::db::migrate::{INBOX, OUTBOX};
+use crate::db::{self, DbError, Use};
 use crate::message::{Class, DestinationName, Message, MessageId};
 use crate::outbox::sqlite::{self, put, put::put};
 use crate::policy::route;
 use crate::vendor::fitness;
-use crate::{clock, disk, json};
+use crate::{clock, disk, inbox, json};
 
 /// Messages to put, in one transaction. A bad one keeps no other back.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -105,6 +105,13 @@ impl Request for Enqueue {
             return Err(Refusal::try_again(
                 "the disk is nearly full, and nothing is taken until there is room",
             ));
+        }
+        // No agent of this release would send the messages if the inbox is too new. Producers may be unable to open it at all.
+        let inbox = inbox::path(&settings.agent.state_dir);
+        if operator.dispatcher.is_none()
+            && let Ok(reader) = db::open(&inbox, Use::Reading)
+        {
+            INBOX.check(&reader, &inbox)?;
         }
         let now_ms = clock::wall_ms();
         let checked: Vec<_> = self.messages.iter().map(|one| one.check(settings, now_ms)).collect();

@@ -4,7 +4,7 @@
 //! copies a backup over it. Its journal mode stays as the application has it.
 
 pub mod adopt;
-pub(crate) mod key;
+mod key;
 pub mod put;
 pub mod waiting;
 mod watch;
@@ -364,7 +364,7 @@ pub fn install(path: &Path, name: &str, agent: &str) -> Result<String, DbError> 
         if !is_there {
             tx.execute_batch(db::schema("outbox"))?;
         }
-        OUTBOX.version(&tx)?;
+        OUTBOX.version(&tx).inspect_err(|_| db::skip_checkpoint_on_close(&tx))?;
         if meta(&tx, "served_by")?.is_none() {
             bind(&tx, name, agent)?;
         }

@@ -1,10 +1,13 @@
 //! What the upgrade means for messages of 0.1.0: forgotten doubt, fingerprints, keys that are not UTF-8, and opt-outs.
 
+use std::collections::BTreeSet;
+
 use crate::fixture::{
     self, UNFINISHED_IN_DOUBT, UNSENT, WIPED, assert_requests, wait_for_status, wait_until_idle,
 };
 use crate::inspect::{execute, query};
 use crate::release::Release::Current;
+use crate::support::wait;
 
 #[test]
 fn unfinished_messages_in_doubt_become_error_until_a_person_settles_them() {
@@ -95,6 +98,11 @@ fn a_key_that_is_not_utf8_gets_its_status_and_is_recognised_again() {
 }
 
 #[test]
+fn a_key_that_is_not_utf8_is_recovered_if_the_application_chose_the_message_id() {
+    assert_key_is_recovered("shop.db", "shop-not-utf8");
+}
+
+#[test]
 fn opt_outs_still_apply() {
     let world = fixture::world();
     let _agent = Current.start(&world);
@@ -102,4 +110,19 @@ fn opt_outs_still_apply() {
     let recipient = ("recipient", "'01000000003'");
     world.ends(&world.insert_with("advert", &[recipient, ("class", "'ADVERTISING'")]), "SKIPPED", 0);
     world.ends(&world.insert_with("order", &[recipient]), "SENT", 1);
+}
+
+#[test]
+fn the_ledger_balances_after_the_upgrade() {
+    let world = fixture::world();
+    let _agent = Current.start(&world);
+    wait_until_idle(&world);
+    let mut reports = BTreeSet::new();
+    wait("`check --ledger` finds nothing missing", || {
+        let check = world.command(&["check", "--ledger"]);
+        if reports.insert(check.text()) {
+            println!("{}", check.text());
+        }
+        check.code == 0
+    });
 }

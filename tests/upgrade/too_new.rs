@@ -112,6 +112,16 @@ fn enqueue_refuses_the_outbox() {
 }
 
 #[test]
+fn enqueue_refuses_the_inbox() {
+    assert_refused("state/inbox/inbox.db", "WAL", INBOX_VERSION, ENQUEUE);
+}
+
+#[test]
 fn source_add_refuses_an_applications_file() {
     assert_refused("shop.db", "DELETE", OUTBOX_VERSION, &["source", "add", "shop", "shop.db"]);
+}
+
+#[test]
+fn source_add_does_not_checkpoint_a_refused_file() {
+    assert_refused("shop.db", "WAL", OUTBOX_VERSION, &["source", "add", "shop", "shop.db"]);
 }

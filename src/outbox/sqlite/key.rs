@@ -1,13 +1,9 @@
 //! Keys that are not UTF-8 text, such as CP949 bytes from an old application. The inbox stores them in a reversible text form, so that
 //! the same bytes are always the same event, and the row can be found again for its status.
 
-use std::path::Path;
-
 use rusqlite::Connection;
 use rusqlite::types::{ToSqlOutput, ValueRef};
 
-use crate::db::migrate::OUTBOX;
-use crate::db::{DbError, Use};
 use crate::inbox::BINARY_KEY_PREFIX;
 use crate::message::MessageId;
 use crate::policy::fingerprint::hex;
@@ -37,18 +33,4 @@ pub(super) fn rows_of(outbox: &Connection, key: &str, message_id: &MessageId) ->
         )?
         .query_map((key, without_fingerprint, as_text, &bytes, message_id), |row| row.get(0))?
         .collect()
-}
-
-/// The keys of these messages, as [`read`] returns them. Scans the outbox.
-pub(crate) fn of_messages(path: &Path, ids: &[String]) -> Result<Vec<(MessageId, String)>, DbError> {
-    let outbox = OUTBOX.open(path, Use::Application)?;
-    let keys = || -> rusqlite::Result<_> {
-        outbox
-            .prepare("SELECT message_id, dedup_key FROM outbox WHERE message_id IN (SELECT value FROM json_each(?1))")?
-            .query_map([serde_json::Value::from(ids).to_string()], |row| {
-                Ok((row.get("message_id")?, read(row.get_ref("dedup_key")?).unwrap_or_default()))
-            })?
-            .collect()
-    };
-    keys().map_err(|error| DbError::new(path, error))
 }

@@ -27,3 +27,6 @@ END;
 
 -- Release 0.1.0 left deleted text in free pages. The next start rebuilds both files once.
 INSERT INTO meta (key, value) VALUES ('erase at start', '1');
+
+-- Release 0.1.0 replaced a key that is not UTF-8 with the message id. The relays of these sources recover such keys from their outboxes.
+INSERT INTO meta (key, value) SELECT DISTINCT 'lost keys ' || source, '1' FROM inbox WHERE dedup_key = message_id;
