@@ -5,7 +5,7 @@ use std::path::Path;
 use super::print;
 use super::reach::Context;
 use crate::config::Settings;
-use crate::operator::check::{Check, Grade, Verdicts};
+use crate::operator::health::check::{Check, Grade, Verdicts};
 use crate::operator::{Kind, Ledger, Refusal, TryAlerts};
 
 /// Arguments of `check`.

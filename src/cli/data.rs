@@ -6,9 +6,10 @@ use super::flow::source_row;
 use super::print;
 use super::reach::Context;
 use crate::config::Settings;
+use crate::operator::maintenance::backup;
+use crate::operator::text::words;
 use crate::operator::{
-    AddSource, Adopt, Kind, ListSources, Migrate, MigrationScript, Purge, Refusal, RemoveSource, backup,
-    words,
+    AddSource, Adopt, Kind, ListSources, Migrate, MigrationScript, Purge, Refusal, RemoveSource,
 };
 #[cfg(feature = "postgres")]
 use crate::operator::{ImportKeys, Reassign};

@@ -13,9 +13,10 @@ use crate::agent::Agent;
 use crate::clock;
 use crate::config::{SAMPLE_PASSWORD_FILE, Settings, sample};
 use crate::lifecycle::Status;
-use crate::operator::enqueue::Put;
-use crate::operator::init::{Owner, init_for};
-use crate::operator::{AddOptOuts, Enqueue, Kind, Operator, Refusal, Request, Show, lines};
+use crate::operator::maintenance::init::{Owner, init_for};
+use crate::operator::messages::enqueue::Put;
+use crate::operator::messages::lines;
+use crate::operator::{AddOptOuts, Enqueue, Kind, Operator, Refusal, Request, Show};
 
 /// Longest wait for the messages' ends.
 const PATIENCE: Duration = Duration::from_secs(30);

@@ -11,9 +11,10 @@ use super::print;
 use super::reach::Context;
 use crate::clock::{self, Now};
 use crate::lifecycle::Status;
-use crate::operator::enqueue::{NewMessage, Put};
-use crate::operator::moment::future;
-use crate::operator::{Enqueue, Kind, Refusal, Show, lines};
+use crate::operator::messages::enqueue::{NewMessage, Put};
+use crate::operator::messages::lines;
+use crate::operator::text::moment::future;
+use crate::operator::{Enqueue, Kind, Refusal, Show};
 use crate::policy::Policy;
 
 /// Messages of one request to the agent, and their length: it takes 1 MiB.

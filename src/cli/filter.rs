@@ -3,7 +3,7 @@
 use jiff::tz::TimeZone;
 
 use crate::lifecycle::Status;
-use crate::operator::moment::{Towards, moment};
+use crate::operator::text::moment::{Towards, moment};
 use crate::operator::{Filter, Refusal};
 
 /// The same for lists and for actions.

@@ -6,9 +6,12 @@ use super::print::{self, ago};
 use super::reach::Context;
 use crate::clock;
 use crate::config::parse_duration;
-use crate::operator::flow::Flow;
-use crate::operator::status::{AGES_S, DestinationStatus, Overview, SourceStatus};
-use crate::operator::{GetStatus, Kind, OpenPage, Refusal, Request, words};
+use crate::operator::destinations::flow::Flow;
+use crate::operator::destinations::status::{AGES_S, DestinationStatus};
+use crate::operator::health::status::Overview;
+use crate::operator::sources::status::SourceStatus;
+use crate::operator::text::words;
+use crate::operator::{GetStatus, Kind, OpenPage, Refusal, Request};
 
 /// How often `drain` looks.
 const LOOK: Duration = Duration::from_millis(200);

@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 
 use crate::config::{DEFAULT_PATH, SAMPLE_PASSWORD_FILE, Settings, sample};
 use crate::inbox;
-pub use crate::operator::init::make_folder;
-use crate::operator::init::{Owner, cannot};
-use crate::operator::{Refusal, init};
+use crate::operator::Refusal;
+use crate::operator::maintenance::init;
+pub use crate::operator::maintenance::init::make_folder;
+use crate::operator::maintenance::init::{Owner, cannot};
 use crate::outbox::sqlite;
 use crate::user;
 

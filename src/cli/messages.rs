@@ -8,10 +8,11 @@ use super::filter::Filters;
 use super::print::{self, ago, time};
 use super::reach::Context;
 use crate::clock;
-use crate::operator::change::Changed;
-use crate::operator::queue::{Page, Summary};
-use crate::operator::show::Story;
-use crate::operator::{Action, Change, Fate, Filter, Kind, Queue, Refusal, Settle, Show, words};
+use crate::operator::messages::batch::Changed;
+use crate::operator::messages::queue::{Page, Summary};
+use crate::operator::messages::show::Story;
+use crate::operator::text::words;
+use crate::operator::{Action, Change, Fate, Filter, Kind, Queue, Refusal, Settle, Show};
 
 /// On a terminal a list shows so much of a key. Its end tells most: there is the number of the order.
 const KEY_WIDTH: usize = 24;

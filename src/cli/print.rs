@@ -7,7 +7,8 @@ use serde::Serialize;
 use tabwriter::TabWriter;
 
 use crate::clock;
-use crate::operator::{Kind, Refusal, words};
+use crate::operator::text::words;
+use crate::operator::{Kind, Refusal};
 
 /// Prints rows below their heads.
 pub fn table(heads: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {

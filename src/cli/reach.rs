@@ -14,7 +14,9 @@ use super::logging;
 use crate::agent::Agent;
 use crate::clock;
 use crate::config::{Settings, SettingsError};
-use crate::operator::{Kind, Operator, Refusal, Request, status, who};
+use crate::operator::access::who;
+use crate::operator::sources::status;
+use crate::operator::{Kind, Operator, Refusal, Request};
 use crate::user;
 
 /// Longest wait for a running agent. A backup of a large database takes minutes.

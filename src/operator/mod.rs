@@ -4,43 +4,18 @@
 //! Questions read `inbox.db`. Actions go through the dispatcher. While the agent is down, the command runs the relays and
 //! the dispatcher itself, without workers.
 
-pub mod adopt;
-pub mod alerts;
-pub mod backup;
-pub mod change;
-pub mod changes;
-pub mod check;
-pub mod count;
-pub mod enqueue;
-pub mod flow;
-#[cfg(feature = "postgres")]
-mod import_keys;
-pub mod init;
-pub mod ledger;
-pub mod lines;
-pub mod metrics;
-pub(crate) mod migrate;
-pub mod moment;
-pub mod named;
-pub mod obstacle;
+pub(crate) mod access;
+mod compat;
+pub(crate) mod destinations;
+pub(crate) mod health;
+pub(crate) mod maintenance;
+pub(crate) mod messages;
 pub mod opt_outs;
-pub mod page;
-pub mod purge;
-pub mod queue;
 pub mod refusal;
-mod report_check;
-pub mod reports;
-pub mod settle;
-#[cfg(feature = "postgres")]
-pub mod sharing;
-pub mod show;
 pub mod sources;
-pub mod status;
-pub mod story;
 #[cfg(test)]
 mod tests;
-pub mod who;
-pub mod words;
+pub(crate) mod text;
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -52,29 +27,31 @@ use rusqlite::Connection;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-pub use self::adopt::{Adopt, Adopted};
-pub use self::alerts::TryAlerts;
-pub use self::change::{Action, Change};
-pub use self::check::Check;
-use self::count::LastCount;
-pub use self::enqueue::Enqueue;
-pub use self::flow::{Pause, Probe, Resume};
-#[cfg(feature = "postgres")]
-pub(crate) use self::import_keys::ImportKeys;
-pub use self::ledger::Ledger;
-pub use self::metrics::Metrics;
-pub(crate) use self::migrate::{Migrate, MigrationScript};
+pub use self::access::page::OpenPage;
+#[doc(hidden)]
+pub use self::compat::*;
+pub use self::destinations::flow::{Pause, Probe, Resume};
+pub use self::health::alerts::TryAlerts;
+pub use self::health::check::Check;
+use self::health::count::LastCount;
+pub use self::health::ledger::Ledger;
+pub use self::health::metrics::Metrics;
+pub use self::health::status::GetStatus;
+pub(crate) use self::maintenance::migrate::{Migrate, MigrationScript};
+pub use self::maintenance::purge::{Purge, Purged};
+pub use self::messages::change::{Action, Change};
+pub use self::messages::enqueue::Enqueue;
+pub use self::messages::queue::Queue;
+pub use self::messages::settle::{Fate, Settle};
+pub use self::messages::show::Show;
 pub use self::opt_outs::{AddOptOuts, ListOptOuts, RemoveOptOuts};
-pub use self::page::OpenPage;
-pub use self::purge::{Purge, Purged};
-pub use self::queue::Queue;
 pub use self::refusal::{Kind, Refusal};
-pub use self::settle::{Fate, Settle};
+pub use self::sources::adopt::{Adopt, Adopted};
 #[cfg(feature = "postgres")]
-pub use self::sharing::Reassign;
-pub use self::show::Show;
+pub(crate) use self::sources::import_keys::ImportKeys;
+#[cfg(feature = "postgres")]
+pub use self::sources::sharing::Reassign;
 pub use self::sources::{AddSource, ListSources, RemoveSource};
-pub use self::status::GetStatus;
 use crate::config::{DEFAULT_PATH, Settings};
 use crate::db::migrate::INBOX;
 use crate::db::pool::{Pool, Reader};

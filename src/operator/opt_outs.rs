@@ -4,7 +4,8 @@
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::{Kind, Operator, Refusal, Request, words};
+use super::text::words;
+use super::{Kind, Operator, Refusal, Request};
 use crate::clock;
 use crate::config::{DestinationSettings, VendorSettings};
 use crate::db::migrate::OUTBOX;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde_json::json;
 use tempfile::TempDir;
 
-use super::enqueue::{Enqueue, Put};
+use super::messages::enqueue::{Enqueue, Put};
 use super::*;
 use crate::agent::{Agent, StartError};
 use crate::clock::wall_ms;

@@ -28,7 +28,8 @@ use rustix::net::{SocketFlags, accept_with, sockopt};
 use self::guard::Token;
 use crate::config::ListenSettings;
 use crate::health::{CRASHED, Thread};
-use crate::operator::{Operator, who};
+use crate::operator::Operator;
+use crate::operator::access::who;
 use crate::outbox::waker::Waker;
 
 /// Most connections at once, for each of the two ways in: strangers on one never keep people off the other.

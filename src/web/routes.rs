@@ -9,12 +9,13 @@ use serde_json::value::RawValue;
 
 use super::ask::{json, refused, typed};
 use crate::lifecycle::Status as State;
-use crate::operator::change::Changed;
-use crate::operator::enqueue::Put;
-use crate::operator::moment::{Towards, moment};
+use crate::operator::messages::batch::Changed;
+use crate::operator::messages::enqueue::Put;
+use crate::operator::messages::lines;
+use crate::operator::text::moment::{Towards, moment};
 use crate::operator::{
     Action, Change, Enqueue, Fate, GetStatus, Kind, Metrics, Operator, Pause, Probe, Queue, Refusal, Request,
-    Resume, Settle, Show, lines,
+    Resume, Settle, Show,
 };
 
 /// Answers one request.

@@ -8,8 +8,8 @@ use jiff::{SignedDuration, Timestamp};
 use onceward_wire::{Answer, Head};
 use serde_json::{Value, json};
 
+use crate::message::Message;
 use crate::reports::Reports;
-use crate::vendor::Message;
 
 /// A token is this and the account, so nothing has to be remembered.
 const TOKEN: &str = "sandbox-token-for-";

@@ -4,7 +4,7 @@ use std::str::FromStr;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use crate::vendor::Message;
+use crate::message::Message;
 
 /// One fault, read from text such as `status=500,every=10`. The words are in [`FAULTS_HELP`](crate::FAULTS_HELP).
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -3,7 +3,7 @@
 use onceward_wire::{Answer, Head};
 use serde_json::{Value, json};
 
-use crate::vendor::Message;
+use crate::message::Message;
 
 /// Finds id and recipient under the names that are usual for them.
 pub(crate) fn read(head: &Head, body: &[u8]) -> Message {

@@ -18,16 +18,18 @@ mod fault;
 mod generic;
 mod ledger;
 mod listener;
+mod message;
+mod options;
 mod reports;
 mod vendor;
 
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 pub use fault::{Fault, FaultError};
 pub use ledger::{Counts, Ledger, Totals};
+pub use options::Options;
 
 use listener::Listener;
 use vendor::Vendor;
@@ -41,33 +43,6 @@ pub const MAGIC_HELP: &str = include_str!("magic.txt");
 pub fn magic_faults() -> Vec<Fault> {
     let fault = |line: &str| line.split(' ').next()?.parse().ok();
     MAGIC_HELP.lines().filter_map(fault).collect()
-}
-
-/// How the vendor behaves.
-#[derive(Clone, Debug)]
-pub struct Options {
-    /// Where it listens. Port 0, the default, picks a free one.
-    pub listen: SocketAddr,
-    /// Faults from the start.
-    pub faults: Vec<Fault>,
-    /// The only account and password that are right; any by default.
-    pub login: Option<(String, String)>,
-    /// URL that gets the delivery reports. By default they wait to be fetched.
-    pub webhook: Option<String>,
-    /// Time between a message and its report, 200 ms by default.
-    pub report_delay: Duration,
-}
-
-impl Default for Options {
-    fn default() -> Self {
-        Self {
-            listen: (Ipv4Addr::LOCALHOST, 0).into(),
-            faults: Vec::new(),
-            login: None,
-            webhook: None,
-            report_delay: Duration::from_millis(200),
-        }
-    }
 }
 
 /// A running vendor. It stops when this is dropped.

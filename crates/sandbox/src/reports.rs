@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 
 use crate::fault::ReportPlan;
-use crate::vendor::Message;
+use crate::message::Message;
 
 /// Older reports are forgotten, so that a long load test does not fill the memory.
 const WAITING_MAX: usize = 100_000;

@@ -7,8 +7,10 @@ use serde_json::json;
 
 use crate::fault::{Action, Fault, Faults};
 use crate::ledger::Ledger;
+use crate::message::Message;
+use crate::options::Options;
 use crate::reports::Reports;
-use crate::{Options, bizppurio, generic};
+use crate::{bizppurio, generic};
 
 const WELCOME: &str = "\
 This is the sandbox of onceward, a stand-in for a vendor. Nothing that you send here reaches anybody.
@@ -24,21 +26,6 @@ pub(crate) struct Vendor {
     pub faults: Faults,
     pub reports: Reports,
     pub login: Option<(String, String)>,
-}
-
-/// What the vendor reads of a message.
-#[derive(Default)]
-pub(crate) struct Message {
-    pub id: String,
-    /// Who gets its reports.
-    pub account: String,
-    pub recipient: String,
-    /// BizPpurio's `type`.
-    pub kind: String,
-    /// BizPpurio's code if there is something wrong with it.
-    pub refusal: Option<u16>,
-    /// Which request for this message it is, from 1.
-    pub arrived: u32,
 }
 
 impl Vendor {

@@ -9,8 +9,8 @@ use super::words::{full_stop, label};
 use super::{Visit, go_to};
 use crate::inbox::Load;
 use crate::lifecycle::Status;
-use crate::operator::change::Changed;
-use crate::operator::queue::Summary;
+use crate::operator::messages::batch::Changed;
+use crate::operator::messages::queue::Summary;
 use crate::operator::{Action, Change, Fate, Kind, Pause, Refusal, Request, Resume, Settle, Show};
 
 /// In the audit trail, when somebody has recorded the vendor's answer here.

@@ -10,8 +10,8 @@ use super::list::states_of;
 use super::words::{full_stop, label, say};
 use crate::inbox::Load;
 use crate::lifecycle::Status;
-use crate::operator::change::can_go;
-use crate::operator::named::Found;
+use crate::operator::messages::change::can_go;
+use crate::operator::messages::named::Found;
 use crate::operator::{Filter, Queue, Refusal, Request};
 
 /// So many messages that need a person are looked at, and so many shown of each cause.

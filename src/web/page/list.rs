@@ -6,7 +6,7 @@ use onceward_wire::Answer;
 use super::words::{full_stop, label, say};
 use super::{Visit, encoded, go_to};
 use crate::lifecycle::Status;
-use crate::operator::queue::Summary;
+use crate::operator::messages::queue::Summary;
 use crate::operator::{Filter, Queue, Refusal, Request};
 use crate::policy::number;
 

@@ -9,7 +9,7 @@ use onceward_wire::Answer;
 use super::Visit;
 use super::words::full_stop;
 use crate::lifecycle::Status;
-use crate::operator::change::Changed;
+use crate::operator::messages::batch::Changed;
 use crate::operator::{Action, Change, Filter, Kind, Queue, Refusal, Request};
 
 /// Messages of one step. The script sends the next form by itself; without it, a person does.

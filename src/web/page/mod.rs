@@ -21,8 +21,8 @@ use onceward_wire::{Answer, Head};
 use self::words::Words;
 use crate::clock;
 use crate::inbox::Login;
-use crate::operator::page::{BROWSER_MS, digest_of};
-use crate::operator::status::Overview;
+use crate::operator::access::page::{BROWSER_MS, digest_of};
+use crate::operator::health::status::Overview;
 use crate::operator::{Action, GetStatus, Kind, Operator, Refusal, Request};
 
 /// Nothing from elsewhere, no script in the text, in nobody's frame.

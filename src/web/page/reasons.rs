@@ -2,8 +2,8 @@
 //! whoever looks after the server; both languages of the page show these.
 
 use super::words::Words;
-use crate::operator::change::NO_NOTE;
-use crate::operator::words;
+use crate::operator::messages::change::NO_NOTE;
+use crate::operator::text::words;
 
 /// Marks with `|` between them, and what a reason with one of them means. The first row that fits counts.
 type Row = (&'static str, &'static str, &'static str);

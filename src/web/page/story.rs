@@ -9,7 +9,7 @@ use super::act::ASKED;
 use super::words::{full_stop, say};
 use crate::inbox::{Attempt, AuditEntry};
 use crate::lifecycle::Status;
-use crate::operator::show::Story;
+use crate::operator::messages::show::Story;
 use crate::operator::{Refusal, Request, Show};
 use crate::outbox::OWN;
 

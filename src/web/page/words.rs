@@ -5,9 +5,11 @@ use minijinja::value::Object;
 
 use crate::clock;
 use crate::lifecycle::Status;
-use crate::operator::queue::Summary;
-use crate::operator::status::{DestinationStatus, Overview};
-use crate::operator::{Kind, Refusal, words};
+use crate::operator::destinations::status::DestinationStatus;
+use crate::operator::health::status::Overview;
+use crate::operator::messages::queue::Summary;
+use crate::operator::text::words;
+use crate::operator::{Kind, Refusal};
 
 /// One of two texts, with values in them. Both languages stand side by side, as in the templates.
 macro_rules! say {

@@ -1,0 +1,69 @@
+//! `page`: a link that opens the page once, and the login that a browser gets for it.
+
+use ring::digest::{SHA256, digest};
+use serde::{Deserialize, Serialize};
+
+use crate::clock;
+use crate::inbox::{self, Login};
+use crate::operator::{Operator, Refusal, Request};
+use crate::policy::fingerprint::{hex, random};
+
+/// A link waits for so long to be opened.
+const LINK_MS: i64 = 10 * 60_000;
+/// A browser stays logged in for so long.
+pub const BROWSER_MS: i64 = 30 * 86_400_000;
+
+/// A link that logs one browser in.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
+#[serde(default, deny_unknown_fields)]
+pub struct OpenPage {
+    /// Whoever opens it can look, but not change anything
+    #[arg(long)]
+    pub read_only: bool,
+}
+
+/// The answer to [`OpenPage`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Link {
+    /// Where to go with a browser.
+    pub url: String,
+}
+
+impl Request for OpenPage {
+    const NAME: &'static str = "page";
+    type Answer = Link;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Link, Refusal> {
+        let address = operator.settings.listen.http.ok_or_else(|| {
+            let what = "the page has no address. Write http = \"127.0.0.1:7780\" under [listen] in the settings, and restart \
+                        the agent";
+            Refusal::unavailable(what)
+        })?;
+        let code = random::<16>();
+        let link = digest_of(&code);
+        let login = Login { who: who.to_owned(), may_act: !self.read_only };
+        operator.write(move |turn| turn.add_login_link(&link, &login, turn.now_ms + LINK_MS))?;
+        Ok(Link { url: format!("http://{address}/login/{code}") })
+    }
+}
+
+impl Operator {
+    /// Opens a link, and gives the browser its cookie. None if the link was used or is too old.
+    pub fn open_link(&self, code: &str) -> Result<Option<String>, Refusal> {
+        let cookie = random::<16>();
+        let (link, browser) = (digest_of(code), digest_of(&cookie));
+        let opened =
+            self.write(move |turn| turn.open_login_link(&link, &browser, turn.now_ms + BROWSER_MS))?;
+        Ok(opened.then_some(cookie))
+    }
+
+    /// Who has this cookie.
+    pub fn login(&self, cookie: &str) -> Result<Option<Login>, Refusal> {
+        Ok(inbox::login(&*self.read()?, &digest_of(cookie), clock::wall_ms())?)
+    }
+}
+
+/// SHA-256 in hexadecimal digits.
+pub fn digest_of(text: &str) -> String {
+    hex(digest(&SHA256, text.as_bytes()).as_ref())
+}

@@ -1,0 +1,6 @@
+//! Requests about destinations: their state, pausing and probing them, and their webhooks.
+
+pub(crate) mod flow;
+pub(crate) mod obstacle;
+pub(crate) mod reports;
+pub(crate) mod status;

@@ -1,0 +1,8 @@
+//! Requests about the agent as a whole: status, metrics and checks.
+
+pub(crate) mod alerts;
+pub(crate) mod check;
+pub(crate) mod count;
+pub(crate) mod ledger;
+pub(crate) mod metrics;
+pub(crate) mod status;

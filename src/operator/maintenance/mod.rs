@@ -1,0 +1,6 @@
+//! Creates, backs up, restores, migrates and purges the databases.
+
+pub(crate) mod backup;
+pub(crate) mod init;
+pub(crate) mod migrate;
+pub(crate) mod purge;

@@ -1,0 +1,79 @@
+//! `purge`: deletes at once what retention would delete in small steps over the next days.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::clock;
+use crate::inbox::Erasure;
+use crate::maintenance::OwnFiles;
+use crate::operator::{Operator, Refusal, Request};
+
+/// How long `purge` waits for a relay that makes no progress.
+const RELAY_TIMEOUT: Duration = Duration::from_secs(15);
+const POLL: Duration = Duration::from_millis(20);
+/// Outlasts the agent's own short reads. After a longer reader, the maintenance thread truncates the WAL.
+const TRUNCATE_ATTEMPTS: u32 = 25;
+
+/// Deletes texts, numbers and keys whose time is over.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Purge {}
+
+/// The answer to [`Purge`].
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Purged {
+    /// Messages that lost their text and their number.
+    pub wiped: usize,
+    /// Messages that are gone, with their keys.
+    pub forgotten: usize,
+}
+
+impl Request for Purge {
+    const NAME: &'static str = "purge";
+    const ACTS: bool = true;
+    type Answer = Purged;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Purged, Refusal> {
+        if !clock::now().trusted {
+            let text = "the clock may be wrong: it is not synchronised. Try again when it has been steady for ten minutes";
+            return Err(Refusal::try_again(text));
+        }
+        let mut purged = Purged::default();
+        loop {
+            let settings = operator.settings.retention.clone();
+            let aged = operator.write(move |turn| turn.age(&settings, true))?;
+            purged.wiped += aged.wiped;
+            purged.forgotten += aged.forgotten;
+            if !aged.more {
+                return erase(operator).map(|()| purged).map_err(|refusal| {
+                    let text = format!("old texts are deleted, but not yet erased from the files: {}. Run `onceward purge` again", refusal.text);
+                    Refusal { text, ..refusal }
+                });
+            }
+        }
+    }
+}
+
+/// Removes what is left of wiped messages from the bytes of both files.
+fn erase(operator: &Operator) -> Result<(), Refusal> {
+    let files = OwnFiles::new(&operator.settings.agent.state_dir);
+    let erasure = Erasure::read(&*operator.read()?)?;
+    let (mut awaited, mut since) = (0, clock::mono());
+    while let Some(change) = files.awaited_change(erasure)? {
+        if change != awaited {
+            (awaited, since) = (change, clock::mono());
+        } else if clock::mono() > since + RELAY_TIMEOUT {
+            return Err(Refusal::try_again("outbox.db is not being updated (see `onceward status`)"));
+        }
+        std::thread::sleep(POLL);
+    }
+    files.rebuild(erasure, operator.running()?)?;
+    for _ in 0..TRUNCATE_ATTEMPTS {
+        if files.truncate_wals()? {
+            break;
+        }
+        std::thread::sleep(POLL);
+    }
+    Ok(())
+}

@@ -1,0 +1,160 @@
+//! Carries out what people want done with messages: looks at each, plans its change, and has the changes written in turns
+//! that stay short.
+
+use serde::{Deserialize, Serialize};
+
+use crate::inbox::{self, By, Move, Record};
+use crate::lifecycle::Status;
+use crate::operator::text::words;
+use crate::operator::{Filter, Kind, Operator, Refusal};
+
+/// Why a message is on hold that was fetched from a shared outbox, until the action is done for which it was fetched.
+pub const FETCHED: &str = "HOLD: fetched from the shared outbox";
+/// Messages of one turn: other events wait for it.
+const BATCH: usize = 256;
+/// An answer names no more messages that were left as they were.
+const REFUSED_MAX: usize = 100;
+
+/// What was done.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Changed {
+    /// One sentence: "12 messages are held." or "No message matches ..."
+    pub text: String,
+    /// So many were changed, or would be.
+    pub changed: u32,
+    /// So many were left as they were.
+    pub left: u32,
+    /// The first of them, and why.
+    pub refused: Vec<Unchanged>,
+    /// So many of those that go may have been sent before a restore or by another copy: these customers may get them twice.
+    #[serde(default)]
+    pub may_repeat: u32,
+    /// So many more still wait in an outbox, and were left alone: the agent has not taken them over. At most a thousand.
+    #[serde(default)]
+    pub in_outboxes: u32,
+    /// Of all that a filter leaves: the last change of a status before they were counted. With it in the filter, the same
+    /// messages are meant again, and none that came later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub as_of: Option<i64>,
+}
+
+/// A message that was not changed.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Unchanged {
+    /// As it was named.
+    pub message: String,
+    /// There is no such message.
+    pub unknown: bool,
+    /// Why not, and what fits.
+    pub why: String,
+}
+
+/// What a person wants done.
+pub struct Changes<'a> {
+    /// For looking and writing.
+    pub operator: &'a Operator,
+    /// Who, and why.
+    pub by: By,
+    /// Only count.
+    pub dry_run: bool,
+    /// The change of one message, or why there is none.
+    pub plan: &'a dyn Fn(&Record) -> Result<Move, String>,
+}
+
+impl Changes<'_> {
+    /// Messages by id or key.
+    pub fn named(&self, names: &[String], source: Option<&str>, done: &mut Changed) -> Result<(), Refusal> {
+        for names in names.chunks(BATCH) {
+            let reader = self.operator.read()?;
+            let mut moves = Vec::new();
+            for name in names {
+                match self.operator.find_taken(&reader, name, source) {
+                    Err(refusal) => done.refuse(name, refusal.kind == Kind::NotFound, refusal.text),
+                    Ok(record) => moves.extend(self.plan_one(&record, name, done)),
+                }
+            }
+            drop(reader);
+            self.write(moves, done)?;
+        }
+        Ok(())
+    }
+
+    /// All messages that the filter leaves.
+    pub fn all(&self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
+        let mut before = Some(i64::MAX);
+        while let Some(last) = before {
+            let found = filter.find(&*self.operator.read()?, last, u32::MAX)?;
+            for ids in found.ids.chunks(BATCH) {
+                let records = inbox::records(&*self.operator.read()?, ids)?;
+                let plan = |record: &Record| self.plan_one(record, record.message.message_id.as_str(), done);
+                let moves = records.iter().filter_map(plan).collect();
+                self.write(moves, done)?;
+            }
+            before = found.next;
+        }
+        Ok(())
+    }
+
+    fn plan_one(&self, record: &Record, name: &str, done: &mut Changed) -> Option<Move> {
+        let plan = (self.plan)(record).map_err(|why| done.refuse(name, false, why)).ok()?;
+        let may_repeat = plan.to == Status::Pending && words::may_be_sent(record.reason.as_deref());
+        done.may_repeat += u32::from(may_repeat);
+        Some(plan)
+    }
+
+    fn write(&self, moves: Vec<Move>, done: &mut Changed) -> Result<(), Refusal> {
+        if self.dry_run || moves.is_empty() {
+            done.changed += moves.len() as u32;
+            return Ok(());
+        }
+        let by = self.by.clone();
+        let (changed, late) = self.operator.write(move |turn| {
+            let mut late = Vec::new();
+            for one in &moves {
+                let was_in_doubt = turn.doubt(one.id)?.is_some();
+                if turn.change(one, &by)? {
+                    continue;
+                }
+                let why = if was_in_doubt && turn.doubt(one.id)?.is_none() {
+                    turn.audit(&by, one.message_id.as_str(), Some(one.from.as_str()), Some(Status::Error.as_str()))?;
+                    "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`"
+                } else {
+                    "its state has just changed. Look at it, then try again"
+                };
+                late.push((one.message_id.clone(), why));
+            }
+            Ok((moves.len() - late.len(), late))
+        })?;
+        done.changed += changed as u32;
+        for (message_id, why) in late {
+            done.refuse(message_id.as_str(), false, why.into());
+        }
+        Ok(())
+    }
+}
+
+impl Changed {
+    fn refuse(&mut self, name: &str, unknown: bool, why: String) {
+        self.left += 1;
+        if self.refused.len() < REFUSED_MAX {
+            self.refused.push(Unchanged { message: name.to_owned(), unknown, why });
+        }
+    }
+
+    /// Says what was done: `is held`, `are held`. Remarks follow it.
+    pub fn say(&mut self, one: &str, many: &str) {
+        let (one, many) = (format!("message {one}"), format!("messages {many}"));
+        let said = match (self.changed, self.left) {
+            (0, _) => "Nothing was changed.".into(),
+            (changed, 0) => format!("{}.", words::count(changed, &one, &many)),
+            (changed, left) => {
+                format!(
+                    "{}. {} not changed.",
+                    words::count(changed, &one, &many),
+                    words::count(left, "was", "were")
+                )
+            }
+        };
+        self.text.insert_str(0, &said);
+    }
+}

@@ -1,0 +1,14 @@
+//! Requests about messages: enqueue, list, show, hold, release, cancel and settle.
+
+pub(crate) mod batch;
+pub(crate) mod change;
+pub(crate) mod enqueue;
+#[cfg(feature = "postgres")]
+mod fetch;
+pub(crate) mod lines;
+pub(crate) mod named;
+pub(crate) mod queue;
+mod report_check;
+pub(crate) mod settle;
+pub(crate) mod show;
+pub(crate) mod story;

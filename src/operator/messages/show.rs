@@ -1,0 +1,213 @@
+//! `show`: everything about one message. First what happened, what happens next, and what you can do.
+
+use serde::{Deserialize, Serialize};
+
+use super::named::Found;
+use super::queue::Summary;
+use super::story::{Choice, Telling};
+use crate::clock;
+use crate::inbox::{self, Attempt, AuditEntry, By, KeptReport};
+use crate::lifecycle::Status;
+use crate::message::Message;
+use crate::operator::destinations::obstacle::Obstacles;
+use crate::operator::text::words;
+use crate::operator::{Operator, Refusal, Request};
+use crate::vendor::fitness;
+
+/// One message.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
+#[serde(deny_unknown_fields)]
+pub struct Show {
+    /// Message id or key
+    pub message: String,
+    /// Which outbox, if two have the same key
+    #[serde(default)]
+    #[arg(long, value_name = "NAME")]
+    pub source: Option<String>,
+    /// Also show the number and the text
+    #[serde(default)]
+    #[arg(long)]
+    pub reveal: bool,
+}
+
+/// The answer to [`Show`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Story {
+    /// What happened: "The vendor has accepted it."
+    pub happened: String,
+    /// What happens next: "It goes out at 08:00, when advertising may be sent again." Empty if nothing does.
+    pub next: String,
+    /// What you can do. Only what fits its state.
+    pub you_can: Vec<Choice>,
+    /// The facts of a list.
+    pub message: Summary,
+    /// What lists do not show.
+    pub details: Details,
+    /// Each request to the vendor.
+    pub attempts: Vec<Attempt>,
+    /// What the vendor said later.
+    pub reports: Vec<KeptReport>,
+    /// What people did, and what lookups settled.
+    pub audit: Vec<AuditEntry>,
+}
+
+/// What lists do not show of a message.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Details {
+    /// Messages of one key go one after another.
+    pub ordering_key: Option<String>,
+    /// 0 (first) to 9.
+    pub priority: u8,
+    /// When the program wants it sent, UTC milliseconds.
+    pub not_before_ms: i64,
+    /// Its deadline, UTC milliseconds.
+    pub expires_at_ms: Option<i64>,
+    /// When the agent took it over, UTC milliseconds.
+    pub taken_at_ms: Option<i64>,
+    /// W3C trace context.
+    pub traceparent: Option<String>,
+    /// The vendor's last code.
+    pub vendor_code: Option<String>,
+    /// The vendor's own id.
+    pub vendor_ref: Option<String>,
+    /// The message that has to go first.
+    pub behind: Option<String>,
+    /// Its texts as the vendor counts them, like `sms message: 84 of 90 bytes`.
+    pub sizes: Vec<String>,
+    /// The text and the number were deleted after their time.
+    pub wiped: bool,
+    /// To whom; only with `reveal`.
+    pub recipient: Option<String>,
+    /// What is sent, as JSON text; only with `reveal`.
+    pub payload: Option<String>,
+}
+
+impl Request for Show {
+    const NAME: &'static str = "show";
+    type Answer = Story;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Story, Refusal> {
+        let obstacles = Obstacles::now(operator)?;
+        let reader = operator.read()?;
+        let mut story = match operator.find(&reader, &self.message, self.source.as_deref())? {
+            Found::Taken(record) => {
+                let message = &record.message;
+                let telling = Telling { operator, obstacles: &obstacles, reader: &reader, record: &record };
+                let (happened, mut next) = telling.sentences()?;
+                if let Some(other) = inbox::other_content(&reader, &record)? {
+                    next += &format!(
+                        " Another message came under the same key and is HELD: `onceward show {other}`."
+                    );
+                }
+                let destination = message.destination.as_str();
+                if matches!(record.status, Status::Pending | Status::Sent)
+                    && obstacles.is_practice(destination)
+                {
+                    next += &format!(" {destination} is the practice vendor: nobody gets the message.");
+                }
+                Story {
+                    happened,
+                    next: next.trim_start().to_owned(),
+                    you_can: telling.choices(),
+                    details: Details {
+                        taken_at_ms: Some(record.taken_at_ms),
+                        vendor_code: record.vendor_code.clone(),
+                        vendor_ref: record.vendor_ref.clone(),
+                        wiped: record.wiped,
+                        behind: match record.behind {
+                            true => inbox::first_in_line(&reader, &record)?.map(|(id, _)| id.to_string()),
+                            false => None,
+                        },
+                        ..Details::new(message, self.reveal, operator)
+                    },
+                    attempts: inbox::attempts(&reader, record.id)?,
+                    reports: inbox::reports(&reader, &message.message_id)?,
+                    audit: inbox::actions(&reader, message.message_id.as_str())?,
+                    message: Summary::from(&record),
+                }
+            }
+            Found::InOutbox(message, source, trouble) => Story {
+                happened: format!("It was inserted at {}.", obstacles.time(message.created_at_ms)),
+                next: match (trouble, obstacles.stopped()) {
+                    (Some(why), _) => {
+                        format!("The agent cannot take it over from {}: {why}.", words::outbox(&source))
+                    }
+                    (None, Some(why)) => format!("The agent has not taken it over yet. {why}"),
+                    (None, None) if message.not_before_ms > clock::wall_ms() => {
+                        format!("It is due at {}.", obstacles.time(message.not_before_ms))
+                    }
+                    (None, None) => "The agent is about to take it over.".into(),
+                },
+                you_can: match operator.settings.sources.iter().any(|shared| shared.name == source) {
+                    true => Choice::to_stop(&message.message_id),
+                    false => Vec::new(),
+                },
+                details: Details::new(&message, self.reveal, operator),
+                ..Story::of(Summary::in_outbox(&message, &source))
+            },
+            Found::Elsewhere(record, agent) => {
+                let telling = Telling { operator, obstacles: &obstacles, reader: &reader, record: &record };
+                let happened = match record.status {
+                    Status::Pending => {
+                        let at = obstacles.time(record.taken_at_ms);
+                        format!("An agent took it over at {at}, and it has not ended yet.")
+                    }
+                    _ => telling.sentences()?.0,
+                };
+                Story {
+                    happened,
+                    next: format!("The agent {agent} has it, and knows more: ask on its server."),
+                    details: Details {
+                        taken_at_ms: Some(record.taken_at_ms),
+                        wiped: record.wiped,
+                        ..Details::new(&record.message, self.reveal, operator)
+                    },
+                    ..Story::of(Summary { agent: Some(agent), ..Summary::from(&record) })
+                }
+            }
+        };
+        // Who looks into the databases while no agent runs could read the number there anyway.
+        if self.reveal && operator.dispatcher.is_some() {
+            let by = By { who: who.to_owned(), did: "SHOW", note: None };
+            let id = story.message.message_id.clone();
+            operator.write(move |turn| turn.audit(&by, &id, None, None))?;
+        }
+        if let Some(shown) = &story.details.recipient {
+            story.message.recipient.clone_from(shown);
+        }
+        Ok(story)
+    }
+}
+
+impl Story {
+    /// One without a history here.
+    fn of(message: Summary) -> Self {
+        Self {
+            happened: String::new(),
+            next: String::new(),
+            you_can: Vec::new(),
+            message,
+            details: Details::default(),
+            attempts: Vec::new(),
+            reports: Vec::new(),
+            audit: Vec::new(),
+        }
+    }
+}
+
+impl Details {
+    fn new(message: &Message, reveal: bool, operator: &Operator) -> Self {
+        let fit = fitness::check(&operator.settings, message);
+        Self {
+            ordering_key: message.ordering_key.clone(),
+            priority: message.priority,
+            not_before_ms: message.not_before_ms,
+            expires_at_ms: message.expires_at_ms,
+            traceparent: message.traceparent.clone(),
+            sizes: fit.unwrap_or_default().sizes.iter().map(ToString::to_string).collect(),
+            recipient: reveal.then(|| message.recipient.clone()),
+            payload: reveal.then(|| message.payload.clone()),
+            ..Self::default()
+        }
+    }
+}

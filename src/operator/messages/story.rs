@@ -1,0 +1,242 @@
+//! The sentences of `show`: what happened to a message, what happens next, and what you can do.
+
+use rusqlite::Connection;
+use serde::{Deserialize, Serialize};
+
+use super::change::can_go;
+use crate::clock;
+use crate::config::VendorSettings;
+use crate::inbox::{self, Record};
+use crate::lifecycle::Status;
+use crate::message::MessageId;
+use crate::operator::destinations::obstacle::Obstacles;
+use crate::operator::text::words;
+use crate::operator::{Operator, Refusal};
+use crate::policy::{Policy, Stage, Verdict};
+
+/// Something that you can do with a message.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Choice {
+    /// What it does: "Send it after all."
+    pub text: String,
+    /// The command, like `onceward release ow-1`.
+    pub command: String,
+    /// The last part of the API's path, like `release`.
+    pub action: String,
+}
+
+impl Choice {
+    /// For this message.
+    pub fn new(id: &MessageId, text: &str, action: &str, flags: &str) -> Self {
+        Self { text: text.into(), command: format!("onceward {action} {id}{flags}"), action: action.into() }
+    }
+
+    /// What stops one that waits.
+    pub fn to_stop(id: &MessageId) -> Vec<Self> {
+        vec![Self::new(id, "To put it on hold:", "hold", ""), Self::new(id, "To cancel it:", "cancel", "")]
+    }
+}
+
+/// A message, and what is needed to explain it.
+pub struct Telling<'a> {
+    /// For the rules.
+    pub operator: &'a Operator,
+    /// How destinations are.
+    pub obstacles: &'a Obstacles<'a>,
+    /// For the messages around it.
+    pub reader: &'a Connection,
+    /// The message.
+    pub record: &'a Record,
+}
+
+impl Telling<'_> {
+    /// What happened, and what happens next.
+    pub fn sentences(&self) -> Result<(String, String), Refusal> {
+        let record = self.record;
+        let at = self.obstacles.time(record.updated_at_ms);
+        let why = words::reason(record.reason.as_deref().unwrap_or("no reason given"));
+        let is_in_doubt = inbox::is_in_doubt(self.reader, record.id)?;
+        let doubt = "It may have been sent: an earlier request had an unknown outcome.";
+        Ok(match record.status {
+            Status::Pending if is_in_doubt => (
+                format!("{doubt} It is retried with the same idempotency key, and becomes ERROR unless a retry is accepted in time."),
+                self.waits_for()?,
+            ),
+            status if is_in_doubt && !matches!(status, Status::Sending | Status::Sent | Status::Error) => {
+                (format!("{doubt} It became {status} at {at}: {why}."), String::new())
+            }
+            Status::Pending => (self.tried(), self.waits_for()?),
+            Status::Sending if self.operator.dispatcher.is_none() => (
+                "It was being sent when the agent stopped.".into(),
+                "Nobody knows whether it arrived. When the agent starts it becomes an ERROR, and it is not sent again by itself."
+                    .into(),
+            ),
+            Status::Sending => (format!("Sending began at {at}."), "The vendor has not answered yet.".into()),
+            Status::Sent if record.reason.is_some() => (format!("It was marked SENT at {at}: {why}."), String::new()),
+            Status::Sent => (format!("The vendor accepted it at {at}.{}", self.delivery()), String::new()),
+            Status::Failed => (format!("It failed at {at}: {why}."), "It will not be sent again.".into()),
+            // Another agent may have sent it, some time before this one got it.
+            Status::Error if record.attempts == 0 => {
+                (format!("Nobody knows whether it was sent: {why}."), "It is not sent again by itself.".into())
+            }
+            Status::Error => (
+                format!("Nobody knows whether it was sent at {at}: {why}."),
+                self.who_settles_it().into(),
+            ),
+            Status::Held => (format!("It has been on hold since {at}: {why}."), self.waits_for_you()),
+            Status::Parked => match self.can_go() {
+                Ok(()) => (format!("Not sent: {why}."), self.waits_for_you()),
+                Err(why) => (format!("Not sent: {why}."), self.keeps_others()),
+            },
+            Status::Skipped | Status::Expired => (format!("Not sent: {why}."), String::new()),
+            Status::Cancelled => (format!("It was cancelled at {at}: {why}."), String::new()),
+        })
+    }
+
+    /// What may become of an ERROR without a person: that depends on what the vendor can tell.
+    fn who_settles_it(&self) -> &'static str {
+        let destination = self.operator.settings.destination(self.record.message.destination.as_str());
+        match destination.map(|known| &known.vendor) {
+            Some(VendorSettings::Http(http)) if http.lookup.is_some() => {
+                "Onceward asks the vendor, and asks again until it gets a clear answer."
+            }
+            Some(VendorSettings::BizPpurio(_)) => {
+                "It is not sent again by itself. A delivery report may still settle it."
+            }
+            _ => "It is not sent again by itself.",
+        }
+    }
+
+    /// What fits its state. Nothing here ever sends a message with an unknown outcome again unasked.
+    pub fn choices(&self) -> Vec<Choice> {
+        let id = &self.record.message.message_id;
+        let choice = |text: &str, action: &str, flags: &str| Choice::new(id, text, action, flags);
+        match self.record.status {
+            Status::Pending => {
+                let mut all = Choice::to_stop(id);
+                if self.record.due_ms > clock::wall_ms() {
+                    all.insert(0, choice("To send it before its time:", "release", " --now"));
+                }
+                all
+            }
+            Status::Held | Status::Parked => {
+                let mut all = vec![choice("To cancel it:", "cancel", "")];
+                if self.can_go().is_ok() {
+                    let reason = self.record.reason.as_deref();
+                    let send = if words::may_be_sent(reason) {
+                        "To send it. If it was sent before, the customer gets it twice:"
+                    } else if reason.is_some_and(|why| why.starts_with("OTHER_CONTENT")) {
+                        "To send it too, as a second message to this customer:"
+                    } else {
+                        "To send it:"
+                    };
+                    all.insert(0, choice(send, "release", ""));
+                }
+                all
+            }
+            Status::Error => vec![
+                choice("Ask the vendor. If it was sent:", "settle", " --sent"),
+                choice("If it did not arrive and should not be sent again:", "settle", " --failed"),
+                choice(
+                    "If the vendor never got it and it should be sent again:",
+                    "settle",
+                    " --not-sent --note \"HOW YOU KNOW\"",
+                ),
+            ],
+            _ => Vec::new(),
+        }
+    }
+
+    fn can_go(&self) -> Result<(), String> {
+        can_go(self.record, self.operator).map(drop)
+    }
+
+    fn tried(&self) -> String {
+        let record = self.record;
+        let at = |ms| self.obstacles.time(ms);
+        match (record.attempts, record.reason.as_deref().map(words::reason)) {
+            (1.., Some(why)) => {
+                format!("It has not been sent yet. The last try was at {}: {why}.", at(record.updated_at_ms))
+            }
+            (0, Some(why)) if record.updated_at_ms > record.taken_at_ms => {
+                format!("Not sent yet: {why}. It will be tried again.")
+            }
+            _ => format!("It came in at {} and has not been sent yet.", at(record.taken_at_ms)),
+        }
+    }
+
+    fn delivery(&self) -> &'static str {
+        match self.record.delivery.as_deref() {
+            Some("DELIVERED") => " It was delivered.",
+            Some("UNDELIVERED") => " It was not delivered: see the report.",
+            _ => "",
+        }
+    }
+
+    fn waits_for_you(&self) -> String {
+        let mut text = String::from("It waits for you.");
+        if let Err(why) = self.can_go() {
+            text.push_str(&format!(" {}", words::sentence(&why)));
+        }
+        format!("{text} {}", self.keeps_others()).trim_end().to_owned()
+    }
+
+    fn keeps_others(&self) -> String {
+        let is_first = self.record.message.ordering_key.is_some() && !self.record.behind;
+        if is_first { "Later messages with the same ordering_key wait, too.".into() } else { String::new() }
+    }
+
+    /// What keeps a waiting message, the most lasting cause first.
+    fn waits_for(&self) -> Result<String, Refusal> {
+        let Self { operator, obstacles, reader, record } = self;
+        if let Some(why) = obstacles.stopped() {
+            return Ok(why);
+        }
+        if record.behind
+            && let Some((first, status)) = inbox::first_in_line(reader, record)?
+        {
+            return Ok(format!(
+                "It waits for {first}, an earlier message with the same ordering_key, which is {status}."
+            ));
+        }
+        let state = obstacles.of(record.message.destination.as_str());
+        if let (false, Some(why)) = (state.sends(), state.text) {
+            return Ok(why);
+        }
+        let mut now = clock::now();
+        // It is not the clock that it waits for, as long as it is not due.
+        now.trusted |= record.message.not_before_ms > now.ms;
+        let verdict = Policy::new(&operator.settings).judge(&record.message, Stage::Claim, now);
+        Ok(match verdict {
+            Verdict::Wait { until_ms, reason, .. } => {
+                let until = obstacles.time(until_ms.max(record.due_ms));
+                let latest = if reason.starts_with("CLOCK:") { " at the latest" } else { "" };
+                format!("It waits until {until}{latest}: {}.", words::reason(&reason))
+            }
+            Verdict::Skip(reason) => format!("It will be SKIPPED: {}.", words::reason(&reason)),
+            Verdict::Expire(reason) => format!("It will be EXPIRED: {}.", words::reason(&reason)),
+            Verdict::Go(_) if record.due_ms > now.ms => match &record.reason {
+                Some(why) if record.attempts == 0 => {
+                    format!("It is due at {}: {}.", obstacles.time(record.due_ms), words::reason(why))
+                }
+                _ => format!("It is due at {}.", obstacles.time(record.due_ms)),
+            },
+            Verdict::Go(_) => self.waits_for_others(now.ms)?,
+        })
+    }
+
+    fn waits_for_others(&self, now_ms: i64) -> Result<String, Refusal> {
+        let ahead = inbox::ahead(self.reader, self.record, now_ms)?;
+        if ahead == 0 {
+            return Ok("It is next in line.".into());
+        }
+        let name = self.record.message.destination.as_str();
+        let rate = self.operator.settings.destination(name).and_then(|known| known.rate);
+        let about = rate.map(|rate| words::span(clock::ms(rate.gap() * ahead)));
+        let first = words::count(ahead, "message goes", "messages go");
+        Ok(match about {
+            Some(about) => format!("{first} first, which takes about {about} at the set rate."),
+            None => format!("{first} first."),
+        })
+    }
+}

@@ -1,0 +1,187 @@
+//! `source`: outboxes in applications' own SQLite files. A running agent serves what is listed, from the next second on.
+
+pub(crate) mod adopt;
+#[cfg(feature = "postgres")]
+pub(crate) mod import_keys;
+#[cfg(feature = "postgres")]
+pub(crate) mod sharing;
+pub(crate) mod status;
+
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use self::status::SourceStatus;
+use super::{Kind, Operator, Refusal, Request};
+use crate::config::SourceSettings;
+use crate::db::DbError;
+use crate::inbox::{self, By};
+#[cfg(feature = "postgres")]
+use crate::outbox::postgres::Server;
+use crate::outbox::{self, OWN, sqlite};
+
+/// Makes the outbox tables in an application's file, and serves them.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AddSource {
+    /// Its name here. It belongs to the dedup_keys, and can never change.
+    pub name: String,
+    /// The application's file, with its whole path.
+    pub path: PathBuf,
+}
+
+/// Serves an outbox no more. Its file stays as it is, and what was taken over from it is still sent.
+#[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
+#[serde(deny_unknown_fields)]
+pub struct RemoveSource {
+    /// Its name
+    pub name: String,
+}
+
+/// Lists the outboxes, and who shares them.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ListSources {}
+
+impl Request for AddSource {
+    const NAME: &'static str = "add_source";
+    const ACTS: bool = true;
+    /// What was done, in a few sentences.
+    type Answer = String;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
+        let name = &self.name;
+        check_name(name)?;
+        let path = self.real_path(&operator.settings.agent.state_dir)?;
+        let reader = operator.read()?;
+        for other in inbox::sources(&reader)? {
+            if (other.name == *name) != (other.path == path) {
+                let text = format!(
+                    "the source {0} is {1}. If that has changed, `onceward source remove {0}` first",
+                    other.name, other.path
+                );
+                return Err(Refusal::new(Kind::Conflict, text));
+            }
+        }
+        let agent = inbox::agent_id(&reader)?;
+        let owner = sqlite::install(Path::new(&path), name, &agent).map_err(with_advice)?;
+        let by = By { who: who.to_owned(), did: "ADD_SOURCE", note: None };
+        let Self { name, .. } = self.clone();
+        let file = path.clone();
+        operator.write(move |turn| {
+            turn.add_source(&name, &file)?;
+            turn.audit(&by, &name, None, Some(&file))
+        })?;
+        Ok(if owner == agent {
+            format!("Programs can now insert messages into the table outbox in {path}.")
+        } else {
+            format!(
+                "{path} belongs to another agent ({owner}). `onceward adopt` takes it over, and puts unfinished messages on \
+                 hold then."
+            )
+        })
+    }
+}
+
+impl AddSource {
+    fn real_path(&self, state_dir: &Path) -> Result<String, Refusal> {
+        let shown = self.path.display();
+        let path = self.path.canonicalize().map_err(|error| match error.kind() {
+            std::io::ErrorKind::NotFound => Refusal::not_found(format!(
+                "{shown}: no such file. Start the application first, so that it creates its database"
+            )),
+            std::io::ErrorKind::PermissionDenied => with_advice(DbError::NotPermitted(self.path.clone())),
+            _ => Refusal::new(Kind::Io, format!("{shown}: {error}")),
+        })?;
+        if state_dir.canonicalize().is_ok_and(|own| path.starts_with(own)) {
+            return Err(Refusal::new(
+                Kind::Usage,
+                format!("{shown} is the agent's own, and needs no `source add`"),
+            ));
+        }
+        path.into_os_string()
+            .into_string()
+            .map_err(|_| Refusal::new(Kind::Usage, format!("{shown}: the path has to be UTF-8")))
+    }
+}
+
+/// The usual hurdle: the service may write to no folder but its own.
+fn with_advice(error: DbError) -> Refusal {
+    let advice = match &error {
+        DbError::NotPermitted(path) => format!(
+            ". The agent's user has to be able to write the file and its folder. Under systemd run `systemctl edit onceward`, \
+             too, and add there: [Service] ReadWritePaths={}",
+            path.parent().unwrap_or(path).display()
+        ),
+        _ => String::new(),
+    };
+    let refusal = Refusal::from(error);
+    Refusal { text: refusal.text + &advice, ..refusal }
+}
+
+fn check_name(name: &str) -> Result<(), Refusal> {
+    if !SourceSettings::can_be_called(name) {
+        let text = format!(
+            "{name:?} cannot be a source's name: it has up to 40 letters, digits, - and _, and is not {OWN:?}"
+        );
+        return Err(Refusal::new(Kind::Usage, text));
+    }
+    Ok(())
+}
+
+impl Request for RemoveSource {
+    const NAME: &'static str = "remove_source";
+    const ACTS: bool = true;
+    /// What was done.
+    type Answer = String;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
+        let name = self.name.clone();
+        if name == OWN {
+            return Err(Refusal::new(
+                Kind::Usage,
+                "outbox.db is the agent's own outbox, and cannot be removed",
+            ));
+        }
+        let is_it = |source: &inbox::SourceState| source.name == name && outbox::is_shared(&source.path);
+        if inbox::sources(&*operator.read()?)?.iter().any(is_it) {
+            let text = "it is in PostgreSQL. Remove its [[source]] from the settings, and restart the agent";
+            return Err(Refusal::new(Kind::Usage, text));
+        }
+        let by = By { who: who.to_owned(), did: "REMOVE_SOURCE", note: None };
+        let removed = operator.write(move |turn| {
+            let removed = turn.remove_source(&name)?;
+            if removed {
+                turn.audit(&by, &name, None, None)?;
+            }
+            Ok(removed)
+        })?;
+        if !removed {
+            return Err(Refusal::not_found(format!(
+                "there is no source {:?}. See `onceward source list`",
+                self.name
+            )));
+        }
+        Ok(format!(
+            "Nothing more is sent from {}, except what the agent has already taken over. Its file stays as it is.",
+            self.name
+        ))
+    }
+}
+
+impl Request for ListSources {
+    const NAME: &'static str = "sources";
+    type Answer = Vec<SourceStatus>;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Vec<SourceStatus>, Refusal> {
+        #[allow(unused_mut, reason = "only PostgreSQL has more to tell")]
+        let mut sources = status::sources(operator, &*operator.read()?)?;
+        #[cfg(feature = "postgres")]
+        for shared in &operator.settings.sources {
+            if let Some(source) = sources.iter_mut().find(|source| source.name == shared.name) {
+                source.agents = operator.ask_shared(shared, Server::agents).unwrap_or_default();
+            }
+        }
+        Ok(sources)
+    }
+}

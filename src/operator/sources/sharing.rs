@@ -1,0 +1,152 @@
+//! Outboxes in PostgreSQL, which several agents share: who they are, what each holds, and what becomes of it if one never comes back.
+
+use std::sync::PoisonError;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::clock;
+use crate::config::SourceSettings;
+use crate::db::DbError;
+use crate::inbox::{self, By};
+use crate::message::DestinationName;
+use crate::operator::text::words;
+use crate::operator::{Kind, Operator, Refusal, Request};
+use crate::outbox::postgres::people::{Reassigned, SharedRow, SharingAgent};
+use crate::outbox::postgres::{Server, name_there};
+use crate::policy::route;
+
+/// People wait this long for an outbox.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// After that they do not wait for it again at once: a page asks every few seconds.
+const PAUSE: Duration = Duration::from_secs(10);
+/// A million messages change hands in a few minutes.
+pub(in crate::operator) const LONG: Duration = Duration::from_secs(540);
+/// Gives the messages of an agent that never comes back to this one.
+#[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
+#[serde(deny_unknown_fields)]
+pub struct Reassign {
+    /// The outbox
+    #[arg(value_name = "NAME")]
+    pub source: String,
+    /// The agent, as `source list` names it
+    #[arg(long)]
+    pub from: String,
+}
+
+impl Request for Reassign {
+    const NAME: &'static str = "reassign";
+    const ACTS: bool = true;
+    /// What was done.
+    type Answer = String;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
+        let (server, this) = operator.connect(&self.source)?;
+        let mut server = server.with_patience(LONG);
+        let host = format!("{}:", self.from);
+        let agents = server.agents(&this)?;
+        let is_meant = |one: &&SharingAgent| one.id == self.from || one.id.starts_with(&host);
+        let agent = match agents.iter().filter(is_meant).collect::<Vec<_>>()[..] {
+            [one] => one,
+            [] => {
+                return Err(Refusal::not_found(format!(
+                    "no agent {:?}. See `onceward source list`",
+                    self.from
+                )));
+            }
+            _ => return Err(Refusal::new(Kind::Usage, "several agents are on that host: give the whole id")),
+        };
+        if agent.is_this {
+            return Err(Refusal::new(Kind::Usage, "that is this agent itself"));
+        }
+        let settings = &operator.settings;
+        let longest = settings.destinations.iter().map(|one| one.timeout).max().unwrap_or_default();
+        let (from, last_seen) = (&agent.id, agent.seen_at_ms.unwrap_or_default());
+        let last_seen =
+            clock::local(last_seen, &settings.agent.timezone).strftime("%Y-%m-%d %H:%M").to_string();
+        let (doubtful, held, free) = match server.reassign(from, &this, &last_seen, longest)? {
+            Reassigned::Done { doubtful, held, free } => (doubtful as u32, held as u32, free as u32),
+            Reassigned::TooEarly(seen_s, silent_s) => {
+                let seen = words::span(seen_s * 1_000);
+                return Err(Refusal::new(
+                    Kind::TryAgain,
+                    format!(
+                        "{from} was seen {seen} ago, and may still be sending. Stop it, and try again {silent_s} s after that"
+                    ),
+                ));
+            }
+        };
+        let (by, target) =
+            (By { who: who.to_owned(), did: "REASSIGN", note: Some(from.clone()) }, self.source.clone());
+        operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+        let free = words::count(free, "message was", "messages were");
+        let mut text = format!("{free} certainly not sent, and others can send them now.");
+        if doubtful > 0 {
+            text += &format!(
+                " {} ERROR here, even if on hold there: nobody knows what that agent did last. Ask the vendor, then use `onceward \
+                 settle`.",
+                words::count(doubtful, "may have been sent, and becomes", "may have been sent, and become")
+            );
+        }
+        if held > 0 {
+            text += &format!(
+                " The database has failed over since that agent was seen, so all that waits there ({held}) may have been sent, too: it \
+                 is HELD here. See `onceward queue --state held`, then `release` or `cancel`."
+            );
+        }
+        Ok(text)
+    }
+}
+
+impl Operator {
+    /// Asks a shared outbox something. `ask` gets the name that this agent has there. If there is no answer, says why.
+    pub(in crate::operator) fn ask_shared<T>(
+        &self,
+        source: &SourceSettings,
+        ask: impl FnOnce(&mut Server, &str) -> Result<T, DbError>,
+    ) -> Result<T, String> {
+        let (name, begun) = (&source.name, clock::mono());
+        let silent = || self.silent.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, why)) = silent().get(name).filter(|(until, _)| begun < *until) {
+            return Err(why.clone());
+        }
+        let ask = || {
+            let (server, this) = self.connect(name)?;
+            Ok(ask(&mut server.with_patience(PATIENCE), &this)?)
+        };
+        ask().map_err(|refusal: Refusal| {
+            let now = clock::mono();
+            if now.saturating_duration_since(begun) >= PATIENCE {
+                silent().insert(name.clone(), (now + PAUSE, refusal.text.clone()));
+            }
+            refusal.text
+        })
+    }
+
+    /// The shared outboxes; with a name, only that one.
+    pub(in crate::operator) fn shared_named(
+        &self,
+        name: Option<&str>,
+    ) -> impl Iterator<Item = &SourceSettings> {
+        self.settings.sources.iter().filter(move |one| name.is_none_or(|name| name == one.name))
+    }
+
+    /// A connection to a shared outbox, with passwords, and the name that this agent has there.
+    pub(in crate::operator) fn connect(&self, name: &str) -> Result<(Server, String), Refusal> {
+        let settings = self.settings_with_secrets()?;
+        let source = settings.sources.iter().find(|source| source.name == name);
+        let source =
+            source.ok_or_else(|| Refusal::not_found(format!("the settings have no [[source]] {name:?}")))?;
+        Ok((Server::new(source), name_there(&inbox::agent_id(&*self.read()?)?, name)))
+    }
+
+    /// Finds out where a message goes that another agent has, or none: all have the same routes.
+    pub(in crate::operator) fn routed(&self, mut row: SharedRow) -> SharedRow {
+        let message = &mut row.record.message;
+        if message.destination.as_str().is_empty() {
+            let destination = route::destination(&self.settings.routes, &message.kind);
+            message.destination = DestinationName::new(destination.unwrap_or_default());
+        }
+        row
+    }
+}

@@ -1,0 +1,109 @@
+//! The state and backlog of each source, for `status` and `source list`.
+
+use rusqlite::Connection;
+use serde::{Deserialize, Serialize};
+
+use crate::inbox::{self, Load, SourceState};
+use crate::operator::{Operator, Refusal};
+#[cfg(feature = "postgres")]
+use crate::outbox::postgres::people::SharingAgent;
+use crate::outbox::{self, sqlite::waiting};
+
+/// In PostgreSQL so many messages of each kind are counted.
+pub(in crate::operator) const COUNTED: u32 = 10_000;
+
+/// One outbox.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SourceStatus {
+    /// `outbox`, or the application's name.
+    pub name: String,
+    /// Its file.
+    pub path: String,
+    /// OK, or what is wrong.
+    pub state: String,
+    /// Why, in words.
+    pub reason: Option<String>,
+    /// Since when, UTC milliseconds.
+    pub since_ms: Option<i64>,
+    /// Messages that the agent has not taken over yet; none if nobody can tell. In PostgreSQL they wait for any agent, and are
+    /// counted up to 10,000 of each kind.
+    pub waiting: Option<u32>,
+    /// Since when the oldest of them waits, UTC milliseconds.
+    pub oldest_ms: Option<i64>,
+    /// Messages that stay there until they are due.
+    pub later: u32,
+    /// When the first of them is due, UTC milliseconds.
+    pub next_ms: Option<i64>,
+    /// The agents that share it. Only `source list` asks for them.
+    #[cfg(feature = "postgres")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub agents: Vec<SharingAgent>,
+}
+
+impl SourceStatus {
+    /// As its relay sees it, and what waits there or why nobody can tell.
+    fn new(source: SourceState, waiting: Result<Load, String>) -> Self {
+        let (load, failed) = match waiting {
+            Ok(load) => (Some(load), None),
+            Err(why) => (None, Some(why)),
+        };
+        let waiting = load.as_ref().map(|load| load.waiting);
+        let Load { oldest_ms, later, next_ms, .. } = load.unwrap_or_default();
+        Self {
+            name: source.name,
+            path: source.path,
+            state: if source.state == "OK" && failed.is_some() { "TROUBLE".into() } else { source.state },
+            reason: failed.or(source.reason),
+            since_ms: source.since_ms,
+            waiting,
+            oldest_ms,
+            later,
+            next_ms,
+            #[cfg(feature = "postgres")]
+            agents: Vec::new(),
+        }
+    }
+}
+
+/// Each outbox, with what still waits there. One that is locked, gone or does not answer says so.
+pub(in crate::operator) fn sources(
+    operator: &Operator,
+    reader: &Connection,
+) -> Result<Vec<SourceStatus>, Refusal> {
+    let mut all = files(operator, reader)?;
+    let mut listed = inbox::sources(reader)?;
+    // The agent lists a new [[source]] only once it has started.
+    for shared in &operator.settings.sources {
+        if listed.iter().all(|source| source.name != shared.name) {
+            let (name, path) = (shared.name.clone(), shared.url.clone());
+            listed.push(SourceState { name, path, state: "OK".into(), reason: None, since_ms: None });
+        }
+    }
+    for source in listed.into_iter().filter(|source| outbox::is_shared(&source.path)) {
+        let waiting = Err(source.reason.clone().unwrap_or_else(|| "the settings do not have it".into()));
+        #[cfg(feature = "postgres")]
+        let waiting = match operator.settings.sources.iter().find(|shared| shared.name == source.name) {
+            Some(shared) => operator.ask_shared(shared, |server, this| {
+                let mut load = server.waiting(COUNTED)?;
+                let is_in_transit =
+                    |key: &&String| !inbox::has_key(reader, &source.name, key).unwrap_or(false);
+                load.waiting +=
+                    server.claimed_keys(this, COUNTED)?.iter().filter(is_in_transit).count() as u32;
+                Ok(load)
+            }),
+            None => waiting,
+        };
+        all.push(SourceStatus::new(source, waiting));
+    }
+    Ok(all)
+}
+
+/// Those that are files.
+pub fn files(operator: &Operator, reader: &Connection) -> Result<Vec<SourceStatus>, Refusal> {
+    let look = |source: SourceState| {
+        let count = waiting::count(source.path.as_ref(), |key| inbox::has_key(reader, &source.name, key));
+        let load = |(waiting, oldest_ms)| Load { waiting, oldest_ms, ..Load::default() };
+        SourceStatus::new(source, count.map(load).map_err(|error| error.to_string()))
+    };
+    Ok(operator.sources(reader)?.into_iter().map(look).collect())
+}

@@ -1,0 +1,4 @@
+//! Formats and parses numbers, durations and times for people.
+
+pub(crate) mod moment;
+pub(crate) mod words;
