@@ -9,6 +9,8 @@
 
 pub mod lifecycle;
 pub mod message;
+#[allow(dead_code, unused_imports, reason = "not all callers use it yet")]
+pub mod recipient;
 
 pub mod dispatcher;
 pub mod relay;

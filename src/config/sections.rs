@@ -14,6 +14,7 @@ use super::secret::{Secret, Secrets};
 use super::values::{
     duration, list, path, size, text, time_of_day, unless_empty, url, whole, yes_or_no, zone,
 };
+use crate::recipient::Region;
 
 /// `[agent]`
 #[derive(Clone, PartialEq, Debug)]
@@ -26,6 +27,8 @@ pub struct AgentSettings {
     pub allowed_recipients: Vec<String>,
     /// For sending hours and for times shown to people.
     pub timezone: TimeZone,
+    /// The region of phone numbers that have no country code.
+    pub region: Region,
 }
 
 impl AgentSettings {
@@ -46,6 +49,7 @@ impl AgentSettings {
                     TimeZone::UTC
                 })
             }),
+            region: section.get("region", "'KR'", |value| some_text(value)?.parse().map_err(str::to_owned)),
         };
         if section.are_sound(&["environment", "allowed_recipients"])
             && agent.environment != "production"

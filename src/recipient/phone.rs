@@ -1,0 +1,188 @@
+//! Finds the E.164 numbers that a string of digits can mean.
+
+use std::cmp::Reverse;
+use std::ops::Range;
+
+use super::plan::{Origin, Plan, Validity};
+use super::spelling::{self, Digits};
+
+/// Fewer digits are an id, unless the numbering plan assigns such numbers.
+pub(super) const DIGITS_MIN: usize = 7;
+/// E.164 allows 15 digits, and vendors' fields hold 16.
+const DIGITS_MAX: usize = 16;
+/// The maximum number of digit groups in one number, as in `00 33 (0) 6 00 00 00 01`.
+const GROUPS_MAX: usize = 8;
+
+/// A phone number.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Phone {
+    /// Such as `+821000000001`.
+    pub e164: String,
+    pub confidence: Confidence,
+}
+
+/// How sure it is that a text is a phone number and not, for example, a member id.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Confidence {
+    /// The length is plausible, but the number is unassigned, or foreign and without a `+`.
+    Possible,
+    /// Bare digits that form an assigned number of the region, such as `1000000001`.
+    Likely,
+    /// Written as a phone number: with `+`, a leading 0 or in groups.
+    Certain,
+}
+
+struct Reading {
+    e164: String,
+    validity: Validity,
+    /// Assumes that a foreign number has lost its `+`.
+    is_guess: bool,
+}
+
+/// The most likely reading, if it can be somebody's number.
+pub(super) fn best(digits: &Digits, origin: Origin) -> Option<Phone> {
+    let Reading { e164, validity, is_guess } = readings(digits, origin).into_iter().next()?;
+    let has_prefix = digits.has_plus || digits.text.starts_with('0');
+    let is_international = digits.has_plus || digits.text.starts_with("00");
+    let is_long_enough = (9..=DIGITS_MAX).contains(&digits.text.len());
+    let confidence = match validity {
+        Validity::Assigned if is_guess => Confidence::Possible,
+        Validity::Assigned if has_prefix || digits.is_grouped => Confidence::Certain,
+        Validity::Assigned => Confidence::Likely,
+        Validity::WellFormed if has_prefix => Confidence::Certain,
+        _ if has_prefix && (!is_international || e164.starts_with("+82")) => return None,
+        _ if is_long_enough => Confidence::Possible,
+        _ => return None,
+    };
+    Some(Phone { e164, confidence })
+}
+
+/// Every number that a text may mean or contain, the most likely one first.
+pub(super) fn all_readings(clean: &str, origin: Origin) -> Vec<String> {
+    let whole =
+        spelling::digits(clean).ok().flatten().map_or_else(Vec::new, |digits| readings(&digits, origin));
+    let is_one_number = whole.first().is_some_and(|reading| reading.validity == Validity::Assigned);
+    let embedded = if is_one_number { Vec::new() } else { find_all(clean, origin) };
+    embedded
+        .into_iter()
+        .map(|phone| phone.e164)
+        .chain(whole.into_iter().map(|reading| reading.e164))
+        .collect()
+}
+
+/// The numbers among other words. Digits that are part of an id, as in `store-01000000001`, are ignored.
+pub(super) fn find_all(clean: &str, origin: Origin) -> Vec<Phone> {
+    let groups = digit_groups(clean);
+    let joins = |character: char| character.is_ascii_alphanumeric() || "_@".contains(character);
+    let phone_at = |span: Range<usize>| {
+        let (before, after) = (&clean[..span.start], &clean[span.end..]);
+        let has_extension = ["x", "X", "ext"].iter().any(|label| after.starts_with(label));
+        if before.trim_end_matches('-').ends_with(joins)
+            || (after.trim_start_matches('-').starts_with(joins) && !has_extension)
+        {
+            return None;
+        }
+        let mut digits = spelling::digits(&clean[span]).ok()??;
+        digits.has_plus = before.trim_end_matches([' ', '(']).ends_with('+');
+        // Bare digits count only as a word of their own: `user:1000000001` is an id.
+        let is_word = !before.ends_with([':', '#', '/', '.', '=']) && digits.text.len() > 8;
+        let required = if is_word { Confidence::Likely } else { Confidence::Certain };
+        (digits.text.len() >= DIGITS_MIN)
+            .then(|| best(&digits, origin))?
+            .filter(|phone| phone.confidence >= required)
+    };
+    let (mut phones, mut first) = (Vec::new(), 0);
+    while first < groups.len() {
+        let mut longest_first = (first..groups.len().min(first + GROUPS_MAX)).rev();
+        if let Some((last, phone)) =
+            longest_first.find_map(|last| Some((last, phone_at(groups[first].start..groups[last].end)?)))
+        {
+            phones.push(phone);
+            first = last;
+        }
+        first += 1;
+    }
+    phones
+}
+
+fn digit_groups(text: &str) -> Vec<Range<usize>> {
+    let mut groups: Vec<Range<usize>> = Vec::new();
+    for (at, _) in text.match_indices(|character: char| character.is_ascii_digit()) {
+        match groups.last_mut() {
+            Some(group) if group.end == at => group.end += 1,
+            _ => groups.push(at..at + 1),
+        }
+    }
+    groups
+}
+
+fn readings(digits: &Digits, origin: Origin) -> Vec<Reading> {
+    let text = digits.text.as_str();
+    if let Some(reading) = ordinary_korean(digits, origin) {
+        return vec![reading];
+    }
+    if digits.has_plus && !text.starts_with('0') {
+        return international(text);
+    }
+    if text.len() < DIGITS_MIN && origin.is_korea() {
+        return Vec::new();
+    }
+    let Some(plan) = origin.plan() else { return Vec::new() };
+    let dialled = [plan.strip_exit_code(text), text.strip_prefix("00")];
+    let mut readings: Vec<Reading> = dialled.into_iter().flatten().flat_map(international).collect();
+    readings.extend(national(&plan, text));
+    if !text.starts_with('0') {
+        // A spreadsheet removes a leading + as well as leading zeros.
+        let is_guess = !text.starts_with(&plan.calling_code().to_string());
+        readings.extend(international(text).into_iter().map(|reading| Reading { is_guess, ..reading }));
+        let with_zero = national(&plan, &format!("0{text}")).into_iter();
+        readings.extend(with_zero.filter(|reading| reading.validity == Validity::Assigned));
+    }
+    readings.sort_by_key(|reading| (Reverse(reading.validity), reading.is_guess));
+    let required = match readings.first() {
+        _ if text.len() < DIGITS_MIN => Validity::Assigned,
+        Some(best) => best.validity.min(Validity::WellFormed),
+        None => Validity::Unknown,
+    };
+    readings.retain(|reading| reading.validity >= required);
+    readings
+}
+
+/// The common spellings of Korean numbers, which need no metadata. Any number that release 0.1.0 sent to counts as assigned.
+fn ordinary_korean(digits: &Digits, origin: Origin) -> Option<Reading> {
+    let text = digits.text.as_str();
+    let national = match text.as_bytes() {
+        [b'8', b'2', ..] if digits.has_plus => text[2..].trim_start_matches('0'),
+        _ if digits.has_plus || !origin.is_korea() => return None,
+        [b'0', b'8', b'1'..=b'8', ..] if text.len() > 11 => return None, // a carrier code
+        [b'0', b'1'..=b'9', ..] => &text[1..],
+        [b'1', b'0', ..] if text.len() == 10 => text,
+        [b'8', b'2', b'1', b'0', ..] => &text[2..],
+        _ => return None,
+    };
+    let lengths = if national.starts_with("10") { 10..=10 } else { 8..=11 };
+    let validity = if lengths.contains(&national.len()) { Validity::Assigned } else { Validity::Unknown };
+    Some(Reading { e164: format!("+82{national}"), validity, is_guess: false })
+}
+
+/// Reads digits that begin with a calling code.
+fn international(digits: &str) -> Vec<Reading> {
+    let with_code_of = |length| {
+        let (code, rest) = digits.split_at_checked(length).filter(|_| !digits.starts_with('0'))?;
+        Some(national(&*Origin::CallingCode(code.parse().ok()?).plan()?, rest))
+    };
+    (1..=3).find_map(with_code_of).unwrap_or_default()
+}
+
+/// The readings that fit the plan best.
+fn national(plan: &Plan, digits: &str) -> Vec<Reading> {
+    let read = |number: &String| Reading {
+        e164: format!("+{}{number}", plan.calling_code()),
+        validity: plan.validity(number),
+        is_guess: false,
+    };
+    let mut readings: Vec<Reading> = plan.national_numbers(digits).iter().map(read).collect();
+    let best = readings.iter().map(|reading| reading.validity).max();
+    readings.retain(|reading| Some(reading.validity) == best);
+    readings
+}
