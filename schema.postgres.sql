@@ -1,40 +1,40 @@
--- The outbox that several servers share: PostgreSQL 13 or newer. Run this once in the application's database, as the role that
--- the agents log in with. docs/several-servers.md has the rest.
+-- Shared outbox for PostgreSQL 13 or later. Run this script once in the application's database, as the role that the agents use.
+-- See docs/several-servers.md.
 --
--- To send a message, insert a row in the transaction of the event itself:
+-- To send a message, insert a row in the transaction that records the event:
 --   INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload) VALUES (...) ON CONFLICT (dedup_key) DO NOTHING;
 
 CREATE SCHEMA onceward;
 
--- UTC milliseconds.
+-- Current Unix time in milliseconds.
 CREATE FUNCTION onceward.now_ms() RETURNS bigint LANGUAGE sql VOLATILE AS
 $$ SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint $$;
 
 CREATE TABLE onceward.outbox (
   id            bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-  -- One event is one row, however often the job runs. (In the order of its bytes: what a system's update changes in the order of a
-  -- language would spoil the index.)
+  -- Identifies the event, for deduplication. The "C" collation keeps the index valid when an OS upgrade changes locale sort
+  -- orders.
   dedup_key     text COLLATE "C" NOT NULL UNIQUE,
-  kind          text NOT NULL,                         -- what it is about, like ORDER_READY
-  recipient     text NOT NULL,                         -- a phone number, or what the destination understands
-  payload       text NOT NULL,                         -- everything to be sent, as JSON
-  -- The rest may stay empty.
-  class         text NOT NULL DEFAULT 'TRANSACTIONAL', -- or ADVERTISING, which has sending hours
-  destination   text NOT NULL DEFAULT '',              -- empty: chosen by route
-  ordering_key  text,                                  -- messages of one key go one after another
-  priority      integer NOT NULL DEFAULT 5,            -- 0 (first) to 9
-  not_before_ms bigint,                                -- due time; empty: at once
-  expires_at_ms bigint,                                -- deadline
+  kind          text NOT NULL,                         -- event type, such as ORDER_READY; used for routing
+  recipient     text NOT NULL,                         -- phone number, or another address that the destination accepts
+  payload       text NOT NULL,                         -- message content as JSON
+  -- Optional columns.
+  class         text NOT NULL DEFAULT 'TRANSACTIONAL', -- or ADVERTISING, which is limited to the sending window
+  destination   text NOT NULL DEFAULT '',              -- empty: selected by the routes in the settings
+  ordering_key  text,                                  -- messages with the same key are sent one at a time, in order
+  priority      integer NOT NULL DEFAULT 5,            -- 0 (highest) to 9 (lowest)
+  not_before_ms bigint,                                -- earliest send time; NULL: immediately
+  expires_at_ms bigint,                                -- deadline, after which an unsent message is EXPIRED
   traceparent   text,                                  -- W3C trace context
   created_at_ms bigint DEFAULT onceward.now_ms(),
-  -- Written by the agents. While a row is PENDING it is yours: delete it if it should not be sent.
+  -- Columns written by the agents. The application may withdraw a message by deleting its row while it is PENDING.
   status        text NOT NULL DEFAULT 'PENDING',       -- PUBLISHING (claimed, not sent yet), PUBLISHED, then SENT, FAILED, ERROR, ...
   message_id    text NOT NULL DEFAULT 'ow-' || lpad(to_hex(onceward.now_ms()), 11, '0') || left(md5(gen_random_uuid()::text), 16),
-  reason        text,                                  -- why
-  updated_at_ms bigint,                                -- when
-  claimed_by    text,                                  -- which agent has it, and since when
+  reason        text,                                  -- explanation of the status
+  updated_at_ms bigint,                                -- time of the last status change
+  claimed_by    text,                                  -- id of the agent that claimed the message
   claimed_at_ms bigint,
-  is_aside      boolean NOT NULL DEFAULT false         -- agents look for it only through its ordering_key
+  is_aside      boolean NOT NULL DEFAULT false         -- blocked by its ordering_key and excluded from the claim scan
 ) WITH (autovacuum_vacuum_scale_factor = 0.02, autovacuum_vacuum_threshold = 1000);
 
 CREATE INDEX outbox_id ON onceward.outbox (message_id);
@@ -45,10 +45,10 @@ CREATE INDEX outbox_expires ON onceward.outbox (expires_at_ms) WHERE status = 'P
 CREATE INDEX outbox_claimed ON onceward.outbox (claimed_by, id) WHERE status IN ('PUBLISHING', 'PUBLISHED', 'ERROR');
 CREATE INDEX outbox_line ON onceward.outbox (ordering_key, (status = 'PENDING' OR reason IS NOT NULL), id)
   WHERE ordering_key IS NOT NULL AND status IN ('PENDING', 'PUBLISHING', 'PUBLISHED');
-CREATE INDEX outbox_to ON onceward.outbox (right(recipient, 4)) WHERE recipient <> ''; -- was this customer told?
+CREATE INDEX outbox_to ON onceward.outbox (right(recipient, 4)) WHERE recipient <> ''; -- search by recipient
 
--- The kinds of messages that wait, each found by one look into the index. So a million of them that may not go yet, since their time
--- has not come or their destination is paused, keep no others back.
+-- The distinct groups of pending messages, found with one index lookup each. Claiming by group prevents a large backlog of
+-- scheduled or paused messages from delaying other groups.
 CREATE VIEW onceward.waiting AS
 WITH RECURSIVE known AS (
   (SELECT kind, destination, class, priority FROM onceward.outbox WHERE status = 'PENDING' AND NOT is_aside
@@ -60,19 +60,19 @@ WITH RECURSIVE known AS (
      ORDER BY kind, destination, class, priority LIMIT 1) AS next)
 SELECT * FROM known;
 
--- Who gets nothing more, whichever agent has the message; an empty column covers everything. Agents read the rows in their order. To
--- send to somebody again, insert the same with opt_in: deleting a row changes nothing.
+-- Append-only log of opt-outs, which every agent applies in order. An empty destination, channel or class matches all. To remove
+-- an opt-out, insert the same values with opt_in = true. Deleting a row has no effect.
 CREATE TABLE onceward.suppress (
   id          bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-  recipient   text NOT NULL CHECK (length(recipient) BETWEEN 1 AND 200), -- a phone number, written in any way
+  recipient   text NOT NULL CHECK (length(recipient) BETWEEN 1 AND 200), -- phone number in any format
   destination text NOT NULL DEFAULT '',
-  channel     text NOT NULL DEFAULT '',                -- the payload's type; sms covers lms and mms
+  channel     text NOT NULL DEFAULT '',                -- payload type; sms includes lms and mms
   class       text NOT NULL DEFAULT '' CHECK (class IN ('', 'TRANSACTIONAL', 'ADVERTISING')),
   opt_in      boolean NOT NULL DEFAULT false,
   note        text,
   at_ms       bigint NOT NULL DEFAULT onceward.now_ms()
 );
--- Numbers them in the order of their commits, so that no agent misses one.
+-- Assigns ids in commit order, so that an agent reading by id misses no row.
 CREATE FUNCTION onceward.suppress_insert() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   PERFORM pg_advisory_xact_lock('onceward.suppress'::regclass::oid::bigint);
@@ -81,27 +81,28 @@ BEGIN
 END $$;
 CREATE TRIGGER suppress_insert BEFORE INSERT ON onceward.suppress FOR EACH ROW EXECUTE FUNCTION onceward.suppress_insert();
 
--- Every dedup_key that was ever used, also when its row is gone: no agent knows the events of the others.
+-- Deduplication keys, kept after their outbox rows are deleted. They are stored here because each agent knows only its own
+-- messages.
 CREATE TABLE onceward.outbox_key (
   dedup_key  text COLLATE "C" PRIMARY KEY,
-  content    text,                                     -- what the event was, once its row is gone
+  content    text,                                     -- content hash, set when the outbox row is deleted
   deleted_ms bigint
 );
 CREATE INDEX outbox_key_deleted ON onceward.outbox_key (deleted_ms) WHERE deleted_ms IS NOT NULL;
 
 -- The agents that share this outbox.
 CREATE TABLE onceward.agent (
-  id       text PRIMARY KEY,                           -- host, state folder and random digits
+  id       text PRIMARY KEY,                           -- host name, state directory and a random suffix
   version  text NOT NULL,
-  seen_at  timestamptz,                                -- empty: a person has given its messages to another agent
-  told     bigint NOT NULL,                            -- the last change of status that it has written here
-  beats    bigint NOT NULL DEFAULT 0,                  -- counts the times that it was seen
-  compared text,                                       -- with which server it has compared its own messages
-  run      text                                        -- which start of it that was. Of two copies of an agent, only one knows it
+  seen_at  timestamptz,                                -- last heartbeat; NULL after `onceward source reassign`
+  told     bigint NOT NULL,                            -- cursor of the last status change that the agent wrote back
+  beats    bigint NOT NULL DEFAULT 0,                  -- heartbeat counter
+  compared text,                                       -- id of the server that the agent last reconciled with
+  run      text                                        -- id of the agent run that reconciled; distinguishes clones of an agent
 );
 
--- Which server this was when somebody looked last. After a failover, from a backup or from a copy it is another one, and may have
--- forgotten what was sent: nobody claims anything until each agent has put back what it knows. Whoever claims locks this row.
+-- The last known identity of this database server. It changes after a failover, restore or copy, any of which can lose the record
+-- of sent messages. Claims then stop until every agent has reconciled. Each claim locks this row.
 CREATE TABLE onceward.server (id text NOT NULL, since timestamptz NOT NULL, line text NOT NULL DEFAULT '');
 CREATE FUNCTION onceward.server_id() RETURNS text LANGUAGE sql VOLATILE AS
 $$ SELECT system_identifier || '/' || left(pg_walfile_name(pg_current_wal_lsn()), 8) || '/' || 'onceward.outbox'::regclass::oid
@@ -109,7 +110,8 @@ $$ SELECT system_identifier || '/' || left(pg_walfile_name(pg_current_wal_lsn())
      FROM pg_control_system(), pg_database WHERE datname = current_database() $$;
 INSERT INTO onceward.server VALUES (onceward.server_id(), clock_timestamp());
 
--- All agents have compared their messages with this server, and those that it may have forgotten had time to come back.
+-- True when every registered agent has reconciled with this server, and agents whose registration was lost have had time to
+-- reconnect.
 CREATE FUNCTION onceward.all_known() RETURNS boolean LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE this_server text := onceward.server_id();
 BEGIN
@@ -117,12 +119,13 @@ BEGIN
      AND NOT EXISTS (SELECT FROM onceward.agent WHERE seen_at IS NOT NULL AND compared IS DISTINCT FROM this_server);
 END $$;
 
--- What each agent asks four times a second or more. (In a function, since the server plans that only once for a connection.)
+-- Records a heartbeat and returns the outbox state. Each agent polls this at least four times per second, so it is a function,
+-- whose plans are cached per connection.
 CREATE FUNCTION onceward.look(me text, my_run text, last_beat bigint, OUT this_server text, OUT is_new boolean, OUT now_ms bigint,
                               OUT is_remote boolean, OUT beat bigint, OUT told bigint, OUT is_known boolean, OUT rows_waiting bigint,
                               OUT agents_alive bigint, OUT all_agents text[], OUT must_compare text, OUT missing text, OUT last_opt_out bigint)
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = '5s'
-  -- It is planned while there are few rows, and has to do for millions.
+  -- The cached plan may be made for a nearly empty table, but must scale to millions of rows.
   SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off AS $$
 BEGIN
   this_server := onceward.server_id();
@@ -154,21 +157,21 @@ BEGIN
      AND EXISTS (SELECT FROM onceward.outbox AS o WHERE o.claimed_by = a.id AND o.status IN ('PUBLISHING', 'PUBLISHED')) LIMIT 1);
 END $$;
 
--- The row that goes first of one ordering_key: so one agent at a time sends any. (Those on hold have a reason, and keep back only
--- later ones.)
+-- The row at the head of an ordering group. Only that row is claimed, so one agent at a time sends from the group. Held rows have
+-- a reason and block only later rows.
 CREATE FUNCTION onceward.first_of(line text) RETURNS bigint LANGUAGE sql STABLE AS
 $$ SELECT id FROM onceward.outbox WHERE ordering_key = line AND status IN ('PENDING', 'PUBLISHING', 'PUBLISHED')
     ORDER BY (status = 'PENDING' OR reason IS NOT NULL), id LIMIT 1 $$;
 
--- Where a row goes: to its own destination, or along the first route whose pattern fits its kind.
+-- The destination of a row: its destination column, or else the first route that matches its kind.
 CREATE FUNCTION onceward.goes_to(destination text, kind text, route_kinds text[], route_destinations text[]) RETURNS text
 LANGUAGE sql IMMUTABLE AS
 $$ SELECT coalesce(nullif(destination, ''), (
      SELECT route.destination FROM unnest(route_kinds, route_destinations) WITH ORDINALITY AS route (pattern, destination, place)
       WHERE kind LIKE pattern ORDER BY place LIMIT 1), '') $$;
 
--- Hundreds of rows behind others of their ordering_key are put aside, so that agents do not go through them again and again. This
--- brings back the first one of each line, for a thousand lines at a time. (`line` in onceward.server says where it goes on.)
+-- claim() sets is_aside on large numbers of blocked rows to avoid rescanning them. This function clears the flag on the head of
+-- each ordering group, for up to 1,000 groups per call. onceward.server.line is its cursor.
 CREATE FUNCTION onceward.bring_back() RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   last text := (SELECT line FROM onceward.server);
@@ -184,7 +187,7 @@ BEGIN
   IF last <> coalesce(next, '') THEN UPDATE onceward.server SET line = coalesce(next, ''); END IF;
 END $$;
 
--- Gives an agent new rows that it wants, and those that it has claimed before and never marked as PUBLISHED.
+-- Returns the rows that an agent has claimed but not marked PUBLISHED. If there are none, first claims new rows for it.
 CREATE FUNCTION onceward.claim(me text, most bigint, advertising boolean, route_kinds text[], route_destinations text[], busy text[])
 RETURNS SETOF onceward.outbox LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET lock_timeout = 0
   SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET enable_bitmapscan = off SET jit = off AS $$
@@ -237,12 +240,12 @@ BEGIN
   RETURN QUERY SELECT * FROM onceward.outbox AS o WHERE o.claimed_by = me AND o.status = 'PUBLISHING' ORDER BY o.id LIMIT 500;
 END $$;
 
--- Whether another agent may have sent this row, which was given to the one that has it now.
+-- True if this row was reassigned and another agent may already have sent it.
 CREATE FUNCTION onceward.is_doubtful(onceward.outbox) RETURNS boolean LANGUAGE sql STABLE AS
 $$ SELECT $1.status = 'PUBLISHING' AND coalesce($1.reason ~ '^(REASSIGNED|MAY_BE_SENT):', false) $$;
 
--- What an event is, in few characters: the same for JSON with other spaces, or keys in another order.
--- (Agents run this, so nobody else's function may come in between.)
+-- Content hash that ignores JSON whitespace and key order. The fixed search_path stops other roles from substituting functions
+-- that agents would then run.
 CREATE FUNCTION onceward.content(kind text, recipient text, payload text) RETURNS text LANGUAGE plpgsql STABLE
   SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
@@ -254,8 +257,9 @@ BEGIN
   RETURN 'content:' || md5(concat_ws(E'\n', kind, recipient, payload));
 END $$;
 
--- Refuses what could never be sent. A second insert under a known dedup_key never changes the first row: if kind, recipient and
--- payload are the same, it adds nothing; if not, it gets a key of its own, and an agent holds it until a person decides.
+-- Validates and deduplicates new rows. Inserting an existing dedup_key never changes the original row. If kind, recipient and
+-- payload match, the insert is ignored. Otherwise the row gets a derived key, and an agent marks it HELD for an operator to
+-- review.
 CREATE FUNCTION onceward.outbox_insert() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   wrong text := CASE
@@ -296,7 +300,7 @@ BEGIN
 END $$;
 CREATE TRIGGER outbox_insert BEFORE INSERT ON onceward.outbox FOR EACH ROW EXECUTE FUNCTION onceward.outbox_insert();
 
--- Once an agent has taken a row, changing or deleting it would not stop the message.
+-- Rejects changes to a claimed row, because updating or deleting it would not stop the message.
 CREATE FUNCTION onceward.outbox_keep() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   IF TG_OP = 'TRUNCATE' THEN

@@ -1,36 +1,37 @@
--- Two databases. Programs write to the outbox; everything that becomes of a message is in the inbox.
--- Times are UTC milliseconds. The outbox works with any SQLite from 3.26 on, in any journal mode.
+-- Onceward uses two SQLite databases. Applications insert messages into the outbox, and the agent tracks their state in the
+-- inbox. Timestamps are Unix time in milliseconds. The outbox works with SQLite 3.26 or later, in any journal mode.
 
 -- part: outbox
--- In outbox.db, or in an application's own file. To send a message, insert a row in the transaction of the event itself:
+-- These tables are in outbox.db or in an application's database. To send a message, insert a row in the transaction that records
+-- the event:
 --   INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES (...) ON CONFLICT (dedup_key) DO NOTHING;
 
 CREATE TABLE outbox (
-  id            INTEGER PRIMARY KEY,                      -- order of arrival
-  dedup_key     TEXT NOT NULL UNIQUE,                     -- one event is one row, however often the job runs
-  kind          TEXT NOT NULL,                            -- what it is about, like ORDER_READY
-  recipient     TEXT NOT NULL,                            -- a phone number, or what the destination understands
-  payload       TEXT NOT NULL,                            -- everything to be sent, as JSON
-  -- The rest may stay empty.
-  class         TEXT DEFAULT 'TRANSACTIONAL',             -- or ADVERTISING, which has sending hours
-  destination   TEXT DEFAULT '',                          -- empty: chosen by route
-  ordering_key  TEXT,                                     -- messages of one key go one after another
-  priority      INTEGER DEFAULT 5,                        -- 0 (first) to 9
-  not_before_ms INTEGER,                                  -- due time; empty: at once
-  expires_at_ms INTEGER,                                  -- deadline
+  id            INTEGER PRIMARY KEY,                      -- insertion order
+  dedup_key     TEXT NOT NULL UNIQUE,                     -- identifies the event, for deduplication
+  kind          TEXT NOT NULL,                            -- event type, such as ORDER_READY; used for routing
+  recipient     TEXT NOT NULL,                            -- phone number, or another address that the destination accepts
+  payload       TEXT NOT NULL,                            -- message content as JSON
+  -- Optional columns.
+  class         TEXT DEFAULT 'TRANSACTIONAL',             -- or ADVERTISING, which is limited to the sending window
+  destination   TEXT DEFAULT '',                          -- empty: selected by the routes in the settings
+  ordering_key  TEXT,                                     -- messages with the same key are sent one at a time, in order
+  priority      INTEGER DEFAULT 5,                        -- 0 (highest) to 9 (lowest)
+  not_before_ms INTEGER,                                  -- earliest send time; NULL: immediately
+  expires_at_ms INTEGER,                                  -- deadline, after which an unsent message is EXPIRED
   traceparent   TEXT,                                     -- W3C trace context
   created_at_ms INTEGER DEFAULT (CAST((julianday('now') - 2440587.5) * 86400000.0 AS INTEGER)),
-  -- Written by the agent. While a row is PENDING it is yours: change or delete it as you like.
+  -- Columns written by the agent. The application may update or delete a row while it is PENDING.
   status        TEXT NOT NULL DEFAULT 'PENDING',          -- PUBLISHING, PUBLISHED, then SENT, FAILED, ERROR, ...
   message_id    TEXT NOT NULL DEFAULT ('ow-' || printf('%011x', CAST((julianday('now') - 2440587.5) * 86400000.0 AS INTEGER))
-                                             || lower(hex(randomblob(8)))), -- our reference at the vendor
-  reason        TEXT,                                     -- why
-  updated_at_ms INTEGER                                   -- when
+                                             || lower(hex(randomblob(8)))), -- reference sent to the vendor
+  reason        TEXT,                                     -- explanation of the status
+  updated_at_ms INTEGER                                   -- time of the last status change
 );
 CREATE INDEX outbox_new ON outbox (id) WHERE status = 'PENDING' OR status = 'PUBLISHING';
 
--- A second insert under a known dedup_key never changes the first row, not even INSERT OR REPLACE. If kind, recipient and
--- payload are the same, it adds nothing. If not, it waits here for the agent, which holds it until a person decides.
+-- Inserting an existing dedup_key never changes the original row, even with INSERT OR REPLACE. If kind, recipient and payload
+-- match, the insert is ignored. Otherwise the row is stored here, and the agent marks it HELD for an operator to review.
 CREATE TABLE outbox_conflict (
   id INTEGER PRIMARY KEY, dedup_key TEXT NOT NULL, kind, recipient, payload, class, destination, ordering_key, priority,
   not_before_ms, expires_at_ms, traceparent, created_at_ms
@@ -49,7 +50,7 @@ BEGIN
   SELECT RAISE(IGNORE);
 END;
 
--- Refuses what could never be sent. (With a CHECK, INSERT OR IGNORE would drop such a row without an error.)
+-- Validates new rows. This is a trigger because INSERT OR IGNORE would silently drop a row that fails a CHECK constraint.
 CREATE TRIGGER outbox_insert BEFORE INSERT ON outbox
 BEGIN
   SELECT CASE
@@ -73,14 +74,14 @@ BEGIN
       THEN RAISE(ABORT, 'onceward: expires_at_ms must be in whole milliseconds, not in seconds')
     WHEN NEW.message_id IS NULL OR length(NEW.message_id) NOT BETWEEN 1 AND 32 OR NEW.message_id GLOB '*[^!-~]*'
       THEN RAISE(ABORT, 'onceward: message_id must have 1 to 32 ASCII characters and no spaces')
-    WHEN instr(NEW.dedup_key || NEW.kind || NEW.recipient || NEW.message_id, char(0)) -- where length() and GLOB end
+    WHEN instr(NEW.dedup_key || NEW.kind || NEW.recipient || NEW.message_id, char(0)) -- length() and GLOB stop at a NUL
       THEN RAISE(ABORT, 'onceward: dedup_key, kind, recipient and message_id must not contain a NUL')
     WHEN NEW.status IS NOT 'PENDING' OR EXISTS (SELECT 1 FROM outbox WHERE id = NEW.id)
       THEN RAISE(ABORT, 'onceward: leave id and status to their defaults')
   END;
 END;
 
--- Once the agent has taken a row, changing or deleting it would not stop the message.
+-- Rejects changes to a claimed row, because updating or deleting it would not stop the message.
 CREATE TRIGGER outbox_update BEFORE UPDATE OF dedup_key, kind, recipient, payload, class, destination, not_before_ms, expires_at_ms ON outbox
 WHEN OLD.status = 'PUBLISHING' OR OLD.status = 'PUBLISHED'
 BEGIN
@@ -92,17 +93,17 @@ BEGIN
   SELECT RAISE(ABORT, 'onceward: the agent has this message already; use onceward cancel, or wait for its final status');
 END;
 
--- name: under which name the agent knows this file. served_by: which agent. told: the last change of status written here.
+-- Keys: schema (format version), name (source name), served_by (agent id), told (cursor of the last status change written back).
 CREATE TABLE outbox_meta (key TEXT PRIMARY KEY NOT NULL, value) WITHOUT ROWID;
 INSERT INTO outbox_meta (key, value) VALUES ('schema', 2), ('told', 0);
 
 -- part: opt-outs
--- In outbox.db only. Whoever is listed gets nothing that the row covers; an empty column covers everything.
+-- The opt-out list, in outbox.db only. Messages that match a row are SKIPPED. An empty destination, channel or class matches all.
 CREATE TABLE suppress (
   id          INTEGER PRIMARY KEY,
-  recipient   TEXT NOT NULL,                -- a phone number, written in any way
+  recipient   TEXT NOT NULL,                -- phone number in any format
   destination TEXT NOT NULL DEFAULT '',
-  channel     TEXT NOT NULL DEFAULT '',     -- the payload's type; sms covers lms and mms
+  channel     TEXT NOT NULL DEFAULT '',     -- payload type; sms includes lms and mms
   class       TEXT NOT NULL DEFAULT '',
   note        TEXT,
   at_ms       INTEGER NOT NULL DEFAULT (CAST((julianday('now') - 2440587.5) * 86400000.0 AS INTEGER)),
@@ -110,44 +111,45 @@ CREATE TABLE suppress (
   CONSTRAINT recipient_has_1_to_200_characters CHECK (typeof(recipient) = 'text' AND length(recipient) BETWEEN 1 AND 200),
   CONSTRAINT class_is_empty_transactional_or_advertising CHECK (class IN ('', 'TRANSACTIONAL', 'ADVERTISING'))
 );
--- The agent keeps the list in memory, and reads it again when this number has changed.
+-- The agent caches the list and reloads it when this counter changes.
 INSERT INTO outbox_meta (key, value) VALUES ('opt_outs', 0);
 CREATE TRIGGER suppress_insert AFTER INSERT ON suppress BEGIN UPDATE outbox_meta SET value = value + 1 WHERE key = 'opt_outs'; END;
 CREATE TRIGGER suppress_update AFTER UPDATE ON suppress BEGIN UPDATE outbox_meta SET value = value + 1 WHERE key = 'opt_outs'; END;
 CREATE TRIGGER suppress_delete AFTER DELETE ON suppress BEGIN UPDATE outbox_meta SET value = value + 1 WHERE key = 'opt_outs'; END;
 
 -- part: inbox
--- inbox.db, written by the agent's dispatcher alone. One row for each message, wherever it came from.
+-- These tables are in inbox.db, which only the agent's dispatcher writes. The inbox table has one row per message, from all
+-- sources.
 
 CREATE TABLE inbox (
-  id            INTEGER PRIMARY KEY,          -- order of arrival
-  message_id    TEXT NOT NULL UNIQUE,         -- our reference at the vendor
-  source        TEXT NOT NULL,                -- 'outbox', or an application's name from `onceward source add`
+  id            INTEGER PRIMARY KEY,          -- insertion order
+  message_id    TEXT NOT NULL UNIQUE,         -- reference sent to the vendor
+  source        TEXT NOT NULL,                -- 'outbox', or the source name of an application's database
   dedup_key     TEXT NOT NULL,
   kind          TEXT NOT NULL,
   class         TEXT NOT NULL,
   destination   TEXT NOT NULL,
-  recipient     TEXT NOT NULL,                -- recipient and payload are wiped after 30 days
+  recipient     TEXT NOT NULL,                -- recipient and payload are redacted after [retention] bodies
   payload       TEXT NOT NULL,
-  fingerprint   TEXT,                         -- of the content, once it is wiped
+  fingerprint   TEXT,                         -- hash of the content, set on redaction
   ordering_key  TEXT,
-  behind        INTEGER NOT NULL DEFAULT 0,   -- 1: an earlier message of its ordering_key is not finished; 2: see v_waiting; 3: both
-                                              -- 2: a shared outbox has not confirmed yet that this agent may send it
+  behind        INTEGER NOT NULL DEFAULT 0,   -- bit mask. 1: blocked by an earlier message with the same ordering_key
+                                              -- 2: blocked until the shared outbox confirms that this agent may send it
   priority      INTEGER NOT NULL,
-  urgency       INTEGER NOT NULL,             -- twice the priority, one more for advertising
-  not_before_ms INTEGER NOT NULL,             -- when the program wants it sent
-  due_ms        INTEGER NOT NULL,             -- when it is tried next
+  urgency       INTEGER NOT NULL,             -- sort key: 2 * priority, plus 1 for advertising
+  not_before_ms INTEGER NOT NULL,             -- earliest send time requested by the application
+  due_ms        INTEGER NOT NULL,             -- time of the next attempt
   expires_at_ms INTEGER,
   traceparent   TEXT,
-  created_at_ms INTEGER NOT NULL,             -- inserted by the program
-  taken_at_ms   INTEGER NOT NULL,             -- taken over by the agent
+  created_at_ms INTEGER NOT NULL,             -- when the application inserted the message
+  taken_at_ms   INTEGER NOT NULL,             -- when the agent ingested the message
   status        TEXT NOT NULL,
   attempts      INTEGER NOT NULL DEFAULT 0,
   reason        TEXT,
   vendor_code   TEXT,
-  vendor_ref    TEXT,                         -- the vendor's own id
-  delivery      TEXT,                         -- DELIVERED or UNDELIVERED, from reports
-  change        INTEGER,                      -- number of the last change that its outbox should know
+  vendor_ref    TEXT,                         -- id assigned by the vendor
+  delivery      TEXT,                         -- DELIVERED or UNDELIVERED, from delivery reports
+  change        INTEGER,                      -- sequence number of the last change to write back to the outbox
   updated_at_ms INTEGER NOT NULL,
   UNIQUE (source, dedup_key),
   CONSTRAINT status_is_known CHECK (status IN ('PENDING', 'SENDING', 'SENT', 'FAILED', 'ERROR', 'HELD', 'PARKED', 'SKIPPED', 'EXPIRED', 'CANCELLED'))
@@ -164,12 +166,12 @@ CREATE INDEX inbox_deadline ON inbox (expires_at_ms) WHERE status = 'PENDING' AN
 CREATE INDEX inbox_line ON inbox (source, ordering_key, id)
   WHERE ordering_key IS NOT NULL AND (status = 'PENDING' OR status = 'SENDING' OR status = 'HELD' OR status = 'PARKED');
 CREATE INDEX inbox_change ON inbox (source, change) WHERE change IS NOT NULL;
--- Finds a number however it was written. In blocks of messages, so that new ones are written beside each other, and not all over
--- the index.
+-- Finds recipients by their last four digits, whatever the number format. Grouping by id range keeps new entries on adjacent
+-- index pages.
 CREATE INDEX inbox_to ON inbox (id / 2000, substr(recipient, -4)) WHERE recipient <> '';
 
--- The table of legal moves in src/lifecycle.rs. SENDING and ERROR wait again only together with a new reason, so that a
--- hurried UPDATE in a shell cannot send something twice.
+-- Enforces the state transitions in src/lifecycle.rs. SENDING and ERROR can return to PENDING only with a new reason, so that a
+-- careless manual UPDATE cannot cause a duplicate send.
 CREATE TRIGGER inbox_move BEFORE UPDATE OF status ON inbox
 WHEN OLD.status <> NEW.status AND NOT (
   OLD.status = 'PENDING'
@@ -181,7 +183,7 @@ BEGIN
   SELECT RAISE(ABORT, 'onceward: this change of status is not allowed; use onceward hold, release, cancel or settle');
 END;
 
--- Messages of one ordering_key: one at a time, in the order of their arrival. The first that is not finished has behind = 0 (or 2).
+-- Messages with the same ordering_key are sent one at a time, in insertion order. The first unfinished one has behind = 0 or 2.
 CREATE TRIGGER inbox_line_enter AFTER INSERT ON inbox WHEN NEW.ordering_key IS NOT NULL
 BEGIN
   UPDATE inbox SET behind = 1 WHERE id = NEW.id AND EXISTS (
@@ -207,12 +209,12 @@ BEGIN
    WHERE id = NEW.id;
 END;
 
--- One line for each request to the vendor.
+-- One row per request to the vendor.
 CREATE TABLE attempt (
   message       INTEGER NOT NULL,             -- inbox.id
   number        INTEGER NOT NULL,
   started_at_ms INTEGER NOT NULL,
-  connect_us    INTEGER NOT NULL,             -- name, TCP, TLS; 0 on a kept connection
+  connect_us    INTEGER NOT NULL,             -- time for DNS, TCP and TLS; 0 on a reused connection
   answer_us     INTEGER NOT NULL,
   outcome       TEXT NOT NULL,                -- ACCEPTED, REJECTED, NOT_SENT, UNKNOWN
   http_status   INTEGER,
@@ -230,21 +232,21 @@ CREATE TABLE doubt (
 ) STRICT;
 CREATE INDEX doubt_until ON doubt (until_uptime_ms);
 
--- What vendors said later. An item that comes twice is one row.
+-- Delivery reports, deduplicated by destination and item.
 CREATE TABLE report (
   id          INTEGER PRIMARY KEY,
   at_ms       INTEGER NOT NULL,
   destination TEXT NOT NULL,
-  item        TEXT NOT NULL,                  -- what it says about what, in the vendor's ids
-  message_id  TEXT NOT NULL,                  -- empty: it names none
-  delivery    TEXT,                           -- DELIVERED, UNDELIVERED; empty: says nothing of the delivery
+  item        TEXT NOT NULL,                  -- identifies the report by the vendor's ids and result
+  message_id  TEXT NOT NULL,                  -- empty if the report has no message id
+  delivery    TEXT,                           -- DELIVERED or UNDELIVERED; NULL if the report has no delivery result
   code        TEXT,
-  text        TEXT,                           -- the code's meaning
+  text        TEXT,                           -- description of the code
   UNIQUE (destination, item)
 ) STRICT;
 CREATE INDEX report_message ON report (message_id);
 
--- What people did, and what lookups settled.
+-- Audit log of operator actions and of messages settled by lookups.
 CREATE TABLE audit (
   id     INTEGER PRIMARY KEY,
   at_ms  INTEGER NOT NULL,
@@ -257,31 +259,31 @@ CREATE TABLE audit (
 ) STRICT;
 CREATE INDEX audit_target ON audit (target);
 
--- Who may use the page: links that `onceward page` has printed, and browsers that have opened one.
+-- Logins for the web page: single-use links from `onceward page`, and browser sessions.
 CREATE TABLE page_login (
-  digest   TEXT PRIMARY KEY,                  -- of the link's code, or of the browser's cookie: nobody can log in with it
-  is_link  INTEGER NOT NULL,                  -- 1: not opened yet
+  digest   TEXT PRIMARY KEY,                  -- hash of the link code or session cookie; cannot be used to log in
+  is_link  INTEGER NOT NULL,                  -- 1: unused link; 0: browser session
   who      TEXT NOT NULL,
-  may_act  INTEGER NOT NULL,                  -- 0: only look
+  may_act  INTEGER NOT NULL,                  -- 0: read-only
   until_ms INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
 
--- How each destination is, as the dispatcher sees it.
+-- State of each destination, maintained by the dispatcher.
 CREATE TABLE destination (
   name         TEXT PRIMARY KEY,
-  paused_at_ms INTEGER,                       -- by a person; ALL pauses every destination
+  paused_at_ms INTEGER,                       -- set by `onceward pause`; the row named ALL pauses every destination
   paused_note  TEXT,
-  state        TEXT NOT NULL DEFAULT 'OPEN',  -- OPEN, WAITING (asked to slow down), CLOSED
+  state        TEXT NOT NULL DEFAULT 'OPEN',  -- OPEN (sending), WAITING (rate limited by the vendor), CLOSED (not sending)
   reason       TEXT,
   since_ms     INTEGER,
-  until_ms     INTEGER,                       -- next try
-  reports      TEXT                           -- why the vendor's reports cannot be fetched
+  until_ms     INTEGER,                       -- time of the next attempt
+  reports      TEXT                           -- error from fetching delivery reports
 ) STRICT, WITHOUT ROWID;
 
--- The outboxes that the agent serves, and how each is, as its relay sees it.
+-- The outboxes that the agent serves, with the state reported by each relay.
 CREATE TABLE source (
   name        TEXT PRIMARY KEY,
-  path        TEXT NOT NULL,                  -- relative to the state folder
+  path        TEXT NOT NULL,                  -- a relative path starts at the state directory
   added_at_ms INTEGER NOT NULL,
   state       TEXT NOT NULL DEFAULT 'OK',     -- or TROUBLE
   reason      TEXT,
@@ -289,23 +291,23 @@ CREATE TABLE source (
 ) STRICT, WITHOUT ROWID;
 INSERT INTO source (name, path, added_at_ms) VALUES ('outbox', 'outbox/outbox.db', 0);
 
--- How many messages ended how, by day. What an ERROR becomes later is taken from one count and added to another.
+-- Daily counts of finished messages by status. Settling an ERROR moves it from one count to another.
 CREATE TABLE tally (
-  day         TEXT NOT NULL,                  -- local, 2026-12-31; empty: since `onceward init`, where nothing is taken away
+  day         TEXT NOT NULL,                  -- local date (2026-12-31); empty: running total, never decremented
   destination TEXT NOT NULL,
-  status      TEXT NOT NULL,                  -- DELIVERED counts reports, beside the SENT that they belong to
+  status      TEXT NOT NULL,                  -- DELIVERED counts delivery reports; those messages also count as SENT
   count       INTEGER NOT NULL,
   PRIMARY KEY (day, destination, status)
 ) STRICT, WITHOUT ROWID;
 
--- Where each day began, in the numbers of changes. Retention goes by it.
+-- The change sequence number at the start of each day. Retention uses it to find old messages.
 CREATE TABLE day (
-  day      TEXT PRIMARY KEY,                  -- local
+  day      TEXT PRIMARY KEY,                  -- local date
   began_ms INTEGER NOT NULL,
-  change   INTEGER NOT NULL                   -- the last one before it
+  change   INTEGER NOT NULL                   -- last change before this day
 ) STRICT, WITHOUT ROWID;
 
--- The number of the last turn of the dispatcher, and of the last change of a status.
+-- Sequence numbers of the dispatcher's last write transaction and of the last status change.
 CREATE TABLE turn (number INTEGER NOT NULL, change INTEGER NOT NULL, checked INTEGER NOT NULL DEFAULT 0) STRICT;
 INSERT INTO turn (number, change) VALUES (0, 0);
 -- Release 0.1.0 ignores the format version and does not set `checked`, so this trigger refuses all of its commits.
@@ -314,11 +316,11 @@ BEGIN
   SELECT RAISE(ABORT, 'the format version is 2 or later, and this program supports only version 1. Install the newer Onceward again');
 END;
 
--- agent: the id of this agent. held: why nothing is taken over or sent until `onceward adopt`. runs: its last starts.
+-- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
 INSERT INTO meta (key, value) VALUES ('schema', '2');
 
--- For people with a sqlite3 shell: local times, masked numbers, no texts. `onceward show` says more.
+-- Views for interactive use, with local times, masked recipients and no payloads. `onceward show` has more detail.
 
 CREATE VIEW v_message AS
 SELECT id, message_id, source, dedup_key, kind, destination,
@@ -328,7 +330,7 @@ SELECT id, message_id, source, dedup_key, kind, destination,
        datetime(updated_at_ms / 1000, 'unixepoch', 'localtime') AS since
   FROM inbox;
 
--- What waits, and for what.
+-- Queued and in-flight messages, and what each is waiting for.
 CREATE VIEW v_waiting AS
 SELECT inbox.message_id, inbox.source, inbox.dedup_key, inbox.kind, inbox.destination,
        datetime(inbox.due_ms / 1000, 'unixepoch', 'localtime') AS due,
@@ -343,7 +345,7 @@ SELECT inbox.message_id, inbox.source, inbox.dedup_key, inbox.kind, inbox.destin
   FROM inbox LEFT JOIN destination AS to_it ON to_it.name = inbox.destination
  WHERE inbox.id IN (SELECT id FROM inbox WHERE status = 'PENDING' UNION ALL SELECT id FROM inbox WHERE status = 'SENDING');
 
--- What is not as it should be, and what to do. What has ended without being sent stays here for a week.
+-- Problems and the suggested action for each. Failed, skipped, expired and undelivered messages are listed for seven days.
 CREATE VIEW v_trouble AS
 SELECT 'destination' AS what, name, 'PAUSED' AS state, datetime(paused_at_ms / 1000, 'unixepoch', 'localtime') AS since,
        paused_note AS why, 'onceward resume' || CASE name WHEN 'ALL' THEN '' ELSE ' ' || name END AS to_do
@@ -372,7 +374,7 @@ UNION ALL
 SELECT 'message', message_id, delivery, since, reason, 'It was sent and did not arrive: onceward show ' || message_id
   FROM v_message WHERE delivery = 'UNDELIVERED' AND status = 'SENT' AND since > datetime('now', 'localtime', '-7 days');
 
--- How messages have ended today, or on the last day on which any have. (Days are those of the settings' timezone.)
+-- Finished messages by status for today, or for the latest day that has any. Days follow the configured time zone.
 CREATE VIEW v_today AS
 SELECT day, destination, status, count FROM tally
  WHERE day = (SELECT max(day) FROM tally WHERE day <= date('now', '+1 day')) AND day > '' AND count > 0;
