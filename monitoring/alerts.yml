@@ -1,5 +1,5 @@
-# Alerts for Prometheus, in `rule_files`. Their tests are in alerts_test.yml.
-# One cause gives one alert: while an agent is down or held, its late messages say nothing new.
+# Prometheus alerting rules: add this file to `rule_files`. The tests are in alerts_test.yml. Delay alerts are suppressed while an
+# agent is down or has stopped sending, so that one cause fires one alert.
 groups:
   - name: onceward
     rules:
@@ -9,31 +9,31 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: Onceward is not running"
-          description: "Its messages wait. On that machine: systemctl status onceward"
+          description: "Messages stay queued until the agent starts. On that host, run: systemctl status onceward"
 
-      # Only where a file is written for node_exporter.
+      # Applies only when metrics are exported through node_exporter's textfile collector.
       - alert: OncewardMetricsOld
         expr: time() - node_textfile_mtime_seconds{file=~".*onceward.prom"} > 900
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: the metrics of Onceward are not written any more"
-          description: "Nobody knows how it is. On that machine: onceward metrics"
+          summary: "{{ $labels.instance }}: the Onceward metrics file is stale"
+          description: "The agent's state is unknown. On that host, check the job that runs: onceward metrics"
 
       - alert: OncewardHeld
         expr: onceward_held{reason!="not_running"} == 1
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: Onceward sends nothing ({{ $labels.reason }})"
-          description: "On that machine, this says why and what to do: onceward status"
+          summary: "{{ $labels.instance }}: Onceward has stopped sending ({{ $labels.reason }})"
+          description: "To see the cause, run on that host: onceward status"
 
       - alert: OncewardNotTakenOver
         expr: (onceward_outbox_oldest_age_seconds > 300 or onceward_outbox_ok == 0) unless on (instance) onceward_held == 1
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: messages stay in the outbox {{ $labels.source }}"
-          description: "On that machine, this says why: onceward source list"
+          summary: "{{ $labels.instance }}: messages are not being ingested from the outbox {{ $labels.source }}"
+          description: "To see the cause, run on that host: onceward source list"
 
       - alert: OncewardDelayed
         expr: |
@@ -44,7 +44,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: a message for {{ $labels.destination }} has waited for {{ $value | humanizeDuration }}"
-          description: "On that machine, this says why: onceward status {{ $labels.destination }}"
+          description: "To see the cause, run on that host: onceward status {{ $labels.destination }}"
 
       - alert: OncewardDestinationClosed
         expr: |
@@ -54,32 +54,32 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: nothing can be sent to {{ $labels.destination }}"
-          description: "It is tried again by itself. To try at once: onceward check {{ $labels.destination }}"
+          summary: "{{ $labels.instance }}: the destination {{ $labels.destination }} is unavailable"
+          description: "The agent retries automatically. To retry now, run: onceward check {{ $labels.destination }}"
 
       - alert: OncewardPausedLong
         expr: onceward_destination_paused == 1
         for: 12h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.destination }} has been paused for half a day"
-          description: "Was it forgotten? onceward resume"
+          summary: "{{ $labels.instance }}: {{ $labels.destination }} has been paused for 12 hours"
+          description: "If the pause is no longer needed, run: onceward resume"
 
       - alert: OncewardOutcomeUnknown
         expr: onceward_messages{state="error"} > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: nobody knows whether {{ $value }} messages were sent to {{ $labels.destination }}"
-          description: "Ask the vendor, then use onceward settle. The list: onceward queue --state ERROR"
+          summary: "{{ $labels.instance }}: {{ $value }} messages to {{ $labels.destination }} have an unknown outcome"
+          description: "Check the vendor's send history, then run onceward settle. To list the messages: onceward queue --state ERROR"
 
       - alert: OncewardNeedsDecision
         expr: onceward_messages{state=~"held|parked"} > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value }} messages are {{ $labels.state }} until somebody decides"
-          description: "The list: onceward queue --trouble. Then onceward release or onceward cancel"
+          summary: "{{ $labels.instance }}: {{ $value }} messages are {{ $labels.state }} and need attention"
+          description: "List them with onceward queue --trouble, then run onceward release or onceward cancel"
 
       - alert: OncewardRejections
         expr: |
@@ -89,8 +89,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $labels.destination }} refuses {{ $value | humanizePercentage }} of all messages"
-          description: "The list, with reasons: onceward queue --state FAILED"
+          summary: "{{ $labels.instance }}: {{ $labels.destination }} is rejecting {{ $value | humanizePercentage }} of all messages"
+          description: "To see the reasons, run: onceward queue --state FAILED"
 
       - alert: OncewardReportsStopped
         expr: onceward_destination_reports_ok == 0
@@ -98,7 +98,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: the delivery reports of {{ $labels.destination }} cannot be fetched"
-          description: "Vendors keep them for some days only. On that machine, this says why: onceward status"
+          description: "Vendors keep reports for only a few days. To see the cause, run on that host: onceward status"
 
       - alert: OncewardAlertHookFailing
         expr: onceward_alert_hook_ok == 0
@@ -106,7 +106,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: the alert {{ $labels.hook }} is failing"
-          description: "The alerts are in the log. On that machine, this says why: onceward status"
+          description: "The alerts are in the log. To see the cause, run on that host: onceward status"
 
       - alert: OncewardThreadFailing
         expr: onceward_thread_ok == 0
@@ -120,8 +120,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: only {{ $value | humanize1024 }}B are free"
-          description: "Below 64 MiB nothing is sent."
+          summary: "{{ $labels.instance }}: only {{ $value | humanize1024 }}B of disk space is free"
+          description: "Sending stops below 64 MiB."
 
       - alert: OncewardClockWrong
         expr: onceward_clock_trusted == 0
@@ -129,4 +129,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: the clock may be wrong"
-          description: "What depends on the time of day waits. Turn on time synchronisation."
+          description: "Scheduled messages, messages with a deadline and advertising are delayed. Enable time synchronisation."

@@ -3,7 +3,7 @@ rule_files: [alerts.yml]
 evaluation_interval: 1m
 
 tests:
-  - name: all is well, and a destination is paused with its messages waiting
+  - name: a paused destination with a backlog fires no alert
     interval: 1m
     input_series:
       - {series: 'onceward_held{instance="a", reason="not_running"}', values: 0x120}
@@ -24,7 +24,7 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"}) or vector(0)', eval_time: 2h, exp_samples: [{labels: '{}', value: 0}]}
       - {expr: 'count(ALERTS{alertstate="pending"})', eval_time: 2h, exp_samples: [{labels: '{}', value: 1}]} # PausedLong
 
-  - name: an agent that is down gives one alert, not one for each of its numbers
+  - name: an agent that is down fires exactly one alert
     interval: 1m
     input_series:
       - {series: 'onceward_held{instance="a", reason="not_running"}', values: 1x120}
@@ -39,7 +39,7 @@ tests:
           - {labels: '{alertname="OncewardDown", instance="a"}', value: 1}
           - {labels: '{alertname="OncewardDown", instance="b"}', value: 1}
 
-  - name: each trouble has its alert
+  - name: each problem fires its alert
     interval: 1m
     input_series:
       - {series: 'node_textfile_mtime_seconds{instance="old", file="/var/lib/prometheus/node-exporter/onceward.prom"}', values: 0x900}
@@ -65,7 +65,7 @@ tests:
           - exp_labels: {severity: critical, instance: slow, destination: d}
             exp_annotations:
               summary: "slow: a message for d has waited for 40m 0s"
-              description: "On that machine, this says why: onceward status d"
+              description: "To see the cause, run on that host: onceward status d"
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 15h
