@@ -70,6 +70,10 @@ fn script(page: &str, root: &str) -> String {
                 format!("{text}\n{other}").parse::<Settings>().unwrap_or_else(|error| panic!("{error}"));
                 continue;
             }
+            "json" => {
+                serde_json::from_str::<serde_json::Value>(text).expect("the example is valid JSON");
+                continue;
+            }
             "text" | "ini" => continue,
             other => panic!("what is a block of {other:?}?"),
         };
