@@ -236,6 +236,10 @@ impl Dispatcher {
         let turn = self.inbox.begin(now.ms, &self.rules.policy.day(now.ms))?;
         if last.is_none() {
             turn.start_counters(plan.destinations.iter().map(|one| one.name.as_str()))?;
+            // Only an agent that sends has loaded the credentials.
+            for destination in plan.destinations.iter().filter(|_| self.sends) {
+                turn.note_account(&destination.name, destination.receiver.account)?;
+            }
         }
         let epoch = Epoch::advance(self.epoch.as_ref(), &turn, now, read_at)?;
         let opt_outs = self.rules.opt_outs.last_known();

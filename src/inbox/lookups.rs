@@ -2,7 +2,7 @@
 
 use rusqlite::{OptionalExtension, params};
 
-use super::{By, Move, Turn};
+use super::{By, Move, Turn, note, set_note};
 use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::message::{DestinationName, MessageId};
@@ -69,11 +69,25 @@ impl Turn<'_> {
         Ok(true)
     }
 
+    /// At the start: remembers since which change a destination has led to this account.
+    pub(crate) fn note_account(&self, destination: &DestinationName, account: u32) -> rusqlite::Result<()> {
+        let (key, account) = (format!("account of {destination}"), account.to_string());
+        if note(self, &key)?.as_ref() != Some(&account) {
+            set_note(self, &key, &account)?;
+            set_note(self, &format!("account since {destination}"), &self.next.get().change.to_string())?;
+        }
+        Ok(())
+    }
+
+    /// "Never received" proves nothing if the request went to another account, and it does not overrule a person who stopped the retries.
     fn may_go_again(&self, message_id: &MessageId) -> rusqlite::Result<bool> {
         self.prepare_cached(
-            "SELECT NOT EXISTS (SELECT 1 FROM audit WHERE target = ?1 AND did = 'LOOKUP' AND after = 'PENDING')
-                AND NOT EXISTS (SELECT 1 FROM report WHERE message_id = ?1)",
+            "SELECT NOT EXISTS (SELECT 1 FROM audit WHERE target = ?1
+                                   AND (did = 'LOOKUP' AND after = 'PENDING' OR did IN ('HOLD', 'CANCEL') AND after = 'ERROR'))
+                AND NOT EXISTS (SELECT 1 FROM report WHERE message_id = ?1)
+                AND NOT EXISTS (SELECT 1 FROM inbox JOIN meta ON key = 'account since ' || destination
+                                 WHERE message_id = ?1 AND change <= CAST(value AS INTEGER))",
         )?
-        .query_row([message_id], |row| row.lossy(0))
+        .query_row([message_id], |row| row.get(0))
     }
 }

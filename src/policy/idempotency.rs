@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use ring::digest::{Context, SHA256};
+use ring::digest::{SHA256, digest};
 
 use crate::clock;
 use crate::config::{DestinationSettings, VendorSettings};
@@ -14,6 +14,8 @@ const DEFAULT_WINDOW: Duration = Duration::from_secs(300);
 /// A destination, as far as its memory of keys is concerned.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Receiver {
+    /// A short hash of the URL and the credentials. Only this account can tell whether it has received a message.
+    pub(crate) account: u32,
     /// A hash of the settings that decide who gets the key, and of the boot in which uptimes are comparable.
     pub(crate) scope: i64,
     window: Duration,
@@ -45,25 +47,16 @@ pub(crate) enum NoRetry {
 
 impl Receiver {
     pub(crate) fn new(settings: &DestinationSettings, boot_id: &str) -> Self {
-        let body;
-        let mut parts = vec![boot_id, &settings.name, &settings.url];
-        let mut window = DEFAULT_WINDOW;
+        let mut account = vec![settings.url.as_str()];
+        let (mut window, mut request) = (DEFAULT_WINDOW, String::new());
         if let VendorSettings::Http(http) = &settings.vendor {
+            account.extend(http.headers.iter().flat_map(|(name, value)| [name.as_str(), value.reveal()]));
             window = http.idempotency_window;
-            parts.push(&http.idempotency_header);
-            // Keys are remembered per account, and credentials in headers or in the body select the account.
-            body = format!("{:?}", http.body);
-            parts.push(&body);
-            parts.extend(http.headers.iter().flat_map(|(name, value)| [name.as_str(), value.reveal()]));
+            // The body may carry credentials, too.
+            request = format!("{} {window:?} {:?}", http.idempotency_header, http.body);
         }
-        let mut hash = Context::new(&SHA256);
-        hash.update(&clock::ms(window).to_be_bytes());
-        for part in parts {
-            hash.update(part.as_bytes());
-            hash.update(&[0]);
-        }
-        let scope = hash.finish().as_ref()[..8].iter().fold(0, |scope, byte| scope << 8 | i64::from(*byte));
-        Self { scope, window }
+        let scope = hash(&[&[boot_id, &settings.name, &request], &account[..]].concat());
+        Self { account: hash(&account) as u32, scope, window }
     }
 
     /// The doubt about a request that began `elapsed` ago.
@@ -87,4 +80,9 @@ impl Receiver {
             _ => Err(NoRetry::WindowOver),
         }
     }
+}
+
+fn hash(parts: &[&str]) -> i64 {
+    let digest = digest(&SHA256, parts.join("\0").as_bytes());
+    digest.as_ref()[..8].iter().fold(0, |hash, byte| hash << 8 | i64::from(*byte))
 }

@@ -10,8 +10,12 @@ const MINUTE: Duration = Duration::from_secs(60);
 
 /// A message whose response was lost. Sending is paused before its retry.
 fn in_doubt() -> (World, Agent, String) {
-    let world = World::with(SETTINGS);
-    world.faults(&["once,reset"]);
+    in_doubt_with(SETTINGS)
+}
+
+fn in_doubt_with(settings: &str) -> (World, Agent, String) {
+    let world = World::with(settings);
+    world.faults(&["once,reset,accepted=no"]);
     let agent = world.start();
     let id = world.insert_with("order", &[("expires_at_ms", &(world.now_ms() + 3_600_000).to_string())]);
     wait("the outcome is recorded", || world.ask("inbox", "SELECT count(*) FROM attempt") == Some(1));
@@ -111,5 +115,32 @@ fn no_other_exit_claims_that_it_was_not_sent() {
         exit(&world);
         resume(&world);
         world.ends(&id, "ERROR", 1);
+    }
+}
+
+#[test]
+fn a_lookup_resends_neither_at_another_account_nor_after_a_cancel() {
+    let settings = format!(
+        "lookup = {{ url = 'http://VENDOR/messages/{{message_id}}', accepted = {{ status = [200] }}, \
+                     never_received = {{ status = [404] }}, never_received_after = '1m' }}\n{SETTINGS}"
+    );
+    for is_cancelled in [false, true] {
+        let (world, agent, id) = in_doubt_with(&settings);
+        agent.stop();
+        if is_cancelled {
+            world.command(&["cancel", &id]);
+        } else {
+            world.configure(&format!("headers = {{ X-Account = 'other' }}\n{settings}"));
+        }
+        let _agent = world.start();
+        for _ in 0..3 {
+            resume(&world);
+            world.skip(5 * MINUTE);
+            wait("it is looked up", || {
+                world.ask("inbox", "SELECT due_ms FROM inbox") > Some(world.now_ms())
+                    || world.status(&id) != "ERROR"
+            });
+            assert_eq!((world.status(&id).as_str(), world.requests(&id)), ("ERROR", 1));
+        }
     }
 }

@@ -14,6 +14,7 @@ pub const FETCHED: &str = "HOLD: fetched from the shared outbox";
 const BATCH: usize = 256;
 /// An answer names no more messages that were left as they were.
 const REFUSED_MAX: usize = 100;
+const RETRIES_STOPPED: &str = "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`";
 
 /// What was done.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -24,6 +25,9 @@ pub struct Changed {
     pub changed: u32,
     /// So many were left as they were.
     pub left: u32,
+    /// So many of those were in doubt: their retries have stopped, and they became ERROR instead.
+    #[serde(default)]
+    pub retries_stopped: u32,
     /// The first of them, and why.
     pub refused: Vec<Unchanged>,
     /// So many of those that go may have been sent before a restore or by another copy: these customers may get them twice.
@@ -108,24 +112,31 @@ impl Changes<'_> {
             return Ok(());
         }
         let by = self.by.clone();
-        let (changed, late) = self.operator.write(move |turn| {
-            let mut late = Vec::new();
+        let (changed, stopped, late) = self.operator.write(move |turn| {
+            let (mut late, mut stopped) = (Vec::new(), 0);
             for one in &moves {
                 let was_in_doubt = turn.doubt(one.id)?.is_some();
                 if turn.change(one, &by)? {
                     continue;
                 }
                 let why = if was_in_doubt && turn.doubt(one.id)?.is_none() {
-                    turn.audit(&by, one.message_id.as_str(), Some(one.from.as_str()), Some(Status::Error.as_str()))?;
-                    "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`"
+                    turn.audit(
+                        &by,
+                        one.message_id.as_str(),
+                        Some(one.from.as_str()),
+                        Some(Status::Error.as_str()),
+                    )?;
+                    stopped += 1;
+                    RETRIES_STOPPED
                 } else {
                     "its state has just changed. Look at it, then try again"
                 };
                 late.push((one.message_id.clone(), why));
             }
-            Ok((moves.len() - late.len(), late))
+            Ok((moves.len() - late.len(), stopped, late))
         })?;
         done.changed += changed as u32;
+        done.retries_stopped += stopped;
         for (message_id, why) in late {
             done.refuse(message_id.as_str(), false, why.into());
         }
@@ -144,8 +155,8 @@ impl Changed {
     /// Says what was done: `is held`, `are held`. Remarks follow it.
     pub fn say(&mut self, one: &str, many: &str) {
         let (one, many) = (format!("message {one}"), format!("messages {many}"));
-        let said = match (self.changed, self.left) {
-            (0, _) => "Nothing was changed.".into(),
+        let said = match (self.changed, self.left - self.retries_stopped) {
+            (0, _) if self.retries_stopped == 0 => "Nothing was changed.".into(),
             (changed, 0) => format!("{}.", words::count(changed, &one, &many)),
             (changed, left) => {
                 format!(
@@ -155,6 +166,9 @@ impl Changed {
                 )
             }
         };
+        if self.retries_stopped > 0 {
+            self.text.insert_str(0, &format!(" {} became ERROR instead.", self.retries_stopped));
+        }
         self.text.insert_str(0, &said);
     }
 }
