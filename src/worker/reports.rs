@@ -9,7 +9,7 @@ use crate::dispatcher::ToDispatcher;
 use crate::kill;
 use crate::message::DestinationName;
 use crate::policy::fingerprint;
-use crate::vendor::{NoReports, ReportSource, Vendor};
+use crate::vendor::{Fetched, NoReports, ReportSource, Vendor};
 
 /// Reports that are written in one turn.
 const REPORTS_IN_A_TURN: usize = 50;
@@ -26,8 +26,17 @@ impl Fetcher {
     }
 
     /// Fetches what waits. True if there may be more.
-    pub(crate) fn fetch(&self, vendor: &dyn Vendor, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
+    pub(super) fn fetch(&self, vendor: &dyn Vendor, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
         let Some(source) = vendor.report_source() else { return Ok(false) };
+        Ok(self.fetch_page(source, dispatcher)?.more)
+    }
+
+    /// Fetches, stores and confirms one page.
+    pub(crate) fn fetch_page(
+        &self,
+        source: &dyn ReportSource,
+        dispatcher: &ToDispatcher,
+    ) -> Result<Fetched, NoReports> {
         let account = reserve(source)?;
         let _one_at_a_time = account.lock().unwrap_or_else(PoisonError::into_inner);
         let fetched = source.fetch()?;
@@ -42,7 +51,7 @@ impl Fetcher {
         if !fetched.receipts.is_empty() {
             source.confirm(&fetched.receipts)?;
         }
-        Ok(fetched.more)
+        Ok(fetched)
     }
 }
 

@@ -49,3 +49,15 @@ fn release_after_a_restore_fetches_reports_first() {
     run(&world, &["adopt"]);
     assert_eq!((world.command(&["release", &id]).code, world.status(&id).as_str()), (1, "SENT"));
 }
+
+#[test]
+fn any_report_rules_out_a_resend_even_after_the_destination_is_renamed() {
+    let (world, id) = world_and_message();
+    world.faults(&["reset,report=7305"]); // delivery uncertain
+    let agent = world.start();
+    world.ends(&id, "ERROR", 1);
+    agent.stop();
+    world.configure(&settings("{ poll = '10m' }").replace("'biz'", "'renamed'"));
+    assert_eq!(world.command(&["settle", &id, "--not-sent", "--note", "asked"]).code, 1);
+    world.ends(&id, "ERROR", 1);
+}

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 
 use crate::inbox::{self, Record};
+use crate::lifecycle::Status;
 use crate::operator::{Operator, Refusal};
 use crate::vendor;
 use crate::worker::Fetcher;
@@ -26,21 +27,30 @@ impl<'a> ReportCheck<'a> {
     pub(super) fn allows_resend(&self, record: &Record) -> Result<(), String> {
         let settings = &self.operator.settings;
         let destination = settings.destination(record.message.destination.as_str());
-        let poller = destination.and_then(|own| settings.destinations.iter().find(|one| one.polls_for(own)));
-        let Some(name) = poller.map(|poller| &poller.name) else { return Ok(()) };
-        let fetch = || {
-            self.fetch_all(name).map_err(|why| format!(
+        // A destination that is no longer in the settings may have been renamed to any of the others.
+        let pollers = settings.destinations.iter().filter(|one| one.polls_for(destination.unwrap_or(one)));
+        for name in pollers.map(|poller| &poller.name) {
+            let fetch = || {
+                self.fetch_all(name).map_err(|why| format!(
                 "a delivery report for it may be waiting at {name}, and reports cannot be fetched: {why}. Try again later, or set \
                  reports = \"off\" if this account has none"
             ))
-        };
-        self.fetched.borrow_mut().entry(name.clone()).or_insert_with(fetch).clone()?;
+            };
+            self.fetched.borrow_mut().entry(name.clone()).or_insert_with(fetch).clone()?;
+        }
         let reader = self.operator.read().map_err(|refusal| refusal.text)?;
+        let has_report = !inbox::reports(&reader, &record.message.message_id)
+            .map_err(|error| error.to_string())?
+            .is_empty();
         match inbox::records(&reader, &[record.id]).map_err(|error| error.to_string())?.pop() {
             Some(Record { status, delivery: Some(delivery), .. }) if status != record.status => Err(format!(
                 "the vendor has just reported it as {}, so it is now {status}",
                 delivery.to_lowercase()
             )),
+            _ if has_report && record.status == Status::Error => Err(
+                "the vendor has sent a report about it, so the vendor did receive it. See `onceward show`"
+                    .into(),
+            ),
             _ => Ok(()),
         }
     }
@@ -50,9 +60,13 @@ impl<'a> ReportCheck<'a> {
         let destination = settings.destination(name).ok_or_else(|| self.operator.no_destination(name))?;
         let (vendor, fetcher) =
             (vendor::build(destination).map_err(Refusal::unavailable)?, Fetcher::new(name));
+        let Some(source) = vendor.report_source() else { return Ok(()) };
         for _ in 0..PAGES_MAX {
-            let has_more = fetcher.fetch(&*vendor, self.operator.running()?);
-            if !has_more.map_err(|refused| Refusal::unavailable(refused.reason))? {
+            let page = fetcher
+                .fetch_page(source, self.operator.running()?)
+                .map_err(|refused| Refusal::unavailable(refused.reason))?;
+            // A short page does not prove that it was the last one.
+            if page.receipts.is_empty() && !page.more {
                 return Ok(());
             }
         }
