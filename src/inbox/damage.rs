@@ -4,6 +4,7 @@ use rusqlite::Row;
 use rusqlite::types::ValueRef;
 
 use super::Turn;
+use super::claim::URGENCIES;
 use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::message::{Class, DestinationName};
@@ -16,6 +17,9 @@ pub(super) fn damaged_column(row: &Row<'_>) -> rusqlite::Result<Option<String>> 
         let is_valid = match (column, row.get_ref(index)?) {
             ("priority", value) => matches!(value, ValueRef::Integer(0..=9)),
             ("attempts", value) => matches!(value, ValueRef::Integer(0..=1_000_000_000)),
+            ("message_id", value) => {
+                value.as_str().is_ok_and(|id| !id.is_empty() && !id.contains(char::is_control))
+            }
             ("class", value) => value.as_str().ok().and_then(Class::parse).is_some(),
             (_, value) if column.ends_with("_ms") => matches!(value, ValueRef::Integer(_) | ValueRef::Null),
             (_, ValueRef::Text(bytes) | ValueRef::Blob(bytes)) => std::str::from_utf8(bytes).is_ok(),
@@ -37,9 +41,27 @@ impl Turn<'_> {
         self.move_on(id, Status::Pending, Status::Parked, Some(&format!("DAMAGED: {damage}"))).map(drop)
     }
 
+    /// Parks rows that wait for an ordering key or a shared outbox that they do not have. Only the head of each queue is read: a stuck row
+    /// ends up there.
+    fn park_wrongly_blocked(&self, destination: &DestinationName) -> rusqlite::Result<()> {
+        let ids: Vec<i64> = self
+            .prepare_cached(
+                "SELECT inbox.id FROM json_each('[1, 2, 3]') AS blocker CROSS JOIN inbox
+                  WHERE inbox.id IN (SELECT head.id FROM inbox AS head INDEXED BY inbox_due
+                                      WHERE status = 'PENDING' AND destination = ?1 AND behind = blocker.value LIMIT 64)
+                    AND (behind & 1 AND ordering_key IS NULL
+                         OR behind & 2 AND source IN (SELECT name FROM source WHERE source.path NOT GLOB 'postgres*://*'))",
+            )?
+            .query_map([destination], |row| row.get("id"))?
+            .collect::<rusqlite::Result<_>>()?;
+        ids.into_iter().try_for_each(|id| self.park_damaged(id, "behind"))
+    }
+
     /// Parks rows that no claim would ever select, because they lie outside the part of the index that claims read.
     pub(crate) fn park_unreachable(&self, destination: &DestinationName) -> rusqlite::Result<()> {
+        let after_year_9999 = format!("behind = 0 AND urgency IN ({URGENCIES}) AND due_ms > 253402300799999");
         for (column, condition) in [
+            ("due_ms", after_year_9999.as_str()),
             ("behind", "behind < 0"),
             ("behind", "behind > 3"),
             ("urgency", "behind = 0 AND urgency < 0"),
@@ -53,6 +75,6 @@ impl Turn<'_> {
                 .collect::<rusqlite::Result<_>>()?;
             ids.into_iter().try_for_each(|id| self.park_damaged(id, column))?;
         }
-        Ok(())
+        self.park_wrongly_blocked(destination)
     }
 }

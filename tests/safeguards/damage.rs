@@ -48,7 +48,12 @@ fn an_impossible_value_in_any_column_stops_no_other_message() {
     let mut columns = inbox
         .prepare("SELECT name, type FROM pragma_table_info('inbox') WHERE name NOT IN ('id', 'status')")
         .unwrap();
-    let mut cases = vec![("class".to_owned(), "'OTHER'")];
+    let mut cases = vec![
+        ("class".to_owned(), "'OTHER'"),
+        ("behind".into(), "1"),
+        ("behind".into(), "2"),
+        ("message_id".into(), "char(10)"),
+    ];
     for column in
         columns.query_map([], |row| Ok((row.get::<_, String>(0)?, row.get::<_, String>(1)?))).unwrap()
     {
