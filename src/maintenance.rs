@@ -67,15 +67,24 @@ impl OwnFiles {
         Ok(next.first().map(|next| next.change).filter(|change| *change <= erasure.wiped))
     }
 
-    /// Rebuilds both files if text was wiped since the last rebuild. No change of `erasure` may still be awaited.
-    pub(crate) fn rebuild(&self, erasure: Erasure, dispatcher: &ToDispatcher) -> Result<(), DbError> {
+    /// Rebuilds each file of at most `bytes_max` if text was wiped since the last rebuild. No change of `erasure` may still be awaited.
+    pub(crate) fn rebuild(
+        &self,
+        erasure: Erasure,
+        bytes_max: u64,
+        dispatcher: &ToDispatcher,
+    ) -> Result<(), DbError> {
         let _alone = REBUILDING.lock().unwrap_or_else(PoisonError::into_inner);
         if !self.erasure()?.needs_rebuild() {
             return Ok(());
         }
-        self.both().into_iter().try_for_each(rebuild)?;
-        // If the dispatcher is still backing off from our lock, the only cost is one more rebuild.
-        let _ = dispatcher.write(move |turn| turn.mark_rebuilt(erasure.wiped));
+        let (small, large): (Vec<&Path>, Vec<&Path>) =
+            self.both().into_iter().partition(|path| size(path) <= bytes_max);
+        small.into_iter().try_for_each(rebuild)?;
+        if large.is_empty() {
+            // If the dispatcher is still backing off from our lock, the only cost is one more rebuild.
+            let _ = dispatcher.write(move |turn| turn.mark_rebuilt(erasure.wiped));
+        }
         Ok(())
     }
 
@@ -93,13 +102,23 @@ pub(crate) struct Maintenance {
     dispatcher: ToDispatcher,
     /// The state in which both WALs were last truncated.
     truncated: Option<Erasure>,
+    /// The state in which the files that are small enough were last rebuilt.
+    rebuilt: Option<Erasure>,
     next_rebuild: Instant,
 }
 
 impl Maintenance {
     pub(crate) fn new(files: OwnFiles, dispatcher: ToDispatcher) -> Result<Self, DbError> {
         let (places, inbox) = (files.both().map(FilePlace::of), Inbox::open_reader(&files.inbox)?);
-        Ok(Self { files, places, inbox, dispatcher, truncated: None, next_rebuild: clock::mono() })
+        Ok(Self {
+            files,
+            places,
+            inbox,
+            dispatcher,
+            truncated: None,
+            rebuilt: None,
+            next_rebuild: clock::mono(),
+        })
     }
 
     /// Runs until the other end of the channel is dropped.
@@ -125,15 +144,15 @@ impl Maintenance {
             }
         }
         let erasure = Erasure::read(&self.inbox).map_err(|error| DbError::new(&self.files.inbox, error))?;
-        let rebuilds = erasure.needs_rebuild()
-            && self.next_rebuild <= clock::mono()
-            && self.files.both().into_iter().all(|path| size(path) <= AUTOMATIC_REBUILD_BYTES_MAX);
+        let rebuilds =
+            erasure.needs_rebuild() && self.rebuilt != Some(erasure) && self.next_rebuild <= clock::mono();
         if !rebuilds && self.truncated == Some(erasure) || self.files.awaited_change(erasure)?.is_some() {
             return Ok(());
         }
         if rebuilds {
             self.next_rebuild = clock::mono() + REBUILD_RETRY;
-            self.files.rebuild(erasure, &self.dispatcher)?;
+            self.files.rebuild(erasure, AUTOMATIC_REBUILD_BYTES_MAX, &self.dispatcher)?;
+            self.rebuilt = Some(erasure);
         }
         self.truncated = self.files.truncate_wals()?.then_some(erasure);
         Ok(())

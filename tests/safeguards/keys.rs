@@ -39,4 +39,5 @@ fn an_application_keeps_its_keys_when_it_moves_to_postgres() {
     let _agent = world.start();
     run(&world, &["drain"]);
     assert_eq!((world.count("HELD"), world.vendor.ledger().totals().arrived), (1, 302));
+    run(&world, &["source", "import-keys", "shop", "--from", "outbox"]);
 }

@@ -113,6 +113,13 @@ impl Request for Check {
                 verdicts.add(Grade::Warning, &format!("alert {}", hook.name), failure);
             }
         }
+        if inbox::Erasure::read(&reader)?.needs_rebuild() {
+            verdicts.add(
+                Grade::Warning,
+                "retention",
+                "fragments of deleted text may remain in the database files. `onceward purge` erases them",
+            );
+        }
         let known = inbox::sources(&reader)?;
         drop(reader);
         #[cfg(feature = "postgres")]

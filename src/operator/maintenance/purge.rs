@@ -68,7 +68,7 @@ fn erase(operator: &Operator) -> Result<(), Refusal> {
         }
         std::thread::sleep(POLL);
     }
-    files.rebuild(erasure, operator.running()?)?;
+    files.rebuild(erasure, u64::MAX, operator.running()?)?;
     for _ in 0..TRUNCATE_ATTEMPTS {
         if files.truncate_wals()? {
             break;

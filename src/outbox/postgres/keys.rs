@@ -18,7 +18,8 @@ const HOLD_REPEATS: &str = "UPDATE onceward.outbox SET reason = coalesce(reason,
 
 const COUNT_CLAIMED: &str = "
     SELECT count(*) FROM onceward.outbox AS row JOIN unnest($1, $2) AS old (dedup_key, message_id) USING (dedup_key)
-     WHERE status <> 'PENDING' AND row.message_id <> old.message_id";
+     WHERE (status IN ('SENT', 'ERROR') OR status IN ('PUBLISHING', 'PUBLISHED') AND reason IS NULL)
+       AND row.message_id <> old.message_id";
 
 /// What an import has found.
 #[derive(Clone, Copy, Default, Debug)]
