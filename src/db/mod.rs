@@ -6,6 +6,7 @@
 pub mod holder;
 mod lossy;
 pub(crate) mod migrate;
+mod named_row;
 pub mod pool;
 
 use std::path::{Path, PathBuf};
@@ -15,17 +16,15 @@ use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags, TransactionBehavior};
 
 pub(crate) use self::lossy::Lossy;
+pub(crate) use self::named_row::NamedRow;
 
-/// A struct from a row: its fields are the columns in their order, from the first or the given one on. A field may also come
-/// with its value.
+/// Builds a struct from a row. Each field is read leniently from the column of the same name, unless a value is given.
 macro_rules! from_row {
-    ($row:ident => $($struct:tt)*) => { $crate::db::from_row!($row, 0.. => $($struct)*) };
-    ($row:ident, $columns:expr => $name:ident { $($field:ident $(: $value:expr)?),+ }) => {{
-        let mut columns = $columns;
-        Ok($name { $($field: $crate::db::from_row!(@ $row columns $($value)?)),+ })
-    }};
-    (@ $row:ident $columns:ident) => { $crate::db::Lossy::lossy($row, $columns.next().unwrap_or_default())? };
-    (@ $row:ident $columns:ident $value:expr) => { $value };
+    ($row:ident => $name:ident { $($field:ident $(: $value:expr)?),+ }) => {
+        Ok($name { $($field: $crate::db::from_row!(@ $row $field $($value)?)),+ })
+    };
+    (@ $row:ident $field:ident) => { $row.lossy(stringify!($field))? };
+    (@ $row:ident $field:ident $value:expr) => { $value };
 }
 pub(crate) use from_row;
 

@@ -31,7 +31,7 @@ pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewT
     let Some(last) = last else { return Ok((Vec::new(), after)) };
     let found = inbox
         .prepare_cached(&format!(
-            "SELECT status, destination, substr(reason, 1, coalesce(nullif(instr(reason, ':'), 0) - 1, 80)) AS cause, count(*)
+            "SELECT status, destination, substr(reason, 1, coalesce(nullif(instr(reason, ':'), 0) - 1, 80)) AS cause, count(*) AS count
                FROM inbox INDEXED BY inbox_alert
               WHERE {IN_TROUBLE} AND change > ?1 AND change <= ?2 AND fingerprint IS NULL
                 AND NOT EXISTS (SELECT 1 FROM audit WHERE target = message_id AND at_ms = updated_at_ms AND did <> 'LOOKUP')
@@ -39,10 +39,10 @@ pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewT
         ))?
         .query_map([after, last], |row| {
             Ok(NewTrouble {
-                status: row.lossy(0)?,
-                destination: row.lossy(1)?,
-                cause: row.lossy::<Option<String>>(2)?.unwrap_or_default(),
-                count: row.lossy(3)?,
+                status: row.lossy("status")?,
+                destination: row.lossy("destination")?,
+                cause: row.lossy::<Option<String>>("cause")?.unwrap_or_default(),
+                count: row.lossy("count")?,
             })
         })?
         .collect::<rusqlite::Result<_>>()?;

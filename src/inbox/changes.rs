@@ -3,7 +3,7 @@
 
 use rusqlite::{Connection, Row, params};
 
-use crate::db::{Lossy, from_row};
+use crate::db::{Lossy, NamedRow, from_row};
 use crate::lifecycle::Status;
 use crate::message::MessageId;
 
@@ -42,8 +42,7 @@ pub struct StatusChange {
     pub fingerprint: Option<String>,
 }
 
-const SELECT: &str =
-    "SELECT change, dedup_key, message_id, status, reason, updated_at_ms, fingerprint, delivery FROM inbox";
+const SELECT: &str = "SELECT change, dedup_key, message_id, status, reason, updated_at_ms AS at_ms, fingerprint, delivery FROM inbox";
 
 /// The number of the last change.
 pub fn last_change(inbox: &Connection) -> rusqlite::Result<i64> {
@@ -79,9 +78,9 @@ pub fn last_changes_of(
 }
 
 fn read(row: &Row<'_>) -> rusqlite::Result<StatusChange> {
-    let (delivery, reason): (Option<String>, Option<String>) = (row.lossy(7)?, row.lossy(4)?);
-    let reason = reason_in_outbox(row.lossy(3)?, delivery.as_deref(), reason.as_deref()).map(str::to_owned);
-    let change: rusqlite::Result<StatusChange> =
-        from_row!(row => StatusChange { change, dedup_key, message_id, status, reason, at_ms, fingerprint });
-    Ok(StatusChange { reason, ..change? })
+    let row = NamedRow::new(row)?;
+    let (delivery, reason): (Option<String>, Option<String>) = (row.lossy("delivery")?, row.lossy("reason")?);
+    let reason =
+        reason_in_outbox(row.lossy("status")?, delivery.as_deref(), reason.as_deref()).map(str::to_owned);
+    from_row!(row => StatusChange { change, dedup_key, message_id, status, reason: reason, at_ms, fingerprint })
 }

@@ -5,8 +5,8 @@ use rusqlite::{Connection, OptionalExtension, params};
 use super::damage::damaged_column;
 use super::{MESSAGE, Turn, message};
 use crate::clock::us;
-use crate::db::Lossy;
 use crate::db::migrate::INBOX;
+use crate::db::{Lossy, NamedRow};
 use crate::lifecycle::Status;
 use crate::message::{DestinationName, Finished, Message, Outcome};
 use crate::reports::Delivery;
@@ -79,11 +79,12 @@ impl Turn<'_> {
               ORDER BY urgency, due_ms LIMIT ?3"
             ))?
             .query_map(params, |row| {
+                let named = NamedRow::new(row)?;
                 let waiting = Waiting {
-                    message: message(row)?,
-                    id: row.get("id")?,
-                    attempts: row.lossy("attempts")?,
-                    source: row.lossy("source")?,
+                    message: message(&named)?,
+                    id: named.get("id")?,
+                    attempts: named.lossy("attempts")?,
+                    source: named.lossy("source")?,
                 };
                 Ok((waiting, damaged_column(row)?))
             })?
@@ -193,7 +194,7 @@ impl Turn<'_> {
     pub fn recover(&self) -> rusqlite::Result<usize> {
         let left = self
             .prepare("SELECT id, delivery FROM inbox WHERE status = 'SENDING'")?
-            .query_map([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
+            .query_map([], |row| Ok((row.lossy("id")?, row.lossy("delivery")?)))?
             .collect::<rusqlite::Result<Vec<(i64, Option<Delivery>)>>>()?;
         let mut lost = 0;
         for (id, delivery) in left {

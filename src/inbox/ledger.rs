@@ -8,8 +8,8 @@ use crate::lifecycle::Status;
 /// How many messages are in each state.
 pub fn by_state(inbox: &Connection) -> rusqlite::Result<Vec<(Status, u32)>> {
     inbox
-        .prepare("SELECT status, count(*) FROM inbox GROUP BY status")?
-        .query_map([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
+        .prepare("SELECT status, count(*) AS count FROM inbox GROUP BY status")?
+        .query_map([], |row| Ok((row.lossy("status")?, row.lossy("count")?)))?
         .collect()
 }
 
@@ -60,7 +60,7 @@ pub fn entry(
               ORDER BY message_id = ?3 DESC LIMIT 1",
         )?
         .query_row([source, dedup_key, message_id], |row| {
-            Ok(Entry { message_id: row.lossy(0)?, status: row.lossy(1)?, change: row.lossy(2)? })
+            Ok(Entry { message_id: row.lossy("message_id")?, status: row.lossy("status")?, change: row.lossy("change")? })
         })
         .optional()
 }

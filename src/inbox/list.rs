@@ -141,9 +141,9 @@ impl Filter {
     pub fn find(&self, inbox: &Connection, before: i64, most: u32) -> rusqlite::Result<Matches> {
         let (first, last): (i64, i64) = inbox
             .prepare_cached(
-                "SELECT (SELECT coalesce(min(id), 0) FROM inbox), (SELECT coalesce(max(id), 0) FROM inbox)",
+                "SELECT (SELECT coalesce(min(id), 0) FROM inbox) AS first, (SELECT coalesce(max(id), 0) FROM inbox) AS last",
             )?
-            .query_row([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?;
+            .query_row([], |row| Ok((row.lossy("first")?, row.lossy("last")?)))?;
         let mut first =
             self.since_ms.map_or(Ok(first), |since_ms| first_since(inbox, since_ms, first, last))?;
         if self.to.is_some() {
@@ -271,7 +271,7 @@ fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusq
     while low < high {
         let middle = low + (high - low) / 2;
         let found: Option<(i64, i64)> =
-            at.query_row([middle], |row| Ok((row.lossy(0)?, row.lossy(1)?))).optional()?;
+            at.query_row([middle], |row| Ok((row.lossy("id")?, row.lossy("taken_at_ms")?))).optional()?;
         match found {
             Some((id, taken_at_ms)) if taken_at_ms < since_ms => low = id + 1,
             _ => high = middle,

@@ -40,6 +40,8 @@ pub fn login(inbox: &Connection, browser: &str, now_ms: i64) -> rusqlite::Result
         .prepare_cached(
             "SELECT who, may_act FROM page_login WHERE digest = ?1 AND is_link = 0 AND until_ms > ?2",
         )?
-        .query_row(params![browser, now_ms], |row| Ok(Login { who: row.get(0)?, may_act: row.get(1)? }))
+        .query_row(params![browser, now_ms], |row| {
+            Ok(Login { who: row.get("who")?, may_act: row.get("may_act")? })
+        })
         .optional()
 }

@@ -20,7 +20,7 @@ impl Turn<'_> {
             "SELECT id, message_id FROM inbox WHERE status = 'ERROR' AND destination = ?1 AND due_ms NOT BETWEEN ?2 + 1 AND ?2 + ?3
               ORDER BY due_ms LIMIT 1",
         )?
-        .query_row(params![destination, self.now_ms, PAUSE_MS.1], |row| Ok((row.lossy(0)?, row.lossy(1)?)))
+        .query_row(params![destination, self.now_ms, PAUSE_MS.1], |row| Ok((row.lossy("id")?, row.lossy("message_id")?)))
         .optional()
     }
 

@@ -33,7 +33,7 @@ use std::cell::{Cell, RefCell};
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
-use rusqlite::{Connection, OptionalExtension, Row, Transaction, TransactionBehavior, params};
+use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, params};
 
 pub use self::adopt::{on_hold, unfinished};
 pub use self::alerts::{NewTrouble, heard, new_trouble};
@@ -115,7 +115,7 @@ impl Inbox {
         let connection = INBOX.open(path, Use::Own)?;
         let last = connection
             .query_row("SELECT number, change FROM turn", [], |row| {
-                Ok(Numbers { turn: row.get(0)?, change: row.get(1)? })
+                Ok(Numbers { turn: row.get("number")?, change: row.get("change")? })
             })
             .map_err(|error| DbError::new(path, error))?;
         Ok(Self {
@@ -334,14 +334,14 @@ fn set_note(inbox: &Connection, key: &str, value: &str) -> rusqlite::Result<()> 
     inbox.prepare_cached("INSERT OR REPLACE INTO meta VALUES (?1, ?2)")?.execute([key, value]).map(drop)
 }
 
-/// The columns that [`message`] reads, in its order.
+/// The columns that [`message`] reads.
 const MESSAGE: &str =
     "message_id, dedup_key, kind, destination, recipient, payload, ordering_key, priority, not_before_ms,
                        expires_at_ms, created_at_ms, traceparent, class";
 
-/// A message from a row that begins with the columns of [`MESSAGE`].
-fn message(row: &Row<'_>) -> rusqlite::Result<Message> {
-    let class = Class::parse(&row.lossy::<String>(12)?).unwrap_or(Class::Transactional);
+/// A message from a row with the columns of [`MESSAGE`].
+fn message(row: &db::NamedRow<'_>) -> rusqlite::Result<Message> {
+    let class = Class::parse(&row.lossy::<String>("class")?).unwrap_or(Class::Transactional);
     from_row!(row => Message {
         message_id, dedup_key, kind, class: class, destination, recipient, payload, ordering_key, priority, not_before_ms,
         expires_at_ms, created_at_ms, traceparent

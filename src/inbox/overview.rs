@@ -82,7 +82,7 @@ pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, L
         .prepare_cached(
             // The oldest is nearly always the first to arrive; a retry has moved its due time.
             "SELECT destination, waiting, later, next,
-                    max(0, min(due, coalesce((SELECT not_before_ms FROM inbox WHERE id = first), due)))
+                    max(0, min(due, coalesce((SELECT not_before_ms FROM inbox WHERE id = first), due))) AS oldest
                FROM (SELECT destination, sum(due_ms <= ?1) AS waiting, sum(due_ms > ?1) AS later,
                             min(CASE WHEN due_ms > ?1 THEN due_ms END) AS next,
                             min(CASE WHEN due_ms <= ?1 THEN due_ms END) AS due,
@@ -91,13 +91,13 @@ pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, L
         )?
         .query_map([now_ms], |row| {
             let load = Load {
-                waiting: row.lossy(1)?,
-                later: row.lossy(2)?,
-                next_ms: row.lossy(3)?,
-                oldest_ms: row.lossy(4)?,
+                waiting: row.lossy("waiting")?,
+                later: row.lossy("later")?,
+                next_ms: row.lossy("next")?,
+                oldest_ms: row.lossy("oldest")?,
                 ..Load::default()
             };
-            Ok((row.lossy(0)?, load))
+            Ok((row.lossy("destination")?, load))
         })?
         .collect::<rusqlite::Result<_>>()?;
     let mut add = |counts: Vec<(String, u32)>, field: fn(&mut Load) -> &mut u32| {
@@ -147,9 +147,9 @@ pub fn count(inbox: &Connection, status: Status) -> rusqlite::Result<Vec<(String
 fn count_where(inbox: &Connection, condition: &str) -> rusqlite::Result<Vec<(String, u32)>> {
     inbox
         .prepare_cached(&format!(
-            "SELECT destination, count(*) FROM inbox WHERE {condition} GROUP BY destination"
+            "SELECT destination, count(*) AS count FROM inbox WHERE {condition} GROUP BY destination"
         ))?
-        .query_map([], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
+        .query_map([], |row| Ok((row.lossy("destination")?, row.lossy("count")?)))?
         .collect()
 }
 
@@ -190,7 +190,7 @@ pub fn ended_on(inbox: &Connection, day: &str) -> rusqlite::Result<Vec<(String, 
         .prepare_cached(
             "SELECT destination, status, count FROM tally WHERE day = ?1 AND count > 0 AND status <> 'DELIVERED' ORDER BY count DESC",
         )?
-        .query_map([day], |row| Ok((row.lossy(0)?, row.lossy(1)?, row.lossy(2)?)))?
+        .query_map([day], |row| Ok((row.lossy("destination")?, row.lossy("status")?, row.lossy("count")?)))?
         .collect()
 }
 
@@ -205,8 +205,8 @@ pub fn delivered_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
 pub fn deadlines(inbox: &Connection, before_ms: i64) -> rusqlite::Result<(u32, Option<i64>)> {
     inbox
         .prepare_cached(
-            "SELECT count(*), min(expires_at_ms) FROM inbox INDEXED BY inbox_deadline
+            "SELECT count(*) AS count, min(expires_at_ms) AS first_ms FROM inbox INDEXED BY inbox_deadline
               WHERE status = 'PENDING' AND expires_at_ms IS NOT NULL AND expires_at_ms < ?1",
         )?
-        .query_row([before_ms], |row| Ok((row.lossy(0)?, row.lossy(1)?)))
+        .query_row([before_ms], |row| Ok((row.lossy("count")?, row.lossy("first_ms")?)))
 }

@@ -4,7 +4,7 @@ use rusqlite::{Connection, OptionalExtension, Row};
 use serde::{Deserialize, Serialize};
 
 use super::{MESSAGE, message};
-use crate::db::{Lossy, from_row};
+use crate::db::{Lossy, NamedRow, from_row};
 use crate::lifecycle::Status;
 use crate::message::{Message, MessageId};
 
@@ -46,9 +46,9 @@ pub struct Record {
 /// These messages, in this order. What is gone meanwhile is left out.
 pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>> {
     let mut statement = inbox.prepare_cached(&format!(
-        "SELECT {MESSAGE}, id, source, status, behind & 1, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
-                vendor_ref, delivery, fingerprint IS NOT NULL,
-                (SELECT max(started_at_ms) FROM attempt WHERE message = inbox.id) FROM inbox WHERE id = ?1"
+        "SELECT {MESSAGE}, id, source, status, behind & 1 AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
+                vendor_ref, delivery, fingerprint IS NOT NULL AS wiped,
+                (SELECT max(started_at_ms) FROM attempt WHERE message = inbox.id) AS asked_at_ms FROM inbox WHERE id = ?1"
     ))?;
     let mut found = Vec::with_capacity(ids.len());
     for id in ids {
@@ -58,7 +58,8 @@ pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>>
 }
 
 fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
-    from_row!(row, 13.. => Record {
+    let row = &NamedRow::new(row)?;
+    from_row!(row => Record {
         message: message(row)?, id, source, status, behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
         vendor_ref, delivery, wiped, asked_at_ms
     })
@@ -163,7 +164,7 @@ pub fn first_in_line(inbox: &Connection, record: &Record) -> rusqlite::Result<Op
               WHERE source = ?1 AND ordering_key = ?2 AND behind & 1 = 0 AND id <> ?3
                 AND (status = 'PENDING' OR status = 'SENDING' OR status = 'HELD' OR status = 'PARKED') ORDER BY id LIMIT 1",
         )?
-        .query_row((&record.source, &record.message.ordering_key, record.id), |row| Ok((row.lossy(0)?, row.lossy(1)?)))
+        .query_row((&record.source, &record.message.ordering_key, record.id), |row| Ok((row.lossy("message_id")?, row.lossy("status")?)))
         .optional()
 }
 

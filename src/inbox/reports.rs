@@ -50,7 +50,7 @@ impl Turn<'_> {
             taken.new += 1;
             let found: Option<(i64, Status)> = self
                 .prepare_cached("SELECT id, status FROM inbox WHERE message_id = ?1")?
-                .query_row([&report.message_id], |row| Ok((row.lossy(0)?, row.lossy(1)?)))
+                .query_row([&report.message_id], |row| Ok((row.lossy("id")?, row.lossy("status")?)))
                 .optional()?;
             match (found, report.delivery) {
                 (None, _) => taken.strange += 1,
@@ -70,7 +70,7 @@ impl Turn<'_> {
                 "SELECT inbox.status, report.delivery, report.text FROM inbox JOIN report USING (message_id)
                   WHERE inbox.id = ?1 AND report.delivery IS NOT NULL ORDER BY report.delivery = 'DELIVERED' DESC LIMIT 1",
             )?
-            .query_row([id], |row| Ok((row.lossy(0)?, row.lossy(1)?, row.lossy(2)?)))
+            .query_row([id], |row| Ok((row.lossy("status")?, row.lossy("delivery")?, row.lossy("text")?)))
             .optional()?;
         match kept {
             Some((status, delivery, text)) => self.believe_report(id, status, delivery, &text).map(drop),

@@ -117,7 +117,7 @@ impl Turn<'_> {
         self.prepare_cached(
             "SELECT id, change, status FROM inbox WHERE source = ?1 AND change > ?2 AND change <= ?3 ORDER BY change LIMIT ?4",
         )?
-        .query_map(params![source, from, up_to, ROWS], |row| Ok((row.lossy(0)?, row.lossy(1)?, row.lossy(2)?)))?
+        .query_map(params![source, from, up_to, ROWS], |row| Ok((row.lossy("id")?, row.lossy("change")?, row.lossy("status")?)))?
         .collect()
     }
 
@@ -128,8 +128,8 @@ impl Turn<'_> {
                 "SELECT kind, recipient, payload FROM inbox WHERE id = ?1 AND fingerprint IS NULL",
             )?
             .query_row([id], |row| {
-                let text = |at| row.lossy::<String>(at);
-                Ok(fingerprint::of_parts(&text(0)?, &text(1)?, &text(2)?))
+                let text = |column: &str| row.lossy::<String>(column);
+                Ok(fingerprint::of_parts(&text("kind")?, &text("recipient")?, &text("payload")?))
             })
             .optional()?;
         let Some(fingerprint) = fingerprint else { return Ok(false) };

@@ -19,14 +19,16 @@ pub fn busy(inbox: &Connection, enough: &[(String, u32)], now_ms: i64) -> rusqli
     let mut count = inbox.prepare_cached(&format!(
         "SELECT (SELECT count(*) FROM (
                    SELECT 1 FROM inbox WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND due_ms <= ?2
-                      AND urgency IN ({URGENCIES}) LIMIT ?3)),
-                EXISTS (SELECT 1 FROM destination WHERE name IN (?1, 'ALL') AND paused_at_ms IS NOT NULL),
-                EXISTS (SELECT 1 FROM destination WHERE name = ?1 AND state <> 'OPEN')"
+                      AND urgency IN ({URGENCIES}) LIMIT ?3)) AS waiting,
+                EXISTS (SELECT 1 FROM destination WHERE name IN (?1, 'ALL') AND paused_at_ms IS NOT NULL) AS is_paused,
+                EXISTS (SELECT 1 FROM destination WHERE name = ?1 AND state <> 'OPEN') AS is_closed"
     ))?;
     let mut busy = Vec::new();
     for (name, enough) in enough {
         let (waiting, is_paused, is_closed): (u32, bool, bool) = count
-            .query_row(params![name, now_ms, enough], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
+            .query_row(params![name, now_ms, enough], |row| {
+                Ok((row.get("waiting")?, row.get("is_paused")?, row.get("is_closed")?))
+            })?;
         // A closed destination is tried with a message now and then.
         if is_paused || waiting >= if is_closed { 1 } else { enough.div_ceil(2) } {
             busy.push(name.clone());
@@ -53,7 +55,7 @@ pub fn changed_after(
         .prepare_cached(
             "SELECT id, change FROM inbox WHERE source = ?1 AND change > ?2 AND change <= (SELECT change FROM turn) ORDER BY change LIMIT ?3",
         )?
-        .query_map(params![source, change, most], |row| Ok((row.get(0)?, row.get(1)?)))?
+        .query_map(params![source, change, most], |row| Ok((row.get("id")?, row.get("change")?)))?
         .collect()
 }
 

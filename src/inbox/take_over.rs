@@ -154,15 +154,15 @@ impl Turn<'_> {
             "SELECT id, message_id, kind, recipient, payload, fingerprint FROM inbox WHERE source = ?1 AND dedup_key = ?2",
         )?
         .query_row([source, dedup_key], |row| {
-            let fingerprint = match row.lossy(5)? {
+            let fingerprint = match row.lossy("fingerprint")? {
                 Some(fingerprint) => fingerprint,
                 None => fingerprint::of_parts(
-                    &row.lossy::<String>(2)?,
-                    &row.lossy::<String>(3)?,
-                    &row.lossy::<String>(4)?,
+                    &row.lossy::<String>("kind")?,
+                    &row.lossy::<String>("recipient")?,
+                    &row.lossy::<String>("payload")?,
                 ),
             };
-            Ok(Known { id: row.lossy(0)?, message_id: row.lossy(1)?, fingerprint })
+            Ok(Known { id: row.lossy("id")?, message_id: row.lossy("message_id")?, fingerprint })
         })
         .optional()
     }

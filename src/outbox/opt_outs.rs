@@ -135,11 +135,19 @@ impl Reader {
         let mut statement = self.connection.prepare_cached(
             "SELECT recipient, destination, channel, class, id FROM suppress WHERE id > ?1 ORDER BY id",
         )?;
+        // The list can have millions of rows, so the names are looked up once.
+        let column = |name| statement.column_index(name);
+        let (row_id, recipient) = (column("id")?, column("recipient")?);
+        let (destination, channel, class) = (column("destination")?, column("channel")?, column("class")?);
         let (mut rows, mut count) = (statement.query([id])?, 0);
         while let Some(row) = rows.next()? {
-            let opt_out = OptOut { destination: row.get(1)?, channel: row.get(2)?, class: row.get(3)? };
-            all.add(row.get_ref(0)?.as_str()?, opt_out);
-            (count, id) = (count + 1, row.get(4)?);
+            let opt_out = OptOut {
+                destination: row.get(destination)?,
+                channel: row.get(channel)?,
+                class: row.get(class)?,
+            };
+            all.add(row.get_ref(recipient)?.as_str()?, opt_out);
+            (count, id) = (count + 1, row.get(row_id)?);
         }
         Ok((count, id))
     }

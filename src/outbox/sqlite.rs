@@ -97,11 +97,11 @@ impl Outbox for SqliteOutbox {
         }
         self.with(|connection| {
             let mut statement = connection.prepare_cached(
-                "SELECT (SELECT value FROM outbox_meta WHERE key = 'told'),
+                "SELECT (SELECT value FROM outbox_meta WHERE key = 'told') AS told,
                         (SELECT count(*) FROM (SELECT 1 FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING' LIMIT 1000))
-                        + (SELECT count(*) FROM (SELECT 1 FROM outbox_conflict LIMIT 1000))",
+                        + (SELECT count(*) FROM (SELECT 1 FROM outbox_conflict LIMIT 1000)) AS waiting",
             )?;
-            statement.query_row([], |row| Ok(Look { last_change: row.get(0)?, waiting: row.get(1)?, permission: None }))
+            statement.query_row([], |row| Ok(Look { last_change: row.get("told")?, waiting: row.get("waiting")?, permission: None }))
         })
     }
 
@@ -282,16 +282,16 @@ fn claim(tx: &Connection, most: u32) -> rusqlite::Result<Vec<Row>> {
                SELECT id FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING' ORDER BY id LIMIT ?1)
              RETURNING id, message_id, {MESSAGE}"
         ))?
-        .query_map([most], |row| read(row, Place::Outbox(row.get(0)?)))?
+        .query_map([most], |row| read(row, Place::Outbox(row.get("id")?)))?
         .collect::<rusqlite::Result<_>>()?;
     rows.sort_unstable_by_key(|row| row.place.id());
     let left = most.saturating_sub(rows.len() as u32);
     if left > 0 {
         // The first row of the key goes first.
         let mut conflicts = tx.prepare_cached(&format!(
-            "SELECT id, NULL, {MESSAGE} FROM outbox_conflict ORDER BY id LIMIT ?1"
+            "SELECT id, NULL AS message_id, {MESSAGE} FROM outbox_conflict ORDER BY id LIMIT ?1"
         ))?;
-        let conflicts = conflicts.query_map([left], |row| read(row, Place::Conflict(row.get(0)?)))?;
+        let conflicts = conflicts.query_map([left], |row| read(row, Place::Conflict(row.get("id")?)))?;
         for conflict in conflicts {
             rows.push(conflict?);
         }
@@ -301,8 +301,9 @@ fn claim(tx: &Connection, most: u32) -> rusqlite::Result<Vec<Row>> {
 
 /// Reads a row as far as it can be read. Only a damaged file, or a careless hand, puts text into a number.
 fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
+    let row = db::NamedRow::new(row)?;
     let mut damage = None;
-    let mut text = |at: usize, name: &str| match row.get_ref(at)? {
+    let mut text = |name: &str| match row.get_ref(name)? {
         rusqlite::types::ValueRef::Text(bytes) if std::str::from_utf8(bytes).is_ok() => {
             Ok(Some(String::from_utf8_lossy(bytes).into_owned()))
         }
@@ -312,26 +313,26 @@ fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
             Ok(None)
         }
     };
-    let message_id = text(1, "message_id")?.map_or_else(crate::inbox::new_message_id, MessageId::new);
-    let raw_key = row.get_ref(2)?;
+    let message_id = text("message_id")?.map_or_else(crate::inbox::new_message_id, MessageId::new);
+    let raw_key = row.get_ref("dedup_key")?;
     let dedup_key =
-        text(2, "dedup_key")?.or_else(|| key::read(raw_key)).unwrap_or_else(|| message_id.to_string());
-    let kind = text(3, "kind")?.unwrap_or_default();
-    let recipient = text(4, "recipient")?.unwrap_or_default();
-    let payload = text(5, "payload")?.unwrap_or_default();
-    let class = text(6, "class")?;
-    let destination = text(7, "destination")?.unwrap_or_default();
-    let ordering_key = text(8, "ordering_key")?;
-    let traceparent = text(12, "traceparent")?;
+        text("dedup_key")?.or_else(|| key::read(raw_key)).unwrap_or_else(|| message_id.to_string());
+    let kind = text("kind")?.unwrap_or_default();
+    let recipient = text("recipient")?.unwrap_or_default();
+    let payload = text("payload")?.unwrap_or_default();
+    let class = text("class")?;
+    let destination = text("destination")?.unwrap_or_default();
+    let ordering_key = text("ordering_key")?;
+    let traceparent = text("traceparent")?;
     let class = super::read_class(class.as_deref(), &mut damage);
-    let mut number = |at: usize, name: &str| {
-        row.get::<_, Option<i64>>(at).unwrap_or_else(|_| {
+    let mut number = |name: &str| {
+        row.get::<Option<i64>>(name).unwrap_or_else(|_| {
             damage = Some(format!("DAMAGED: {name} is not a number"));
             None
         })
     };
-    let priority = number(9, "priority").unwrap_or(5).clamp(0, 9);
-    let created_at_ms = number(13, "created_at_ms").unwrap_or_else(wall_ms);
+    let priority = number("priority").unwrap_or(5).clamp(0, 9);
+    let created_at_ms = number("created_at_ms").unwrap_or_else(wall_ms);
     let message = Message {
         message_id,
         dedup_key,
@@ -342,8 +343,8 @@ fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
         payload,
         ordering_key,
         priority: priority as u8,
-        not_before_ms: number(10, "not_before_ms").unwrap_or(created_at_ms),
-        expires_at_ms: number(11, "expires_at_ms"),
+        not_before_ms: number("not_before_ms").unwrap_or(created_at_ms),
+        expires_at_ms: number("expires_at_ms"),
         created_at_ms,
         traceparent,
     };

@@ -60,7 +60,7 @@ pub fn remove(
     let rows: Vec<(i64, String)> = tx
         .prepare("SELECT id, recipient FROM suppress WHERE destination = ?1 AND channel = ?2 AND class = ?3 AND at_ms <= ?4")?
         .query_map(params![opt_out.destination, opt_out.channel, opt_out.class, until_ms], |row| {
-            Ok((row.get(0)?, row.get(1)?))
+            Ok((row.get("id")?, row.get("recipient")?))
         })?
         .collect::<rusqlite::Result<_>>()?;
     let mut removed = HashSet::new();
@@ -90,14 +90,18 @@ pub fn list(
     while let Some(row) = rows.next()?
         && found.len() < most as usize
     {
-        let recipient: String = row.get(1)?;
+        let recipient: String = row.get("recipient")?;
         if wanted.as_ref().is_none_or(|wanted| wanted.contains(&canonical(&recipient))) {
             found.push(Listed {
-                id: row.get(0)?,
+                id: row.get("id")?,
                 recipient,
-                covers: OptOut { destination: row.get(2)?, channel: row.get(3)?, class: row.get(4)? },
-                note: row.get(5)?,
-                at_ms: row.get(6)?,
+                covers: OptOut {
+                    destination: row.get("destination")?,
+                    channel: row.get("channel")?,
+                    class: row.get("class")?,
+                },
+                note: row.get("note")?,
+                at_ms: row.get("at_ms")?,
             });
         }
     }

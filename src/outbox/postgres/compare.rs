@@ -66,21 +66,22 @@ impl Comparing<'_> {
         // If the last start was in the same place, it has ended: only one agent at a time gets the lock there.
         let before = client
             .query_typed_opt(
-                "SELECT seen_at IS NULL, compared IS NOT DISTINCT FROM onceward.server_id(), coalesce(run <> ALL ($2), false),
+                "SELECT seen_at IS NULL AS was_given_up, compared IS NOT DISTINCT FROM onceward.server_id() AS is_same_server,
+                        coalesce(run <> ALL ($2), false) AS is_copy,
                         CASE WHEN seen_at > clock_timestamp() - interval '25 s' AND split_part(run, '/', 1) <> split_part($3, '/', 1)
-                             THEN (extract(epoch FROM seen_at) * 1000)::bigint END
+                             THEN (extract(epoch FROM seen_at) * 1000)::bigint END AS seen_elsewhere_ms
                    FROM onceward.agent WHERE id = $1",
                 &[(self.agent, Type::TEXT), (&self.runs, Type::TEXT_ARRAY), (&self.runs.last(), Type::TEXT)],
             )
             .await?;
         let (mut was_given_up, mut is_same_server) = (false, false);
         if let Some(before) = before {
-            let seen_elsewhere = before.get::<_, Option<i64>>(3).map(Joined::SeenElsewhere);
-            if let Some(refused) = if before.get(2) { Some(Joined::IsCopy) } else { seen_elsewhere } {
+            let seen_elsewhere = before.get::<_, Option<i64>>("seen_elsewhere_ms").map(Joined::SeenElsewhere);
+            if let Some(refused) = if before.get("is_copy") { Some(Joined::IsCopy) } else { seen_elsewhere } {
                 client.batch_execute("ROLLBACK").await?;
                 return Ok(refused);
             }
-            (was_given_up, is_same_server) = (before.get(0), before.get(1));
+            (was_given_up, is_same_server) = (before.get("was_given_up"), before.get("is_same_server"));
         }
         if !was_given_up && !is_same_server {
             // A forgotten agent may have sent what looks new here. It is listed again, and everybody waits for it.

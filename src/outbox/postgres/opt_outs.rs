@@ -66,12 +66,24 @@ impl PostgresOutbox {
                 "SELECT id, recipient, destination, channel, class, note, opt_in, at_ms FROM onceward.suppress WHERE id > $1 ORDER BY id LIMIT $2",
                 &[(&after, Type::INT8), (&BATCH, Type::INT8)],
             )?;
-            after = rows.last().map_or(last, |row| row.get(0));
+            after = rows.last().map_or(last, |row| row.get("id"));
             let rows: Vec<(&str, Change<'_>)> = rows
                 .iter()
                 .map(|row| {
-                    let covers = OptOut { destination: row.get(2), channel: row.get(3), class: row.get(4) };
-                    (row.get(1), Change { covers, note: row.get(5), opt_in: row.get(6), at_ms: row.get(7) })
+                    let covers = OptOut {
+                        destination: row.get("destination"),
+                        channel: row.get("channel"),
+                        class: row.get("class"),
+                    };
+                    (
+                        row.get("recipient"),
+                        Change {
+                            covers,
+                            note: row.get("note"),
+                            opt_in: row.get("opt_in"),
+                            at_ms: row.get("at_ms"),
+                        },
+                    )
                 })
                 .collect();
             for alike in rows.chunk_by(|(_, one), (_, next)| one == next) {

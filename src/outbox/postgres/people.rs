@@ -82,8 +82,8 @@ impl Server {
     /// What no agent has yet. Of each kind at most so many are counted.
     pub fn waiting(&mut self, most: u32) -> Result<Load, DbError> {
         let rows = self.ask(
-            "SELECT count(*) FILTER (WHERE due_ms <= now_ms), min(due_ms) FILTER (WHERE due_ms <= now_ms),
-                    count(*) FILTER (WHERE due_ms > now_ms), min(due_ms) FILTER (WHERE due_ms > now_ms)
+            "SELECT count(*) FILTER (WHERE due_ms <= now_ms) AS waiting, min(due_ms) FILTER (WHERE due_ms <= now_ms) AS oldest_ms,
+                    count(*) FILTER (WHERE due_ms > now_ms) AS later, min(due_ms) FILTER (WHERE due_ms > now_ms) AS next_ms
                FROM onceward.now_ms(), (
                  SELECT row.* FROM onceward.waiting AS kind CROSS JOIN LATERAL (
                    SELECT coalesce(not_before_ms, created_at_ms, 0) AS due_ms FROM onceward.outbox AS row
@@ -93,12 +93,12 @@ impl Server {
                  UNION ALL (SELECT coalesce(not_before_ms, created_at_ms, 0) FROM onceward.outbox WHERE is_aside LIMIT $1)) AS row",
             &[(&i64::from(most), Type::INT8)],
         )?;
-        let count = |row: &tokio_postgres::Row, at| row.get::<_, i64>(at) as u32;
+        let count = |row: &tokio_postgres::Row, column: &str| row.get::<_, i64>(column) as u32;
         let load = |row| Load {
-            waiting: count(row, 0),
-            oldest_ms: row.get(1),
-            later: count(row, 2),
-            next_ms: row.get(3),
+            waiting: count(row, "waiting"),
+            oldest_ms: row.get("oldest_ms"),
+            later: count(row, "later"),
+            next_ms: row.get("next_ms"),
             ..Load::default()
         };
         Ok(rows.first().map(load).unwrap_or_default())
@@ -198,12 +198,15 @@ impl Server {
     /// The next rows of `this` agent after that one, for comparing.
     pub fn page(&mut self, this: &str, after: i64, most: u32) -> Result<OutboxPage, DbError> {
         let rows = self.ask(
-            "SELECT id, dedup_key, message_id, status, (SELECT told FROM onceward.agent WHERE id = $1) FROM onceward.outbox
+            "SELECT id, dedup_key, message_id, status, (SELECT told FROM onceward.agent WHERE id = $1) AS told FROM onceward.outbox
               WHERE claimed_by = $1 AND id > $2 ORDER BY id LIMIT $3",
             &[(&this, Type::TEXT), (&after, Type::INT8), (&i64::from(most), Type::INT8)],
         )?;
-        let last_change = rows.first().and_then(|row| row.get(4)).unwrap_or(0);
-        let rows = rows.iter().map(|row| (row.get(0), row.get(1), row.get(2), row.get(3))).collect();
+        let last_change = rows.first().and_then(|row| row.get("told")).unwrap_or(0);
+        let rows = rows
+            .iter()
+            .map(|row| (row.get("id"), row.get("dedup_key"), row.get("message_id"), row.get("status")))
+            .collect();
         Ok(OutboxPage { last_change, rows })
     }
 
@@ -214,7 +217,8 @@ impl Server {
         this: &str,
     ) -> Result<Vec<SharedRow>, DbError> {
         let sql = format!(
-            "SELECT {MESSAGE}, {STATUS}, claimed_by, claimed_at_ms, updated_at_ms, status = 'PUBLISHING' FROM onceward.outbox WHERE {condition}"
+            "SELECT {MESSAGE}, {STATUS} AS inbox_status, claimed_by, claimed_at_ms, updated_at_ms, status = 'PUBLISHING' AS is_claimed
+               FROM onceward.outbox WHERE {condition}"
         );
         let rows = self.ask(&sql, values)?;
         let read =
@@ -225,19 +229,20 @@ impl Server {
     /// Who shares the outbox, and holds what.
     pub fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError> {
         let rows = self.ask(
-            "SELECT agent.id, version, (extract(epoch FROM seen_at) * 1000)::bigint, count(row.id), min(claimed_at_ms)
+            "SELECT agent.id, version, (extract(epoch FROM seen_at) * 1000)::bigint AS seen_at_ms,
+                    count(row.id) AS holds, min(claimed_at_ms) AS since_ms
                FROM onceward.agent
                LEFT JOIN onceward.outbox AS row ON claimed_by = agent.id AND status IN ('PUBLISHING', 'PUBLISHED', 'ERROR')
               GROUP BY agent.id ORDER BY agent.id",
             &[],
         )?;
         let agent = |row: &tokio_postgres::Row| SharingAgent {
-            id: row.get(0),
-            is_this: row.get::<_, &str>(0) == this,
-            version: row.get(1),
-            seen_at_ms: row.get(2),
-            holds: row.get(3),
-            since_ms: row.get(4),
+            id: row.get("id"),
+            is_this: row.get::<_, &str>("id") == this,
+            version: row.get("version"),
+            seen_at_ms: row.get("seen_at_ms"),
+            holds: row.get("holds"),
+            since_ms: row.get("since_ms"),
         };
         Ok(rows.iter().map(agent).collect())
     }
@@ -315,18 +320,18 @@ impl Server {
             client.batch_execute(BEGIN).await?;
             let row = client
                 .query_typed_one(
-                    "SELECT current_setting('fsync') = 'off', current_setting('synchronous_standby_names') = ''
-                            AND EXISTS (SELECT FROM pg_stat_replication), onceward.server_id()",
+                    "SELECT current_setting('fsync') = 'off' AS is_unsynced, current_setting('synchronous_standby_names') = ''
+                            AND EXISTS (SELECT FROM pg_stat_replication) AS is_asynchronous, onceward.server_id()",
                     &[],
                 )
                 .await?;
             client.batch_execute("COMMIT").await?;
             let warnings = [
-                "fsync is off: a power cut can damage the database, and messages could go out twice",
-                "its standbys are asynchronous (synchronous_standby_names is empty): a failover forgets the last commits. The agents \
-                 put back what they know, but events that were just inserted may be lost",
+                ("is_unsynced", "fsync is off: a power cut can damage the database, and messages could go out twice"),
+                ("is_asynchronous", "its standbys are asynchronous (synchronous_standby_names is empty): a failover forgets the last commits. The agents \
+                 put back what they know, but events that were just inserted may be lost"),
             ];
-            Ok(warnings.into_iter().enumerate().filter(|(at, _)| row.get(*at)).map(|(_, text)| text).collect())
+            Ok(warnings.into_iter().filter(|(column, _)| row.get(*column)).map(|(_, text)| text).collect())
         })
     }
 }
@@ -338,10 +343,10 @@ fn shared_row(
     this: &str,
 ) -> Result<SharedRow, tokio_postgres::Error> {
     let message = read(row)?.message;
-    let (status, agent): (&str, Option<String>) = (row.get(15), row.get(16));
-    let (reason, is_claimed): (Option<String>, bool) = (row.get(13), row.get(19));
+    let (status, agent): (&str, Option<String>) = (row.get("inbox_status"), row.get("claimed_by"));
+    let (reason, is_claimed): (Option<String>, bool) = (row.get("reason"), row.get("is_claimed"));
     let did_not_arrive = status == "SENT" && reason.as_deref() == Some(UNDELIVERED);
-    let taken_at_ms = row.get::<_, Option<i64>>(17).unwrap_or(message.created_at_ms);
+    let taken_at_ms = row.get::<_, Option<i64>>("claimed_at_ms").unwrap_or(message.created_at_ms);
     let record = Record {
         id: 0,
         source: source.to_owned(),
@@ -349,7 +354,7 @@ fn shared_row(
         behind: false,
         due_ms: message.not_before_ms,
         taken_at_ms,
-        updated_at_ms: row.get::<_, Option<i64>>(18).unwrap_or(taken_at_ms),
+        updated_at_ms: row.get::<_, Option<i64>>("updated_at_ms").unwrap_or(taken_at_ms),
         asked_at_ms: None,
         attempts: 0,
         reason: reason.filter(|_| !did_not_arrive),

@@ -35,11 +35,11 @@ pub fn rows_after(path: &Path, id: i64, most: u32) -> Result<Vec<(Row, InitialSt
                 "SELECT id, message_id, {MESSAGE}, status, reason FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2"
             ))?
             .query_map(params![id, most], |row| {
-                let initial = match Status::parse(&row.get::<_, String>(14)?) {
-                    Some(status) if status.is_finished() => InitialStatus::Ended(status, row.get(15)?),
+                let initial = match Status::parse(&row.get::<_, String>("status")?) {
+                    Some(status) if status.is_finished() => InitialStatus::Ended(status, row.get("reason")?),
                     _ => InitialStatus::Hold(MAY_BE_SENT.into()),
                 };
-                Ok((read(row, Place::Outbox(row.get(0)?))?, initial))
+                Ok((read(row, Place::Outbox(row.get("id")?))?, initial))
             })?
             .collect()
     };

@@ -31,9 +31,9 @@ fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
     let first = tx
         .prepare_cached("SELECT message_id, kind, recipient, payload FROM outbox WHERE dedup_key = ?1")?
         .query_row([&message.dedup_key], |row| {
-            let text = |at| row.get_ref(at)?.as_str().map_err(Error::from);
-            let (kind, recipient, payload) = (text(1)?, text(2)?, text(3)?);
-            Ok((row.get(0)?, fingerprint::of_parts(kind, recipient, payload)))
+            let text = |column: &str| row.get_ref(column)?.as_str().map_err(Error::from);
+            let (kind, recipient, payload) = (text("kind")?, text("recipient")?, text("payload")?);
+            Ok((row.get("message_id")?, fingerprint::of_parts(kind, recipient, payload)))
         })
         .optional()?;
     if let Some((id, known)) = &first
@@ -61,7 +61,7 @@ fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
                 message.traceparent,
                 message.created_at_ms,
             ],
-            |row| row.get(0),
+            |row| row.get("message_id"),
         )
         .optional();
     match (inserted, first) {

@@ -32,13 +32,15 @@ pub fn count(
             |row| row.get(0),
         )?;
         let mut first = outbox.prepare(
-            "SELECT dedup_key, created_at_ms, status = 'PUBLISHING' FROM outbox
+            "SELECT dedup_key, created_at_ms, status = 'PUBLISHING' AS is_claimed FROM outbox
               WHERE status = 'PENDING' OR status = 'PUBLISHING' ORDER BY id LIMIT ?1",
         )?;
         let mut rows = first.query([CLAIMED_MAX])?;
         while let Some(row) = rows.next()? {
-            if !row.get::<_, bool>(2)? || !is_taken(&key::read(row.get_ref(0)?).unwrap_or_default())? {
-                return Ok((count, row.lossy(1)?));
+            if !row.get::<_, bool>("is_claimed")?
+                || !is_taken(&key::read(row.get_ref("dedup_key")?).unwrap_or_default())?
+            {
+                return Ok((count, row.lossy("created_at_ms")?));
             }
             count -= 1;
         }
@@ -69,7 +71,7 @@ fn find(path: &Path, and: &str, values: Vec<Value>) -> Result<Vec<Row>, DbError>
             .prepare(&format!(
                 "SELECT id, message_id, {MESSAGE} FROM outbox WHERE (status = 'PENDING' OR status = 'PUBLISHING') {and}"
             ))?
-            .query_map(params_from_iter(values), |row| read(row, Place::Outbox(row.get(0)?)))?
+            .query_map(params_from_iter(values), |row| read(row, Place::Outbox(row.get("id")?)))?
             .collect()
     })
 }
@@ -106,10 +108,10 @@ pub fn page(path: &Path, after: i64, most: u32) -> Result<OutboxPage, DbError> {
             )?
             .query_map((after, most), |row| {
                 Ok((
-                    row.get(0)?,
-                    key::read(row.get_ref(1)?).unwrap_or_default(),
-                    row.lossy(2)?,
-                    row.lossy(3)?,
+                    row.get("id")?,
+                    key::read(row.get_ref("dedup_key")?).unwrap_or_default(),
+                    row.lossy("message_id")?,
+                    row.lossy("status")?,
                 ))
             })?
             .collect::<rusqlite::Result<_>>()?;

@@ -1,0 +1,41 @@
+//! Reads wide rows by column name on hot paths. `Row::get("name")` asks SQLite for the name of every earlier column, which is
+//! about 130 calls for a row of 16 columns. [`NamedRow`] asks for each name once.
+
+use rusqlite::types::{FromSql, ValueRef};
+use rusqlite::{Error, Result, Row};
+
+use super::lossy::Lossy;
+
+pub(crate) struct NamedRow<'a> {
+    row: &'a Row<'a>,
+    names: Vec<&'a str>,
+}
+
+impl<'a> NamedRow<'a> {
+    pub(crate) fn new(row: &'a Row<'a>) -> Result<Self> {
+        let statement = row.as_ref();
+        let mut names = Vec::with_capacity(statement.column_count());
+        for index in 0..statement.column_count() {
+            names.push(statement.column_name(index)?);
+        }
+        Ok(Self { row, names })
+    }
+
+    pub(crate) fn get<T: FromSql>(&self, column: &str) -> Result<T> {
+        self.row.get(self.index(column)?)
+    }
+
+    pub(crate) fn get_ref(&self, column: &str) -> Result<ValueRef<'a>> {
+        self.row.get_ref(self.index(column)?)
+    }
+
+    /// See [`Lossy::lossy`].
+    pub(crate) fn lossy<T: FromSql>(&self, column: &str) -> Result<T> {
+        self.row.lossy(self.index(column)?)
+    }
+
+    fn index(&self, column: &str) -> Result<usize> {
+        let index = self.names.iter().position(|name| name.eq_ignore_ascii_case(column));
+        index.ok_or_else(|| Error::InvalidColumnName(column.to_owned()))
+    }
+}
