@@ -6,6 +6,8 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::reason::ReasonCode;
+
 /// The id a message carries for its whole life, to the vendor's reference field and back in reports.
 /// Made by the default of `outbox.message_id`: `ow-` + milliseconds in hex + 64 random bits, 30 bytes.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -290,7 +292,7 @@ impl Sending {
 impl Drop for Sending {
     fn drop(&mut self) {
         if let Some(report) = self.report.take() {
-            let reason = "INTERNAL: the worker crashed; it may have been sent".into();
+            let reason = ReasonCode::Internal.with("the worker crashed; it may have been sent");
             let reply = Reply::without_answer(Outcome::Unknown { code: None, reason });
             report(Finished { started_at_ms: crate::clock::wall_ms(), reply });
         }

@@ -24,6 +24,7 @@ use crate::outbox::waker::Waker;
 use crate::outbox::{self, Outbox, Place, Row, Source, Taken, Wanted};
 use crate::policy::consent::OptOuts;
 use crate::policy::{Policy, Stage, Verdict, route};
+use crate::reason::{self, ReasonCode};
 use crate::vendor::Vendor;
 
 /// Rows of one handover, and changes of status in one exchange.
@@ -153,7 +154,7 @@ impl Relay {
         if !stopping && self.has_enough()? {
             return Ok(Some(REFILL));
         }
-        let look = self.outbox.look().map_err(|error| error.to_string())?;
+        let look = self.outbox.look().map_err(|error| error.source_reason())?;
         self.restore_keys()?;
         if let Some(permission) = &look.permission {
             match self.join(permission, look.last_change)? {
@@ -170,7 +171,9 @@ impl Relay {
             return Ok(Some(wait));
         }
         self.waker.reset();
-        let changes = self.changes(look.last_change).map_err(|error| format!("inbox.db: {error}"))?;
+        let changes = self
+            .changes(look.last_change)
+            .map_err(|error| ReasonCode::InboxFailed.with(format_args!("inbox.db: {error}")))?;
         let taken = std::mem::take(&mut self.taken);
         self.changes_wait_since = None;
         self.up_to_date = None;
@@ -207,10 +210,10 @@ impl Relay {
         }
         let mut after = 0;
         while inbox::has_lost_keys(&self.inbox, &self.source.name)
-            .map_err(|error| format!("inbox.db: {error}"))?
+            .map_err(|error| ReasonCode::InboxFailed.with(format_args!("inbox.db: {error}")))?
         {
             let page = outbox::sqlite::waiting::page(&self.source.path, after, BATCH)
-                .map_err(|error| error.to_string())?;
+                .map_err(|error| error.source_reason())?;
             after = page.rows.last().map_or(after, |(row, ..)| *row);
             let source = self.source.name.clone();
             self.write(move |turn| match &page.rows[..] {
@@ -242,7 +245,7 @@ impl Relay {
         if let Some(sharing) = &mut self.sharing {
             sharing.exchanged(taken, rows.is_ok());
         }
-        rows.map_err(|error| error.to_string())
+        rows.map_err(|error| error.source_reason())
     }
 
     /// What the outbox should hear: how the messages stand whose rows it has just handed over, and every later change.
@@ -278,10 +281,12 @@ impl Relay {
         let now = clock::mono();
         if self.next_delete <= now {
             let before_ms = inbox::forgotten_before_ms(&self.inbox, self.context.wiped_after)
-                .map_err(|error| format!("inbox.db: {error}"))?;
+                .map_err(|error| ReasonCode::InboxFailed.with(format_args!("inbox.db: {error}")))?;
             let is_retained = |id: &str| inbox::is_retained(&self.inbox, id).unwrap_or(true);
-            let more =
-                self.outbox.delete_old_except(before_ms, &is_retained).map_err(|error| error.to_string())?;
+            let more = self
+                .outbox
+                .delete_old_except(before_ms, &is_retained)
+                .map_err(|error| error.source_reason())?;
             self.next_delete = now + if more { RETRY } else { DELETE_EVERY };
         }
         Ok(())
@@ -289,7 +294,8 @@ impl Relay {
 
     /// Hands rows to the dispatcher. They are marked PUBLISHED with the next exchange; if this fails, they come again.
     fn hand_over(&mut self, rows: Vec<Row>) -> Result<(), String> {
-        let opt_outs = self.context.intake.opt_outs.current().map_err(|error| error.to_string())?;
+        let opt_outs =
+            self.context.intake.opt_outs.current().map_err(|error| ReasonCode::OptOuts.with(error))?;
         let places: Vec<Place> = rows.iter().map(|row| row.place).collect();
         let arrivals: Vec<Arrival> = rows
             .into_iter()
@@ -321,8 +327,12 @@ impl Relay {
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
     ) -> Result<T, String> {
         self.context.dispatcher.write(work).map_err(|error| match error {
-            WriteError::NotNow(why) => format!("inbox.db takes nothing now: {why}"),
-            WriteError::Refused(error) => format!("inbox.db refuses a row: {error}"),
+            WriteError::NotNow(why) => {
+                ReasonCode::InboxFailed.with(format_args!("inbox.db takes nothing now: {why}"))
+            }
+            WriteError::Refused(error) => {
+                ReasonCode::InboxFailed.with(format_args!("inbox.db refuses a row: {error}"))
+            }
         })
     }
 
@@ -357,7 +367,7 @@ impl Relay {
             _ if before == new => {}
             ("OK", None) if before.is_some() => log::info!("source {name}: works again"),
             ("OK", None) => {}
-            (_, reason) => log::warn!("source {name}: {}", reason.as_deref().unwrap_or(state)),
+            (_, reason) => log::warn!("source {name}: {}", reason.as_deref().map_or(state, reason::detail)),
         }
         self.is_shown_stored =
             self.write(move |turn| turn.show_source(&name, state, reason.as_deref())).is_ok();
@@ -379,14 +389,14 @@ impl Intake {
             .or_else(|| health.guard(Thread::Relay, || self.initial_status(&message, opt_outs)))
             .unwrap_or_else(|| {
                 InitialStatus::Park(
-                    "INTERNAL: validating this message crashed; please report this bug".into(),
+                    ReasonCode::Internal.with("validating this message crashed; please report this bug"),
                 )
             });
         let initial = match (row.place, initial) {
             // The first row of its key may be gone: the program deleted it in time.
-            (Place::Conflict(_), InitialStatus::Wait) => {
-                InitialStatus::Hold("OTHER_CONTENT: its dedup_key was used before, with other content".into())
-            }
+            (Place::Conflict(_), InitialStatus::Wait) => InitialStatus::Hold(
+                ReasonCode::OtherContent.with("its dedup_key was used before, with other content"),
+            ),
             (_, initial) => initial,
         };
         Arrival { message, initial }
@@ -396,8 +406,12 @@ impl Intake {
         let name = message.destination.as_str();
         let Some((_, vendor)) = self.vendors.iter().find(|(known, _)| known == name) else {
             return InitialStatus::Park(match name {
-                "" => format!("NO_ROUTE: no [[route]] matches the kind {}", message.kind),
-                name => format!("NO_DESTINATION: the settings have no destination {name:?}"),
+                "" => {
+                    ReasonCode::NoRoute.with(format_args!("no [[route]] matches the kind {}", message.kind))
+                }
+                name => {
+                    ReasonCode::NoDestination.with(format_args!("the settings have no destination {name:?}"))
+                }
             });
         };
         if let Some(reason) = opt_outs.judge(message) {

@@ -15,9 +15,10 @@ use crate::kill;
 use crate::message::{Finished, Message, NotSentKind, NotSentProof, Outcome, Reply, Sending};
 use crate::outbox::opt_outs::OptOutList;
 use crate::policy::{Policy, Stage, Verdict};
+use crate::reason::ReasonCode;
 use crate::vendor::{NoReports, Vendor};
 
-const BROKE_OFF: &str = "INTERNAL: the worker crashed";
+const BROKE_OFF: &str = "the worker crashed";
 
 /// One of a destination's workers.
 pub struct Worker {
@@ -52,14 +53,16 @@ impl Worker {
                 self.guard(|| self.send(sending, &message, begin_before));
             }
             Job::Probe => {
-                let broke_off = || Outcome::Unknown { code: None, reason: BROKE_OFF.into() };
+                let broke_off =
+                    || Outcome::Unknown { code: None, reason: ReasonCode::Internal.with(BROKE_OFF) };
                 let outcome = self.guard(|| self.probe()).unwrap_or_else(|| Err(broke_off()));
                 self.dispatcher.send(Event::Probed { destination, outcome });
             }
             Job::FetchReports => {
-                let outcome = self
-                    .guard(|| self.reports.fetch(&*self.vendor, &self.dispatcher))
-                    .unwrap_or_else(|| Err(NoReports { reason: BROKE_OFF.into(), wait: None }));
+                let outcome =
+                    self.guard(|| self.reports.fetch(&*self.vendor, &self.dispatcher)).unwrap_or_else(|| {
+                        Err(NoReports { reason: ReasonCode::Internal.with(BROKE_OFF), wait: None })
+                    });
                 self.dispatcher.send(Event::Fetched { destination, outcome });
             }
             Job::LookUp(id, message_id) => {
@@ -93,7 +96,10 @@ impl Worker {
     /// The rules once more, right before the request. Says until when it has to begin.
     fn final_check(&self, sending: &Sending, message: &Message) -> Result<Option<i64>, Outcome> {
         let opt_outs = self.opt_outs.current().map_err(|error| {
-            not_sent(NotSentKind::Postponed, format!("OPT_OUTS: the list cannot be read: {error}"))
+            not_sent(
+                NotSentKind::Postponed,
+                ReasonCode::OptOuts.with(format_args!("the list cannot be read: {error}")),
+            )
         })?;
         if let Some(reason) = opt_outs.judge(message) {
             return Err(not_sent(NotSentKind::NotAllowed, reason));

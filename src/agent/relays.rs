@@ -17,6 +17,7 @@ use crate::inbox::{self, Inbox};
 use crate::outbox::sqlite::{self, SqliteOutbox};
 use crate::outbox::waker::{Waker, Wakers};
 use crate::outbox::{self, Outbox, Source};
+use crate::reason::ReasonCode;
 use crate::relay::{Relay, RelayContext};
 
 /// How often the table is looked at.
@@ -138,7 +139,7 @@ impl Relays {
 
 /// Marks a source as TROUBLE until a new relay has completed a round.
 fn show_failure(dispatcher: &ToDispatcher, source: String, cause: &str) {
-    let reason = format!("its relay failed: {cause}");
+    let reason = ReasonCode::Internal.with(format_args!("its relay failed: {cause}"));
     let _ = dispatcher.write(move |turn| turn.show_source(&source, "TROUBLE", Some(&reason)));
 }
 

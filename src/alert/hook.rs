@@ -10,6 +10,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::clock;
 use crate::config::{Secret, Settings};
+use crate::reason;
 use crate::vendor::client::{Answer, Client, ClientSettings, Exchange};
 use crate::vendor::pace;
 
@@ -145,9 +146,10 @@ fn post(client: &Client, url: &str, text: &str) -> Result<(), DeliveryError> {
         // The status decides, even if the body is cut off or too long.
         Exchange::Unknown { status: Some(200..300), .. } => Ok(()),
         Exchange::Unknown { status, reason } => {
+            let reason = reason::detail(&reason).to_owned();
             Err(DeliveryError { reason, is_permanent: status.is_some_and(is_permanent), retry_after: None })
         }
-        Exchange::NotSent { reason, .. } => Err(DeliveryError::transient(reason)),
+        Exchange::NotSent { reason, .. } => Err(DeliveryError::transient(reason::detail(&reason))),
     }
 }
 

@@ -10,6 +10,7 @@ use crate::config::Settings;
 use crate::disk;
 use crate::inbox;
 use crate::message::DestinationName;
+use crate::reason::{self, Reason, ReasonCode};
 
 const AT_ONCE: Duration = Duration::ZERO;
 /// Shorter troubles of vendors and outboxes are part of life.
@@ -49,15 +50,19 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
     let destinations = inbox::destinations(inbox)?;
     for name in settings.destinations.iter().map(|destination| &destination.name) {
         if let Some(known) = destinations.iter().find(|known| known.name == *name) {
-            let reason = known.reason.clone().unwrap_or_default();
+            let reason = Reason::parse(known.reason.as_deref().unwrap_or_default());
             if known.state == "CLOSED" {
-                add(format!("{name} is closed"), format!("{reason}. Its messages wait"), A_WHILE);
-            } else if reason.starts_with("KIND_WAITS") {
+                add(format!("{name} is closed"), format!("{}. Its messages wait", reason.detail), A_WHILE);
+            } else if reason.code == ReasonCode::KindWaits {
                 let why = "their requests got no clear answer, while others succeeded. See `onceward status`";
                 add(format!("Some kinds of messages for {name} wait"), why.into(), AT_ONCE);
             }
             if let Some(reason) = &known.reports {
-                add(format!("Delivery reports from {name} cannot be fetched"), reason.clone(), REPORTS);
+                add(
+                    format!("Delivery reports from {name} cannot be fetched"),
+                    reason::detail(reason).into(),
+                    REPORTS,
+                );
             }
         }
         let due_ms = inbox::next_due_ms(inbox, &DestinationName::new(name))?;

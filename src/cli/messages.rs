@@ -13,6 +13,7 @@ use crate::operator::messages::queue::{Page, Summary};
 use crate::operator::messages::show::Story;
 use crate::operator::text::words;
 use crate::operator::{Action, Change, Fate, Filter, Kind, Queue, Refusal, Settle, Show};
+use crate::reason::{self, ReasonCode};
 
 /// On a terminal a list shows so much of a key. Its end tells most: there is the number of the order.
 const KEY_WIDTH: usize = 24;
@@ -79,7 +80,7 @@ fn row(message: &Summary, with_destination: bool, zone: &TimeZone) -> Vec<String
     let at = message.agent.as_deref().map(|agent| format!("at {}", words::host(agent)));
     let reason: Vec<&str> = at.as_deref().into_iter().chain(due.as_deref()).chain(reason).collect();
     // Other content under a known key has a long fingerprint behind it.
-    let is_other = message.reason.as_deref().is_some_and(|reason| reason.starts_with("OTHER_CONTENT"));
+    let is_other = reason::code(message.reason.as_deref()) == Some(ReasonCode::OtherContent);
     let key = message
         .dedup_key
         .rsplit_once('#')

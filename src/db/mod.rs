@@ -15,6 +15,8 @@ use std::time::Duration;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags, TransactionBehavior};
 
+use crate::reason::ReasonCode;
+
 pub(crate) use self::lossy::Lossy;
 pub(crate) use self::named_row::NamedRow;
 
@@ -85,6 +87,17 @@ impl DbError {
             },
             _ => Self::Sqlite { path, source },
         }
+    }
+
+    /// This error as the reason why a source cannot be used.
+    pub(crate) fn source_reason(&self) -> String {
+        let code = match self {
+            Self::Missing(_) => ReasonCode::SourceMissing,
+            Self::NotPermitted(_) => ReasonCode::SourceDenied,
+            Self::Locked { .. } => ReasonCode::SourceLocked,
+            Self::Unusable { .. } | Self::Sqlite { .. } => ReasonCode::SourceUnusable,
+        };
+        code.with(self)
     }
 
     /// An error with our own words.

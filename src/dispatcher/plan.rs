@@ -16,6 +16,7 @@ use crate::message::{Message, MessageId, Outcome};
 use crate::policy::consent::OptOuts;
 use crate::policy::idempotency::{Moment, NoRetry};
 use crate::policy::{Stage, Verdict};
+use crate::reason::ReasonCode;
 use crate::reports::LookedUp;
 
 /// Messages that one turn checks for one destination: those that have to wait take time, too.
@@ -183,7 +184,8 @@ impl Planner<'_> {
     ) -> rusqlite::Result<Option<Claim>> {
         let id = waiting.id;
         if lease_end.is_some_and(|until| until <= self.mono) {
-            let reason = format!("OUTBOX: the outbox of {} does not answer", waiting.source);
+            let reason =
+                ReasonCode::Outbox.with(format_args!("the outbox of {} does not answer", waiting.source));
             return self.turn.postpone(id, self.now.ms + NOT_OURS_MS, &reason).map(|()| None);
         }
         let window_end = match self.retry_window(id, destination)?.transpose() {
@@ -263,8 +265,8 @@ impl Planner<'_> {
 
     fn judge(&self, message: &Message, destination: &Destination, is_timed_by_arrival: bool) -> Verdict {
         if let Some(wait) = destination.kind_waits(&message.kind, self.mono) {
-            let reason =
-                format!("KIND_WAITS: the last messages of kind {} had no clear outcome", message.kind);
+            let reason = ReasonCode::KindWaits
+                .with(format_args!("the last messages of kind {} had no clear outcome", message.kind));
             return Verdict::Wait { until_ms: self.now.ms + clock::ms(wait), reason };
         }
         match self.opt_outs.judge(message) {
@@ -297,7 +299,8 @@ fn shown(destination: &Destination, mono: Instant, now_ms: i64) -> DestinationSt
     let (state, reason, until_ms) = match destination.state(mono) {
         State::Open => {
             let kinds: Vec<&str> = destination.closed_kinds().collect();
-            let reason = format!("KIND_WAITS: no clear outcome for messages of kind {}", kinds.join(", "));
+            let reason = ReasonCode::KindWaits
+                .with(format_args!("no clear outcome for messages of kind {}", kinds.join(", ")));
             ("OPEN", (!kinds.is_empty()).then_some(reason), None)
         }
         State::Waiting(reason, until) => ("WAITING", Some(reason.to_owned()), at_ms(until)),

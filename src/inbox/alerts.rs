@@ -1,10 +1,13 @@
 //! What alerts are made of: messages that got into trouble since the last look, and what each hook has heard.
 
+use std::collections::BTreeMap;
+
 use rusqlite::Connection;
 
 use super::{Turn, note, set_note};
 use crate::db::Lossy;
 use crate::lifecycle::Status;
+use crate::reason::Reason;
 
 /// Messages that got into the same trouble.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -29,24 +32,25 @@ pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewT
         ))?
         .query_row([after], |row| row.lossy(0))?;
     let Some(last) = last else { return Ok((Vec::new(), after)) };
-    let found = inbox
+    let mut statement = inbox
         .prepare_cached(&format!(
-            "SELECT status, destination, substr(reason, 1, coalesce(nullif(instr(reason, ':'), 0) - 1, 80)) AS cause, count(*) AS count
+            "SELECT status, destination, reason, count(*) AS count
                FROM inbox INDEXED BY inbox_alert
               WHERE {IN_TROUBLE} AND change > ?1 AND change <= ?2 AND fingerprint IS NULL
                 AND NOT EXISTS (SELECT 1 FROM audit WHERE target = message_id AND at_ms = updated_at_ms AND did <> 'LOOKUP')
-              GROUP BY status, destination, cause"
-        ))?
-        .query_map([after, last], |row| {
-            Ok(NewTrouble {
-                status: row.lossy("status")?,
-                destination: row.lossy("destination")?,
-                cause: row.lossy::<Option<String>>("cause")?.unwrap_or_default(),
-                count: row.lossy("count")?,
-            })
-        })?
-        .collect::<rusqlite::Result<_>>()?;
-    Ok((found, last))
+              GROUP BY status, destination, reason"
+        ))?;
+    let mut rows = statement.query([after, last])?;
+    let mut found = BTreeMap::new();
+    while let Some(row) = rows.next()? {
+        let (status, destination): (Status, String) = (row.lossy("status")?, row.lossy("destination")?);
+        let stored: Option<String> = row.lossy("reason")?;
+        let cause = stored.map(|stored| Reason::parse(&stored).alert_label()).unwrap_or_default();
+        let group = found.entry((status.as_str(), destination.clone(), cause.clone()));
+        group.or_insert(NewTrouble { status, destination, cause, count: 0 }).count +=
+            row.lossy::<u32>("count")?;
+    }
+    Ok((found.into_values().collect(), last))
 }
 
 /// What a hook has heard, as [`Turn::note_heard`] wrote it.

@@ -6,9 +6,10 @@ use rusqlite::{Connection, Row, params};
 use crate::db::{Lossy, NamedRow, from_row};
 use crate::lifecycle::Status;
 use crate::message::MessageId;
+use crate::reason::legacy;
 
 /// The reason in the row of a message that the vendor has accepted, and could not deliver.
-pub const UNDELIVERED: &str = "UNDELIVERED: the vendor has reported that it did not arrive";
+pub const UNDELIVERED: &str = legacy::UNDELIVERED;
 
 /// What the producer's row says beside the status. While the message is on its way, only one that waits for a person has a reason.
 pub fn reason_in_outbox<'a>(

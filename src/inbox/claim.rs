@@ -9,6 +9,7 @@ use crate::db::migrate::INBOX;
 use crate::db::{Lossy, NamedRow};
 use crate::lifecycle::Status;
 use crate::message::{DestinationName, Finished, Message, Outcome};
+use crate::reason::ReasonCode;
 use crate::reports::Delivery;
 
 /// All there are. The list lets SQLite walk an index in order, without sorting.
@@ -182,10 +183,10 @@ impl Turn<'_> {
     pub fn take_back(&self, ids: &[i64]) -> rusqlite::Result<()> {
         for id in ids {
             self.prepare_cached(
-                "UPDATE inbox SET status = 'PENDING', attempts = attempts - 1, reason = 'CLAIM_FAILED: its commit reported an error'
+                "UPDATE inbox SET status = 'PENDING', attempts = attempts - 1, reason = ?2
                   WHERE id = ?1 AND status = 'SENDING'",
             )?
-            .execute([id])?;
+            .execute(params![id, ReasonCode::ClaimFailed.with("its commit reported an error")])?;
         }
         Ok(())
     }
@@ -199,8 +200,13 @@ impl Turn<'_> {
         let mut lost = 0;
         for (id, delivery) in left {
             let status = or_as_reported(Status::Error, delivery);
-            let reason = "AGENT_DIED: the agent ended while this was being sent";
-            self.move_on(id, Status::Sending, status, Some(reason).filter(|_| status == Status::Error))?;
+            let reason = ReasonCode::AgentDied.with("the agent ended while this was being sent");
+            self.move_on(
+                id,
+                Status::Sending,
+                status,
+                Some(reason.as_str()).filter(|_| status == Status::Error),
+            )?;
             lost += usize::from(status == Status::Error);
         }
         Ok(lost)
@@ -213,7 +219,12 @@ impl Turn<'_> {
             .query_map(params![self.now_ms, most], |row| row.lossy(0))?
             .collect::<rusqlite::Result<Vec<i64>>>()?;
         for id in &ids {
-            self.move_on(*id, Status::Pending, Status::Expired, Some("DEADLINE: expires_at_ms has passed"))?;
+            self.move_on(
+                *id,
+                Status::Pending,
+                Status::Expired,
+                Some(&ReasonCode::Deadline.with("expires_at_ms has passed")),
+            )?;
         }
         Ok(ids.len())
     }
@@ -239,8 +250,8 @@ impl Turn<'_> {
             .query_map([known], |row| row.lossy(0))?
             .collect::<rusqlite::Result<Vec<i64>>>()?;
         for id in &ids {
-            let reason = "NO_DESTINATION: the settings do not have its destination any more";
-            self.move_on(*id, Status::Pending, Status::Parked, Some(reason))?;
+            let reason = ReasonCode::NoDestination.with("the settings do not have its destination any more");
+            self.move_on(*id, Status::Pending, Status::Parked, Some(&reason))?;
         }
         Ok(ids.len())
     }

@@ -8,6 +8,7 @@ use super::claim::URGENCIES;
 use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::message::{Class, DestinationName};
+use crate::reason::ReasonCode;
 
 /// The first selected column that has an impossible value.
 pub(super) fn damaged_column(row: &Row<'_>) -> rusqlite::Result<Option<String>> {
@@ -38,7 +39,7 @@ impl Turn<'_> {
             self.query_row("SELECT message_id FROM inbox WHERE id = ?1", [id], |row| row.lossy(0))?;
         let damage = format!("row {id} of inbox.db has an impossible value in the column {column}");
         log::error!("message {} is set aside: {damage}", message_id.escape_debug());
-        self.move_on(id, Status::Pending, Status::Parked, Some(&format!("DAMAGED: {damage}"))).map(drop)
+        self.move_on(id, Status::Pending, Status::Parked, Some(&ReasonCode::Damaged.with(damage))).map(drop)
     }
 
     /// Parks rows that wait for an ordering key or a shared outbox that they do not have. Only the head of each queue is read: a stuck row

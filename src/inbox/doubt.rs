@@ -7,6 +7,7 @@ use super::Turn;
 use crate::db::migrate::INBOX;
 use crate::lifecycle::Status;
 use crate::policy::idempotency::{Doubt, Moment, NoRetry};
+use crate::reason::ReasonCode;
 
 /// Whether an earlier request for this message has an unknown outcome that its status does not show.
 pub(crate) fn is_in_doubt(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
@@ -21,7 +22,8 @@ pub(crate) fn is_in_doubt(inbox: &Connection, id: i64) -> rusqlite::Result<bool>
 /// The reason of a message whose retries have ended.
 pub(super) fn reason(cause: Option<&str>) -> String {
     let cause = cause.map(|cause| format!(" ({cause})")).unwrap_or_default();
-    format!("IN_DOUBT: a request had an unknown outcome, and retries have stopped{cause}")
+    ReasonCode::InDoubt
+        .with(format_args!("a request had an unknown outcome, and retries have stopped{cause}"))
 }
 
 impl Turn<'_> {

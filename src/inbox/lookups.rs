@@ -6,6 +6,7 @@ use super::{By, Move, Turn, note, set_note};
 use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::message::{DestinationName, MessageId};
+use crate::reason::ReasonCode;
 use crate::reports::LookedUp;
 
 /// First and longest pause before a message is looked up again, in milliseconds. In between it is half the time that the
@@ -46,8 +47,10 @@ impl Turn<'_> {
             return self.look_up_later(id);
         }
         let reason = match status {
-            Status::Pending => format!("NEVER_RECEIVED: the vendor says so ({code}), so it goes again"),
-            _ => format!("LOOKUP: the vendor says so ({code})"),
+            Status::Pending => {
+                ReasonCode::NeverReceived.with(format_args!("the vendor says so ({code}), so it goes again"))
+            }
+            _ => ReasonCode::Lookup.with(format_args!("the vendor says so ({code})")),
         };
         let change = Move {
             id,

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::db::{Lossy, from_row};
 use crate::lifecycle::Status;
+use crate::reason::{Reason, ReasonCode};
 
 /// What waits for a destination.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -72,6 +73,8 @@ pub struct SourceState {
     pub state: String,
     /// Why.
     pub reason: Option<String>,
+    /// The code of the reason, for programs.
+    pub reason_code: Option<ReasonCode>,
     /// Since when, UTC milliseconds.
     pub since_ms: Option<i64>,
 }
@@ -180,7 +183,11 @@ pub fn destinations(inbox: &Connection) -> rusqlite::Result<Vec<DestinationRow>>
 pub fn sources(inbox: &Connection) -> rusqlite::Result<Vec<SourceState>> {
     inbox
         .prepare_cached("SELECT name, path, state, reason, since_ms FROM source ORDER BY added_at_ms, name")?
-        .query_map([], |row| from_row!(row => SourceState { name, path, state, reason, since_ms }))?
+        .query_map([], |row| {
+            let stored: Option<String> = row.lossy("reason")?;
+            let (code, detail) = stored.as_deref().map(Reason::parse_source).map(Reason::into_parts).unzip();
+            from_row!(row => SourceState { name, path, state, reason: detail, reason_code: code, since_ms })
+        })?
         .collect()
 }
 

@@ -7,6 +7,7 @@ use super::{MESSAGE, message};
 use crate::db::{Lossy, NamedRow, from_row};
 use crate::lifecycle::Status;
 use crate::message::{Message, MessageId};
+use crate::reason::{self, Reason, ReasonCode};
 
 /// A row of `inbox`.
 #[derive(Clone, Debug)]
@@ -78,6 +79,8 @@ pub struct Attempt {
     pub code: Option<String>,
     /// In words.
     pub reason: Option<String>,
+    /// The code of the reason, for programs.
+    pub reason_code: Option<ReasonCode>,
     /// Name, TCP and TLS, microseconds; 0 on a kept connection.
     pub connect_us: i64,
     /// From the first byte of the request to the end of the answer, microseconds.
@@ -95,6 +98,8 @@ pub struct KeptReport {
     pub code: Option<String>,
     /// In words.
     pub text: Option<String>,
+    /// The code of the reason, for programs.
+    pub reason_code: Option<ReasonCode>,
 }
 
 /// Something that a person did, or that a lookup settled.
@@ -122,7 +127,8 @@ pub fn attempts(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<Attempt>> {
               WHERE message = ?1 ORDER BY number",
         )?
         .query_map([id], |row| {
-            from_row!(row => Attempt { started_at_ms, outcome, http_status, code, reason, connect_us, answer_us })
+            let code = reason::code(row.lossy::<Option<String>>("reason")?.as_deref());
+            from_row!(row => Attempt { started_at_ms, outcome, http_status, code, reason, reason_code: code, connect_us, answer_us })
         })?
         .collect()
 }
@@ -131,7 +137,11 @@ pub fn attempts(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<Attempt>> {
 pub fn reports(inbox: &Connection, message_id: &MessageId) -> rusqlite::Result<Vec<KeptReport>> {
     inbox
         .prepare_cached("SELECT at_ms, delivery, code, text FROM report WHERE message_id = ?1 ORDER BY id")?
-        .query_map([message_id], |row| from_row!(row => KeptReport { at_ms, delivery, code, text }))?
+        .query_map([message_id], |row| {
+            let stored: Option<String> = row.lossy("text")?;
+            let (reason_code, text) = stored.as_deref().map(Reason::parse).map(Reason::into_parts).unzip();
+            from_row!(row => KeptReport { at_ms, delivery, code, text: text, reason_code: reason_code })
+        })?
         .collect()
 }
 

@@ -6,6 +6,7 @@ use super::Turn;
 use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::message::DestinationName;
+use crate::reason::ReasonCode;
 use crate::reports::{Delivery, Report};
 
 /// What became of some reports.
@@ -93,7 +94,7 @@ impl Turn<'_> {
             self.count(&destination, "DELIVERED", 1);
         }
         match delivery.settles(status) {
-            Some(next) => self.move_on(id, status, next, Some(&format!("REPORT: {text}"))),
+            Some(next) => self.move_on(id, status, next, Some(&ReasonCode::Report.with(text))),
             None => Ok(false),
         }
     }

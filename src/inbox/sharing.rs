@@ -7,6 +7,7 @@ use super::claim::URGENCIES;
 use super::{Arrival, InitialStatus, Turn};
 use crate::lifecycle::Status;
 use crate::message::MessageId;
+use crate::reason::ReasonCode;
 
 /// Begins the reason of a message that another agent has now.
 pub const GIVEN_AWAY: &str = "GIVEN_AWAY:";
@@ -94,7 +95,7 @@ impl Turn<'_> {
     /// Another agent has these messages now, and this one never sends them. If they come back one day, they are new here: so they
     /// leave their names.
     pub fn give_away(&self, ids: &[i64]) -> rusqlite::Result<()> {
-        let reason = format!("{GIVEN_AWAY} another agent has it now");
+        let reason = ReasonCode::GivenAway.with("another agent has it now");
         for id in ids {
             for from in [Status::Pending, Status::Held, Status::Parked, Status::Error] {
                 if self.move_on(*id, from, Status::Cancelled, Some(&reason))? {
@@ -132,7 +133,7 @@ impl Turn<'_> {
                 self.remove_source(name)?;
             } else {
                 let reason = "the settings have no [[source]] of this name any more, and its messages wait";
-                self.show_source(name, "TROUBLE", Some(reason))?;
+                self.show_source(name, "TROUBLE", Some(&ReasonCode::SourceRemoved.with(reason)))?;
             }
         }
         Ok(listed)

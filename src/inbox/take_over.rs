@@ -8,6 +8,7 @@ use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::message::{Class, Message, MessageId};
 use crate::policy::fingerprint;
+use crate::reason::ReasonCode;
 
 /// A message that a relay hands over.
 #[derive(Clone, Debug)]
@@ -85,10 +86,8 @@ impl Turn<'_> {
         if let Some(aside) = self.known(source, &dedup_key)? {
             return self.absorb(aside, initial);
         }
-        let reason = format!(
-            "OTHER_CONTENT: its dedup_key was used before with other content, by {}",
-            known.message_id
-        );
+        let reason = ReasonCode::OtherContent
+            .with(format_args!("its dedup_key was used before with other content, by {}", known.message_id));
         let other = Message { message_id: new_message_id(), dedup_key, ..message.clone() };
         let initial =
             if let InitialStatus::Ended(..) = initial { initial } else { &InitialStatus::Hold(reason) };

@@ -18,9 +18,10 @@ pub mod backup {
 
 #[doc(hidden)]
 pub mod change {
-    pub use crate::operator::messages::batch::{Changed, FETCHED};
-    pub use crate::operator::messages::change::{Action, Change, NO_NOTE, can_go};
+    pub use crate::operator::messages::batch::Changed;
+    pub use crate::operator::messages::change::{Action, Change, can_go};
     pub use crate::operator::messages::queue::nothing_matches;
+    pub use crate::reason::legacy::{FETCHED, NO_NOTE};
 }
 
 #[doc(hidden)]

@@ -15,6 +15,7 @@ use crate::config::Route;
 use crate::db::DbError;
 use crate::inbox::{InitialStatus, Record, StatusChange};
 use crate::message::{Class, Message, MessageId};
+use crate::reason::ReasonCode;
 
 /// What waits in an outbox.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -150,7 +151,7 @@ pub trait Outbox: Send {
 /// Reads the `class` column. An unknown class parks the message, and counts as the stricter one if a person releases it.
 fn read_class(text: Option<&str>, damage: &mut Option<String>) -> Class {
     text.map_or(Some(Class::Transactional), Class::parse).unwrap_or_else(|| {
-        *damage = Some("DAMAGED: class is neither TRANSACTIONAL nor ADVERTISING".into());
+        *damage = Some(ReasonCode::Damaged.with("class is neither TRANSACTIONAL nor ADVERTISING"));
         Class::Advertising
     })
 }

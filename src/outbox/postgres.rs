@@ -32,6 +32,7 @@ use crate::config::Route;
 use crate::db::DbError;
 use crate::inbox::{InitialStatus, Record, StatusChange};
 use crate::message::{DestinationName, Message, MessageId};
+use crate::reason::{Reason, ReasonCode};
 
 /// So long after it has heard from the server, an agent may begin to send what it has claimed there.
 ///
@@ -136,24 +137,23 @@ impl Outbox for PostgresOutbox {
         }
         let name = &self.server.settings.name;
         let held = row.get::<_, Option<String>>("must_compare").map(|agent| {
-            format!(
+            ReasonCode::SourceReconciling.with(format_args!(
                 "it may have forgotten messages (a failover, or a restored backup): nothing from there is sent until the agent {agent} has \
                  compared its own with it. If that one never comes back, run `onceward source reassign {name} --from {agent}`"
-            )
+            ))
         });
         let missing = row.get::<_, Option<String>>("missing").map(|host| {
-            format!(
+            ReasonCode::AgentMissing.with(format_args!(
                 "the agent on {host} has not been seen for over a minute, and has messages from there. Start it. If it never comes back, \
                  run `onceward source reassign {name} --from {host}`"
-            )
+            ))
         });
         let notice = if row.get("is_new") {
-            Some(
-                "it was just set up, or has failed over. Sending from there begins within half a minute"
-                    .into(),
-            )
+            Some(ReasonCode::SourceStarting.with(
+                "it was just set up, or has failed over. Sending from there begins within half a minute",
+            ))
         } else if !self.has_right_clock {
-            Some("its clock and this server's are over five minutes apart. Until they agree, this agent takes nothing new from there".into())
+            Some(ReasonCode::Clock.with("its clock and this server's are over five minutes apart. Until they agree, this agent takes nothing new from there"))
         } else {
             missing
         };
@@ -435,7 +435,7 @@ fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
     let mut required = |column: &str| {
         let text: Option<String> = row.try_get(column)?;
         if text.is_none() {
-            damage = Some(format!("DAMAGED: {column} is NULL"));
+            damage = Some(ReasonCode::Damaged.with(format_args!("{column} is NULL")));
         }
         Ok::<_, tokio_postgres::Error>(text.unwrap_or_default())
     };
@@ -457,7 +457,7 @@ fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
         created_at_ms,
     };
     let initial = match row.try_get::<_, Option<String>>("reason")? {
-        Some(reason) if reason.starts_with(people::REASSIGNED) => {
+        Some(reason) if Reason::parse(&reason).code == ReasonCode::Reassigned => {
             Some(InitialStatus::Ended(crate::lifecycle::Status::Error, Some(reason)))
         }
         Some(reason) => Some(InitialStatus::Hold(reason)),

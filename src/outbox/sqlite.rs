@@ -22,6 +22,7 @@ use crate::db::migrate::OUTBOX;
 use crate::db::{self, DbError, FilePlace, Lossy, Use};
 use crate::inbox::{InitialStatus, StatusChange};
 use crate::message::{DestinationName, Message, MessageId};
+use crate::reason::ReasonCode;
 
 /// The columns of a message, which `outbox` and `outbox_conflict` share.
 const MESSAGE: &str =
@@ -309,7 +310,7 @@ fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
         }
         rusqlite::types::ValueRef::Null => Ok::<_, rusqlite::Error>(None),
         _ => {
-            damage = Some(format!("DAMAGED: {name} is not readable text"));
+            damage = Some(ReasonCode::Damaged.with(format_args!("{name} is not readable text")));
             Ok(None)
         }
     };
@@ -327,7 +328,7 @@ fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
     let class = super::read_class(class.as_deref(), &mut damage);
     let mut number = |name: &str| {
         row.get::<Option<i64>>(name).unwrap_or_else(|_| {
-            damage = Some(format!("DAMAGED: {name} is not a number"));
+            damage = Some(ReasonCode::Damaged.with(format_args!("{name} is not a number")));
             None
         })
     };

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::number;
 use crate::message::Message;
+use crate::reason::ReasonCode;
 
 /// What an opt-out covers. What is empty covers everything.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, clap::Args)]
@@ -79,7 +80,7 @@ impl OptOut {
             .iter()
             .filter(|(_, value)| !value.is_empty())
             .map(|(name, value)| format!(" of {name} {value}"));
-        format!("CONSENT: this customer has opted out{}", parts.collect::<String>())
+        ReasonCode::Consent.with(format_args!("this customer has opted out{}", parts.collect::<String>()))
     }
 }
 

@@ -17,6 +17,7 @@ use self::window::{Hours, Window};
 use crate::clock::{self, Now};
 use crate::config::Settings;
 use crate::message::{Class, Message};
+use crate::reason::ReasonCode;
 
 /// What the rules need of the settings.
 #[derive(Debug)]
@@ -86,7 +87,8 @@ impl Policy {
     pub fn judge(&self, message: &Message, stage: Stage, now: Now) -> Verdict {
         if !self.environment.allows(&message.recipient) {
             return Verdict::Skip(
-                "ENVIRONMENT: this is a test system, and the recipient is not in allowed_recipients".into(),
+                ReasonCode::Environment
+                    .with("this is a test system, and the recipient is not in allowed_recipients"),
             );
         }
         let is_scheduled = message.not_before_ms > message.created_at_ms;
@@ -98,17 +100,19 @@ impl Policy {
                 } else {
                     now.ms + CLOCK_RETRY_MS
                 },
-                reason: "CLOCK: this server's clock is not synchronised, and the message depends on the time of day".into(),
+                reason: ReasonCode::Clock.with(
+                    "this server's clock is not synchronised, and the message depends on the time of day",
+                ),
             };
         }
         let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);
         if deadline_ms < SECONDS_MAX {
             return Verdict::Expire(
-                "DEADLINE: expires_at_ms takes milliseconds, and this looks like seconds".into(),
+                ReasonCode::Deadline.with("expires_at_ms takes milliseconds, and this looks like seconds"),
             );
         }
         if deadline_ms <= now.ms {
-            return Verdict::Expire("DEADLINE: expires_at_ms has passed".into());
+            return Verdict::Expire(ReasonCode::Deadline.with("expires_at_ms has passed"));
         }
         if !is_advertising {
             return Verdict::Go(message.expires_at_ms);
@@ -117,12 +121,15 @@ impl Policy {
             Hours::Open(until_ms) => Verdict::Go(Some(until_ms.min(deadline_ms))),
             Hours::Opens(at_ms) if at_ms < deadline_ms => Verdict::Wait {
                 until_ms: at_ms,
-                reason: format!("WINDOW: advertising goes out from {}", self.advertising.describe()),
+                reason: ReasonCode::Window
+                    .with(format_args!("advertising goes out from {}", self.advertising.describe())),
             },
-            Hours::Opens(_) => {
-                Verdict::Expire("WINDOW: its deadline comes before advertising may be sent again".into())
+            Hours::Opens(_) => Verdict::Expire(
+                ReasonCode::Window.with("its deadline comes before advertising may be sent again"),
+            ),
+            Hours::Over => {
+                Verdict::Expire(ReasonCode::Window.with("it could not be sent on its day or the next"))
             }
-            Hours::Over => Verdict::Expire("WINDOW: it could not be sent on its day or the next".into()),
         }
     }
 }

@@ -9,6 +9,8 @@ const DIGITS_MAX: usize = 16;
 const SUBSCRIBER_DIGITS_MIN: usize = 7;
 /// Shortest number, digits: special numbers such as 112.
 const DIGITS_MIN: usize = 3;
+/// Starts every error about a recipient.
+const RECIPIENT_LABEL: &str = "recipient: ";
 
 /// The form in which recipients are compared: `01012345678` in Korea, `12125550100` elsewhere. What is no phone number stays
 /// as it is.
@@ -102,42 +104,49 @@ fn calling_code(digits: &str) -> &str {
 
 /// A registered sender number.
 pub fn sender(text: &str) -> Result<String, String> {
-    digits("from", &domestic(&without_marks(text)))
+    digits(&domestic(&without_marks(text))).map_err(|why| format!("from: {why}"))
 }
 
 /// A recipient as the vendor takes it. Abroad it is the number without the country's code, which the payload's `country`
 /// gives. A 0 before a foreign number stays: in some countries it belongs to it.
 pub fn recipient(text: &str, country: Option<&str>) -> Result<String, String> {
+    parse_recipient(text, country).map_err(|why| format!("{RECIPIENT_LABEL}{why}"))
+}
+
+/// An error of [`recipient`] without the field name, for callers that name the field themselves.
+pub(crate) fn without_label(error: &str) -> &str {
+    error.strip_prefix(RECIPIENT_LABEL).unwrap_or(error)
+}
+
+fn parse_recipient(text: &str, country: Option<&str>) -> Result<String, String> {
     let plain = without_marks(text);
     let Some(country) = abroad(country) else {
         let number = domestic(&plain);
         if let Some(foreign) = number.strip_prefix('+').or_else(|| number.strip_prefix("00")) {
-            let number = digits("recipient", foreign)?;
+            let number = digits(foreign)?;
             let code = calling_code(&number);
-            return Err(format!(
-                "recipient: is a foreign number; put \"country\": \"{code}\" into the payload"
-            ));
+            return Err(format!("is a foreign number; put \"country\": \"{code}\" into the payload"));
         }
-        let number = digits("recipient", &number)?;
+        let number = digits(&number)?;
         return match number.len() {
-            _ if !number.starts_with('0') => Err("recipient: does not begin with 0, as numbers in Korea do (spreadsheets \
+            _ if !number.starts_with('0') => Err("does not begin with 0, as numbers in Korea do (spreadsheets \
                                                   take it away); a foreign one needs \"country\" in the payload"
                 .into()),
             length if number.starts_with("010") && length != 11 => {
-                Err(format!("recipient: has {length} digits; numbers that begin with 010 have 11"))
+                Err(format!("has {length} digits; numbers that begin with 010 have 11"))
             }
             9..=12 => Ok(number),
-            length => Err(format!("recipient: has {length} digits; numbers in Korea have 9 to 12")),
+            length => Err(format!("has {length} digits; numbers in Korea have 9 to 12")),
         };
     };
     if country.starts_with("82") || !is_calling_code(country) {
-        return Err("recipient: needs a calling code as \"country\" in the payload, such as 1 or 81".into());
+        return Err("needs a calling code as \"country\" in the payload, such as 1 or 81".into());
     }
     let national = match plain.strip_prefix('+').or_else(|| plain.strip_prefix("00")) {
         None => plain.as_str(),
-        Some(rest) => rest.strip_prefix(country).ok_or("recipient: is not in the payload's \"country\"")?,
+        Some(rest) => rest.strip_prefix(country).ok_or("is not in the payload's \"country\"")?,
     };
-    digits("recipient", national)
+    digits(national)
 }
 
 /// Whether this can be somebody's number, in any way of writing it. Says what is wrong otherwise.
@@ -149,7 +158,7 @@ pub fn check(text: &str) -> Result<(), String> {
     if is_foreign && !number.starts_with('0') {
         return Ok(());
     }
-    recipient(&number, None).map(drop).map_err(|why| why.replacen("recipient: ", "", 1))
+    parse_recipient(&number, None).map(drop)
 }
 
 /// A recipient as `enqueue` stores it: domestic form, or `+` and the country's code, so that one person has one form.
@@ -188,13 +197,13 @@ fn domestic(plain: &str) -> String {
     }
 }
 
-fn digits(field: &str, number: &str) -> Result<String, String> {
+fn digits(number: &str) -> Result<String, String> {
     let length = number.chars().count();
     if !number.bytes().all(|byte| byte.is_ascii_digit()) {
-        return Err(format!("{field}: is not a phone number: it has more than digits in it"));
+        return Err("is not a phone number: it has more than digits in it".into());
     }
     if !(DIGITS_MIN..=DIGITS_MAX).contains(&length) {
-        return Err(format!("{field}: has {length} digits, {DIGITS_MIN} to {DIGITS_MAX} are allowed"));
+        return Err(format!("has {length} digits, {DIGITS_MIN} to {DIGITS_MAX} are allowed"));
     }
     Ok(number.to_owned())
 }

@@ -9,6 +9,7 @@ use crate::dispatcher::{Event, SourcePermission};
 use crate::inbox;
 use crate::message::MessageId;
 use crate::outbox::{Compared, Permission, Taken};
+use crate::reason::ReasonCode;
 
 /// The dispatcher hears this often that it may go on.
 const TELL_EVERY: Duration = Duration::from_secs(5);
@@ -45,7 +46,7 @@ pub(super) enum Join {
 }
 
 fn wrong(error: rusqlite::Error) -> String {
-    format!("inbox.db: {error}")
+    ReasonCode::InboxFailed.with(format_args!("inbox.db: {error}"))
 }
 
 impl SharedState {
@@ -131,14 +132,19 @@ impl Relay {
             let Some(last) = changes.last() else { break };
             told = *last;
             let records = inbox::records(&self.inbox, &ids).map_err(wrong)?;
-            if self.outbox.compare(&runs, &records, told, false).map_err(|error| error.to_string())?.is_none()
+            if self
+                .outbox
+                .compare(&runs, &records, told, false)
+                .map_err(|error| error.source_reason())?
+                .is_none()
             {
                 return self.is_copy(ANOTHER);
             }
         }
         let ids = inbox::could_be_sent(&self.inbox, &source).map_err(wrong)?;
         let mine = inbox::records(&self.inbox, &ids).map_err(wrong)?;
-        let compared = self.outbox.compare(&runs, &mine, told, true).map_err(|error| error.to_string())?;
+        let compared =
+            self.outbox.compare(&runs, &mine, told, true).map_err(|error| error.source_reason())?;
         let Some(Compared { lost, doubtful, may_send }) = compared else { return self.is_copy(ANOTHER) };
         if !lost.is_empty() {
             log::warn!("source {source}: {} messages belong to another agent now", lost.len());
@@ -147,7 +153,7 @@ impl Relay {
         let ours: Vec<_> = ours.map(|one| one.message.message_id).collect();
         self.write(move |turn| {
             turn.give_away(&lost)?;
-            turn.hold(&doubtful, &format!("{} it may have been sent by another agent", inbox::MAY_BE_SENT))?;
+            turn.hold(&doubtful, &ReasonCode::MayBeSent.with("it may have been sent by another agent"))?;
             if may_send {
                 turn.confirm(&ours)?;
                 turn.outbox_answers(&source)?;

@@ -7,6 +7,7 @@ use crate::config::DestinationSettings;
 use crate::inbox::{self, DestinationRow};
 use crate::operator::text::words;
 use crate::operator::{Operator, Refusal};
+use crate::reason::{self, ReasonCode};
 use crate::{clock, disk};
 
 /// What is said of the practice vendor.
@@ -63,6 +64,7 @@ impl<'a> Obstacles<'a> {
             return DestinationStatus {
                 state: "REMOVED".into(),
                 reason: Some("no longer in the settings".into()),
+                reason_code: Some(ReasonCode::NoDestination),
                 text: Some(format!("The destination {name:?} is no longer in the settings.")),
                 ..open
             };
@@ -74,6 +76,7 @@ impl<'a> Obstacles<'a> {
                 return DestinationStatus {
                     state: "PAUSED".into(),
                     reason: paused.paused_note.clone(),
+                    reason_code: paused.paused_note.as_ref().map(|_| ReasonCode::Paused),
                     text,
                     since_ms: paused.paused_at_ms,
                     ..open
@@ -107,6 +110,7 @@ impl<'a> Obstacles<'a> {
         DestinationStatus {
             state: known.state.clone(),
             reason,
+            reason_code: reason::code(known.reason.as_deref()),
             text,
             since_ms: known.since_ms,
             until_ms,

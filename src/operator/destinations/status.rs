@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::inbox::Load;
 use crate::lifecycle;
+use crate::reason::ReasonCode;
 
 /// One destination.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -15,6 +16,8 @@ pub struct DestinationStatus {
     pub state: String,
     /// Why, in a few words.
     pub reason: Option<String>,
+    /// The code of the reason, for programs.
+    pub reason_code: Option<ReasonCode>,
     /// The same in sentences, with what comes next.
     pub text: Option<String>,
     /// Since when, UTC milliseconds.

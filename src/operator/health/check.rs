@@ -14,6 +14,7 @@ use crate::operator::{Operator, Refusal, Request};
 #[cfg(feature = "postgres")]
 use crate::outbox::postgres::Server;
 use crate::outbox::{OWN, sqlite};
+use crate::reason;
 use crate::{alert, clock, disk, vendor};
 
 /// Tries everything once, with the settings as they are in the file now. A running agent reads them again for this: it alone
@@ -257,6 +258,7 @@ fn destination(
         return verdicts.add(Grade::Warning, &what, "not tried, because its password could not be read");
     }
     let found = vendor::build(destination).and_then(|vendor| vendor.probe());
+    let found = found.map_err(|why| reason::detail(&why).to_owned());
     if let (Ok(_), Some(dispatcher)) = (&found, &operator.dispatcher) {
         // It may have been closed until now.
         dispatcher.send(Event::TryNow(Some(destination.name.clone())));

@@ -8,8 +8,6 @@ use crate::lifecycle::Status;
 use crate::operator::text::words;
 use crate::operator::{Filter, Kind, Operator, Refusal};
 
-/// Why a message is on hold that was fetched from a shared outbox, until the action is done for which it was fetched.
-pub const FETCHED: &str = "HOLD: fetched from the shared outbox";
 /// Messages of one turn: other events wait for it.
 const BATCH: usize = 256;
 /// An answer names no more messages that were left as they were.

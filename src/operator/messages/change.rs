@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::batch::{Changed, Changes, FETCHED};
+use super::batch::{Changed, Changes};
 use super::queue::nothing_matches;
 use super::report_check::ReportCheck;
 use crate::clock;
@@ -11,11 +11,9 @@ use crate::lifecycle::Status;
 use crate::message::DestinationName;
 use crate::operator::text::words;
 use crate::operator::{Filter, Kind, Operator, Queue, Refusal, Request};
-use crate::policy::route;
+use crate::policy::{number, route};
+use crate::reason::{Reason, ReasonCode, legacy};
 use crate::vendor::fitness;
-
-/// Stands in a reason when somebody gave none.
-pub const NO_NOTE: &str = "no reason given";
 
 /// Changes messages.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -157,7 +155,7 @@ impl Change {
 
     /// What this action does to a message, or why it does not fit.
     fn plan(&self, record: &Record, operator: &Operator, reports: &ReportCheck<'_>) -> Result<Move, String> {
-        let was_fetched = record.reason.as_deref() == Some(FETCHED);
+        let was_fetched = record.reason.as_deref() == Some(legacy::FETCHED);
         if !was_fetched && !self.action.states().contains(&record.status) {
             return Err(unfitting(self.action, record.status));
         }
@@ -173,14 +171,14 @@ impl Change {
         if goes && !self.dry_run && words::may_be_sent(record.reason.as_deref()) {
             reports.allows_resend(record)?;
         }
-        let why = self.note.as_deref().unwrap_or(NO_NOTE);
-        let reason = || format!("{}: {why}", self.action.name());
+        let why = self.note.as_deref().unwrap_or(legacy::NO_NOTE);
+        let code = if self.action == Action::Hold { ReasonCode::Hold } else { ReasonCode::Cancel };
         Ok(Move {
             id: record.id,
             message_id: record.message.message_id.clone(),
             from: record.status,
             to,
-            reason: (!goes).then(reason),
+            reason: (!goes).then(|| code.with(why)),
             at_once: self.action == Action::ReleaseNow,
             destination: if goes { can_go(record, operator)? } else { None },
         })
@@ -205,10 +203,16 @@ pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, St
     }
     match fitness::check(settings, &message) {
         Ok(_) => Ok(new),
-        Err(unfit) => Err(format!(
-            "{}. Cancel it and insert a corrected one under a new key",
-            words::reason(&unfit.reason).replacen("recipient: ", "the number ", 1)
-        )),
+        Err(unfit) => {
+            let reason = Reason::parse(&unfit.reason);
+            let why = match reason.code {
+                ReasonCode::InvalidRecipient => {
+                    format!("the number {}", number::without_label(reason.detail))
+                }
+                _ => reason.detail.to_owned(),
+            };
+            Err(format!("{why}. Cancel it and insert a corrected one under a new key"))
+        }
     }
 }
 

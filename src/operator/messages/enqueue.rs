@@ -8,10 +8,10 @@ use crate::config::Settings;
 use crate::db::migrate::{INBOX, OUTBOX};
 use crate::db::{self, DbError, Use};
 use crate::message::{Class, DestinationName, Message, MessageId};
-use crate::operator::text::words;
 use crate::operator::{Operator, Refusal, Request};
 use crate::outbox::sqlite::{self, put, put::put};
-use crate::policy::route;
+use crate::policy::{number, route};
+use crate::reason::{Reason, ReasonCode};
 use crate::vendor::fitness;
 use crate::{clock, disk, inbox, json};
 
@@ -181,12 +181,11 @@ impl NewMessage {
             traceparent: self.traceparent.clone(),
         };
         let fit = fitness::check(settings, &message).map_err(|unfit| {
-            match unfit.reason.strip_prefix("recipient: ") {
-                Some(why) => bad("recipient", why.to_owned()),
-                None => {
-                    let why = words::reason(&unfit.reason);
-                    bad("payload", why.strip_prefix("payload ").unwrap_or(why).to_owned())
-                }
+            let Reason { code, detail } = Reason::parse(&unfit.reason);
+            match code {
+                ReasonCode::InvalidRecipient => bad("recipient", number::without_label(detail).to_owned()),
+                // The field's name is printed before the detail, so it is not repeated.
+                _ => bad("payload", detail.strip_prefix("payload ").unwrap_or(detail).to_owned()),
             }
         })?;
         message.destination = DestinationName::new(given); // routes may change until it is taken over

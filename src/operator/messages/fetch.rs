@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::batch::{Changed, FETCHED};
+use super::batch::Changed;
 use crate::clock;
 use crate::config::SourceSettings;
 use crate::db::DbError;
@@ -11,6 +11,7 @@ use crate::operator::text::words;
 use crate::operator::{Kind, Operator, Refusal};
 use crate::outbox::postgres::Server;
 use crate::outbox::postgres::people::{Among, SharedRow};
+use crate::reason::legacy;
 
 /// So many messages are fetched at once.
 const FETCH_MAX: u32 = 10_000;
@@ -137,7 +138,7 @@ impl Operator {
                 return Err(Refusal::unavailable(text));
             }
             let asked = ids.len();
-            let ids = server.fetch(&ids, &this, FETCHED)?;
+            let ids = server.fetch(&ids, &this, legacy::FETCHED)?;
             let missed = (asked - ids.len()) as u32;
             if ids.is_empty() {
                 if waits_too_long(last) {

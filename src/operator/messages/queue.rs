@@ -16,6 +16,7 @@ use crate::operator::{Filter, Operator, Refusal, Request};
 use crate::outbox::postgres::people::{Among, SharedRow};
 use crate::outbox::sqlite::waiting;
 use crate::policy::number;
+use crate::reason::{self, ReasonCode};
 
 /// The longest page.
 const LIMIT_MAX: u32 = 1_000;
@@ -73,6 +74,8 @@ pub struct Summary {
     pub agent: Option<String>,
     /// A code and words, like `WINDOW: advertising goes out from 08:00 to 20:50`.
     pub reason: Option<String>,
+    /// The code of the reason, for programs.
+    pub reason_code: Option<ReasonCode>,
     /// DELIVERED or UNDELIVERED, if the vendor has reported it.
     pub delivery: Option<String>,
     /// How often it was tried.
@@ -220,6 +223,7 @@ impl From<&Record> for Summary {
             status: record.status,
             in_outbox: false,
             reason: record.reason.clone(),
+            reason_code: reason::code(record.reason.as_deref()),
             delivery: record.delivery.clone(),
             attempts: record.attempts,
             due_ms: (record.status == Status::Pending).then_some(record.due_ms),
@@ -245,6 +249,7 @@ impl Summary {
             in_outbox: true,
             agent: None,
             reason: None,
+            reason_code: None,
             delivery: None,
             attempts: 0,
             created_at_ms: message.created_at_ms,

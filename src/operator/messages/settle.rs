@@ -8,6 +8,7 @@ use super::report_check::ReportCheck;
 use crate::inbox::{By, Move, Record};
 use crate::lifecycle::Status;
 use crate::operator::{Kind, Operator, Refusal, Request};
+use crate::reason::{ReasonCode, legacy};
 
 /// Settles messages whose outcome is unknown.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -72,9 +73,9 @@ impl Settle {
             return Err(format!("only messages in ERROR can be settled, and this one is {}", record.status));
         }
         let (to, fate) = match self.fate {
-            Fate::Sent => (Status::Sent, "the vendor has sent it"),
-            Fate::Failed => (Status::Failed, "it did not arrive"),
-            Fate::NotSent => (Status::Pending, "the vendor never got it"),
+            Fate::Sent => (Status::Sent, legacy::SETTLED_SENT),
+            Fate::Failed => (Status::Failed, legacy::SETTLED_FAILED),
+            Fate::NotSent => (Status::Pending, legacy::SETTLED_NOT_SENT),
         };
         let goes = to == Status::Pending;
         if goes && record.delivery.as_deref() == Some("DELIVERED") {
@@ -89,7 +90,7 @@ impl Settle {
             message_id: record.message.message_id.clone(),
             from: record.status,
             to,
-            reason: Some(format!("SETTLE: {fate}{how}")),
+            reason: Some(ReasonCode::Settle.with(format_args!("{fate}{how}"))),
             at_once: true,
             destination: if goes { can_go(record, operator)? } else { None },
         })

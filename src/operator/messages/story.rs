@@ -13,6 +13,7 @@ use crate::operator::destinations::obstacle::Obstacles;
 use crate::operator::text::words;
 use crate::operator::{Operator, Refusal};
 use crate::policy::{Policy, Stage, Verdict};
+use crate::reason::{self, Reason, ReasonCode};
 
 /// Something that you can do with a message.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -125,7 +126,7 @@ impl Telling<'_> {
                     let reason = self.record.reason.as_deref();
                     let send = if words::may_be_sent(reason) {
                         "To send it. If it was sent before, the customer gets it twice:"
-                    } else if reason.is_some_and(|why| why.starts_with("OTHER_CONTENT")) {
+                    } else if reason::code(reason) == Some(ReasonCode::OtherContent) {
                         "To send it too, as a second message to this customer:"
                     } else {
                         "To send it:"
@@ -210,7 +211,8 @@ impl Telling<'_> {
         Ok(match verdict {
             Verdict::Wait { until_ms, reason, .. } => {
                 let until = obstacles.time(until_ms.max(record.due_ms));
-                let latest = if reason.starts_with("CLOCK:") { " at the latest" } else { "" };
+                let latest =
+                    if Reason::parse(&reason).code == ReasonCode::Clock { " at the latest" } else { "" };
                 format!("It waits until {until}{latest}: {}.", words::reason(&reason))
             }
             Verdict::Skip(reason) => format!("It will be SKIPPED: {}.", words::reason(&reason)),

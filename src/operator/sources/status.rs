@@ -8,6 +8,7 @@ use crate::operator::{Operator, Refusal};
 #[cfg(feature = "postgres")]
 use crate::outbox::postgres::people::SharingAgent;
 use crate::outbox::{self, sqlite::waiting};
+use crate::reason::{Reason, ReasonCode};
 
 /// In PostgreSQL so many messages of each kind are counted.
 pub(in crate::operator) const COUNTED: u32 = 10_000;
@@ -23,6 +24,8 @@ pub struct SourceStatus {
     pub state: String,
     /// Why, in words.
     pub reason: Option<String>,
+    /// The code of the reason, for programs.
+    pub reason_code: Option<ReasonCode>,
     /// Since when, UTC milliseconds.
     pub since_ms: Option<i64>,
     /// Messages that the agent has not taken over yet; none if nobody can tell. In PostgreSQL they wait for any agent, and are
@@ -47,6 +50,7 @@ impl SourceStatus {
             Ok(load) => (Some(load), None),
             Err(why) => (None, Some(why)),
         };
+        let (failure_code, failed) = failed.as_deref().map(Reason::parse).map(Reason::into_parts).unzip();
         let waiting = load.as_ref().map(|load| load.waiting);
         let Load { oldest_ms, later, next_ms, .. } = load.unwrap_or_default();
         Self {
@@ -54,6 +58,7 @@ impl SourceStatus {
             path: source.path,
             state: if source.state == "OK" && failed.is_some() { "TROUBLE".into() } else { source.state },
             reason: failed.or(source.reason),
+            reason_code: failure_code.or(source.reason_code),
             since_ms: source.since_ms,
             waiting,
             oldest_ms,
@@ -76,21 +81,32 @@ pub(in crate::operator) fn sources(
     for shared in &operator.settings.sources {
         if listed.iter().all(|source| source.name != shared.name) {
             let (name, path) = (shared.name.clone(), shared.url.clone());
-            listed.push(SourceState { name, path, state: "OK".into(), reason: None, since_ms: None });
+            listed.push(SourceState {
+                name,
+                path,
+                state: "OK".into(),
+                reason: None,
+                reason_code: None,
+                since_ms: None,
+            });
         }
     }
     for source in listed.into_iter().filter(|source| outbox::is_shared(&source.path)) {
-        let waiting = Err(source.reason.clone().unwrap_or_else(|| "the settings do not have it".into()));
+        let waiting =
+            Err(ReasonCode::SourceRemoved
+                .with(source.reason.as_deref().unwrap_or("the settings do not have it")));
         #[cfg(feature = "postgres")]
         let waiting = match operator.settings.sources.iter().find(|shared| shared.name == source.name) {
-            Some(shared) => operator.ask_shared(shared, |server, this| {
-                let mut load = server.waiting(COUNTED)?;
-                let is_in_transit =
-                    |key: &&String| !inbox::has_key(reader, &source.name, key).unwrap_or(false);
-                load.waiting +=
-                    server.claimed_keys(this, COUNTED)?.iter().filter(is_in_transit).count() as u32;
-                Ok(load)
-            }),
+            Some(shared) => operator
+                .ask_shared(shared, |server, this| {
+                    let mut load = server.waiting(COUNTED)?;
+                    let is_in_transit =
+                        |key: &&String| !inbox::has_key(reader, &source.name, key).unwrap_or(false);
+                    load.waiting +=
+                        server.claimed_keys(this, COUNTED)?.iter().filter(is_in_transit).count() as u32;
+                    Ok(load)
+                })
+                .map_err(|why| ReasonCode::SourceUnusable.with(why)),
             None => waiting,
         };
         all.push(SourceStatus::new(source, waiting));
@@ -103,7 +119,7 @@ pub fn files(operator: &Operator, reader: &Connection) -> Result<Vec<SourceStatu
     let look = |source: SourceState| {
         let count = waiting::count(source.path.as_ref(), |key| inbox::has_key(reader, &source.name, key));
         let load = |(waiting, oldest_ms)| Load { waiting, oldest_ms, ..Load::default() };
-        SourceStatus::new(source, count.map(load).map_err(|error| error.to_string()))
+        SourceStatus::new(source, count.map(load).map_err(|error| error.source_reason()))
     };
     Ok(operator.sources(reader)?.into_iter().map(look).collect())
 }

@@ -5,15 +5,26 @@ use jiff::tz::TimeZone;
 
 use crate::clock;
 use crate::outbox::OWN;
+use crate::reason::{self, ReasonCode};
 
 /// `40 s`, `3 min`, `2 h`, `5 days`.
 pub fn span(ms: i64) -> String {
+    match span_parts(ms) {
+        (count, Unit::Second) => format!("{count} s"),
+        (count, Unit::Minute) => format!("{count} min"),
+        (count, Unit::Hour) => format!("{count} h"),
+        (count, _) => format!("{count} days"),
+    }
+}
+
+/// A duration in whole seconds, minutes, hours or days, whichever reads best.
+pub(crate) fn span_parts(ms: i64) -> (i64, Unit) {
     let seconds = ms.max(0) / 1_000;
     match seconds {
-        0..60 => format!("{seconds} s"),
-        60..3_600 => format!("{} min", seconds / 60),
-        3_600..172_800 => format!("{} h", seconds / 3_600),
-        _ => format!("{} days", seconds / 86_400),
+        0..60 => (seconds, Unit::Second),
+        60..3_600 => (seconds / 60, Unit::Minute),
+        3_600..172_800 => (seconds / 3_600, Unit::Hour),
+        _ => (seconds / 86_400, Unit::Day),
     }
 }
 
@@ -45,16 +56,12 @@ pub fn time(ms: i64, now_ms: i64, zone: &TimeZone) -> String {
 
 /// A reason without its code: `WINDOW: advertising goes out from ...` becomes `advertising goes out from ...`.
 pub fn reason(text: &str) -> &str {
-    let text = text.trim_end_matches('.');
-    match text.split_once(": ") {
-        Some((code, words)) if code.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_') => words,
-        _ => text,
-    }
+    reason::detail(text).trim_end_matches('.')
 }
 
 /// Whether a message waits for a person because it may have been sent already, by another agent or a copy of this one.
 pub fn may_be_sent(reason: Option<&str>) -> bool {
-    reason.is_some_and(|why| ["ADOPTED", "MAY_BE_SENT"].iter().any(|code| why.starts_with(code)))
+    matches!(reason::code(reason), Some(ReasonCode::Adopted | ReasonCode::MayBeSent))
 }
 
 /// An outbox: `outbox.db`, or `the outbox of shop`.

@@ -7,9 +7,9 @@ use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error};
 
 use super::BEGIN;
-use super::people::REASSIGNED;
-use crate::inbox::{GIVEN_AWAY, MAY_BE_SENT, Record, reason_in_outbox};
+use crate::inbox::{Record, reason_in_outbox};
 use crate::outbox::Compared;
+use crate::reason::{self, ReasonCode};
 
 /// What the server has under the key of a message.
 enum Found {
@@ -159,7 +159,7 @@ impl Comparing<'_> {
             .await?;
         if self.last {
             // It was given away here, and the server has forgotten that. A person looks at it.
-            let reason = format!("{REASSIGNED} its agent does not know it any more");
+            let reason = ReasonCode::Reassigned.with("its agent does not know it any more");
             client
                 .execute_typed(
                     "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = $3
@@ -169,15 +169,14 @@ impl Comparing<'_> {
                 .await?;
         }
         let found: HashSet<&str> = found.iter().map(|row| row.get(0)).collect();
-        let is_given_away =
-            |one: &Record| one.reason.as_ref().is_some_and(|reason| reason.starts_with(GIVEN_AWAY));
+        let is_given_away = |one: &Record| reason::code(one.reason.as_deref()) == Some(ReasonCode::GivenAway);
         let mut compared = Compared { may_send: all_known, ..Compared::default() };
         for one in self.mine.iter().filter(|one| !found.contains(one.message.dedup_key.as_str())) {
             if is_given_away(one) {
                 continue;
             }
             let waits = !one.status.is_finished();
-            let is_doubted = one.reason.as_ref().is_some_and(|reason| reason.starts_with(MAY_BE_SENT));
+            let is_doubted = reason::code(one.reason.as_deref()) == Some(ReasonCode::MayBeSent);
             match self.find(client, one).await? {
                 Found::Anothers => compared.lost.push(one.id),
                 // The agent that had it since has ended it: before that, its row cannot be deleted.

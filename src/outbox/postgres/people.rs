@@ -8,9 +8,10 @@ use tokio_postgres::types::{ToSql, Type};
 use super::{BEGIN, MESSAGE, Server, like, patterns, read};
 use crate::config::Route;
 use crate::db::DbError;
-use crate::inbox::{Filter, Load, MAY_BE_SENT, Record, UNDELIVERED};
+use crate::inbox::{Filter, Load, Record};
 use crate::lifecycle::Status;
 use crate::outbox::sqlite::waiting::OutboxPage;
+use crate::reason::{self, ReasonCode};
 
 /// Begins the reason of a row that another agent may have sent.
 pub const REASSIGNED: &str = "REASSIGNED:";
@@ -274,10 +275,8 @@ impl Server {
                 client.batch_execute("ROLLBACK").await?;
                 return Ok(Reassigned::TooEarly(seen_s, silent_s));
             }
-            let reason = format!("{REASSIGNED} it may have been sent by the agent {from}, which was seen last at {last_seen}");
-            let forgotten = format!(
-                "{MAY_BE_SENT} it may have been sent by the agent {from}, which has not come back since the database has failed over"
-            );
+            let reason = ReasonCode::Reassigned.with(format_args!("it may have been sent by the agent {from}, which was seen last at {last_seen}"));
+            let forgotten = ReasonCode::MayBeSent.with(format_args!("it may have been sent by the agent {from}, which has not come back since the database has failed over"));
             // The server has forgotten commits, and nobody is left who knows what this agent has sent: so that may be anything.
             let held = client
                 .execute_typed(
@@ -345,7 +344,7 @@ fn shared_row(
     let message = read(row)?.message;
     let (status, agent): (&str, Option<String>) = (row.get("inbox_status"), row.get("claimed_by"));
     let (reason, is_claimed): (Option<String>, bool) = (row.get("reason"), row.get("is_claimed"));
-    let did_not_arrive = status == "SENT" && reason.as_deref() == Some(UNDELIVERED);
+    let did_not_arrive = status == "SENT" && reason::code(reason.as_deref()) == Some(ReasonCode::Undelivered);
     let taken_at_ms = row.get::<_, Option<i64>>("claimed_at_ms").unwrap_or(message.created_at_ms);
     let record = Record {
         id: 0,

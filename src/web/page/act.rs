@@ -12,9 +12,7 @@ use crate::lifecycle::Status;
 use crate::operator::messages::batch::Changed;
 use crate::operator::messages::queue::Summary;
 use crate::operator::{Action, Change, Fate, Kind, Pause, Refusal, Request, Resume, Settle, Show};
-
-/// In the audit trail, when somebody has recorded the vendor's answer here.
-pub(super) const ASKED: &str = "asked the vendor";
+use crate::reason::legacy;
 
 impl Visit<'_> {
     /// The question before an action.
@@ -89,7 +87,7 @@ impl Visit<'_> {
             }
         };
         let id = self.field("id").unwrap_or_default();
-        let (messages, note) = (vec![id.to_owned()], Some(ASKED.to_owned()));
+        let (messages, note) = (vec![id.to_owned()], Some(legacy::ASKED.to_owned()));
         let changed = Settle { messages, source: None, fate, note }.answer(self.operator, &self.login.who)?;
         self.after(id, changed)
     }

@@ -13,6 +13,7 @@ use crate::lifecycle::Status;
 use crate::operator::messages::change::can_go;
 use crate::operator::messages::named::Found;
 use crate::operator::{Filter, Queue, Refusal, Request};
+use crate::reason::ReasonCode;
 
 /// So many messages that need a person are looked at, and so many shown of each cause.
 const LOOKED_AT: u32 = 200;
@@ -61,8 +62,9 @@ impl Visit<'_> {
         let broken = all.sources.iter().filter(|source| source.state != "OK");
         let names = shut.clone().map(|one| &one.name).chain(broken.clone().map(|source| &source.name));
         let names: Vec<&str> = names.map(String::as_str).collect();
-        let broken =
-            broken.map(|source| (&source.name, words.outbox(source.reason.as_deref().unwrap_or_default())));
+        let broken = broken.map(|source| {
+            (&source.name, words.reason_code(source.reason_code.unwrap_or(ReasonCode::SourceUnusable)))
+        });
         Ok(self.whole(
             "home.html",
             context! {

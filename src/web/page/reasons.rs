@@ -1,220 +1,145 @@
-//! Why something happened, as somebody who runs a shop would say it. The agent, the rules and the vendors write reasons for
-//! whoever looks after the server; both languages of the page show these.
+//! Explains reasons to shop staff, in English and Korean. The text is chosen by the reason's code. Details are in English, so the
+//! Korean page shows none except for notes that people wrote.
 
 use super::words::Words;
-use crate::operator::messages::change::NO_NOTE;
 use crate::operator::text::words;
-
-/// Marks with `|` between them, and what a reason with one of them means. The first row that fits counts.
-type Row = (&'static str, &'static str, &'static str);
-
-/// What a reason begins with: its code, or its code and some words.
-const CODES: &[Row] = &[
-    ("AGENT_DIED", "Onceward stopped while it was being sent", "발송하는 동안 프로그램이 멈췄습니다"),
-    ("INTERNAL", "Onceward failed while it was being sent", "발송하는 동안 프로그램 오류가 났습니다"),
-    ("IN_DOUBT", "The vendor never confirmed it", "발송 업체의 접수 여부를 확인하지 못했습니다"),
-    ("CLAIM_FAILED", "The server could not write to its disk", "서버의 디스크에 기록하지 못했습니다"),
-    ("ADOPTED", "Another copy of this server may have sent it", "다른 서버에서 이미 보냈을 수 있습니다"),
-    ("OTHER_CONTENT", "The same key came before with another text", "같은 키가 다른 내용으로 이미 있습니다"),
-    ("DAMAGED", "Its program wrote something unreadable", "요청한 프로그램이 읽을 수 없는 값을 넣었습니다"),
-    ("TOO_LONG", "The text is too long", "내용이 너무 깁니다"),
-    ("NO_ROUTE|NO_DESTINATION", "The settings have no destination for it", "설정에 발송 채널이 없습니다"),
-    ("CONSENT", "The customer wants no messages", "수신을 거부한 고객입니다"),
-    ("OPT_OUTS", "The list of opt-outs could not be read", "수신 거부 목록을 읽지 못했습니다"),
-    ("ENVIRONMENT", "This is a test system", "테스트 환경입니다"),
-    ("DEADLINE", "Its deadline has passed", "기한이 지났습니다"),
-    ("WINDOW", "Advertising has its own hours", "광고는 정해진 시간에만 보냅니다"),
-    ("CLOCK", "The server’s clock may be wrong", "서버 시각이 맞지 않을 수 있습니다"),
-    ("KIND_WAITS", "Others of its kind got no clear answer", "같은 종류의 응답이 불명확했습니다"),
-    ("HOLD", "Somebody put it on hold", "담당자가 확인 대기로 돌렸습니다"),
-    ("CANCEL", "Somebody decided never to send it", "담당자가 보내지 않기로 했습니다"),
-    ("SETTLE: the vendor has", "Somebody asked the vendor: it went out", "업체에 확인한 결과 발송되었습니다"),
-    ("SETTLE: it did not", "Somebody asked the vendor: it did not arrive", "업체에 확인한 결과 미발송입니다"),
-    ("SETTLE", "Somebody asked the vendor: it never came", "업체에 확인한 결과 받은 적이 없습니다"),
-    ("NEVER_RECEIVED", "The vendor says that it never came", "업체가 받은 적이 없다고 합니다"),
-    ("LOOKUP", "The vendor was asked, and answered", "업체에 조회한 결과입니다"),
-    ("OUTBOX", "Its database does not answer", "데이터베이스가 응답하지 않습니다"),
-    ("GIVEN_AWAY", "Another server sends it now", "다른 서버가 보냅니다"),
-    (
-        "REASSIGNED|MAY_BE_SENT",
-        "A server that was lost may have sent it",
-        "고장 난 서버에서 이미 보냈을 수 있습니다",
-    ),
-    ("UNDELIVERED", "It did not arrive", "도착하지 않았습니다"),
-    ("REPORT", "The vendor has reported it", "업체의 결과 보고가 왔습니다"),
-];
-
-/// What stands somewhere in a reason without a code: most come from vendors and connections.
-const WORDS: &[Row] = &[
-    // The connection.
-    ("name look-up", "There was no connection", "연결되지 않았습니다"),
-    ("no answer within", "The vendor never answered", "발송 업체의 응답이 없었습니다"),
-    ("before an answer|connection lost", "The connection broke off", "응답 전에 연결이 끊겼습니다"),
-    ("answer cut", "The connection broke off", "응답 중에 연결이 끊겼습니다"),
-    ("TLS|certificate", "There was no secure connection", "보안 연결을 하지 못했습니다"),
-    ("connection to|connection refused|connection closed", "There was no connection", "연결되지 않았습니다"),
-    ("could not begin in time", "There was no time left for it", "정해진 시간 안에 시작하지 못했습니다"),
-    (
-        "HTTP client failed",
-        "Onceward failed while it was being sent",
-        "발송하는 동안 프로그램 오류가 났습니다",
-    ),
-    // What became of it, by reports.
-    ("wrong number", "The number is wrong", "잘못된 번호입니다"),
-    ("spam", "It was blocked as spam", "스팸으로 차단되었습니다"),
-    ("opted out", "The customer wants no messages", "수신을 거부한 고객입니다"),
-    ("recipient blocks", "The customer blocks such messages", "알림톡을 차단한 고객입니다"),
-    ("blacklist", "The vendor has blocked the number", "업체에서 차단한 번호입니다"),
-    ("does not use", "The customer does not use KakaoTalk", "카카오톡을 쓰지 않는 고객입니다"),
-    ("sender number", "The sender’s number is not registered", "등록되지 않은 발신번호입니다"),
-    ("differs from the template", "The text differs from its template", "내용이 템플릿과 다릅니다"),
-    ("no such template", "The vendor does not know its template", "등록되지 않은 템플릿입니다"),
-    ("too long", "The text is too long", "내용이 너무 깁니다"),
-    ("allowed hours", "It came outside the allowed hours", "발송할 수 있는 시간이 아니었습니다"),
-    ("repeated sending", "The same was sent too often", "같은 메시지를 너무 자주 보냈습니다"),
-    ("wallet|charge failed|balance", "The account has no money left", "업체 계정의 잔액이 부족합니다"),
-    ("postpaid limit", "The account has reached its limit", "업체 계정의 한도에 도달했습니다"),
-    ("uncertain", "The vendor does not know yet", "업체도 아직 결과를 모릅니다"),
-    ("gateway", "The vendor’s answer was unclear", "발송 업체의 응답이 불명확했습니다"),
-    ("timeout", "The vendor does not know yet", "업체도 아직 결과를 모릅니다"),
-    ("delayed", "It is delayed", "전달이 늦어지고 있습니다"),
-    ("delivered", "It has arrived", "고객에게 도착했습니다"),
-    (": failed|system error", "The network could not deliver it", "통신망에서 전달하지 못했습니다"),
-    (
-        "bad format|format error|message not valid",
-        "The vendor cannot read it",
-        "업체가 읽을 수 없는 형식입니다",
-    ),
-    ("ask the vendor", "Only the vendor can say what happened", "업체에 문의해야 알 수 있습니다"),
-    // What vendors answer.
-    (
-        "too many connections of|too many requests|rate limit|status 429|status 503",
-        "The vendor was too busy",
-        "발송 업체가 혼잡했습니다",
-    ),
-    (
-        "login|the token|code 300|code 3010",
-        "The vendor refused the login",
-        "발송 업체 로그인이 거부되었습니다",
-    ),
-    ("no such uri", "The vendor’s address is wrong", "발송 업체의 주소가 잘못되었습니다"),
-    ("status 401|status 403", "The vendor denied access", "발송 업체가 접속을 허용하지 않았습니다"),
-    ("list as not_sent", "The vendor did not take it", "발송 업체가 받지 않았습니다"),
-    ("list as rejected", "The vendor refused it", "발송 업체가 거절했습니다"),
-    ("status |code |answer ", "The vendor’s answer was unclear", "발송 업체의 응답이 불명확했습니다"),
-    // What its program wrote.
-    ("recipient:", "The number cannot be right", "전화번호가 올바르지 않습니다"),
-    ("from:", "The sender’s number cannot be right", "발신번호가 올바르지 않습니다"),
-    (
-        "text message cannot carry",
-        "It has a letter that text messages cannot carry",
-        "문자로 보낼 수 없는 글자가 있습니다",
-    ),
-];
-
-/// Why an outbox cannot be read.
-const OUTBOXES: &[Row] = &[
-    ("locked", "Another program keeps its file locked", "다른 프로그램이 파일을 잠그고 있습니다"),
-    ("permission denied", "Onceward may not open its file", "파일을 열 권한이 없습니다"),
-    ("no such database", "Its file is missing", "파일이 없습니다"),
-    (
-        "forgotten",
-        "Its database may have forgotten messages",
-        "데이터베이스가 일부 메시지를 잃었을 수 있습니다",
-    ),
-    ("postgres", "Its database cannot be used", "데이터베이스를 사용할 수 없습니다"),
-    ("", "Its file cannot be used", "파일을 사용할 수 없습니다"),
-];
+use crate::reason::{Reason, ReasonCode, Settlement};
 
 impl Words {
-    /// A reason as a sentence without its full stop.
-    pub fn reason(&self, reason: Option<&str>) -> String {
-        let reason = reason.unwrap_or_default();
-        let note = reason.strip_prefix("HOLD: ").or_else(|| reason.strip_prefix("CANCEL: "));
-        if let Some(note) = note.filter(|note| *note != NO_NOTE) {
+    /// A stored reason as a sentence without its full stop.
+    pub fn reason(&self, stored: Option<&str>) -> String {
+        match stored {
+            None | Some("") => self.say("No reason was given", "기록된 사유가 없습니다").to_owned(),
+            Some(stored) => self.explain(Reason::parse(stored)),
+        }
+    }
+
+    /// The same for a parsed reason.
+    pub fn explain(&self, reason: Reason<'_>) -> String {
+        use ReasonCode::{InvalidJson, InvalidPayload, MissingField, Other};
+        if let Some(note) = reason.note() {
             return note.trim_end_matches('.').to_owned();
         }
-        if reason.is_empty() {
-            return self.say("No reason was given", "알려진 이유가 없습니다").to_owned();
+        // The author of the sending program needs these details to fix it.
+        if !self.ko && matches!(reason.code, InvalidJson | InvalidPayload | MissingField | Other) {
+            return words::sentence(reason.detail).trim_end_matches('.').to_owned();
         }
-        // What is left is about the payload: whoever wrote the program needs the words as they are.
-        let written = || match self.ko {
-            true => format!("서버가 남긴 이유: {}", words::reason(reason)),
-            false => words::sentence(words::reason(reason)).trim_end_matches('.').to_owned(),
-        };
-        meaning(reason).map_or_else(written, |(_, english, korean)| self.say(english, korean).to_owned())
+        let (english, korean) = translations(reason);
+        self.say(english, korean).to_owned()
     }
 
-    /// What a vendor reported. Some write their own words.
-    pub fn report(&self, text: &str) -> String {
-        meaning(text).map_or(text, |(_, english, korean)| self.say(english, korean)).to_owned()
-    }
-
-    /// Why nothing can be taken over from an outbox.
-    pub fn outbox(&self, reason: &str) -> &'static str {
-        has(OUTBOXES, reason).map_or("", |(_, english, korean)| self.say(english, korean))
+    /// What a code means, without any detail.
+    pub fn reason_code(&self, code: ReasonCode) -> &'static str {
+        let (english, korean) = translations(Reason { code, detail: "" });
+        self.say(english, korean)
     }
 }
 
-fn meaning(reason: &str) -> Option<&'static Row> {
-    // A report says more than that it came.
-    let reported = reason.strip_prefix("REPORT: ").and_then(meaning);
-    reported
-        .or_else(|| CODES.iter().find(|(codes, ..)| codes.split('|').any(|code| reason.starts_with(code))))
-        .or_else(|| has(WORDS, reason))
-}
-
-fn has(rows: &'static [Row], reason: &str) -> Option<&'static Row> {
-    rows.iter().find(|(marks, ..)| marks.split('|').any(|mark| reason.contains(mark)))
+/// English and Korean. There is no wildcard arm, so a new code does not compile until it is translated.
+#[rustfmt::skip]
+fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
+    use ReasonCode::*;
+    match reason.code {
+        Consent => ("The customer wants no messages", "수신을 거부한 고객입니다"),
+        OptOuts => ("The list of opt-outs could not be read", "수신 거부 목록을 읽지 못했습니다"),
+        Environment => ("This is a test system", "테스트 환경에서는 허용된 번호로만 발송합니다"),
+        Deadline => ("Its deadline has passed", "발송 기한이 지났습니다"),
+        Window => ("Advertising has its own hours", "광고는 정해진 시간에만 보냅니다"),
+        Clock => ("The server’s clock may be wrong", "서버 시각이 맞지 않을 수 있습니다"),
+        KindWaits => ("Others of its kind got no clear answer", "먼저 보낸 같은 종류의 메시지 결과가 확인되지 않았습니다"),
+        NoRoute => ("The settings have no destination for it", "이 종류의 메시지를 보낼 채널이 지정되지 않았습니다"),
+        NoDestination => ("Its destination is not in the settings", "설정에 없는 발송 채널입니다"),
+        OtherContent => ("The same key came before with another text", "같은 키로 내용이 다른 메시지가 이미 접수되었습니다"),
+        Damaged => ("Its program wrote something unreadable", "메시지에 읽을 수 없는 값이 들어 있습니다"),
+        TooLong => ("The text is too long", "내용이 너무 깁니다"),
+        InvalidRecipient => ("The number cannot be right", "전화번호가 올바르지 않습니다"),
+        InvalidSender => ("The sender’s number is wrong or not registered", "발신번호가 잘못되었거나 등록되지 않았습니다"),
+        InvalidCharacter => ("It has a letter that text messages cannot carry", "문자로 보낼 수 없는 글자가 있습니다"),
+        InvalidJson => ("Its program wrote it in an unreadable format", "요청 데이터의 형식이 잘못되어 읽을 수 없습니다"),
+        MissingField => ("Its program left out something that is required", "발송에 필요한 항목이 빠져 있습니다"),
+        InvalidPayload => ("It does not have the format that the vendor needs", "요청 내용이 발송 업체의 규격에 맞지 않습니다"),
+        Unreachable => ("There was no connection", "발송 업체에 연결하지 못했습니다"),
+        TlsFailed => ("There was no secure connection", "보안 연결에 실패했습니다"),
+        Misconfigured => ("The settings for the vendor are wrong", "발송 업체 연결 설정이 잘못되었습니다"),
+        TooLate => ("There was no time left for it", "정해진 시간 안에 발송을 시작하지 못했습니다"),
+        Timeout => ("The vendor never answered", "발송 업체의 응답이 없었습니다"),
+        ConnectionLost => ("The connection broke off", "응답을 다 받기 전에 연결이 끊겼습니다"),
+        UnclearResponse => ("The vendor’s answer was unclear", "발송 업체의 응답이 불명확했습니다"),
+        VendorBusy => ("The vendor was too busy", "발송 업체에 요청이 몰려 접수되지 않았습니다"),
+        AccessDenied => ("The vendor denied access", "발송 업체 인증에 실패했습니다"),
+        VendorRefused => ("The vendor did not take it", "발송 업체가 접수하지 않았습니다"),
+        VendorRejected => ("The vendor refused it", "발송 업체가 거절했습니다"),
+        AgentDied => ("Onceward stopped while it was being sent", "발송 도중에 프로그램이 멈췄습니다"),
+        Internal => ("Onceward had an internal error", "처리 중에 프로그램 오류가 발생했습니다"),
+        InDoubt => ("The vendor never confirmed it", "발송 업체의 접수 여부를 확인하지 못했습니다"),
+        ClaimFailed => ("The server could not write to its disk", "서버 디스크에 기록하지 못했습니다"),
+        Adopted => ("Another copy of this server may have sent it", "데이터를 복원하거나 옮기기 전에 이미 보냈을 수 있습니다"),
+        Reassigned => ("A server that was lost may have sent it", "장애가 난 서버에서 이미 보냈을 수 있습니다"),
+        MayBeSent => ("Another server may have sent it", "다른 서버에서 이미 보냈을 수 있습니다"),
+        GivenAway => ("Another server sends it now", "다른 서버로 넘어간 메시지입니다"),
+        Outbox => ("Its database does not answer", "데이터베이스가 응답하지 않습니다"),
+        Hold => ("Somebody put it on hold", "담당자가 확인 대기로 돌렸습니다"),
+        Cancel => ("Somebody decided never to send it", "담당자가 발송을 취소했습니다"),
+        Paused => ("Somebody stopped sending", "담당자가 발송을 중지했습니다"),
+        Lookup => ("The vendor was asked, and answered", "업체에 조회해 결과를 확인했습니다"),
+        NeverReceived => ("The vendor says that it never came", "조회 결과 업체에 접수된 내역이 없습니다"),
+        Delivered => ("It has arrived", "고객에게 도착했습니다"),
+        Undelivered => ("It did not arrive", "고객에게 전달되지 않았습니다"),
+        DeliveryUncertain => ("The vendor does not know yet", "업체에서도 아직 결과를 확인하지 못했습니다"),
+        UnknownReport => ("Only the vendor can say what happened", "자세한 결과는 업체에 문의해 주세요"),
+        Spam => ("It was blocked as spam", "스팸으로 차단되었습니다"),
+        RecipientBlocked => ("The customer blocks such messages", "고객이 수신을 차단했습니다"),
+        Blocklisted => ("The vendor has blocked the number", "업체에서 차단한 번호입니다"),
+        NoKakaotalk => ("The customer does not use KakaoTalk", "카카오톡을 쓰지 않는 고객입니다"),
+        TemplateMismatch => ("The text differs from its template", "내용이 템플릿과 다릅니다"),
+        UnknownTemplate => ("The vendor does not know its template", "등록되지 않은 템플릿입니다"),
+        OutsideHours => ("It came outside the allowed hours", "발송 가능한 시간이 아니었습니다"),
+        RepeatLimit => ("The same was sent too often", "같은 메시지를 너무 자주 보냈습니다"),
+        NoBalance => ("The account has no money left", "업체 계정의 잔액이 부족합니다"),
+        AccountLimit => ("The account has reached its limit", "업체 계정의 발송 한도를 모두 사용했습니다"),
+        SourceLocked => ("Another program keeps its file locked", "다른 프로그램이 파일을 사용 중입니다"),
+        SourceDenied => ("Onceward may not open its file", "파일을 열 권한이 없습니다"),
+        SourceMissing => ("Its file is missing", "파일을 찾을 수 없습니다"),
+        SourceUnusable => ("Its database cannot be used", "데이터베이스를 사용할 수 없습니다"),
+        SourceRemoved => ("It is no longer in the settings", "설정에서 삭제된 데이터베이스입니다"),
+        SourceStarting => ("Sending from its database starts shortly", "데이터베이스를 준비 중이며 곧 발송을 시작합니다"),
+        SourceReconciling => ("Its database may have forgotten messages", "데이터베이스에서 일부 메시지가 유실되었을 수 있습니다"),
+        AgentMissing => ("Another server has stopped responding", "함께 발송하던 서버가 응답하지 않습니다"),
+        InboxFailed => ("The server cannot store new messages", "서버에 새 메시지를 저장할 수 없습니다"),
+        Other => ("Ask whoever looks after the server for details", "자세한 사유는 서버 담당자에게 문의해 주세요"),
+        Settle => match reason.settlement() {
+            Some(Settlement::Sent) => ("Somebody asked the vendor: it went out", "업체에 확인한 결과 발송되었습니다"),
+            Some(Settlement::Failed) => ("Somebody asked the vendor: it did not arrive", "업체에 확인한 결과 전달되지 않았습니다"),
+            Some(Settlement::NotSent) => ("Somebody asked the vendor: it never came", "업체에 확인한 결과 접수된 내역이 없습니다"),
+            None => ("Somebody asked the vendor", "담당자가 업체에 결과를 확인했습니다"),
+        },
+        Report => match Reason::parse(reason.detail) {
+            Reason { code: Other | Report, .. } => ("The vendor has reported it", "업체에서 발송 결과를 알려 왔습니다"),
+            reported => translations(reported),
+        },
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
-
     use super::*;
-
-    /// Source files, without their tests.
-    fn sources(folder: &Path, all: &mut Vec<String>) {
-        for file in std::fs::read_dir(folder).expect("a folder") {
-            let path = file.expect("read").path();
-            match path.extension() {
-                None => sources(&path, all),
-                Some(kind) if kind == "rs" && !path.ends_with("tests.rs") => {
-                    let text = std::fs::read_to_string(&path).expect("text");
-                    all.push(text.split("#[cfg(test)]").next().unwrap_or_default().to_owned());
-                }
-                Some(_) => {}
-            }
-        }
-    }
-
-    /// `CODE: some words` at the beginning of a text.
-    fn codes(source: &str) -> impl Iterator<Item = &str> {
-        source.split(['"', '\'']).filter(|text| {
-            let code = text.split(": ").next().unwrap_or_default();
-            code.len() > 3
-                && code.len() < text.len()
-                && code.bytes().all(|c| c.is_ascii_uppercase() || c == b'_')
-        })
-    }
+    use crate::reason::legacy;
 
     #[test]
-    fn every_reason_of_the_agent_and_every_report_has_its_words() {
-        let mut all = Vec::new();
-        sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"), &mut all);
-        let reasons: Vec<&str> = all.iter().flat_map(|source| codes(source)).collect();
-        assert!(reasons.len() > 15, "{reasons:?}");
-        for reason in reasons {
-            let is_known = |(codes, ..): &Row| codes.split('|').any(|code| reason.starts_with(code));
-            assert!(CODES.iter().any(is_known), "add {reason:?} to CODES");
+    fn korean_has_no_english_except_for_notes() {
+        let words = Words { ko: true, zone: jiff::tz::TimeZone::UTC, now_ms: 0 };
+        let coded = ReasonCode::ALL.iter().map(|code| code.with(legacy::NO_NOTE));
+        let others = [legacy::FETCHED, "ntalk is empty", "FUTURE_CODE: detail", "REPORT: anything", ""];
+        for stored in coded.chain(others.map(str::to_owned)) {
+            let shown = words.reason(Some(&stored));
+            assert!(
+                !shown.is_empty() && !shown.contains(|c: char| c.is_ascii_alphabetic()),
+                "{stored}: {shown}"
+            );
         }
-        let table = include_str!("../../vendor/bizppurio/report_codes.rs").lines();
-        let rows = table.filter(|line| line.starts_with("    row("));
-        let reports: Vec<&str> = rows.filter_map(|row| row.split('"').nth(1)).collect();
-        assert!(reports.len() > 40, "{reports:?}");
-        for text in reports {
-            assert!(has(WORDS, text).is_some(), "add {text:?} to WORDS");
+        assert_eq!(words.reason(Some("HOLD: wrong price")), "wrong price");
+        for stored in ["REPORT: SMS: blocked as spam", "REPORT: SPAM: any wording"] {
+            assert_eq!(words.reason(Some(stored)), words.reason_code(ReasonCode::Spam));
         }
     }
 }

@@ -5,13 +5,13 @@ use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
 use super::Visit;
-use super::act::ASKED;
 use super::words::{full_stop, say};
 use crate::inbox::{Attempt, AuditEntry};
 use crate::lifecycle::Status;
 use crate::operator::messages::show::Story;
 use crate::operator::{Refusal, Request, Show};
 use crate::outbox::OWN;
+use crate::reason::{self, Reason, ReasonCode, legacy};
 
 /// When, an icon, what happened, and details.
 type Step<'a> = (i64, &'a str, String, Vec<String>);
@@ -58,8 +58,10 @@ impl Visit<'_> {
         let mut arrived = false;
         for report in &story.reports {
             let text = report.text.as_deref().unwrap_or_default();
-            let code = report.code.as_ref().map(|code| format!("code {code}: {text}"));
-            let details = [words.report(text)].into_iter().chain(code).collect();
+            let code =
+                report.code.as_ref().map(|code| say!(words, "code {code}: {text}", "업체 코드 {code}"));
+            let meaning = report.reason_code.map(|code| words.explain(Reason { code, detail: text }));
+            let details = meaning.into_iter().chain(code).collect();
             steps.push(match report.delivery.as_deref() {
                 // Some vendors say so twice.
                 Some("DELIVERED") if std::mem::replace(&mut arrived, true) => continue,
@@ -115,13 +117,17 @@ impl Visit<'_> {
             "ACCEPTED" => ("check", say!(words, "The vendor took it", "업체가 접수함"), None),
             "REJECTED" => ("cross", say!(words, "The vendor refused it", "업체가 거절함"), why()),
             "NOT_SENT" => ("again", say!(words, "It was not sent", "발송되지 않음"), why()),
-            _ if reason.is_some_and(|why| why.contains("no answer within")) => {
+            _ if attempt.reason_code == Some(ReasonCode::Timeout) => {
                 ("unknown", say!(words, "No answer for {waited}", "{waited} 동안 응답 없음"), unsure())
             }
             _ => ("unknown", say!(words, "No clear answer", "응답이 불명확함"), unsure()),
         };
         // Whoever asks the vendor needs its own words.
-        let answer = reason.filter(|_| attempt.http_status.is_some()).map(str::to_owned);
+        let answer = reason.zip(attempt.http_status).map(|(reason, status)| match &attempt.code {
+            _ if !words.ko => reason::detail(reason).to_owned(),
+            Some(code) if *code != status.to_string() => format!("업체 코드 {code} (HTTP {status})"),
+            _ => format!("HTTP {status}"),
+        });
         [
             (attempt.started_at_ms, "arrow", say!(words, "Passed to {to}", "{to}로 전달"), Vec::new()),
             (attempt.started_at_ms + took_ms, icon, text, detail.into_iter().chain(answer).collect()),
@@ -145,9 +151,13 @@ impl Visit<'_> {
             "SHOW" => say!(words, "looked at number and text", "번호와 내용 확인"),
             other => other.to_owned(),
         };
+        // The agent itself records lookups, with an English note.
+        if words.ko && action.did == "LOOKUP" {
+            return (action.at_ms, "person", format!("업체 자동 조회 결과: {answer}"), Vec::new());
+        }
         let who = &action.who;
         let note = action.note.as_deref().map(|note| match note {
-            ASKED => words.say(ASKED, "업체에 직접 확인").to_owned(),
+            legacy::ASKED => words.say("asked the vendor", "업체에 직접 확인").to_owned(),
             note => note.to_owned(),
         });
         (action.at_ms, "person", say!(words, "{who} {did}", "{who}: {did}"), note.into_iter().collect())

@@ -1,5 +1,6 @@
 //! How the page says things, in English and Korean: times and states.
 
+use jiff::Unit;
 use jiff::tz::TimeZone;
 use minijinja::value::Object;
 
@@ -10,6 +11,7 @@ use crate::operator::health::status::Overview;
 use crate::operator::messages::queue::Summary;
 use crate::operator::text::words;
 use crate::operator::{Kind, Refusal};
+use crate::reason::ReasonCode;
 
 /// One of two texts, with values in them. Both languages stand side by side, as in the templates.
 macro_rules! say {
@@ -74,24 +76,20 @@ impl Words {
 
     /// `34 min`.
     pub fn span(&self, ms: i64) -> String {
-        let units = [(" s", "초"), (" min", "분"), (" h", "시간"), (" days", "일")];
-        units.iter().fold(words::span(ms), |span, (unit, korean)| match span.strip_suffix(unit) {
-            Some(number) if self.ko => format!("{number}{korean}"),
-            _ => span,
-        })
+        if self.ko { self.long_span(ms) } else { words::span(ms) }
     }
 
     /// `34 minutes`.
     pub fn long_span(&self, ms: i64) -> String {
-        let span = self.span(ms);
-        let Some((number, unit)) = span.split_once(' ').filter(|_| !self.ko) else { return span };
+        let (count, unit) = words::span_parts(ms);
         let unit = match unit {
-            "s" => "second",
-            "min" => "minute",
-            "h" => "hour",
-            _ => "day",
+            Unit::Second => self.say("second", "초"),
+            Unit::Minute => self.say("minute", "분"),
+            Unit::Hour => self.say("hour", "시간"),
+            _ => self.say("day", "일"),
         };
-        format!("{number} {unit}{}", if number == "1" { "" } else { "s" })
+        let plural = if count == 1 { "" } else { "s" };
+        say!(self, "{count} {unit}{plural}", "{count}{unit}")
     }
 
     /// The agent's zone: `Times in Seoul`.
@@ -105,7 +103,7 @@ impl Words {
     pub fn refusal(&self, refusal: &Refusal) -> String {
         match refusal.kind {
             _ if !self.ko => words::sentence(refusal.text.trim_end_matches('.')),
-            Kind::Usage | Kind::NotPermitted => refusal.text.clone(),
+            Kind::Usage | Kind::NotPermitted if !refusal.text.is_ascii() => refusal.text.clone(),
             Kind::NotFound => "찾는 메시지나 페이지가 없습니다.".into(),
             Kind::Conflict | Kind::No => {
                 "지금 상태에서는 할 수 없습니다. 메시지를 다시 확인해 주세요.".into()
@@ -125,7 +123,8 @@ impl Words {
             }
             (true, "disk") => "서버의 디스크가 가득 찼습니다.".into(),
             (true, "database") => "서버의 데이터베이스에 쓸 수 없습니다.".into(),
-            _ => words::sentence(why),
+            (true, _) => "발송 프로그램이 동작하지 않습니다.".into(),
+            (false, _) => words::sentence(why),
         }
     }
 
@@ -158,8 +157,10 @@ impl Words {
     /// A destination's icon and state: `No connection since 16:08, next try 16:43`, `Stopped since 16:08: wrong price`.
     pub fn destination(&self, one: &DestinationStatus) -> (&'static str, String) {
         let reason = one.reason.as_deref().unwrap_or_default();
-        let is_unclear =
-            ["no answer", "answer ", "before an answer", "status 5"].iter().any(|mark| reason.contains(mark));
+        let is_unclear = matches!(
+            one.reason_code,
+            Some(ReasonCode::Timeout | ReasonCode::ConnectionLost | ReasonCode::UnclearResponse)
+        );
         let (icon, state) = match one.state.as_str() {
             "PAUSED" => ("stopped", self.say("Stopped", "발송 중지")),
             "WAITING" => ("clock", self.say("Asked to slow down", "속도 조절 중")),

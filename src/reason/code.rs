@@ -1,0 +1,199 @@
+//! The list of reason codes. Their spelling is stored, matched in SQL and published as `reason_code`, so it never changes.
+
+use std::fmt::Display;
+
+use serde::{Deserialize, Serialize};
+
+macro_rules! codes {
+    ($($(#[$attribute:meta])* $name:ident = $stored:literal,)*) => {
+        /// The cause of a state. Only a message's status says whether it was sent.
+        #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+        #[non_exhaustive]
+        pub enum ReasonCode {
+            $($(#[$attribute])* #[serde(rename = $stored)] $name,)*
+        }
+
+        impl ReasonCode {
+            #[cfg(test)]
+            pub(crate) const ALL: &[Self] = &[$(Self::$name),*];
+
+            /// The spelling in databases and JSON.
+            pub fn as_str(self) -> &'static str {
+                match self {
+                    $(Self::$name => $stored,)*
+                }
+            }
+
+            pub(super) fn from_prefix(prefix: &str) -> Option<Self> {
+                match prefix {
+                    $($stored => Some(Self::$name),)*
+                    _ => None,
+                }
+            }
+        }
+    };
+}
+
+impl ReasonCode {
+    /// Formats a reason for storage. The detail can reach logs and alerts: keep phone numbers and message texts out of it.
+    pub(crate) fn with(self, detail: impl Display) -> String {
+        format!("{}: {detail}", self.as_str())
+    }
+}
+
+codes! {
+    // Rules and routing
+    /// The recipient has opted out.
+    Consent = "CONSENT",
+    /// The opt-out list could not be read.
+    OptOuts = "OPT_OUTS",
+    /// This is a test system, and the recipient is not in `allowed_recipients`.
+    Environment = "ENVIRONMENT",
+    /// `expires_at_ms` has passed.
+    Deadline = "DEADLINE",
+    /// Advertising is outside its sending hours.
+    Window = "WINDOW",
+    /// The server's clock is not trusted.
+    Clock = "CLOCK",
+    /// Recent messages of the same kind had unknown outcomes.
+    KindWaits = "KIND_WAITS",
+    /// No route matches the message's kind.
+    NoRoute = "NO_ROUTE",
+    /// The destination is not in the settings.
+    NoDestination = "NO_DESTINATION",
+
+    // Validation
+    /// The key was already used with different content.
+    OtherContent = "OTHER_CONTENT",
+    /// A column has an unreadable value.
+    Damaged = "DAMAGED",
+    /// A text or field exceeds the vendor's limit.
+    TooLong = "TOO_LONG",
+    /// The recipient's number is invalid.
+    InvalidRecipient = "INVALID_RECIPIENT",
+    /// The sender's number is invalid or not registered.
+    InvalidSender = "INVALID_SENDER",
+    /// The text has a character that the channel cannot encode.
+    InvalidCharacter = "INVALID_CHARACTER",
+    /// The payload is not JSON.
+    InvalidJson = "INVALID_JSON",
+    /// The payload lacks a required field.
+    MissingField = "MISSING_FIELD",
+    /// The payload does not fit the vendor's format or the body template.
+    InvalidPayload = "INVALID_PAYLOAD",
+
+    // Requests to the vendor
+    /// Name resolution or the connection failed.
+    Unreachable = "UNREACHABLE",
+    /// The TLS handshake or certificate verification failed.
+    TlsFailed = "TLS_FAILED",
+    /// The destination's URL or a header is wrong.
+    Misconfigured = "MISCONFIGURED",
+    /// The request could not start in time.
+    TooLate = "TOO_LATE",
+    /// The vendor did not respond in time.
+    Timeout = "TIMEOUT",
+    /// The response was missing or incomplete.
+    ConnectionLost = "CONNECTION_LOST",
+    /// The response proves neither acceptance nor refusal.
+    UnclearResponse = "UNCLEAR_RESPONSE",
+    /// The vendor is rate limiting or overloaded.
+    VendorBusy = "VENDOR_BUSY",
+    /// The vendor refused the credentials, the account or the server's address.
+    AccessDenied = "ACCESS_DENIED",
+    /// The vendor did not take the request, but a retry may succeed.
+    VendorRefused = "VENDOR_REFUSED",
+    /// The vendor rejected the message permanently.
+    VendorRejected = "VENDOR_REJECTED",
+
+    // Crashes and other agents
+    /// The agent stopped while the request was in flight.
+    AgentDied = "AGENT_DIED",
+    /// A bug in Onceward interrupted the work.
+    Internal = "INTERNAL",
+    /// Retries with an idempotency key ended without a confirmation.
+    InDoubt = "IN_DOUBT",
+    /// The commit before the request failed.
+    ClaimFailed = "CLAIM_FAILED",
+    /// The data was restored or copied, so the message may have been sent.
+    Adopted = "ADOPTED",
+    /// A lost agent owned the message and may have sent it.
+    Reassigned = "REASSIGNED",
+    /// The shared outbox cannot rule out that another agent sent the message.
+    MayBeSent = "MAY_BE_SENT",
+    /// Another agent owns the message now.
+    GivenAway = "GIVEN_AWAY",
+    /// The message waits until its shared outbox responds.
+    Outbox = "OUTBOX",
+
+    // Operator actions
+    /// An operator put the message on hold.
+    Hold = "HOLD",
+    /// An operator cancelled the message.
+    Cancel = "CANCEL",
+    /// An operator settled an unknown outcome.
+    Settle = "SETTLE",
+    /// An operator paused the destination.
+    Paused = "PAUSED",
+
+    // Lookups and delivery reports
+    /// A lookup at the vendor settled the outcome.
+    Lookup = "LOOKUP",
+    /// A lookup showed that the vendor never received the message.
+    NeverReceived = "NEVER_RECEIVED",
+    /// A delivery report settled the outcome.
+    Report = "REPORT",
+    /// The message was delivered.
+    Delivered = "DELIVERED",
+    /// The message was not delivered.
+    Undelivered = "UNDELIVERED",
+    /// Delivery is delayed, or the vendor has no result yet.
+    DeliveryUncertain = "DELIVERY_UNCERTAIN",
+    /// The report is unreadable or has an unknown code.
+    UnknownReport = "UNKNOWN_REPORT",
+    /// The message was blocked as spam.
+    Spam = "SPAM",
+    /// The recipient blocks such messages.
+    RecipientBlocked = "RECIPIENT_BLOCKED",
+    /// The vendor blocks the recipient's number.
+    Blocklisted = "BLOCKLISTED",
+    /// The recipient does not use KakaoTalk.
+    NoKakaotalk = "NO_KAKAOTALK",
+    /// The text differs from the registered template.
+    TemplateMismatch = "TEMPLATE_MISMATCH",
+    /// The template is not registered with the vendor.
+    UnknownTemplate = "UNKNOWN_TEMPLATE",
+    /// The vendor does not deliver at that time of day.
+    OutsideHours = "OUTSIDE_HOURS",
+    /// The same message was sent too often.
+    RepeatLimit = "REPEAT_LIMIT",
+    /// The vendor account has insufficient funds.
+    NoBalance = "NO_BALANCE",
+    /// The vendor account has reached its limit.
+    AccountLimit = "ACCOUNT_LIMIT",
+
+    // Sources
+    /// Another process holds the database's lock.
+    SourceLocked = "SOURCE_LOCKED",
+    /// The agent has no permission to open the file.
+    SourceDenied = "SOURCE_DENIED",
+    /// The file does not exist.
+    SourceMissing = "SOURCE_MISSING",
+    /// The database is unreachable, damaged, or belongs to another agent.
+    SourceUnusable = "SOURCE_UNUSABLE",
+    /// The source is no longer in the settings.
+    SourceRemoved = "SOURCE_REMOVED",
+    /// The shared outbox was just set up or has failed over.
+    SourceStarting = "SOURCE_STARTING",
+    /// The shared outbox may have lost commits, and waits for every agent to reconcile.
+    SourceReconciling = "SOURCE_RECONCILING",
+    /// An agent that owns messages has not been seen for over a minute.
+    AgentMissing = "AGENT_MISSING",
+    /// The relay cannot read or write `inbox.db`.
+    InboxFailed = "INBOX_FAILED",
+
+    // Anything else
+    /// The reason has no code that this release knows.
+    #[serde(other)]
+    Other = "OTHER",
+}

@@ -1,0 +1,97 @@
+//! Why a message, a destination or a source is in its state. A reason is stored as `CODE: detail`: the code is for programs, and
+//! the detail is for people and may be reworded at any time.
+
+mod code;
+pub(crate) mod legacy;
+#[cfg(test)]
+mod tests;
+
+pub use self::code::ReasonCode;
+
+/// Maximum length of a detail in an alert, in characters.
+const ALERT_DETAIL_MAX: usize = 80;
+
+/// A parsed reason.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Reason<'a> {
+    pub(crate) code: ReasonCode,
+    /// The text after the code. For [`ReasonCode::Report`], this is the report's own reason.
+    pub(crate) detail: &'a str,
+}
+
+/// The outcome that an operator recorded with `settle`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Settlement {
+    Sent,
+    Failed,
+    NotSent,
+}
+
+impl<'a> Reason<'a> {
+    /// Parses the reason of a message, an attempt, a report or a destination, whichever release stored it.
+    pub(crate) fn parse(stored: &'a str) -> Self {
+        Self::parse_or(stored, legacy::classify)
+    }
+
+    /// Parses the reason of a source. Those of 0.1.0 can start with any path, so they are classified separately.
+    pub(crate) fn parse_source(stored: &'a str) -> Self {
+        Self::parse_or(stored, legacy::classify_source)
+    }
+
+    fn parse_or(stored: &'a str, classify: fn(&str) -> ReasonCode) -> Self {
+        let (prefix, detail) = stored.split_once(':').unwrap_or((stored, stored));
+        match ReasonCode::from_prefix(prefix) {
+            Some(code) => Self { code, detail: detail.strip_prefix(' ').unwrap_or(detail) },
+            None => Self { code: classify(stored), detail: stored },
+        }
+    }
+
+    pub(crate) fn into_parts(self) -> (ReasonCode, String) {
+        (self.code, self.detail.to_owned())
+    }
+
+    /// The note that an operator wrote when holding or cancelling a message.
+    pub(crate) fn note(self) -> Option<&'a str> {
+        let is_generated = self.detail == legacy::NO_NOTE || self == Self::parse(legacy::FETCHED);
+        (matches!(self.code, ReasonCode::Hold | ReasonCode::Cancel) && !is_generated).then_some(self.detail)
+    }
+
+    pub(crate) fn settlement(self) -> Option<Settlement> {
+        let (marker, _note) = self.detail.split_once(" (").unwrap_or((self.detail, ""));
+        match (self.code, marker) {
+            (ReasonCode::Settle, legacy::SETTLED_SENT) => Some(Settlement::Sent),
+            (ReasonCode::Settle, legacy::SETTLED_FAILED) => Some(Settlement::Failed),
+            (ReasonCode::Settle, legacy::SETTLED_NOT_SENT) => Some(Settlement::NotSent),
+            _ => None,
+        }
+    }
+
+    /// Names the cause in an alert. For a failed request, that is the detail up to its first colon, such as `status 500`.
+    /// Other details can quote notes or values from the application, so only their code is used.
+    pub(crate) fn alert_label(self) -> String {
+        use ReasonCode::*;
+        match self.code {
+            Unreachable | TlsFailed | Misconfigured | Timeout | ConnectionLost | UnclearResponse
+            | VendorBusy | AccessDenied | VendorRefused | VendorRejected | Other => {
+                self.detail.chars().take_while(|c| *c != ':').take(ALERT_DETAIL_MAX).collect()
+            }
+            code => code.as_str().to_owned(),
+        }
+    }
+}
+
+/// The code in a `reason` column, unless the column is NULL.
+pub(crate) fn code(stored: Option<&str>) -> Option<ReasonCode> {
+    stored.map(|stored| Reason::parse(stored).code)
+}
+
+/// A stored reason without its code, for use in a sentence. Codes of later releases and of custom adapters are removed, too.
+pub(crate) fn detail(stored: &str) -> &str {
+    let is_code = |prefix: &str| prefix.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
+    let reason = Reason::parse(stored);
+    match (reason.code, stored.split_once(": ")) {
+        (ReasonCode::Report, _) => Reason::parse(reason.detail).detail,
+        (ReasonCode::Other, Some((prefix, detail))) if is_code(prefix) => detail,
+        _ => reason.detail,
+    }
+}
