@@ -54,7 +54,7 @@ impl DeliveryError {
         let code = SLACK_ERRORS.iter().find(|code| code.as_bytes() == response.body.trim_ascii());
         let code = code.map(|code| format!(" ({code})")).unwrap_or_default();
         Self {
-            reason: format!("it answers with status {status}{code}"),
+            reason: format!("the webhook returned status {status}{code}"),
             is_permanent: is_permanent(status),
             retry_after: pace::pause(response),
         }
@@ -120,7 +120,8 @@ impl Hook {
             return Ok(());
         }
         let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
-        let text = format!("Onceward on {host}:\n{}\nRun `onceward status` there.\n", lines.join("\n"));
+        let text =
+            format!("Onceward on {host}:\n{}\nRun `onceward status` on that host.\n", lines.join("\n"));
         match self {
             Self::Log => Ok(()),
             Self::Webhook(client, url) => post(client, url.reveal(), &text),
@@ -134,7 +135,7 @@ impl Hook {
 fn post(client: &Client, url: &str, text: &str) -> Result<(), DeliveryError> {
     if url.is_empty() {
         return Err(DeliveryError::transient(
-            "its address is a secret, which only the running agent has read. Start the agent",
+            "the webhook's URL is a secret that only a running agent can read. Start the agent",
         ));
     }
     // The only characters that Slack takes for its own.
@@ -164,7 +165,7 @@ fn run(words: &[String], longest: Duration, text: &str, stop: &Receiver<()>) -> 
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .spawn()
-        .map_err(|error| format!("{} cannot be started: {error}", words[0]))?;
+        .map_err(|error| format!("cannot start {}: {error}", words[0]))?;
     if let Some(mut stdin) = child.stdin.take() {
         let _ = stdin.write_all(text.as_bytes()); // it may not care to read
     }
@@ -172,13 +173,13 @@ fn run(words: &[String], longest: Duration, text: &str, stop: &Receiver<()>) -> 
     loop {
         match child.try_wait() {
             Ok(Some(status)) if status.success() => return Ok(()),
-            Ok(Some(status)) => return Err(format!("{} ended with {status}", words[0])),
+            Ok(Some(status)) => return Err(format!("{} failed with {status}", words[0])),
             Ok(None) => {}
             Err(error) => return Err(error.to_string()),
         }
         if clock::mono() >= end {
             kill(&mut child);
-            return Err(format!("{} did not end, and was killed", words[0]));
+            return Err(format!("{} did not exit in time and was killed", words[0]));
         }
         if stop.recv_timeout(LOOK_EVERY) != Err(RecvTimeoutError::Timeout) {
             end = end.min(clock::mono() + AT_STOP);

@@ -97,7 +97,7 @@ impl Memory {
                     news.push(News { line: format!("{what}: {}", one.why), what, lasts: true });
                 }
                 None if for_so_long >= SURELY_OVER => {
-                    news.push(News { line: format!("Over: {what}"), what, lasts: false });
+                    news.push(News { line: format!("Resolved: {what}"), what, lasts: false });
                 }
                 _ => {}
             }
@@ -148,7 +148,7 @@ mod tests {
             (950, 0, false, true, &[]),
             (980, 0, true, true, &[]), // it comes and goes
             (990, 0, false, true, &[]),
-            (1_050, 0, false, true, &["Over: gateway is closed"]),
+            (1_050, 0, false, true, &["Resolved: gateway is closed"]),
             (1_060, 0, true, true, &[]),
             (1_100, 0, true, true, &[]), // it was told 160 s ago
             (1_840, 1, true, true, &["ERROR: 1 message", "gateway is closed: no connection"]),

@@ -173,7 +173,7 @@ impl Teller {
         let mut wrong = self.wrong.clone();
         wrong.extend(self.dispatcher.trouble().map(|why| Lasting {
             what: "inbox.db cannot be written".into(),
-            why: format!("{why}. Nothing is sent until it can"),
+            why: format!("{why}. Sending is suspended until writes succeed"),
             after: LOOK_EVERY,
         }));
         let failures = self.dispatcher.health.failures().into_iter();
@@ -218,9 +218,9 @@ impl Teller {
             "Rejected alerts are in the log. Fix the webhook, then restart the agent"
         } else {
             if self.pause.is_zero() || self.was_rejected {
-                log::warn!("[alert] {name}: {reason}. It is tried again");
+                log::warn!("[alert] {name}: {reason}. Delivery will be retried");
             }
-            "Delivery is retried"
+            "Delivery will be retried"
         };
         self.memory.failure = Some(format!("{reason}. {next_step}"));
         self.was_rejected = error.is_permanent;
@@ -258,7 +258,7 @@ fn in_words(settings: &Settings, trouble: &NewTrouble) -> String {
 pub fn try_hooks(settings: &Settings, mut found: impl FnMut(&str, Result<(), String>)) -> Result<(), String> {
     let (_stop, stopped) = bounded(0);
     for hook in Hook::all(settings)? {
-        let result = hook.tell(&["This is a test alert. Nothing is wrong"], &stopped);
+        let result = hook.tell(&["This is a test alert. No action is needed"], &stopped);
         found(hook.name(), result.map_err(|error| error.reason));
     }
     Ok(())

@@ -31,11 +31,15 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
     if let Some(free) = disk::free_bytes(&settings.agent.state_dir)
         && free < settings.alert.disk_free
     {
-        let why = format!("{} MiB are left at {}", free >> 20, settings.agent.state_dir.display());
+        let why = format!("{} MiB free in {}", free >> 20, settings.agent.state_dir.display());
         add("The disk is nearly full".into(), why, AT_ONCE);
     }
     if !now.trusted {
-        add("The clock may be wrong".into(), "messages that depend on the time of day wait".into(), CLOCK);
+        add(
+            "The clock may be wrong".into(),
+            "messages that depend on the time stay queued. Check time synchronisation".into(),
+            CLOCK,
+        );
     }
     for source in inbox::sources(inbox)? {
         let name = source.name;
@@ -52,9 +56,14 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
         if let Some(known) = destinations.iter().find(|known| known.name == *name) {
             let reason = Reason::parse(known.reason.as_deref().unwrap_or_default());
             if known.state == "CLOSED" {
-                add(format!("{name} is closed"), format!("{}. Its messages wait", reason.detail), A_WHILE);
+                add(
+                    format!("{name} is closed"),
+                    format!("{}. Its messages stay queued", reason.detail),
+                    A_WHILE,
+                );
             } else if reason.code == ReasonCode::KindWaits {
-                let why = "their requests got no clear answer, while others succeeded. See `onceward status`";
+                let why =
+                    "their requests had unknown outcomes, while others succeeded. See `onceward status`";
                 add(format!("Some kinds of messages for {name} wait"), why.into(), AT_ONCE);
             }
             if let Some(reason) = &known.reports {
@@ -68,7 +77,7 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
         let due_ms = inbox::next_due_ms(inbox, &DestinationName::new(name))?;
         let late_ms = due_ms.map_or(0, |due_ms| now.ms.saturating_sub(due_ms));
         if now.trusted && late_ms > clock::ms(settings.alert.backlog_age) {
-            let why = format!("the oldest has waited for {} min", late_ms / 60_000);
+            let why = format!("the oldest has been due for {} min", late_ms / 60_000);
             add(format!("Messages for {name} are late"), why, AT_ONCE);
         }
     }

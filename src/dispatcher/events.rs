@@ -163,7 +163,9 @@ impl<F: FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send, T: Send> Write for Work<
     fn answer(self: Box<Self>, failed: Option<&str>) {
         let answer = match (failed, self.done) {
             (None, Some(done)) => done.map_err(WriteError::Refused),
-            (reason, _) => Err(WriteError::NotNow(reason.unwrap_or("it was not written").to_owned())),
+            (reason, _) => {
+                Err(WriteError::NotNow(reason.unwrap_or("the change was not committed").to_owned()))
+            }
         };
         let _ = self.reply.send(answer);
     }

@@ -118,8 +118,8 @@ impl Dispatcher {
             .map_err(|error| DbError::new(inbox.path(), error))?;
         if lost > 0 {
             log::warn!(
-                "{lost} messages were being sent when the agent ended. Nobody knows whether they arrived, and they are not \
-                 sent again: see `onceward queue --trouble`"
+                "{lost} messages were in flight when the agent stopped. Their outcome is unknown, so they will not be \
+                 retried. See `onceward queue --trouble`"
             );
         }
         let (events, receiver) = unbounded();
@@ -297,7 +297,7 @@ impl Dispatcher {
     fn committed(&mut self, plan: Plan, arrived: Vec<Event>, mono: Instant) {
         if self.trouble.take().is_some_and(|trouble| trouble.why.is_some()) {
             self.handle.set_trouble(None);
-            log::info!("{}: can be written again", self.inbox.path().display());
+            log::info!("{}: writable again", self.inbox.path().display());
         }
         self.destinations = plan.destinations;
         self.shown = plan.shown;

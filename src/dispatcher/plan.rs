@@ -185,7 +185,7 @@ impl Planner<'_> {
         let id = waiting.id;
         if lease_end.is_some_and(|until| until <= self.mono) {
             let reason =
-                ReasonCode::Outbox.with(format_args!("the outbox of {} does not answer", waiting.source));
+                ReasonCode::Outbox.with(format_args!("the outbox of {} is not responding", waiting.source));
             return self.turn.postpone(id, self.now.ms + NOT_OURS_MS, &reason).map(|()| None);
         }
         let window_end = match self.retry_window(id, destination)?.transpose() {
@@ -266,7 +266,7 @@ impl Planner<'_> {
     fn judge(&self, message: &Message, destination: &Destination, is_timed_by_arrival: bool) -> Verdict {
         if let Some(wait) = destination.kind_waits(&message.kind, self.mono) {
             let reason = ReasonCode::KindWaits
-                .with(format_args!("the last messages of kind {} had no clear outcome", message.kind));
+                .with(format_args!("recent messages of kind {} had unknown outcomes", message.kind));
             return Verdict::Wait { until_ms: self.now.ms + clock::ms(wait), reason };
         }
         match self.opt_outs.judge(message) {
@@ -300,7 +300,7 @@ fn shown(destination: &Destination, mono: Instant, now_ms: i64) -> DestinationSt
         State::Open => {
             let kinds: Vec<&str> = destination.closed_kinds().collect();
             let reason = ReasonCode::KindWaits
-                .with(format_args!("no clear outcome for messages of kind {}", kinds.join(", ")));
+                .with(format_args!("unknown outcomes for messages of kind {}", kinds.join(", ")));
             ("OPEN", (!kinds.is_empty()).then_some(reason), None)
         }
         State::Waiting(reason, until) => ("WAITING", Some(reason.to_owned()), at_ms(until)),

@@ -47,7 +47,7 @@ impl Dispatcher {
     ) {
         let known = self.trouble.take().unwrap_or_else(|| Trouble::new(mono));
         if known.why.is_none() {
-            log::error!("{why}. Nothing is sent until it can be written");
+            log::error!("{why}. Sending is suspended until writes succeed");
         }
         let pause = (known.pause * 2).clamp(RETRY.0, RETRY.1);
         let uncertain = uncertain.or(known.uncertain);

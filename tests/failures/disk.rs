@@ -129,7 +129,7 @@ fn f18_a_full_disk_stops_everything_until_there_is_room() {
     let refused = (0..100).find_map(|_| outbox.execute(insert, []).err()).expect("there is no room");
     assert_eq!(refused.to_string(), "database or disk is full");
     wait("the requests are over", || {
-        world.count("SENT") == 5 || agent.log().contains("until it can be written")
+        world.count("SENT") == 5 || agent.log().contains("until writes succeed")
     });
     let status = world.command(&["status"]).out;
     assert!(status.contains("Nothing is sent") && status.contains("disk"), "{status}");
@@ -206,7 +206,7 @@ fn f31_nothing_is_sent_on_a_claim_whose_commit_reports_an_error() {
         let world = World::new();
         let agent = world.start_with(&[("FAIL_AT", point)]);
         let id = world.insert("order");
-        wait("it fails", || agent.log().contains("until it can be written"));
+        wait("it fails", || agent.log().contains("until writes succeed"));
         world.ends(&id, "SENT", 1);
         agent.stop();
     }
@@ -236,7 +236,7 @@ fn f31_nothing_is_sent_while_a_reader_keeps_a_log_that_may_have_a_hole() {
         assert_eq!(world.requests(&id), 0);
         reader.execute_batch("COMMIT").expect("ended");
         world.ends(&id, "SENT", 1);
-        assert!(agent.log().contains("until it can be written"));
+        assert!(agent.log().contains("until writes succeed"));
     };
     let read = || reader.execute_batch("BEGIN; SELECT count(*) FROM inbox").expect("reads");
     let agent = world.start_with(&[("FAIL_AT", "turn-before-commit:2")]);

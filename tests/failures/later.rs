@@ -194,7 +194,7 @@ fn f08_people_hear_of_trouble_once_also_after_a_restart_and_whatever_a_hook_has_
     world.dies_at("worker-before-request");
     let agent = world.start();
     world.ends(&id, "ERROR", 0);
-    wait("the hook fails", || agent.log().contains("It is tried again"));
+    wait("the hook fails", || agent.log().contains("will be retried"));
     agent.stop();
     world.write("works", "");
     let agent = world.start();

@@ -56,7 +56,7 @@ fn f10_an_outcome_that_cannot_be_written_is_kept_until_it_can() {
     let agent = world.start_with(&[("FAIL_AT", "turn-before-commit:3:3")]);
     let id = world.insert("order");
     world.ends(&id, "SENT", 1);
-    assert!(agent.log().contains("can be written again"));
+    assert!(agent.log().contains("writable again"));
     agent.stop();
 }
 

@@ -90,7 +90,7 @@ fn an_agent_that_is_lost_in_a_failover_leaves_nothing_to_be_sent_by_itself() {
     wait("a person decides about all", || worlds[1].count("HELD") + worlds[1].count("ERROR") == 11);
     let held = worlds[1].ask::<String>("inbox", "SELECT message_id FROM inbox WHERE status = 'HELD'");
     let shown = worlds[1].command(&["show", &held.expect("one")]).text();
-    assert!(shown.contains("the customer gets it twice"), "it warns: {shown}");
+    assert!(shown.contains("duplicate"), "it warns: {shown}");
     standby.insert("new", 5);
     wait("what is new is sent", || standby.count("SENT") == 5);
     // The lost agent had sent some of those that a person decides about now.

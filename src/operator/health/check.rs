@@ -137,11 +137,11 @@ impl Request for Check {
         verdicts.tell("disk", free(state_dir));
         let now = clock::now();
         let (grade, text) = if now.trusted {
-            (Grade::Ok, "synchronised, or steady for ten minutes")
+            (Grade::Ok, "synchronised, or stable for ten minutes")
         } else {
             (
                 Grade::Warning,
-                "not synchronised. Messages that depend on the time of day wait for ten minutes, to be safe",
+                "not synchronised. Messages that depend on the time stay queued until the clock has been stable for ten minutes",
             )
         };
         verdicts.add(grade, "clock", text);
@@ -162,7 +162,7 @@ impl Check {
         let is_running = old.with_secrets;
         if let Some(file) = self.file.as_ref().filter(|file| **file != old.file) {
             let text = format!(
-                "it uses {}, so this file was checked, and not {}",
+                "the agent uses {}, so that file was checked instead of {}",
                 old.file.display(),
                 file.display()
             );
@@ -171,8 +171,7 @@ impl Check {
         match Settings::load_with_secrets(&old.file) {
             Ok(new) => {
                 if is_running && new != **old {
-                    let text =
-                        "it still has the old settings or passwords. Restart the agent to use the new ones";
+                    let text = "the settings or secrets have changed. Restart the agent to apply them";
                     verdicts.add(Grade::Warning, "agent", text);
                 }
                 return Some(new);
@@ -182,7 +181,11 @@ impl Check {
             }
             Err(error) => {
                 error.to_string().lines().for_each(|line| verdicts.add(Grade::Bad, "settings", line));
-                let text = if is_running { "it runs, but could not start again" } else { "it cannot start" };
+                let text = if is_running {
+                    "the agent is running, but could not restart"
+                } else {
+                    "the agent cannot start"
+                };
                 verdicts.add(Grade::Bad, "agent", format!("{text} with these settings"));
             }
         }
@@ -229,12 +232,12 @@ fn prove_outbox(path: &Path) -> Result<(), String> {
 
 fn free(state_dir: &Path) -> Result<String, String> {
     let Some(free) = disk::free_bytes(state_dir) else {
-        return Err(format!("{}: its free space cannot be read", state_dir.display()));
+        return Err(format!("{}: cannot determine the free disk space", state_dir.display()));
     };
-    let text = format!("{} MiB are free in {}", free >> 20, state_dir.display());
+    let text = format!("{} MiB free in {}", free >> 20, state_dir.display());
     if free < disk::FREE_MIN {
         return Err(format!(
-            "{text}. Below {} MiB nothing is taken over or sent: make room",
+            "{text}. Ingestion and sending stop below {} MiB. Free up disk space",
             disk::FREE_MIN >> 20
         ));
     }
@@ -255,7 +258,7 @@ fn destination(
     }
     if !with_secrets {
         // A login without its password could lock the account.
-        return verdicts.add(Grade::Warning, &what, "not tried, because its password could not be read");
+        return verdicts.add(Grade::Warning, &what, "not tested, because its credentials could not be read");
     }
     let found = vendor::build(destination).and_then(|vendor| vendor.probe());
     let found = found.map_err(|why| reason::detail(&why).to_owned());
@@ -282,7 +285,7 @@ fn shared_source(verdicts: &mut Verdicts, source: &SourceSettings) {
             verdicts.add(
                 Grade::Ok,
                 &what,
-                format!("{}: connected, with a transaction, in {ms} ms", source.url),
+                format!("{}: connected and ran a transaction in {ms} ms", source.url),
             );
             verdicts.warn_if_outdated(&source.name, version, &POSTGRES);
             warnings.into_iter().for_each(|text| verdicts.add(Grade::Warning, &what, text));

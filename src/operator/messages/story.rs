@@ -68,20 +68,20 @@ impl Telling<'_> {
             }
             Status::Pending => (self.tried(), self.waits_for()?),
             Status::Sending if self.operator.dispatcher.is_none() => (
-                "It was being sent when the agent stopped.".into(),
-                "Nobody knows whether it arrived. When the agent starts it becomes an ERROR, and it is not sent again by itself."
+                "The request was in flight when the agent stopped.".into(),
+                "The outcome is unknown. When the agent starts, the message becomes ERROR and is not retried automatically."
                     .into(),
             ),
-            Status::Sending => (format!("Sending began at {at}."), "The vendor has not answered yet.".into()),
+            Status::Sending => (format!("The request started at {at}."), "The vendor has not responded yet.".into()),
             Status::Sent if record.reason.is_some() => (format!("It was marked SENT at {at}: {why}."), String::new()),
             Status::Sent => (format!("The vendor accepted it at {at}.{}", self.delivery()), String::new()),
-            Status::Failed => (format!("It failed at {at}: {why}."), "It will not be sent again.".into()),
+            Status::Failed => (format!("It failed at {at}: {why}."), "It will not be retried.".into()),
             // Another agent may have sent it, some time before this one got it.
             Status::Error if record.attempts == 0 => {
-                (format!("Nobody knows whether it was sent: {why}."), "It is not sent again by itself.".into())
+                (format!("The outcome is unknown: {why}."), "It will not be retried automatically.".into())
             }
             Status::Error => (
-                format!("Nobody knows whether it was sent at {at}: {why}."),
+                format!("The outcome of the request at {at} is unknown: {why}."),
                 self.who_settles_it().into(),
             ),
             Status::Held => (format!("It has been on hold since {at}: {why}."), self.waits_for_you()),
@@ -99,12 +99,12 @@ impl Telling<'_> {
         let destination = self.operator.settings.destination(self.record.message.destination.as_str());
         match destination.map(|known| &known.vendor) {
             Some(VendorSettings::Http(http)) if http.lookup.is_some() => {
-                "Onceward asks the vendor, and asks again until it gets a clear answer."
+                "The agent repeats a lookup at the vendor until the outcome is known."
             }
             Some(VendorSettings::BizPpurio(_)) => {
-                "It is not sent again by itself. A delivery report may still settle it."
+                "It will not be retried automatically. A delivery report may still settle it."
             }
-            _ => "It is not sent again by itself.",
+            _ => "It will not be retried automatically.",
         }
     }
 
@@ -116,7 +116,7 @@ impl Telling<'_> {
             Status::Pending => {
                 let mut all = Choice::to_stop(id);
                 if self.record.due_ms > clock::wall_ms() {
-                    all.insert(0, choice("To send it before its time:", "release", " --now"));
+                    all.insert(0, choice("To send it ahead of schedule:", "release", " --now"));
                 }
                 all
             }
@@ -125,9 +125,9 @@ impl Telling<'_> {
                 if self.can_go().is_ok() {
                     let reason = self.record.reason.as_deref();
                     let send = if words::may_be_sent(reason) {
-                        "To send it. If it was sent before, the customer gets it twice:"
+                        "To send it (a duplicate, if it was already sent):"
                     } else if reason::code(reason) == Some(ReasonCode::OtherContent) {
-                        "To send it too, as a second message to this customer:"
+                        "To send it as a second message for the same key:"
                     } else {
                         "To send it:"
                     };
@@ -139,7 +139,7 @@ impl Telling<'_> {
                 choice("Ask the vendor. If it was sent:", "settle", " --sent"),
                 choice("If it did not arrive and should not be sent again:", "settle", " --failed"),
                 choice(
-                    "If the vendor never got it and it should be sent again:",
+                    "If the vendor never received it and it should be sent again:",
                     "settle",
                     " --not-sent --note \"HOW YOU KNOW\"",
                 ),
@@ -157,12 +157,15 @@ impl Telling<'_> {
         let at = |ms| self.obstacles.time(ms);
         match (record.attempts, record.reason.as_deref().map(words::reason)) {
             (1.., Some(why)) => {
-                format!("It has not been sent yet. The last try was at {}: {why}.", at(record.updated_at_ms))
+                format!(
+                    "It has not been sent yet. The last attempt was at {}: {why}.",
+                    at(record.updated_at_ms)
+                )
             }
             (0, Some(why)) if record.updated_at_ms > record.taken_at_ms => {
-                format!("Not sent yet: {why}. It will be tried again.")
+                format!("Not sent yet: {why}. It will be retried.")
             }
-            _ => format!("It came in at {} and has not been sent yet.", at(record.taken_at_ms)),
+            _ => format!("It was ingested at {} and has not been sent yet.", at(record.taken_at_ms)),
         }
     }
 
@@ -175,7 +178,7 @@ impl Telling<'_> {
     }
 
     fn waits_for_you(&self) -> String {
-        let mut text = String::from("It waits for you.");
+        let mut text = String::from("It needs attention.");
         if let Err(why) = self.can_go() {
             text.push_str(&format!(" {}", words::sentence(&why)));
         }
@@ -184,7 +187,7 @@ impl Telling<'_> {
 
     fn keeps_others(&self) -> String {
         let is_first = self.record.message.ordering_key.is_some() && !self.record.behind;
-        if is_first { "Later messages with the same ordering_key wait, too.".into() } else { String::new() }
+        if is_first { "It blocks later messages with the same ordering_key.".into() } else { String::new() }
     }
 
     /// What keeps a waiting message, the most lasting cause first.
@@ -197,7 +200,7 @@ impl Telling<'_> {
             && let Some((first, status)) = inbox::first_in_line(reader, record)?
         {
             return Ok(format!(
-                "It waits for {first}, an earlier message with the same ordering_key, which is {status}."
+                "It is blocked by {first}, an earlier message with the same ordering_key, which is {status}."
             ));
         }
         let state = obstacles.of(record.message.destination.as_str());
@@ -213,7 +216,7 @@ impl Telling<'_> {
                 let until = obstacles.time(until_ms.max(record.due_ms));
                 let latest =
                     if Reason::parse(&reason).code == ReasonCode::Clock { " at the latest" } else { "" };
-                format!("It waits until {until}{latest}: {}.", words::reason(&reason))
+                format!("It is deferred until {until}{latest}: {}.", words::reason(&reason))
             }
             Verdict::Skip(reason) => format!("It will be SKIPPED: {}.", words::reason(&reason)),
             Verdict::Expire(reason) => format!("It will be EXPIRED: {}.", words::reason(&reason)),
@@ -230,15 +233,15 @@ impl Telling<'_> {
     fn waits_for_others(&self, now_ms: i64) -> Result<String, Refusal> {
         let ahead = inbox::ahead(self.reader, self.record, now_ms)?;
         if ahead == 0 {
-            return Ok("It is next in line.".into());
+            return Ok("It is next in the queue.".into());
         }
         let name = self.record.message.destination.as_str();
         let rate = self.operator.settings.destination(name).and_then(|known| known.rate);
         let about = rate.map(|rate| words::span(clock::ms(rate.gap() * ahead)));
-        let first = words::count(ahead, "message goes", "messages go");
+        let first = words::count(ahead, "message is", "messages are");
         Ok(match about {
-            Some(about) => format!("{first} first, which takes about {about} at the set rate."),
-            None => format!("{first} first."),
+            Some(about) => format!("{first} ahead of it (about {about} at the configured rate limit)."),
+            None => format!("{first} ahead of it."),
         })
     }
 }
