@@ -9,6 +9,7 @@
 
 mod broker;
 mod publish;
+mod queues;
 mod receiver;
 mod take;
 mod tls;

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions};
-use lapin::protocol::AMQPSoftError;
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::{BasicProperties, Consumer};
 use onceward::operator::enqueue::NewMessage;
@@ -17,7 +16,8 @@ use serde_json::value::{RawValue, to_raw_value};
 use tokio::time::timeout;
 use tokio_stream::StreamExt;
 
-use crate::broker::{Broker, Link, Published, Result, refusal};
+use crate::broker::{Broker, Link, Published, Result};
+use crate::queues::{self, Queues};
 use crate::receiver::Receiver;
 
 /// Most messages in one commit.
@@ -44,19 +44,7 @@ pub fn run(broker: &Broker, receiver: &mut Receiver, queue: &str) {
 fn take(broker: &Broker, receiver: &mut Receiver, queue: &str) -> Result<Infallible> {
     let id = receiver.id()?;
     let mut link = broker.connect()?;
-    let name = |suffix: &str| ShortString::try_new(format!("{queue}{suffix}"));
-    let (queue, parked) = (name("")?, name(".parked")?);
-    be_the_only_receiver(broker, &link, &id, &name(".agent")?)?;
-    make_queue(broker, &link, &parked, &[])?;
-    // What is given out a hundred times in vain is parked, too, even if a node of the broker dies meanwhile.
-    let limits = [
-        ("x-delivery-limit", AMQPValue::LongInt(100)),
-        ("x-dead-letter-exchange", text("")),
-        ("x-dead-letter-routing-key", text(parked.as_str())),
-        ("x-dead-letter-strategy", text("at-least-once")),
-        ("x-overflow", text("reject-publish")),
-    ];
-    make_queue(broker, &link, &queue, &limits)?;
+    let Queues { queue, parked } = queues::set_up(broker, &link, queue, &id)?;
     broker.wait(link.channel.basic_qos(MESSAGES_MAX, BasicQosOptions::default()))?;
     let (options, none) = (BasicConsumeOptions::default(), FieldTable::default());
     let mut messages =
@@ -76,34 +64,6 @@ fn take(broker: &Broker, receiver: &mut Receiver, queue: &str) -> Result<Infalli
         let last = batch.last().expect("a batch is never empty");
         broker.wait(last.ack(BasicAckOptions { multiple: true }))?;
     }
-}
-
-fn text(text: &str) -> AMQPValue {
-    AMQPValue::LongString(text.into())
-}
-
-/// Makes a queue, unless there is one of this name. That one stays as its owner wants it.
-fn make_queue(
-    broker: &Broker,
-    link: &Link,
-    name: &ShortString,
-    arguments: &[(&str, AMQPValue)],
-) -> Result<()> {
-    broker.declare(link, name, None).or_else(|_| broker.declare(link, name, Some(arguments)))
-}
-
-/// Only the receiver that has had a message knows it when it comes again; another one would have it sent a second time. So a queue
-/// belongs to one receiver: its id is an argument of a queue that stays empty, and nobody can declare that one with another id.
-fn be_the_only_receiver(broker: &Broker, link: &Link, id: &str, mark: &ShortString) -> Result<()> {
-    let arguments = [("x-dead-letter-exchange", text("")), ("x-dead-letter-routing-key", text(id))];
-    broker.declare(link, mark, Some(&arguments)).map_err(|error| match refusal(&*error) {
-        Some(AMQPSoftError::PRECONDITIONFAILED) => format!(
-            "its messages go to another agent or database. To have them here, stop the other bridge and delete the queue {mark} \
-             ({error})"
-        )
-        .into(),
-        _ => error,
-    })
 }
 
 /// Waits for a message, and takes what else has arrived.
@@ -162,7 +122,7 @@ fn hand_over(receiver: &mut Receiver, new: &Enqueue) -> Vec<Option<String>> {
 /// Puts a message aside for a person. (Its other properties stay behind: some would make the broker drop or refuse the copy.)
 fn park(broker: &Broker, link: &mut Link, parked: &ShortString, message: &Delivery, why: &str) -> Result<()> {
     let mut headers = FieldTable::default();
-    headers.insert("x-failure-reason".into(), text(why));
+    headers.insert("x-failure-reason".into(), AMQPValue::LongString(why.into()));
     let mut properties = BasicProperties::default().with_headers(headers);
     if let Some(id) = message.properties.message_id() {
         properties = properties.with_message_id(id.clone());
