@@ -19,6 +19,7 @@ pub mod worker;
 
 pub mod destination;
 pub mod inbox;
+mod ingest;
 pub mod outbox;
 pub mod policy;
 pub mod reports;
@@ -41,4 +42,5 @@ pub mod kill;
 pub mod lock;
 mod maintenance;
 mod systemd;
+mod text;
 pub mod user;

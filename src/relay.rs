@@ -17,13 +17,14 @@ use crate::disk;
 use crate::dispatcher::{ToDispatcher, WriteError};
 use crate::health::{Health, Thread};
 use crate::inbox::{self, Arrival, InitialStatus, StatusChange, Turn};
+use crate::ingest::route;
 use crate::kill;
-use crate::message::{DestinationName, Message, MessageId};
+use crate::message::{Message, MessageId};
 use crate::outbox::opt_outs::OptOutList;
 use crate::outbox::waker::Waker;
 use crate::outbox::{self, Outbox, Place, Row, Source, Taken, Wanted};
 use crate::policy::consent::OptOuts;
-use crate::policy::{Policy, Stage, Verdict, route};
+use crate::policy::{Policy, Stage, Verdict};
 use crate::reason::{self, ReasonCode};
 use crate::vendor::Vendor;
 
@@ -378,11 +379,7 @@ impl Intake {
     /// Finds the message's destination, and whether it can ever be sent.
     fn judge(&self, row: Row, opt_outs: &OptOuts, health: &Health) -> Arrival {
         let mut message = row.message;
-        if message.destination.as_str().is_empty()
-            && let Some(destination) = route::destination(&self.routes, &message.kind)
-        {
-            message.destination = DestinationName::new(destination);
-        }
+        route::assign(&mut message, &self.routes);
         // A message that crashes its adapter must not keep the rest of the outbox back.
         let initial = row
             .initial

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::print;
+use super::print::{self, outln};
 use super::reach::Context;
 use crate::config::Settings;
 use crate::operator::health::check::{Check, Grade, Verdicts};
@@ -62,7 +62,7 @@ fn print(all: &Verdicts, json: bool) -> Result<(), Refusal> {
                 Grade::Warning => console::style("warning").yellow(),
                 Grade::Bad => console::style("bad    ").red(),
             };
-            println!("{grade}  {:<22} {}", one.what, print::plain(&one.text));
+            print::labelled(&grade, &format!("{:<22} {}", one.what, one.text));
         }
     }
     if all.verdicts.iter().any(|one| one.verdict == Grade::Bad) {
@@ -77,9 +77,9 @@ fn ledger(context: &Context, json: bool) -> Result<(), Refusal> {
     if json {
         print::json(&books)?;
     } else {
-        println!("{}", books.text);
+        outln!("{}", books.text);
         if !books.messages.is_empty() {
-            println!();
+            outln!();
             let rows = books
                 .messages
                 .iter()
@@ -89,7 +89,7 @@ fn ledger(context: &Context, json: bool) -> Result<(), Refusal> {
         for finding in &books.findings {
             let example =
                 finding.example.as_ref().map(|id| format!(" One of them: {id}")).unwrap_or_default();
-            println!("{}", print::plain(&format!("{}: {}{example}", finding.count, finding.text)));
+            outln!("{}", print::plain(&format!("{}: {}{example}", finding.count, finding.text)));
         }
     }
     if books.agree { Ok(()) } else { Err(Refusal::new(Kind::No, "")) }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::flow::source_row;
-use super::print;
+use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::config::Settings;
 use crate::operator::maintenance::backup;
@@ -50,13 +50,13 @@ pub fn source(context: &Context, what: Source) -> Result<(), Refusal> {
             // The agent has another working directory.
             let path = std::path::absolute(&file)
                 .map_err(|error| Refusal::new(Kind::Usage, format!("{}: {error}", file.display())))?;
-            println!("{}", context.ask(&AddSource { name, path })?);
+            outln!("{}", context.ask(&AddSource { name, path })?);
         }
-        Source::Remove(request) => println!("{}", context.ask(&request)?),
+        Source::Remove(request) => outln!("{}", context.ask(&request)?),
         #[cfg(feature = "postgres")]
-        Source::Reassign(request) => println!("{}", context.ask(&request)?),
+        Source::Reassign(request) => outln!("{}", context.ask(&request)?),
         #[cfg(feature = "postgres")]
-        Source::ImportKeys(request) => println!("{}", context.ask(&request)?),
+        Source::ImportKeys(request) => outln!("{}", context.ask(&request)?),
         Source::List { json } => list(context, json)?,
     }
     Ok(())
@@ -70,7 +70,7 @@ fn list(context: &Context, json: bool) -> Result<(), Refusal> {
     print::table(&["OUTBOX", "STATE", "WAIT", "PLACE", "REASON"], sources.iter().map(source_row));
     #[cfg(feature = "postgres")]
     for source in sources.iter().filter(|source| !source.agents.is_empty()) {
-        println!("\nAgents that share {}:", source.name);
+        outln!("\nAgents that share {}:", source.name);
         print::table(&["AGENT", "SEEN", "HAS", "OLDEST", "VERSION"], source.agents.iter().map(agent_row));
     }
     Ok(())
@@ -100,7 +100,7 @@ pub struct FolderArgs {
 pub fn backup(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
     let (settings, _) = Settings::load_despite_mistakes(settings)?;
     backup::backup(&settings.agent.state_dir, &settings.agent.timezone, &args.folder)?;
-    println!("Both databases are in {}.", args.folder.display());
+    outln!("Both databases are in {}.", args.folder.display());
     Ok(())
 }
 
@@ -108,30 +108,31 @@ pub fn backup(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
 pub fn restore(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
     let (settings, _) = Settings::load_despite_mistakes(settings)?;
     let opt_outs = backup::restore(&settings.agent.state_dir, &args.folder)?;
-    println!("Restored. The old databases are still there, with .old- in their names.");
+    outln!("Restored. The old databases are still there, with .old- in their names.");
     match opt_outs {
         Some(0) => {}
         Some(newer) => {
-            println!(
+            outln!(
                 "{} newer than the backup and still in force.",
                 words::count(newer as u32, "opt-out is", "opt-outs are")
             );
         }
-        None => println!(
+        None => outln!(
             "The old outbox.db cannot be read, so opt-outs that are newer than the backup are missing. Add them with `onceward \
              suppress` before you go on."
         ),
     }
-    println!("Nothing is sent until you run `onceward adopt`.");
+    outln!("Nothing is sent until you run `onceward adopt`.");
     Ok(())
 }
 
 /// Deletes what retention would delete over the next days.
 pub fn purge(context: &Context) -> Result<(), Refusal> {
     let purged = context.ask(&Purge {})?;
-    println!(
+    outln!(
         "Deleted the texts and numbers of {} messages, and all about {} more.",
-        purged.wiped, purged.forgotten
+        purged.wiped,
+        purged.forgotten
     );
     Ok(())
 }
@@ -139,9 +140,9 @@ pub fn purge(context: &Context) -> Result<(), Refusal> {
 /// Goes on with databases that were restored or copied.
 pub fn adopt(context: &Context) -> Result<(), Refusal> {
     let adopted = context.ask(&Adopt {})?;
-    println!("{}", adopted.text);
+    outln!("{}", adopted.text);
     for (name, why) in &adopted.left {
-        eprintln!("{name}: {why}");
+        errln!("{name}: {why}");
     }
     if adopted.left.is_empty() { Ok(()) } else { Err(Refusal::new(Kind::TryAgain, "")) }
 }
@@ -159,15 +160,15 @@ pub struct MigrateArgs {
 /// Runs `migrate`. The exit code is that of the first source that failed.
 pub fn migrate(context: &Context, args: MigrateArgs) -> Result<(), Refusal> {
     if args.sql {
-        print!("{}", context.ask(&MigrationScript(args.request))?);
+        print::document(&context.ask(&MigrationScript(args.request))?);
         return Ok(());
     }
     let mut outcome = Ok(());
     for result in context.ask(&args.request)? {
         match result {
-            Ok(line) => println!("{line}"),
+            Ok(line) => outln!("{line}"),
             Err(refusal) => {
-                eprintln!("onceward: {}", print::plain(&refusal.text));
+                errln!("onceward: {}", refusal.text);
                 outcome = outcome.and(Err(Refusal::new(refusal.kind, "")));
             }
         }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use indicatif::ProgressBar;
 use onceward_sandbox::{Options, Sandbox, magic_faults};
 
+use super::print::outln;
 use super::{init, print};
 use crate::agent::Agent;
 use crate::clock;
@@ -53,7 +54,7 @@ pub fn run(args: &Args) -> Result<(), Refusal> {
     if args.dir.is_none() {
         let _ = std::fs::remove_dir_all(&folder);
     } else if done.is_ok() {
-        println!("\nLook around: onceward --config {} queue", folder.join("onceward.toml").display());
+        outln!("\nLook around: onceward --config {} queue", folder.join("onceward.toml").display());
     }
     done
 }
@@ -79,9 +80,9 @@ fn demo(folder: &Path) -> Result<(), Refusal> {
     });
     print::table(&["WHAT HAPPENS", "STATUS", "REQUESTS", "REFUSED", "ACCEPTED"], table);
     let totals = vendor.ledger().totals();
-    println!("\nThe last three columns are the vendor's own count.");
+    outln!("\nThe last three columns are the vendor's own count.");
     match totals.duplicates {
-        0 if as_expected => println!("Every message is accounted for, and none was sent twice."),
+        0 if as_expected => outln!("Every message is accounted for, and none was sent twice."),
         0 => return Err(Refusal::new(Kind::No, "some messages did not end as expected")),
         duplicates => {
             return Err(Refusal::new(

@@ -1,24 +1,30 @@
 //! `enqueue`: one message by flags, or many as JSON lines.
 
-use std::io::{BufRead, BufReader, IsTerminal, Read};
+use std::collections::HashMap;
+use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 use serde_json::value::RawValue;
 
-use super::print;
+use super::input::{Input, unreadable};
+use super::print::{errln, outln};
 use super::reach::Context;
 use crate::clock::{self, Now};
+use crate::ingest;
 use crate::lifecycle::Status;
-use crate::operator::messages::enqueue::{NewMessage, Put};
-use crate::operator::messages::lines;
+use crate::operator::messages::enqueue::{NewMessage, PreviewEnqueue, Put};
 use crate::operator::text::moment::future;
 use crate::operator::{Enqueue, Kind, Refusal, Show};
 use crate::policy::Policy;
+use crate::policy::fingerprint;
+use crate::text::{limits, lines::Lines};
 
-/// Messages of one request to the agent, and their length: it takes 1 MiB.
-const BATCH: (usize, usize) = (256, 512 << 10);
+/// Maximum messages per request.
+const BATCH_MESSAGES: usize = 256;
+/// Maximum bytes per request, unless one line alone has more. Both fit into the API's body limit.
+const BATCH_BYTES: usize = onceward_wire::BODY_BYTES_MAX / 2;
 /// How often `--wait` looks.
 const LOOK: Duration = Duration::from_millis(100);
 /// What waits for so long has a reason that is worth a line.
@@ -79,6 +85,9 @@ pub struct Args {
     /// Print what became of each message, as JSON lines
     #[arg(long)]
     json: bool,
+    /// Check the file and print the summary without queueing anything
+    #[arg(long, conflicts_with_all = ["key", "wait", "json"])]
+    dry_run: bool,
 }
 
 /// What became of the messages so far.
@@ -89,32 +98,66 @@ struct Tally {
     same: usize,
     other: usize,
     bad: usize,
+    /// Whether `ids` is needed. Without it, a file of any size is read in constant memory.
+    keeps_ids: bool,
+    /// In a dry run: the fingerprint of each key that would have been queued.
+    previewed: Option<HashMap<String, String>>,
+}
+
+impl Tally {
+    /// A dry run stores nothing, so repeats across batches are detected here.
+    fn correct_preview(&mut self, message: &NewMessage, put: Put) -> Put {
+        let (Some(previewed), Put::New { message_id, .. }) = (&mut self.previewed, &put) else { return put };
+        let content = fingerprint::of_parts(&message.kind, &message.recipient, &message.payload_text());
+        match previewed.get(&message.dedup_key) {
+            Some(first) if *first == content => Put::Same { message_id: message_id.clone() },
+            Some(_) => Put::OtherContent { message_id: message_id.clone() },
+            None => {
+                previewed.insert(message.dedup_key.clone(), content);
+                put
+            }
+        }
+    }
+
+    fn summary(&self) -> String {
+        let conflicts = match self.other {
+            0 => String::new(),
+            count => format!(
+                ", {count} HELD for reusing a key with different content (`onceward queue --state HELD`)"
+            ),
+        };
+        format!("{} new, {} already known{conflicts}, {} rejected", self.new, self.same, self.bad)
+    }
 }
 
 /// Runs the command.
-pub fn run(context: &Context, args: Args) -> Result<(), Refusal> {
+pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
+    let input = args.file.as_deref().map(Input::open);
+    let context = &Context::load(settings)?;
     let (wait, json) = (args.wait, args.json);
-    let mut tally = Tally::default();
-    if let Some(file) = &args.file {
-        from_file(context, file, json, &mut tally)?;
-        if !json {
-            let others = match tally.other {
-                0 => String::new(),
-                other => format!(
-                    ", {other} HELD, because their keys were used before with other content (`onceward queue --state HELD`)"
-                ),
-            };
-            println!("{} new, {} already known{others}, {} wrong", tally.new, tally.same, tally.bad);
+    let mut tally = Tally {
+        keeps_ids: wait || input.is_none(),
+        previewed: args.dry_run.then(HashMap::new),
+        ..Tally::default()
+    };
+    if let Some(input) = input {
+        let result = from_file(context, input?, json, &mut tally);
+        if args.dry_run {
+            errln!("Dry run: nothing was queued.");
         }
+        if !json {
+            outln!("{}", tally.summary());
+        }
+        result?;
     } else if args.key.is_some() {
         let message = from_flags(context, args)?;
         let due = message.not_before_ms.map(|ms| due(context, &message, ms));
         put(context, vec![(0, message)], json, &mut tally)?;
         if !json {
-            tally.ids.iter().for_each(|id| println!("{id}"));
+            tally.ids.iter().for_each(|id| outln!("{id}"));
         }
         if let (1, Some(due)) = (tally.new, due) {
-            eprintln!("{due}");
+            errln!("{due}");
         }
     } else {
         let text = "give --key, --kind, --to and --payload for one message, or a file for many";
@@ -165,34 +208,29 @@ fn due(context: &Context, message: &NewMessage, ms: i64) -> String {
     format!("It will be sent {}{hours}.", at.strftime("%Y-%m-%d %H:%M (%Q)"))
 }
 
-fn from_file(context: &Context, path: &Path, json: bool, tally: &mut Tally) -> Result<(), Refusal> {
-    let io = |error| Refusal::unreadable(path, &error);
-    let (input, length): (Box<dyn Read>, _) = if path == Path::new("-") {
-        (Box::new(std::io::stdin()), None)
-    } else {
-        let file = std::fs::File::open(path).map_err(io)?;
-        let length = file.metadata().ok().map(|data| data.len());
-        (Box::new(file), length)
-    };
-    let bar = progress(length);
-    let mut batch = Vec::new();
-    let mut bytes = 0;
-    for (at, line) in BufReader::new(bar.wrap_read(input)).lines().enumerate() {
-        let line = line.map_err(io)?;
-        if line.trim().is_empty() {
-            continue;
-        }
-        match lines::read(&line) {
-            Ok(message) => batch.push((at as u64 + 1, message)),
-            Err(refusal) => {
-                tally.bad += 1;
-                bar.suspend(|| eprintln!("{}", Refusal { line: Some(at as u64 + 1), ..refusal }));
-            }
-        }
-        bytes += line.len();
-        if batch.len() >= BATCH.0 || bytes >= BATCH.1 {
+fn from_file(context: &Context, input: Input, json: bool, tally: &mut Tally) -> Result<(), Refusal> {
+    let io = |error| unreadable(&input.name, &error);
+    limits::MESSAGE_FILE.check("the file", input.length.unwrap_or(0)).map_err(io)?;
+    let bar = progress(input.length);
+    let (mut batch, mut bytes) = (Vec::new(), 0);
+    for line in Lines::new(bar.wrap_read(input.reader), limits::MESSAGE_FILE).map_err(io)? {
+        let line = match line {
+            Ok(line) => line,
+            Err(error) => return put(context, batch, json, tally).and(Err(io(error))),
+        };
+        let length = line.text.as_ref().map_or(0, String::len);
+        if batch.len() == BATCH_MESSAGES || bytes + length > BATCH_BYTES {
             bytes = 0;
             bar.suspend(|| put(context, std::mem::take(&mut batch), json, tally))?;
+        }
+        bytes += length;
+        match ingest::json::line(&line) {
+            None => {}
+            Some(Ok(message)) => batch.push((line.number, message)),
+            Some(Err(error)) => {
+                tally.bad += 1;
+                bar.suspend(|| errln!("{}", Refusal { line: Some(line.number), ..error.into() }));
+            }
         }
     }
     bar.finish_and_clear();
@@ -221,21 +259,34 @@ fn put(
     }
     let (numbers, messages): (Vec<u64>, Vec<NewMessage>) = batch.into_iter().unzip();
     let request = Enqueue { messages };
-    let done = context.ask(&request)?;
+    let is_dry_run = tally.previewed.is_some();
+    let done =
+        if is_dry_run { context.ask(&PreviewEnqueue(request.clone())) } else { context.ask(&request) }?;
     for ((line, message), put) in numbers.into_iter().zip(&request.messages).zip(done.messages) {
         let line = Some(line).filter(|line| *line > 0);
         if json {
-            println!("{}", serde_json::to_string(&put).unwrap_or_default());
+            outln!("{}", serde_json::to_string(&put).unwrap_or_default());
         }
-        match put {
+        match tally.correct_preview(message, put) {
             Put::New { message_id, remarks } => {
                 tally.new += 1;
-                remarks.iter().for_each(|remark| eprintln!("{message_id}: {remark}"));
-                tally.ids.push(message_id);
+                let name = if is_dry_run { &message.dedup_key } else { &message_id };
+                remarks.iter().for_each(|remark| errln!("{name}: {remark}"));
+                tally.ids.extend(tally.keeps_ids.then_some(message_id));
             }
             Put::Same { message_id } => {
                 tally.same += 1;
-                tally.ids.push(message_id);
+                tally.ids.extend(tally.keeps_ids.then_some(message_id));
+            }
+            Put::OtherContent { .. } if is_dry_run => {
+                tally.other += 1;
+                errln!(
+                    "{}",
+                    Refusal {
+                        line,
+                        ..Refusal::new(Kind::No, "the key is already used with different content")
+                    }
+                );
             }
             Put::OtherContent { message_id } => {
                 tally.other += 1;
@@ -244,11 +295,11 @@ fn put(
                     "an earlier message, {message_id}, has this key and other content. The new one is HELD: see `onceward queue --key \
                      '{key}'`"
                 );
-                eprintln!("{}", Refusal { line, ..Refusal::new(Kind::No, text) });
+                errln!("{}", Refusal { line, ..Refusal::new(Kind::No, text) });
             }
             Put::Bad { field, why } => {
                 tally.bad += 1;
-                eprintln!("{}", Refusal { line, ..Refusal::in_field(Kind::BadData, &field, why) });
+                errln!("{}", Refusal { line, ..Refusal::in_field(Kind::BadData, &field, why) });
             }
         }
     }
@@ -274,7 +325,7 @@ fn wait_for(context: &Context, ids: &[String]) -> Result<(), Refusal> {
             }
             let waits = Some((story.message.due_ms, story.message.reason));
             if told != waits && clock::mono().saturating_duration_since(begun) > A_MOMENT {
-                eprintln!("{id}: {}", print::plain(&story.next));
+                errln!("{id}: {}", story.next);
                 told = waits;
             }
             std::thread::sleep(LOOK);
@@ -282,7 +333,7 @@ fn wait_for(context: &Context, ids: &[String]) -> Result<(), Refusal> {
         let is_sent = story.message.status == Status::Sent;
         all_sent &= is_sent;
         if !is_sent || ids.len() == 1 {
-            eprintln!("{id}: {}", print::plain(&story.happened));
+            errln!("{id}: {}", story.happened);
         }
     }
     if all_sent { Ok(()) } else { Err(Refusal::new(Kind::No, "")) }

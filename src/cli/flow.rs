@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::print::{self, ago};
+use super::print::{self, ago, errln, outln};
 use super::reach::Context;
 use crate::clock;
 use crate::config::parse_duration;
@@ -32,9 +32,9 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
     if args.json {
         return print::json(&overview);
     }
-    println!("{}", print::plain(&overview.text));
-    overview.remarks.iter().for_each(|remark| println!("{}", print::plain(remark)));
-    println!();
+    outln!("{}", overview.text);
+    overview.remarks.iter().for_each(|remark| outln!("{remark}"));
+    outln!();
     if args.wanted.by_age {
         by_age(&overview);
     } else {
@@ -44,7 +44,7 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
     if overview.sources.len() > 1
         || overview.sources.iter().any(|source| source.state != "OK" || source.waiting != Some(0))
     {
-        println!();
+        outln!();
         print::table(
             &["OUTBOX", "STATE", "WAIT", "PLACE", "REASON"],
             overview.sources.iter().map(source_row),
@@ -94,17 +94,17 @@ fn by_age(overview: &Overview) {
 
 /// Pauses, or ends a pause.
 pub fn change(context: &Context, request: &impl Request<Answer = Flow>) -> Result<(), Refusal> {
-    println!("{}", context.ask(request)?.text);
+    outln!("{}", context.ask(request)?.text);
     Ok(())
 }
 
 /// Prints a link that opens the page. The link alone goes to standard output, for scripts.
 pub fn page(context: &Context, request: &OpenPage) -> Result<(), Refusal> {
     let link = context.ask(request)?;
-    println!("{}", link.url);
+    outln!("{}", link.url);
     let address = link.url.split('/').nth(2).unwrap_or_default();
     let port = address.rsplit(':').next().unwrap_or_default();
-    eprintln!(
+    errln!(
         "It opens once, within 10 minutes. On another computer, first run: ssh -L {port}:{address} THIS_SERVER"
     );
     Ok(())
@@ -139,8 +139,8 @@ pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
         let is_empty = total.waiting + total.sending + overview.waiting_for_clock == 0 && unread.is_none();
         if is_empty && total.next_ms.is_none_or(|next_ms| next_ms > end_ms) {
             match later {
-                None => println!("Nothing is left to send."),
-                Some(later) => println!("Nothing is left to send now. {later}"),
+                None => outln!("Nothing is left to send."),
+                Some(later) => outln!("Nothing is left to send now. {later}"),
             }
             return Ok(());
         }
@@ -155,7 +155,7 @@ pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
         let stuck = stuck.filter_map(|one| one.text.clone()).chain(later).collect::<Vec<_>>().join(" ");
         let why = if overview.sends { stuck } else { overview.text.clone() };
         if !why.is_empty() && !is_told {
-            eprintln!("{}", print::plain(&why));
+            errln!("{why}");
         }
         is_told = !why.is_empty();
         if clock::mono() >= end {

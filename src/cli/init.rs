@@ -5,6 +5,7 @@ use std::io::{ErrorKind, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
+use super::print::outln;
 use crate::config::{DEFAULT_PATH, SAMPLE_PASSWORD_FILE, Settings, sample};
 use crate::inbox;
 use crate::operator::Refusal;
@@ -53,12 +54,12 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     say(&sqlite::own_path(state_dir), made.outbox);
     say(&inbox::path(state_dir), made.inbox);
     if made.inbox && !made.outbox {
-        println!(
+        outln!(
             "\nThe outbox is older than the inbox. Run `onceward adopt`: it puts unfinished messages on hold, and new ones are sent."
         );
     }
     if made.outbox && !made.inbox {
-        println!(
+        outln!(
             "\nThe list of opt-outs was in the old outbox: restore a backup, or fill it again with `onceward suppress`."
         );
     }
@@ -66,12 +67,12 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         path if path == Path::new(DEFAULT_PATH) => "sudo systemctl enable --now onceward".to_owned(),
         path => format!("onceward --config {} run", path.display()),
     };
-    println!("\nYour account goes into {}. To start the agent: {start}", config.display());
+    outln!("\nYour account goes into {}. To start the agent: {start}", config.display());
     Ok(())
 }
 
 fn say(path: &Path, made: bool) {
-    println!("{} {}", if made { "made" } else { "kept" }, path.display());
+    outln!("{} {}", if made { "made" } else { "kept" }, path.display());
 }
 
 /// True if it was written, false if there is one already.

@@ -1,14 +1,12 @@
 //! `queue`, `show`, `hold`, `release`, `cancel` and `settle`.
 
-use std::io::BufRead;
-
 use jiff::tz::TimeZone;
 
 use super::filter::Filters;
-use super::print::{self, ago, time};
+use super::ids;
+use super::print::{self, ago, errln, outln, time};
 use super::reach::Context;
 use crate::clock;
-use crate::operator::messages::batch::Changed;
 use crate::operator::messages::queue::{Page, Summary};
 use crate::operator::messages::show::Story;
 use crate::operator::text::words;
@@ -65,9 +63,9 @@ pub fn queue(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
         }
         print::table(&heads, all.messages.iter().map(|message| row(message, has_choice, zone)));
     }
-    all.remarks.iter().for_each(|remark| eprintln!("{remark}"));
+    all.remarks.iter().for_each(|remark| errln!("{remark}"));
     if all.next.is_some() {
-        eprintln!("There are more. Show them with --limit.");
+        errln!("There are more. Show them with --limit.");
     }
     Ok(())
 }
@@ -117,14 +115,14 @@ pub fn show(context: &Context, args: &ShowArgs) -> Result<(), Refusal> {
         return print::json(&story);
     }
     let zone = &context.settings.agent.timezone;
-    println!("{}", print::plain(format!("{} {}", story.happened, story.next).trim_end()));
+    outln!("{}", print::plain(format!("{} {}", story.happened, story.next).trim_end()));
     for choice in &story.you_can {
-        println!("  {} {}", choice.text, console::style(&choice.command).bold());
+        print::command(&choice.text, &choice.command);
     }
-    println!();
+    outln!();
     print::facts(&facts(&story, zone));
     if !story.attempts.is_empty() {
-        println!();
+        outln!();
         let rows = story.attempts.iter().map(|attempt| {
             let status = attempt.http_status.map(|status| status.to_string());
             vec![
@@ -139,7 +137,7 @@ pub fn show(context: &Context, args: &ShowArgs) -> Result<(), Refusal> {
         print::table(&["REQUEST", "OUTCOME", "HTTP", "CODE", "TOOK", "REASON"], rows);
     }
     if !story.reports.is_empty() {
-        println!();
+        outln!();
         let rows = story.reports.iter().map(|report| {
             let words =
                 [&report.delivery, &report.code, &report.text].map(|text| text.clone().unwrap_or_default());
@@ -148,7 +146,7 @@ pub fn show(context: &Context, args: &ShowArgs) -> Result<(), Refusal> {
         print::table(&["REPORT", "DELIVERY", "CODE", "MEANING"], rows);
     }
     if !story.audit.is_empty() {
-        println!();
+        outln!();
         let rows = story.audit.iter().map(|done| {
             let words = [&done.before, &done.after, &done.note].map(|text| text.clone().unwrap_or_default());
             [time(done.at_ms, zone), done.who.clone(), done.did.clone()].into_iter().chain(words).collect()
@@ -258,7 +256,7 @@ fn change(context: &Context, action: Action, args: ChangeArgs, is_sure: bool) ->
     }
     let request = Change {
         action,
-        messages: named(args.messages)?,
+        messages: Vec::new(),
         all: args.all.then_some(filter),
         source: args.source,
         dry_run: args.dry_run,
@@ -274,7 +272,7 @@ fn change(context: &Context, action: Action, args: ChangeArgs, is_sure: bool) ->
             return Err(Refusal::new(Kind::Usage, text));
         }
     }
-    report(context.ask(&request)?)
+    ids::apply(args.messages, |messages| context.ask(&Change { messages, ..request.clone() }))
 }
 
 /// Arguments of `settle`.
@@ -312,34 +310,7 @@ pub fn settle(context: &Context, args: SettleArgs) -> Result<(), Refusal> {
         (_, true) => Fate::Failed,
         _ => Fate::NotSent,
     };
-    report(context.ask(&Settle {
-        messages: named(args.messages)?,
-        source: args.source,
-        fate,
-        note: args.note,
-    })?)
-}
-
-/// The messages as given, or from standard input.
-fn named(messages: Vec<String>) -> Result<Vec<String>, Refusal> {
-    if messages != ["-"] {
-        return Ok(messages);
-    }
-    let lines = std::io::stdin().lock().lines().collect::<Result<Vec<_>, _>>();
-    let lines = lines.map_err(|error| Refusal::new(Kind::Io, format!("standard input: {error}")))?;
-    Ok(lines.iter().map(|line| line.trim().to_owned()).filter(|line| !line.is_empty()).collect())
-}
-
-/// Says what was done. What was named and not changed decides the exit code.
-fn report(changed: Changed) -> Result<(), Refusal> {
-    println!("{}", changed.text);
-    for refused in &changed.refused {
-        eprintln!("{}: {}", print::plain(&refused.message), refused.why);
-    }
-    match changed.refused.as_slice() {
-        [] if changed.in_outboxes > 0 => Err(Refusal::try_again("")),
-        [] => Ok(()),
-        refused if refused.iter().any(|one| one.unknown) => Err(Refusal::not_found("")),
-        _ => Err(Refusal::new(Kind::No, "")),
-    }
+    ids::apply(args.messages, |messages| {
+        context.ask(&Settle { messages, source: args.source.clone(), fate, note: args.note.clone() })
+    })
 }

@@ -1,5 +1,7 @@
 //! The command line: arguments in, text out. What a command does is a request of [`crate::operator`]; how the request reaches
 //! the agent is in `reach.rs`.
+// Output goes through `print`, which escapes control characters.
+#![deny(clippy::print_stdout, clippy::print_stderr)]
 
 mod check;
 mod data;
@@ -7,7 +9,10 @@ mod demo;
 mod enqueue;
 mod filter;
 mod flow;
+mod ids;
+mod import;
 mod init;
+mod input;
 mod logging;
 mod manual;
 mod messages;
@@ -26,6 +31,7 @@ use std::sync::{Arc, LazyLock};
 use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
+use self::print::errln;
 use self::reach::Context;
 use crate::config;
 use crate::operator::{Kind, Metrics, OpenPage, Pause, Refusal, Resume};
@@ -134,7 +140,7 @@ pub fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(mut error) => {
             suggest(&mut error);
-            let _ = error.print();
+            print::usage(&error, std::env::args_os());
             return ExitCode::from(if error.use_stderr() { Kind::Usage.codes().0 } else { 0 });
         }
     };
@@ -152,7 +158,7 @@ pub fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(refusal) => {
             if !refusal.text.is_empty() {
-                eprintln!("onceward: {refusal}");
+                errln!("onceward: {refusal}");
             }
             ExitCode::from(refusal.kind.codes().0)
         }
@@ -167,7 +173,7 @@ impl Command {
             Self::Check(args) => check::run(path, &args),
             Self::Run => run::run(path),
             Self::Demo(args) => demo::run(&args),
-            Self::Enqueue(args) => enqueue::run(&context()?, args),
+            Self::Enqueue(args) => enqueue::run(path, args),
             Self::Queue(args) => messages::queue(&context()?, args),
             Self::Show(args) => messages::show(&context()?, &args),
             Self::Hold(args) => messages::hold(&context()?, args),
@@ -184,17 +190,17 @@ impl Command {
             Self::Adopt => data::adopt(&context()?),
             Self::Migrate(args) => data::migrate(&context()?, args),
             Self::Source(what) => data::source(&context()?, what),
-            Self::Suppress(what) => opt_outs::run(&context()?, what),
+            Self::Suppress(what) => opt_outs::run(path, what),
             Self::Purge => data::purge(&context()?),
             Self::Sql(args) => sql::run(&context()?, &args),
             Self::Metrics => {
-                print!("{}", context()?.ask(&Metrics {})?);
+                print::document(&context()?.ask(&Metrics {})?);
                 Ok(())
             }
             Self::Schema { postgres } => {
                 let (files, shared) =
                     (include_str!("../../schema.sql"), include_str!("../../schema.postgres.sql"));
-                print!("{}", if postgres { shared } else { files });
+                print::document(if postgres { shared } else { files });
                 Ok(())
             }
             Self::Sandbox(args) => sandbox::run(args),

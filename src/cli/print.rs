@@ -1,5 +1,7 @@
 //! What commands print: tables that fit the terminal, JSON, times. Colours and cut lines are for terminals only.
+#![allow(clippy::print_stdout, clippy::print_stderr, reason = "all other output goes through this module")]
 
+use std::ffi::OsString;
 use std::io::Write;
 
 use jiff::tz::TimeZone;
@@ -9,6 +11,52 @@ use tabwriter::TabWriter;
 use crate::clock;
 use crate::operator::text::words;
 use crate::operator::{Kind, Refusal};
+
+/// `println!` that escapes control characters.
+macro_rules! outln {
+    () => { $crate::cli::print::line("") };
+    ($($format:tt)+) => { $crate::cli::print::line(&format!($($format)+)) };
+}
+
+/// `eprintln!` that escapes control characters.
+macro_rules! errln {
+    ($($format:tt)+) => { $crate::cli::print::error_line(&format!($($format)+)) };
+}
+pub(super) use {errln, outln};
+
+pub fn line(text: &str) {
+    println!("{}", plain(text));
+}
+
+pub fn error_line(text: &str) {
+    eprintln!("{}", plain(text));
+}
+
+/// Prints text that already ends with a line break.
+pub fn document(text: &str) {
+    print!("{}", plain(text));
+}
+
+/// Prints a line after a coloured label.
+pub fn labelled(label: &console::StyledObject<&'static str>, text: &str) {
+    println!("{label}  {}", plain(text));
+}
+
+/// Prints a suggested command.
+pub fn command(purpose: &str, command: &str) {
+    println!("  {} {}", plain(purpose), console::style(plain(command)).bold());
+}
+
+/// Prints help or a usage error. An error can quote an argument, so it has colours only if all arguments are harmless.
+pub fn usage(error: &clap::Error, mut arguments: impl Iterator<Item = OsString>) {
+    if error.use_stderr()
+        && arguments.any(|argument| plain(&argument.to_string_lossy()) != argument.to_string_lossy())
+    {
+        error_line(error.to_string().trim_end());
+    } else {
+        let _ = error.print();
+    }
+}
 
 /// Prints rows below their heads.
 pub fn table(heads: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {

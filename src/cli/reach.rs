@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::logging;
+use super::print::errln;
 use crate::agent::Agent;
 use crate::clock;
 use crate::config::{Settings, SettingsError};
@@ -37,7 +38,7 @@ impl Context {
     pub fn load(path: &Path) -> Result<Self, Refusal> {
         let (settings, mistakes) = Settings::load_despite_mistakes(path)?;
         if let Some(mistakes) = &mistakes {
-            eprintln!("{mistakes}\nUsing the rest of the settings.\n");
+            errln!("{mistakes}\nUsing the rest of the settings.\n");
         }
         Ok(Self { mistakes, ..Self::new(settings)? })
     }

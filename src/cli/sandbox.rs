@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use onceward_sandbox::{FAULTS_HELP, Fault, MAGIC_HELP, Options, Sandbox, magic_faults};
 
+use super::print::outln;
 use crate::operator::{Kind, Refusal};
 
 /// Arguments of `sandbox`.
@@ -39,8 +40,8 @@ pub fn run(args: Args) -> Result<(), Refusal> {
     let options = Options { listen: args.listen, faults, login, webhook: args.webhook, ..Options::default() };
     let sandbox =
         Sandbox::start(options).map_err(|error| Refusal::unavailable(format!("{}: {error}", args.listen)))?;
-    println!("Practice vendor on http://{}. It sends nothing to anybody.", sandbox.address());
-    println!("What arrived: http://{}/sandbox/arrivals", sandbox.address());
+    outln!("Practice vendor on http://{}. It sends nothing to anybody.", sandbox.address());
+    outln!("What arrived: http://{}/sandbox/arrivals", sandbox.address());
     loop {
         std::thread::park();
     }

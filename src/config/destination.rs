@@ -8,7 +8,6 @@ use toml::de::DeValue;
 use super::http::HttpSettings;
 use super::reader::Section;
 use super::secret::{Secret, Secrets};
-use super::sections::some_text;
 use super::values::{Rate, duration, path, rate, safe_url, text, unless_empty, url, whole, yes_or_no};
 
 /// `[[destination]]`
@@ -56,17 +55,15 @@ impl DestinationSettings {
         secrets: Secrets<'_>,
         above: &[Self],
     ) -> Option<Self> {
-        let is_http = match section.required("type", "\"bizppurio\"", some_text).as_str() {
-            "http" => true,
-            "bizppurio" => false,
-            other => {
-                if !other.is_empty() {
-                    section.problem("type", format!("is {other:?}, expected \"bizppurio\" or \"http\""));
-                }
-                section.allow_any_key();
-                return None;
-            }
-        };
+        let kind = section.required(
+            "type",
+            "\"bizppurio\"",
+            text("\"bizppurio\" or \"http\"", |text| {
+                ["bizppurio", "http"].contains(&text).then(|| text.to_owned())
+            }),
+        );
+        // With an unknown type, the keys that all types share are still checked, against the wider limits.
+        let is_http = kind != "bizppurio";
         let insecure_http = section.get("insecure_http", "false", yes_or_no);
         let address = |value: &DeValue<'_>| {
             safe_url(insecure_http)(value).map(|_| value.as_str().unwrap_or_default().to_owned())
@@ -78,6 +75,7 @@ impl DestinationSettings {
         let destination = Self {
             name: section.required("name", "\"gateway\"", text("1 to 40 of a-z, 0-9, _ and -", name)),
             url: match is_http {
+                true if kind.is_empty() => section.optional("url", "", address).unwrap_or_default(),
                 true => section.required("url", "\"https://api.example.com/send\"", address),
                 false => section.get("url", "'https://api.bizppurio.com'", address),
             },
@@ -91,6 +89,10 @@ impl DestinationSettings {
             ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
             proxy: section.get("proxy", "''", unless_empty(proxy)),
             vendor: match is_http {
+                true if kind.is_empty() => {
+                    section.allow_any_key();
+                    return None;
+                }
                 true => VendorSettings::Http(HttpSettings::read(&section, secrets)),
                 false => VendorSettings::BizPpurio(BizPpurioSettings::read(&section, secrets)),
             },

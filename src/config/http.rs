@@ -93,15 +93,16 @@ impl HttpSettings {
             lookup: LookUpSettings::read(section),
             content_type,
         };
-        let compared =
-            ["accepted", "rejected", "not_sent", "headers", "reference_header", "idempotency_header"];
-        if section.are_sound(&compared) {
-            settings.check(section);
+        if section.are_sound(&["reference_header", "idempotency_header"]) {
+            settings.check_headers(section);
+        }
+        if section.are_sound(&["accepted", "rejected", "not_sent"]) {
+            settings.check_rules(section);
         }
         settings
     }
 
-    fn check(&self, section: &Section<'_>) {
+    fn check_headers(&self, section: &Section<'_>) {
         for (name, _) in &self.headers {
             if [&self.reference_header, &self.idempotency_header]
                 .iter()
@@ -110,6 +111,9 @@ impl HttpSettings {
                 section.problem("headers", format!("sets {name}, which carries the message id already"));
             }
         }
+    }
+
+    fn check_rules(&self, section: &Section<'_>) {
         if self.accepted.status.is_empty() {
             section.problem("accepted", "lists no status, so that nothing would ever count as sent");
         }

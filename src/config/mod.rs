@@ -140,7 +140,7 @@ impl FromStr for Settings {
 }
 
 fn text(path: &Path) -> Result<String, SettingsError> {
-    std::fs::read_to_string(path).map_err(|error| match error.kind() {
+    crate::text::lines::read_file(path).map_err(|error| match error.kind() {
         ErrorKind::NotFound => SettingsError::Missing(path.to_owned()),
         _ => SettingsError::Unreadable(path.to_owned(), error),
     })
@@ -161,27 +161,18 @@ fn read(path: &Path, text: &str, with_secrets: bool) -> (Settings, Vec<Problem>)
 fn read_text(text: &str, secrets: Secrets<'_>) -> (Settings, Vec<Problem>) {
     let (document, errors) = DeTable::parse_recoverable(text);
     let notes = Notes::new(text);
-    if errors.is_empty() {
-        let settings = all(Section::root(&notes, document.get_ref()), secrets);
-        return (settings, notes.into_parts().0);
-    }
-    // What is no TOML hides other things: these mistakes come first.
     for error in errors {
-        notes.problem(
-            error.span().map_or(0, |span| span.start),
-            String::new(),
-            format!("is not valid TOML: {}", error.message()),
-        );
+        notes.syntax_error(error.span().map_or(0, |span| span.start), error.message());
     }
-    let (none, unheard) = (DeTable::new(), Notes::new(""));
-    (all(Section::root(&unheard, &none), secrets), notes.into_parts().0)
+    let settings = all(Section::root(&notes, document.get_ref()), secrets);
+    (settings, notes.into_parts().0)
 }
 
 fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     let threads = root.table("worker").get("threads", "5", whole(1, 256));
     let sections = root.tables("destination");
     if sections.is_empty() && !root.has("destination") {
-        root.problem("[destination]", "is missing: without a destination nothing can be sent");
+        root.missing("[destination]", "is missing: without a destination nothing can be sent");
     }
     let mut destinations: Vec<DestinationSettings> = Vec::new();
     let mut names = Vec::new();

@@ -2,6 +2,7 @@
 //! every mistake with its line, unknown keys included, and the same calls list all keys for the documentation.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 
 use toml::de::{DeTable, DeValue};
 
@@ -28,25 +29,55 @@ pub struct Key {
 }
 
 /// What is noted while the settings are read.
-pub(super) struct Notes<'a> {
-    text: &'a str,
+#[derive(Default)]
+pub(super) struct Notes {
     problems: RefCell<Vec<Problem>>,
     keys: RefCell<Vec<Key>>,
+    syntax_error_lines: RefCell<BTreeSet<usize>>,
+    line_ends: Vec<usize>,
+    header_lines: BTreeSet<usize>,
 }
 
-impl<'a> Notes<'a> {
-    pub(super) fn new(text: &'a str) -> Self {
-        Self { text, problems: RefCell::default(), keys: RefCell::default() }
+impl Notes {
+    pub(super) fn new(text: &str) -> Self {
+        let header_lines = (1..)
+            .zip(text.lines())
+            .filter(|(_, line)| line.trim_start().starts_with('['))
+            .map(|(number, _)| number)
+            .collect();
+        Self {
+            header_lines,
+            line_ends: text.match_indices('\n').map(|(at, _)| at).collect(),
+            ..Self::default()
+        }
     }
 
     pub(super) fn problem(&self, at: usize, place: String, what: impl Into<String>) {
-        let line = 1 + self.text.as_bytes().iter().take(at).filter(|byte| **byte == b'\n').count();
+        let line = self.line_at(at);
         self.problems.borrow_mut().push(Problem { line, place, what: what.into() });
+    }
+
+    /// Notes the first syntax error of a line. The rest of the file is still checked.
+    pub(super) fn syntax_error(&self, at: usize, message: &str) {
+        if self.syntax_error_lines.borrow_mut().insert(self.line_at(at)) {
+            self.problem(at, String::new(), format!("is not valid TOML: {message}"));
+        }
+    }
+
+    fn line_at(&self, at: usize) -> usize {
+        1 + self.line_ends.partition_point(|end| *end < at)
     }
 
     /// All problems in the order of their lines, and all keys.
     pub(super) fn into_parts(self) -> (Vec<Problem>, Vec<Key>) {
         let mut problems = self.problems.into_inner();
+        // On a line with a syntax error, and below a section header with one, the parser has only guessed.
+        let broken = self.syntax_error_lines.into_inner();
+        let is_guess = |line: usize| {
+            broken.contains(&line)
+                || self.header_lines.range(..=line).next_back().is_some_and(|header| broken.contains(header))
+        };
+        problems.retain(|problem| problem.place.is_empty() || !is_guess(problem.line));
         problems.sort_by_key(|problem| problem.line);
         (problems, self.keys.into_inner())
     }
@@ -54,7 +85,7 @@ impl<'a> Notes<'a> {
 
 /// A table of the settings. When it is dropped, the keys that nobody has asked for are reported.
 pub(super) struct Section<'a> {
-    notes: &'a Notes<'a>,
+    notes: &'a Notes,
     /// `[relay]`, and `quick.` for a table inside of it.
     name: String,
     inside: String,
@@ -67,12 +98,12 @@ pub(super) struct Section<'a> {
 
 impl<'a> Section<'a> {
     /// The whole file.
-    pub(super) fn root(notes: &'a Notes<'a>, table: &'a DeTable<'a>) -> Self {
+    pub(super) fn root(notes: &'a Notes, table: &'a DeTable<'a>) -> Self {
         Self::new(notes, String::new(), String::new(), 0, Some(table))
     }
 
     fn new(
-        notes: &'a Notes<'a>,
+        notes: &'a Notes,
         name: String,
         inside: String,
         at: usize,
@@ -128,7 +159,7 @@ impl<'a> Section<'a> {
         read: impl Fn(&DeValue<'_>) -> Result<T, String>,
     ) -> T {
         if !self.has(key) {
-            self.problem(key, format!("is missing; write for example: {key} = {example}"));
+            self.missing(key, format!("is missing; write for example: {key} = {example}"));
         }
         self.optional(key, "", read).unwrap_or_default()
     }
@@ -206,6 +237,13 @@ impl<'a> Section<'a> {
         self.notes.problem(at, self.place(key), what);
     }
 
+    /// Notes a missing key, unless the key may be on a line with a syntax error.
+    pub(super) fn missing(&self, key: &str, what: impl Into<String>) {
+        if self.notes.syntax_error_lines.borrow().range(self.notes.line_at(self.at)..).next().is_none() {
+            self.problem(key, what);
+        }
+    }
+
     fn place(&self, key: &str) -> String {
         match self.name.as_str() {
             "" => format!("[{key}]"),
@@ -248,6 +286,7 @@ pub(super) fn wrong(value: &DeValue<'_>, expected: &str) -> String {
         DeValue::String(text) if text.len() <= 60 => format!("{text:?}"),
         DeValue::Integer(number) => number.to_string(),
         DeValue::Boolean(answer) => answer.to_string(),
+        DeValue::Array(_) => "an array".to_owned(),
         other => format!("a {}", other.type_str()),
     };
     format!("is {came}, expected {expected}")

@@ -69,7 +69,7 @@ impl Secrets<'_> {
 
     fn fetch(self, (kind, name): (&str, &str), credentials: Option<&Path>) -> Result<String, String> {
         let read = |path: &Path| {
-            std::fs::read_to_string(path).map_err(|error| match error.kind() {
+            crate::text::lines::read_file(path).map_err(|error| match error.kind() {
                 ErrorKind::NotFound => format!("there is no file {}", path.display()),
                 _ => format!("{} cannot be read: {error}", path.display()),
             })
@@ -100,7 +100,7 @@ pub(super) fn place(text: &str) -> Option<(&str, &str)> {
 }
 
 fn one_line(text: String) -> Result<String, String> {
-    let line = text.trim_end_matches(['\n', '\r']);
+    let line = text.trim_matches(['\n', '\r', '\u{feff}']);
     match line.trim().is_empty() || line.contains(char::is_control) {
         true => Err("is empty, or more than one line of text".into()),
         false => Ok(line.to_owned()),

@@ -69,10 +69,13 @@ pub(super) fn list<T>(
 ) -> impl Fn(&DeValue<'_>) -> Result<Vec<T>, String> {
     move |value| {
         let entries = value.as_array().ok_or_else(|| wrong(value, "a list in [ ]"))?;
-        entries
-            .iter()
-            .map(|entry| read(entry.get_ref()).map_err(|what| format!("has an entry that {what}")))
-            .collect()
+        let results: Vec<_> = entries.iter().map(|entry| read(entry.get_ref())).collect();
+        let errors: Vec<&str> =
+            results.iter().filter_map(|result| Some(result.as_ref().err()?.as_str())).collect();
+        if !errors.is_empty() {
+            return Err(format!("has an entry that {}", errors.join("; and one that ")));
+        }
+        results.into_iter().collect()
     }
 }
 
@@ -124,7 +127,7 @@ pub(super) fn rate(value: &DeValue<'_>) -> Result<Rate, String> {
 }
 
 pub(super) fn time_of_day(value: &DeValue<'_>) -> Result<Time, String> {
-    text("a time of day like \"08:00\"", |text| Time::strptime("%H:%M", text).ok())(value)
+    text("a time of day like \"08:00\"", crate::text::time::time_of_day)(value)
 }
 
 /// An IANA time zone.

@@ -1,9 +1,11 @@
 //! What `adopt` does to the inbox: what may have been sent waits for a person, unless an outbox knows better.
 
-use rusqlite::{Connection, params};
+use rusqlite::{Connection, OptionalExtension, params};
 
 use super::Turn;
+use crate::db::Lossy;
 use crate::lifecycle::Status;
+use crate::reason::damage;
 
 /// The next messages after that row that wait, for whatever reason; of one source, or of all.
 pub fn unfinished(
@@ -31,8 +33,14 @@ impl Turn<'_> {
     /// releases them unwarned.
     pub fn hold(&self, ids: &[i64], reason: &str) -> rusqlite::Result<()> {
         for id in ids {
+            let previous: Option<String> = self
+                .prepare_cached("SELECT reason FROM inbox WHERE id = ?1")?
+                .query_row([id], |row| row.lossy("reason"))
+                .optional()?
+                .flatten();
+            let reason = damage::carry_over(reason, previous.as_deref());
             for from in [Status::Pending, Status::Parked, Status::Held] {
-                if self.move_on(*id, from, Status::Held, Some(reason))? {
+                if self.move_on(*id, from, Status::Held, Some(&reason))? {
                     break;
                 }
             }

@@ -9,6 +9,7 @@ use crate::lifecycle::Status;
 use crate::message::{Class, Message, MessageId};
 use crate::policy::fingerprint;
 use crate::reason::ReasonCode;
+use crate::reason::damage;
 
 /// A message that a relay hands over.
 #[derive(Clone, Debug)]
@@ -45,7 +46,7 @@ impl InitialStatus {
         }
     }
 
-    fn reason(&self) -> Option<&str> {
+    pub(crate) fn reason(&self) -> Option<&str> {
         match self {
             Self::Wait => None,
             Self::Ended(_, reason) => reason.as_deref(),
@@ -88,6 +89,7 @@ impl Turn<'_> {
         }
         let reason = ReasonCode::OtherContent
             .with(format_args!("its dedup_key was used before with other content, by {}", known.message_id));
+        let reason = damage::carry_over(&reason, initial.reason());
         let other = Message { message_id: new_message_id(), dedup_key, ..message.clone() };
         let initial =
             if let InitialStatus::Ended(..) = initial { initial } else { &InitialStatus::Hold(reason) };

@@ -41,6 +41,7 @@ pub(crate) use self::maintenance::migrate::{Migrate, MigrationScript};
 pub use self::maintenance::purge::{Purge, Purged};
 pub use self::messages::change::{Action, Change};
 pub use self::messages::enqueue::Enqueue;
+use self::messages::enqueue::PreviewEnqueue;
 pub use self::messages::queue::Queue;
 pub use self::messages::settle::{Fate, Settle};
 pub use self::messages::show::Show;
@@ -108,7 +109,7 @@ macro_rules! requests {
 requests! {
     GetStatus Queue Show Change Settle Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
     Enqueue ListSources AddSource RemoveSource Adopt Ledger Check TryAlerts Metrics OpenPage Purge
-    Migrate MigrationScript
+    Migrate MigrationScript PreviewEnqueue
     #[cfg(feature = "postgres")] Reassign
     #[cfg(feature = "postgres")] ImportKeys
 }
@@ -136,7 +137,7 @@ impl Operator {
     }
 
     fn answer_json<R: Request>(&self, request: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {
-        let request: R = serde_json::from_slice(request)
+        let request: R = crate::ingest::json::parse(request)
             .map_err(|error| Refusal::new(Kind::Usage, format!("the request cannot be read: {error}")))?;
         let answer = request.answer(self, who)?;
         serde_json::to_vec(&answer).map_err(|error| Refusal::new(Kind::Io, error.to_string()))

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::agent::StartError;
 use crate::config::SettingsError;
 use crate::db::DbError;
+use crate::ingest::validate::FieldError;
 use crate::lock::LockError;
 use crate::user::NotPossible;
 
@@ -115,6 +116,12 @@ impl fmt::Display for Refusal {
 }
 
 impl std::error::Error for Refusal {}
+
+impl From<FieldError> for Refusal {
+    fn from(FieldError { field, problem }: FieldError) -> Self {
+        Self { field: Some(field).filter(|field| !field.is_empty()), ..Self::new(Kind::BadData, problem) }
+    }
+}
 
 impl From<DbError> for Refusal {
     fn from(error: DbError) -> Self {

@@ -14,8 +14,7 @@ use std::time::{Duration, Instant};
 use crate::config::Route;
 use crate::db::DbError;
 use crate::inbox::{InitialStatus, Record, StatusChange};
-use crate::message::{Class, Message, MessageId};
-use crate::reason::ReasonCode;
+use crate::message::{Message, MessageId};
 
 /// What waits in an outbox.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -146,14 +145,6 @@ pub trait Outbox: Send {
     /// Nothing to do for now: closes what should not stay open, and waits until a program commits, somebody wakes it, or the
     /// time is over.
     fn wait(&mut self, longest: Duration);
-}
-
-/// Reads the `class` column. An unknown class parks the message, and counts as the stricter one if a person releases it.
-fn read_class(text: Option<&str>, damage: &mut Option<String>) -> Class {
-    text.map_or(Some(Class::Transactional), Class::parse).unwrap_or_else(|| {
-        *damage = Some(ReasonCode::Damaged.with("class is neither TRANSACTIONAL nor ADVERTISING"));
-        Class::Advertising
-    })
 }
 
 /// Whether the path of a source is the address of a PostgreSQL server.

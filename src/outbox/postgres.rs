@@ -31,7 +31,9 @@ use crate::clock;
 use crate::config::Route;
 use crate::db::DbError;
 use crate::inbox::{InitialStatus, Record, StatusChange};
-use crate::message::{DestinationName, Message, MessageId};
+use crate::ingest::row::{Key, ParsedRow, RawRow};
+use crate::message::MessageId;
+use crate::reason::damage::carry_over;
 use crate::reason::{Reason, ReasonCode};
 
 /// So long after it has heard from the server, an agent may begin to send what it has claimed there.
@@ -428,40 +430,35 @@ fn like(pattern: &str) -> String {
     pattern.replace('\\', "\\\\").replace('%', "\\%").replace('_', "\\_").replace('*', "%")
 }
 
-/// A missing value parks its row. A column of another type is an error, since it concerns all rows.
+/// An invalid value parks its row. A column of another type is an error, since it concerns all rows.
 fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
-    let mut damage = None;
-    let class = super::read_class(row.try_get("class")?, &mut damage);
-    let mut required = |column: &str| {
-        let text: Option<String> = row.try_get(column)?;
-        if text.is_none() {
-            damage = Some(ReasonCode::Damaged.with(format_args!("{column} is NULL")));
-        }
-        Ok::<_, tokio_postgres::Error>(text.unwrap_or_default())
-    };
-    let created_at_ms = row.try_get::<_, Option<i64>>("created_at_ms")?.unwrap_or_else(clock::wall_ms);
-    let message = Message {
+    let raw = RawRow {
         message_id: MessageId::new(row.try_get::<_, &str>("message_id")?),
-        dedup_key: row.try_get("dedup_key")?,
-        kind: required("kind")?,
-        recipient: required("recipient")?,
-        payload: required("payload")?,
-        class,
-        destination: DestinationName::new(required("destination")?),
-        // The outbox itself gives them out one after another.
+        dedup_key: Key::Text(row.try_get("dedup_key")?),
+        priority: row.try_get::<_, Option<i32>>("priority")?.map(i64::from),
+        kind: row.try_get("kind")?,
+        recipient: row.try_get("recipient")?,
+        payload: row.try_get("payload")?,
+        class: row.try_get("class")?,
+        destination: row.try_get("destination")?,
         ordering_key: row.try_get("ordering_key")?,
-        priority: row.try_get::<_, Option<i32>>("priority")?.unwrap_or(5).clamp(0, 9) as u8,
-        not_before_ms: row.try_get::<_, Option<i64>>("not_before_ms")?.unwrap_or(created_at_ms),
-        expires_at_ms: row.try_get("expires_at_ms")?,
         traceparent: row.try_get("traceparent")?,
-        created_at_ms,
+        not_before_ms: row.try_get("not_before_ms")?,
+        expires_at_ms: row.try_get("expires_at_ms")?,
+        created_at_ms: row.try_get("created_at_ms")?,
+        unreadable: None,
     };
+    let ParsedRow { message, damage } = raw.parse();
     let initial = match row.try_get::<_, Option<String>>("reason")? {
-        Some(reason) if Reason::parse(&reason).code == ReasonCode::Reassigned => {
-            Some(InitialStatus::Ended(crate::lifecycle::Status::Error, Some(reason)))
+        Some(reason) if Reason::parse(&reason).code == ReasonCode::Reassigned => Some(InitialStatus::Ended(
+            crate::lifecycle::Status::Error,
+            Some(carry_over(&reason, damage.as_deref())),
+        )),
+        // An operator's note would replace the reason of a plain hold, so an invalid row is parked instead.
+        Some(reason) if damage.is_none() || Reason::parse(&reason).code != ReasonCode::Hold => {
+            Some(InitialStatus::Hold(carry_over(&reason, damage.as_deref())))
         }
-        Some(reason) => Some(InitialStatus::Hold(reason)),
-        None => damage.map(InitialStatus::Park),
+        _ => damage.map(InitialStatus::Park),
     };
     Ok(Row { place: Place::Outbox(row.try_get("id")?), message, initial })
 }

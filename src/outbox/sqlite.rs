@@ -21,8 +21,9 @@ use crate::clock::wall_ms;
 use crate::db::migrate::OUTBOX;
 use crate::db::{self, DbError, FilePlace, Lossy, Use};
 use crate::inbox::{InitialStatus, StatusChange};
-use crate::message::{DestinationName, Message, MessageId};
-use crate::reason::ReasonCode;
+use crate::ingest::row::{Key, ParsedRow, RawRow};
+use crate::ingest::validate::FieldError;
+use crate::message::MessageId;
 
 /// The columns of a message, which `outbox` and `outbox_conflict` share.
 const MESSAGE: &str =
@@ -303,52 +304,34 @@ fn claim(tx: &Connection, most: u32) -> rusqlite::Result<Vec<Row>> {
 /// Reads a row as far as it can be read. Only a damaged file, or a careless hand, puts text into a number.
 fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
     let row = db::NamedRow::new(row)?;
-    let mut damage = None;
-    let mut text = |name: &str| match row.get_ref(name)? {
-        rusqlite::types::ValueRef::Text(bytes) if std::str::from_utf8(bytes).is_ok() => {
-            Ok(Some(String::from_utf8_lossy(bytes).into_owned()))
-        }
-        rusqlite::types::ValueRef::Null => Ok::<_, rusqlite::Error>(None),
-        _ => {
-            damage = Some(ReasonCode::Damaged.with(format_args!("{name} is not readable text")));
-            Ok(None)
-        }
+    let unreadable = std::cell::Cell::new(None);
+    let note = |name: &str, problem: &str| unreadable.set(Some(FieldError::new(name, problem)));
+    let text = |name: &str| {
+        row.get::<Option<String>>(name).inspect_err(|_| note(name, "is not readable text")).ok()?
     };
-    let message_id = text("message_id")?.map_or_else(crate::inbox::new_message_id, MessageId::new);
+    let number = |name: &str| {
+        row.get::<Option<i64>>(name).inspect_err(|_| note(name, "is not a whole number")).ok()?
+    };
+    let message_id = text("message_id").map_or_else(crate::inbox::new_message_id, MessageId::new);
     let raw_key = row.get_ref("dedup_key")?;
-    let dedup_key =
-        text("dedup_key")?.or_else(|| key::read(raw_key)).unwrap_or_else(|| message_id.to_string());
-    let kind = text("kind")?.unwrap_or_default();
-    let recipient = text("recipient")?.unwrap_or_default();
-    let payload = text("payload")?.unwrap_or_default();
-    let class = text("class")?;
-    let destination = text("destination")?.unwrap_or_default();
-    let ordering_key = text("ordering_key")?;
-    let traceparent = text("traceparent")?;
-    let class = super::read_class(class.as_deref(), &mut damage);
-    let mut number = |name: &str| {
-        row.get::<Option<i64>>(name).unwrap_or_else(|_| {
-            damage = Some(ReasonCode::Damaged.with(format_args!("{name} is not a number")));
-            None
-        })
-    };
-    let priority = number("priority").unwrap_or(5).clamp(0, 9);
-    let created_at_ms = number("created_at_ms").unwrap_or_else(wall_ms);
-    let message = Message {
+    let key = key::read(raw_key).unwrap_or_else(|| message_id.to_string());
+    let raw = RawRow {
         message_id,
-        dedup_key,
-        kind,
-        class,
-        destination: DestinationName::new(destination),
-        recipient,
-        payload,
-        ordering_key,
-        priority: priority as u8,
-        not_before_ms: number("not_before_ms").unwrap_or(created_at_ms),
+        dedup_key: if raw_key.as_str().is_ok() { Key::Text(key) } else { Key::Encoded(key) },
+        kind: text("kind"),
+        recipient: text("recipient"),
+        payload: text("payload"),
+        class: text("class"),
+        destination: text("destination"),
+        ordering_key: text("ordering_key"),
+        traceparent: text("traceparent"),
+        priority: number("priority"),
+        not_before_ms: number("not_before_ms"),
         expires_at_ms: number("expires_at_ms"),
-        created_at_ms,
-        traceparent,
+        created_at_ms: number("created_at_ms"),
+        unreadable: unreadable.take(),
     };
+    let ParsedRow { message, damage } = raw.parse();
     Ok(Row { place, message, initial: damage.map(InitialStatus::Park) })
 }
 

@@ -2,6 +2,7 @@
 //! the detail is for people and may be reworded at any time.
 
 mod code;
+pub(crate) mod damage;
 pub(crate) mod legacy;
 #[cfg(test)]
 mod tests;

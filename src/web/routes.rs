@@ -5,13 +5,12 @@ use percent_encoding::percent_decode_str;
 use prometheus_client::encoding::prometheus_text::CONTENT_TYPE;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde_json::value::RawValue;
 
 use super::ask::{json, refused, typed};
+use crate::ingest;
 use crate::lifecycle::Status as State;
 use crate::operator::messages::batch::Changed;
 use crate::operator::messages::enqueue::Put;
-use crate::operator::messages::lines;
 use crate::operator::text::moment::{Towards, moment};
 use crate::operator::{
     Action, Change, Enqueue, Fate, GetStatus, Kind, Metrics, Operator, Pause, Probe, Queue, Refusal, Request,
@@ -98,7 +97,7 @@ fn queue(operator: &Operator, head: &Head) -> Result<Queue, Refusal> {
             "trouble" => queue.filter.trouble = true,
             "after" => queue.after = Some(number()?),
             "limit" => queue.limit = u32::try_from(number()?).unwrap_or(u32::MAX),
-            _ => return Err(bad(&name, "is not known here")),
+            _ => return Err(bad(&name, "is not a known parameter")),
         }
     }
     Ok(queue)
@@ -106,19 +105,16 @@ fn queue(operator: &Operator, head: &Head) -> Result<Queue, Refusal> {
 
 /// One object, whose result decides the status; or several, which have a list of results.
 fn enqueue(operator: &Operator, body: &[u8], who: &str) -> Result<Answer, Refusal> {
-    let values = serde_json::Deserializer::from_slice(body).into_iter::<&RawValue>();
-    let values: Vec<&RawValue> = values
-        .collect::<Result<_, _>>()
-        .map_err(|error| Refusal::new(Kind::BadData, format!("not JSON: {error}")))?;
+    let parsed = ingest::json::body(body).map_err(|error| Refusal::new(Kind::BadData, error))?;
     let mut results: Vec<Option<Put>> = Vec::new();
     let mut messages = Vec::new();
-    for value in values {
-        results.push(match lines::read(value.get()) {
+    for message in parsed {
+        results.push(match message {
             Ok(message) => {
                 messages.push(message);
                 None
             }
-            Err(bad) => Some(Put::Bad { field: bad.field.unwrap_or_default(), why: bad.text }),
+            Err(error) => Some(error.into()),
         });
     }
     let mut put = Enqueue { messages }.answer(operator, who)?.messages.into_iter();
@@ -147,7 +143,7 @@ fn fields<T: DeserializeOwned + Default>(body: &[u8]) -> Result<T, Refusal> {
     if body.trim_ascii().is_empty() {
         return Ok(T::default());
     }
-    serde_json::from_slice(body).map_err(|error| Refusal::new(Kind::BadData, error.to_string()))
+    Ok(ingest::json::parse(body)?)
 }
 
 fn change(operator: &Operator, id: &str, action: &str, body: &[u8], who: &str) -> Result<Answer, Refusal> {
@@ -159,7 +155,7 @@ fn change(operator: &Operator, id: &str, action: &str, body: &[u8], who: &str) -
         "release" => Action::Release,
         "cancel" => Action::Cancel,
         _ => {
-            let text = "has to be sent, failed or not_sent";
+            let text = "must be sent, failed or not_sent";
             let fate = fate.ok_or_else(|| Refusal::in_field(Kind::BadData, "fate", text))?;
             return changed(Settle { messages, source, fate, note }.answer(operator, who)?);
         }

@@ -52,3 +52,16 @@ fn the_audit_log_names_the_caller() {
         inbox.query_row("SELECT group_concat(who ORDER BY id) FROM audit", [], |row| row.get(0)).unwrap();
     assert_eq!(names, "root,admin,root,root,root,admin,root,root");
 }
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
+fn root_can_import_files_that_only_root_can_read() {
+    namespace::run(
+        r#"onceward init
+           umask 077
+           echo 010-0000-2001 > list.csv
+           echo '{"dedup_key":"k","kind":"K","recipient":"01000002001","payload":{"type":"sms","content":{"sms":{"message":"a"}}}}' > lines
+           onceward suppress import list.csv
+           onceward enqueue lines"#,
+    );
+}

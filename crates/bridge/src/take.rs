@@ -86,17 +86,20 @@ async fn next_batch(messages: &mut Consumer) -> Result<Vec<Delivery>> {
 /// What a message says. If it has no `dedup_key`, the id that its publisher gave it tells repeats apart.
 fn read(message: &Delivery) -> std::result::Result<NewMessage, String> {
     if message.data.len() > BYTES_MAX {
-        return Err("the body is too long".into());
+        return Err(format!("the body is too long: the limit is {} KiB", BYTES_MAX >> 10));
     }
+    let body = message.data.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&message.data);
     let mut fields: BTreeMap<String, Box<RawValue>> =
-        serde_json::from_slice(&message.data).map_err(|_| "the body is not a JSON object")?;
+        serde_json::from_slice(body).map_err(|_| "the body is not a JSON object in UTF-8")?;
     if !fields.contains_key("dedup_key") {
         let id = message.properties.message_id().as_ref().filter(|id| !id.is_empty());
         let id =
             id.ok_or("there is neither a message_id nor a dedup_key, so repeats could not be told apart")?;
         fields.insert("dedup_key".into(), to_raw_value(id.as_str()).expect("text is JSON"));
     }
-    lines::read(&serde_json::to_string(&fields).expect("JSON stays JSON")).map_err(|bad| bad.to_string())
+    let new = lines::read(&serde_json::to_string(&fields).expect("JSON stays JSON"))
+        .map_err(|bad| bad.to_string())?;
+    new.validate().map(|()| new)
 }
 
 /// Tries until the messages are there. They stay with us meanwhile: a queue counts how often it gives one out, and drops or
@@ -129,7 +132,7 @@ fn park(broker: &Broker, link: &mut Link, parked: &ShortString, message: &Delive
     }
     match broker.publish(link, &"".into(), parked, properties, &message.data) {
         Published::Confirmed => {
-            eprintln!("a message is in {parked} now: {why}");
+            eprintln!("a message is in {parked} now: {}", why.escape_debug());
             Ok(())
         }
         Published::Refused(why) | Published::Unknown(why) => Err(format!("{parked}: {why}").into()),

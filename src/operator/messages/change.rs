@@ -7,11 +7,12 @@ use super::queue::nothing_matches;
 use super::report_check::ReportCheck;
 use crate::clock;
 use crate::inbox::{self, By, Move, Record};
+use crate::ingest::route;
 use crate::lifecycle::Status;
-use crate::message::DestinationName;
 use crate::operator::text::words;
 use crate::operator::{Filter, Kind, Operator, Queue, Refusal, Request};
-use crate::policy::{number, route};
+use crate::policy::number;
+use crate::reason::damage;
 use crate::reason::{Reason, ReasonCode, legacy};
 use crate::vendor::fitness;
 
@@ -191,15 +192,18 @@ pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, St
     if record.wiped {
         return Err("its text has been deleted because of its age. Cancel it".into());
     }
+    if let Some(problem) = record.reason.as_deref().and_then(damage::invalid_column) {
+        return Err(format!("its {problem}. Cancel it and insert a corrected one under a new key"));
+    }
     let (settings, mut message) = (&operator.settings, record.message.clone());
     let is_known = |name: &str| settings.destination(name).is_some();
     let mut new = None;
     if !is_known(message.destination.as_str()) {
-        let routed = route::destination(&settings.routes, &message.kind).filter(|name| is_known(name));
-        let name =
-            routed.ok_or_else(|| format!("the settings have no route for its kind {}", message.kind))?;
-        message.destination = DestinationName::new(name);
-        new = Some(name.to_owned());
+        route::reassign(&mut message, &settings.routes);
+        if !is_known(message.destination.as_str()) {
+            return Err(format!("the settings have no route for its kind {}", message.kind));
+        }
+        new = Some(message.destination.to_string());
     }
     match fitness::check(settings, &message) {
         Ok(_) => Ok(new),

@@ -6,13 +6,12 @@
 use serde::{Deserialize, Serialize};
 
 use crate::inbox::{self, Arrival, By};
+use crate::ingest::route;
 use crate::kill;
-use crate::message::DestinationName;
 use crate::operator::text::words;
 use crate::operator::{Operator, Refusal, Request};
 use crate::outbox::Source;
 use crate::outbox::sqlite::adopt::{self, MAY_BE_SENT};
-use crate::policy::route;
 
 /// Rows of one turn.
 const BATCH: u32 = 256;
@@ -93,10 +92,7 @@ fn take(operator: &Operator, source: &Source, agent: &str) -> Result<bool, Refus
             .into_iter()
             .map(|(row, initial)| {
                 let mut message = row.message;
-                if message.destination.as_str().is_empty() {
-                    let destination = route::destination(&operator.settings.routes, &message.kind);
-                    message.destination = DestinationName::new(destination.unwrap_or_default());
-                }
+                route::assign(&mut message, &operator.settings.routes);
                 Arrival { message, initial }
             })
             .collect();

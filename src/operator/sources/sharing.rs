@@ -9,12 +9,11 @@ use crate::clock;
 use crate::config::SourceSettings;
 use crate::db::DbError;
 use crate::inbox::{self, By};
-use crate::message::DestinationName;
+use crate::ingest::route;
 use crate::operator::text::words;
 use crate::operator::{Kind, Operator, Refusal, Request};
 use crate::outbox::postgres::people::{Reassigned, SharedRow, SharingAgent};
 use crate::outbox::postgres::{Server, name_there};
-use crate::policy::route;
 
 /// People wait this long for an outbox.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -142,11 +141,7 @@ impl Operator {
 
     /// Finds out where a message goes that another agent has, or none: all have the same routes.
     pub(in crate::operator) fn routed(&self, mut row: SharedRow) -> SharedRow {
-        let message = &mut row.record.message;
-        if message.destination.as_str().is_empty() {
-            let destination = route::destination(&self.settings.routes, &message.kind);
-            message.destination = DestinationName::new(destination.unwrap_or_default());
-        }
+        route::assign(&mut row.record.message, &self.settings.routes);
         row
     }
 }

@@ -10,6 +10,7 @@ use crate::db::{DbError, Use};
 use crate::inbox::InitialStatus;
 use crate::lifecycle::Status;
 use crate::outbox::{Place, Row, Source};
+use crate::reason::damage;
 
 /// Why a row of an outbox that was adopted waits for a person.
 pub const MAY_BE_SENT: &str = "ADOPTED: another agent, or an earlier state of this one, may have sent it";
@@ -35,11 +36,13 @@ pub fn rows_after(path: &Path, id: i64, most: u32) -> Result<Vec<(Row, InitialSt
                 "SELECT id, message_id, {MESSAGE}, status, reason FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2"
             ))?
             .query_map(params![id, most], |row| {
-                let initial = match Status::parse(&row.get::<_, String>("status")?) {
+                let read = read(row, Place::Outbox(row.get("id")?))?;
+let problem = read.initial.as_ref().and_then(InitialStatus::reason);
+let initial = match Status::parse(&row.get::<_, String>("status")?) {
                     Some(status) if status.is_finished() => InitialStatus::Ended(status, row.get("reason")?),
-                    _ => InitialStatus::Hold(MAY_BE_SENT.into()),
+                    _ => InitialStatus::Hold(damage::carry_over(MAY_BE_SENT, problem)),
                 };
-                Ok((read(row, Place::Outbox(row.get("id")?))?, initial))
+                Ok((read, initial))
             })?
             .collect()
     };

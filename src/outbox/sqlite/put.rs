@@ -27,6 +27,12 @@ pub fn put(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Ve
     Ok(done)
 }
 
+/// Like [`put`], but rolls the transaction back.
+pub(crate) fn preview(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
+    let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    messages.iter().map(|message| put_one(&tx, message)).collect()
+}
+
 fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
     let first = tx
         .prepare_cached("SELECT message_id, kind, recipient, payload FROM outbox WHERE dedup_key = ?1")?

@@ -1,0 +1,67 @@
+//! The messages that a command names: its arguments, or a list on standard input.
+
+use std::path::Path;
+
+use super::input::unreadable;
+use super::print::{errln, outln};
+use crate::operator::messages::batch::Changed;
+use crate::operator::{Kind, Refusal};
+use crate::text::limits;
+use crate::text::lines::{Line, Lines};
+
+/// Longer than any id or key, including the encoded form of a key that is not UTF-8.
+const ID_BYTES_MAX: usize = 4_096;
+/// Maximum bytes of ids per request, leaving room for the rest of the request.
+const BATCH_BYTES: usize = onceward_wire::BODY_BYTES_MAX / 2;
+
+/// Runs `request` for the named messages, in as many batches as the API's body limit requires, and reports the results.
+pub(super) fn apply(
+    arguments: Vec<String>,
+    request: impl Fn(Vec<String>) -> Result<Changed, Refusal>,
+) -> Result<(), Refusal> {
+    if arguments != ["-"] {
+        return report(request(arguments)?);
+    }
+    let io = |error| unreadable(Path::new("standard input"), &error);
+    // The whole list is read first: the command that writes it may still be querying these messages.
+    let bytes = limits::ID_LIST.read(std::io::stdin()).map_err(io)?;
+    let (mut batch, mut batch_bytes, mut outcome) = (Vec::new(), 0, Ok(()));
+    for line in Lines::new(&bytes[..], limits::ID_LIST).map_err(io)? {
+        let Line { number, text } = line.map_err(io)?;
+        match text.as_deref().map(str::trim) {
+            Ok("") => {}
+            Ok(id) if id.len() <= ID_BYTES_MAX => {
+                if batch_bytes > BATCH_BYTES {
+                    batch_bytes = 0;
+                    outcome = outcome.and(report(request(std::mem::take(&mut batch))?));
+                }
+                batch_bytes += serde_json::Value::from(id).to_string().len() + 1;
+                batch.push(id.to_owned());
+            }
+            rejected => {
+                let problem =
+                    rejected.map_or_else(ToString::to_string, |_| "is too long for an id or key".into());
+                errln!("line {number}: {problem}");
+                outcome = Err(Refusal::new(Kind::BadData, ""));
+            }
+        }
+    }
+    if batch.is_empty() {
+        return outcome.and(Err(Refusal::new(Kind::Usage, "standard input has no message ids or keys")));
+    }
+    outcome.and(report(request(batch)?))
+}
+
+/// Says what was done. What was named and not changed decides the exit code.
+fn report(changed: Changed) -> Result<(), Refusal> {
+    outln!("{}", changed.text);
+    for refused in &changed.refused {
+        errln!("{}: {}", refused.message, refused.why);
+    }
+    match changed.refused.as_slice() {
+        [] if changed.in_outboxes > 0 => Err(Refusal::try_again("")),
+        [] => Ok(()),
+        refused if refused.iter().any(|one| one.unknown) => Err(Refusal::not_found("")),
+        _ => Err(Refusal::new(Kind::No, "")),
+    }
+}

@@ -1,0 +1,133 @@
+//! `suppress import`: adds the recipients in a CSV file or workbook as opt-outs.
+
+use std::path::{Path, PathBuf};
+
+use super::input::{Input, unreadable};
+use super::print::{errln, outln};
+use super::reach::Context;
+use crate::config::{DestinationSettings, Settings, VendorSettings};
+use crate::ingest::list::{Entry, Finding, List, Options};
+use crate::ingest::table;
+use crate::operator::opt_outs::{AddOptOuts, Covers};
+use crate::operator::text::words;
+use crate::operator::{Kind, Refusal};
+use crate::recipient::RecipientError;
+
+/// Maximum recipients per request.
+const BATCH_RECIPIENTS: usize = 10_000;
+/// Maximum bytes of recipients per request. Even fully escaped, they fit into the API's body limit.
+const BATCH_BYTES: usize = onceward_wire::BODY_BYTES_MAX / 8;
+
+/// Arguments of `suppress import`.
+#[derive(clap::Args)]
+#[command(after_help = "\
+The encoding, separator, heading row and phone column are detected. Rejected rows are listed and cause exit code 65; all other \
+rows are still imported. Importing a file again is safe.
+
+Examples:
+  onceward suppress import opt-outs.xlsx
+  onceward suppress import customers.csv --column Mobile --column D")]
+pub struct Args {
+    /// A CSV, TSV, text, xlsx or xls file; - reads standard input
+    file: PathBuf,
+    /// Read this column: a heading, a letter, a position from 1, or `all`; can be repeated
+    #[arg(long = "column", value_name = "COLUMN")]
+    columns: Vec<String>,
+    /// Read only this sheet of a workbook [default: all sheets]
+    #[arg(long, value_name = "NAME")]
+    sheet: Option<String>,
+    #[command(flatten)]
+    covers: Covers,
+    /// Reason for the opt-outs
+    #[arg(long, value_name = "TEXT")]
+    note: Option<String>,
+}
+
+/// Runs the command.
+pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
+    let input = Input::open(&args.file);
+    let context = &Context::load(settings)?;
+    let Input { reader, name, .. } = input?;
+    let options = Options {
+        region: context.settings.agent.region,
+        columns: &args.columns,
+        sheet: args.sheet.as_deref(),
+        accepts_ids: accepts_ids(&context.settings, &args.covers),
+    };
+    let sheets = table::read(reader).map_err(|error| unreadable(&name, &error))?;
+    let list = List::new(&sheets, &options).map_err(|error| {
+        Refusal::new(Kind::BadData, format!("{}: {error}. Nothing was imported.", name.display()))
+    })?;
+    list.notes.iter().for_each(|note| errln!("{note}"));
+
+    let request = AddOptOuts { recipients: Vec::new(), covers: args.covers, note: args.note };
+    let mut import = Import { request, ..Import::default() };
+    let result =
+        list.entries().try_for_each(|entry| import.add(context, entry)).and_then(|()| import.flush(context));
+    import.print_summary();
+    result?;
+    if import.rejected > 0 { Err(Refusal::new(Kind::BadData, "")) } else { Ok(()) }
+}
+
+fn accepts_ids(settings: &Settings, covers: &Covers) -> bool {
+    let is_http = |destination: &DestinationSettings| matches!(destination.vendor, VendorSettings::Http(_));
+    settings
+        .destination(&covers.destination)
+        .map_or_else(|| settings.destinations.iter().any(is_http), is_http)
+}
+
+#[derive(Default)]
+struct Import {
+    /// The current batch.
+    request: AddOptOuts,
+    /// Where each recipient of the batch is in the file.
+    places: Vec<String>,
+    batch_bytes: usize,
+    added: u32,
+    known: u32,
+    rejected: u32,
+}
+
+impl Import {
+    fn add(&mut self, context: &Context, Entry { place, finding }: Entry) -> Result<(), Refusal> {
+        match finding {
+            Finding::Skipped => errln!("{place}: skipped as a title, heading or total"),
+            Finding::Rejected(reason) => self.reject(&place, &reason),
+            Finding::Recipient(text) if text.len() > BATCH_BYTES => {
+                self.reject(&place, &RecipientError::TooLong.to_string())
+            }
+            Finding::Recipient(text) => {
+                if self.places.len() == BATCH_RECIPIENTS || self.batch_bytes + text.len() > BATCH_BYTES {
+                    self.flush(context)?;
+                }
+                self.batch_bytes += text.len();
+                self.request.recipients.push(text);
+                self.places.push(place);
+            }
+        }
+        Ok(())
+    }
+
+    fn reject(&mut self, place: &str, reason: &str) {
+        self.rejected += 1;
+        errln!("{place}: {reason}");
+    }
+
+    fn flush(&mut self, context: &Context) -> Result<(), Refusal> {
+        let places = std::mem::take(&mut self.places);
+        let Some(first) = places.first() else { return Ok(()) };
+        let response =
+            context.ask(&self.request).inspect_err(|_| errln!("The import stopped at {first}."))?;
+        self.request.recipients.clear();
+        self.batch_bytes = 0;
+        self.added += response.changed;
+        self.known += response.unchanged;
+        response.bad.iter().for_each(|(index, reason)| self.reject(&places[*index], reason));
+        Ok(())
+    }
+
+    fn print_summary(&self) {
+        let added = words::count(self.added, "opt-out", "opt-outs");
+        outln!("{added} added, {} already known, {} rejected.", self.known, self.rejected);
+    }
+}

@@ -1,0 +1,31 @@
+//! Input files of commands. They are opened before root switches to the agent's user, who may not be allowed to read them.
+
+use std::fs::File;
+use std::io::{self, ErrorKind, Read};
+use std::path::{Path, PathBuf};
+
+use crate::operator::{Kind, Refusal};
+
+/// An open file, or standard input for `-`.
+pub(super) struct Input {
+    pub(super) reader: Box<dyn Read>,
+    pub(super) name: PathBuf,
+    pub(super) length: Option<u64>,
+}
+
+impl Input {
+    pub(super) fn open(path: &Path) -> Result<Self, Refusal> {
+        if path == Path::new("-") {
+            return Ok(Self { reader: Box::new(io::stdin()), name: "standard input".into(), length: None });
+        }
+        let file = File::open(path).map_err(|error| unreadable(path, &error))?;
+        let length = file.metadata().ok().map(|metadata| metadata.len());
+        Ok(Self { reader: Box::new(file), name: path.to_owned(), length })
+    }
+}
+
+/// Invalid content is bad data, not an I/O failure.
+pub(super) fn unreadable(name: &Path, error: &io::Error) -> Refusal {
+    let refusal = Refusal::unreadable(name, error);
+    if error.kind() == ErrorKind::InvalidData { Refusal { kind: Kind::BadData, ..refusal } } else { refusal }
+}

@@ -1,0 +1,141 @@
+//! Parses messages from JSON. Errors name the field and what to write there, and never repeat a value.
+
+use serde::de::DeserializeOwned;
+use serde_json::value::RawValue;
+
+use super::new_message::NewMessage;
+use super::validate::FieldError;
+use crate::text::limits;
+use crate::text::lines::{Line, Lines};
+
+/// One JSON object.
+pub(crate) fn message(text: &str) -> Result<NewMessage, FieldError> {
+    parse(text.as_bytes()).map_err(|error| match text.trim_start().starts_with('[') {
+        true => FieldError::new("", "is a JSON array; write one object per line"),
+        false => error,
+    })
+}
+
+/// The message in a line of a file, or `None` if the line is blank.
+pub(crate) fn line(line: &Line) -> Option<Result<NewMessage, FieldError>> {
+    match line.text.as_deref().map(str::trim) {
+        Ok("") => None,
+        Ok(text) => Some(message(text)),
+        Err(error) => Some(Err(FieldError::new("", error.to_string()))),
+    }
+}
+
+/// The messages in a request body: JSON objects in any layout, or JSON lines of which some are unreadable.
+pub(crate) fn body(bytes: &[u8]) -> Result<Vec<Result<NewMessage, FieldError>>, String> {
+    let error = match objects(bytes) {
+        Ok(messages) => return Ok(messages),
+        Err(error) => format!("not JSON: {error}"),
+    };
+    let lines: Vec<Line> =
+        Lines::new(bytes, limits::MESSAGE_FILE).and_then(Iterator::collect).map_err(|_| &error)?;
+    let decoded: Result<Vec<&str>, _> = lines.iter().map(|line| line.text.as_deref()).collect();
+    if let Ok(Ok(messages)) = decoded.map(|lines| objects(lines.join("\n").as_bytes())) {
+        return Ok(messages);
+    }
+    let messages: Vec<_> = lines.iter().filter_map(line).collect();
+    if messages.iter().any(Result::is_ok) { Ok(messages) } else { Err(error) }
+}
+
+fn objects(bytes: &[u8]) -> serde_json::Result<Vec<Result<NewMessage, FieldError>>> {
+    serde_json::Deserializer::from_slice(bytes)
+        .into_iter::<&RawValue>()
+        .map(|value| Ok(message(value?.get())))
+        .collect()
+}
+
+/// Any request in JSON.
+pub(crate) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, FieldError> {
+    let mut json =
+        serde_json::Deserializer::from_slice(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes));
+    let value = serde_path_to_error::deserialize(&mut json).map_err(|error| explain(&error))?;
+    json.end().map_err(|_| FieldError::new("", "has more text after the JSON value"))?;
+    Ok(value)
+}
+
+/// serde describes an error only as text, with Rust's type names and the offending value.
+fn explain(error: &serde_path_to_error::Error<serde_json::Error>) -> FieldError {
+    let text = error.inner().to_string();
+    let text = text.rsplit_once(" at line ").map_or(text.as_str(), |(text, _)| text);
+    if !error.inner().is_data() {
+        return FieldError::new(
+            "",
+            format!("is not a JSON object: {text} at column {}", error.inner().column()),
+        );
+    }
+    let expected = text.rsplit_once(", expected ").map_or("", |(_, expected)| expected);
+    let field = format!("{:.60}", text.split('`').nth(1).unwrap_or_default());
+    match text.split(" `").next() {
+        Some("missing field") => FieldError::new(&field, "is missing"),
+        Some("duplicate field") => FieldError::new(&field, "appears twice"),
+        Some("unknown field") if expected.is_empty() => FieldError::new(&field, "is not a known field"),
+        Some("unknown field") => {
+            FieldError::new(&field, format!("is not a known field; expected {expected}"))
+        }
+        _ => {
+            let path = error.path().to_string();
+            FieldError::new(path.trim_matches('.'), format!("must be {}", in_json_terms(&path, expected)))
+        }
+    }
+}
+
+fn in_json_terms<'a>(field: &str, expected: &'a str) -> &'a str {
+    match expected {
+        _ if field.ends_with("priority") => "a whole number from 0 to 9, without quotes",
+        _ if field.ends_with("_ms") => "whole milliseconds since 1970, without quotes, like 1798761600000",
+        "u8" | "u16" | "u32" | "u64" | "usize" | "i32" | "i64" => "a whole number, without quotes",
+        "a string" | "path string" => "a string in double quotes",
+        "a boolean" => "true or false, without quotes",
+        "a sequence" => "a JSON array",
+        choices if choices.contains('`') => choices,
+        other if other.starts_with("struct") => "a JSON object",
+        _ => "a value of the documented type",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::text::lines::tests::{for_seeds, save};
+
+    const GOOD: &str =
+        r#"{"dedup_key":"예약:1","kind":"K","recipient":"01012345678","payload":{"type":"sms"}}"#;
+
+    #[test]
+    fn an_error_names_the_field_but_no_value_or_rust_type() {
+        for (from, to, field) in [
+            (r#""kind":"K","#, "", "kind"),
+            ("kind", "knid", "knid"),
+            ("recipient", "kind", "kind"),
+            (r#""01012345678""#, "1012345678", "recipient"),
+            ("}}", r#"},"priority":"a, expected 1012345678"}"#, "priority"),
+            ("}}", r#"},"expires_at_ms":1.5}"#, "expires_at_ms"),
+            ("}}", "}", ""),
+            (GOOD, "[]", ""),
+            (GOOD, "5", ""),
+            ("}}", "}} {}", ""),
+        ] {
+            let error = message(&GOOD.replace(from, to)).expect_err(to);
+            assert_eq!(error.field, field);
+            assert!(
+                !["1012345678", "u8", "i64", "struct"].iter().any(|word| error.problem.contains(word)),
+                "{error}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_truncated_line_never_affects_the_others() {
+        for_seeds(200, |random| {
+            let truncated: String = GOOD.chars().take(random.usize(1..GOOD.chars().count())).collect();
+            let messages = body(&save(&format!("{GOOD}\n{truncated}\n\n{GOOD}"), random)).unwrap();
+            let keys: Vec<_> =
+                messages.iter().map(|one| Some(one.as_ref().ok()?.dedup_key.as_str())).collect();
+            assert_eq!(keys, [Some("예약:1"), None, Some("예약:1")]);
+        });
+    }
+}

@@ -1,0 +1,162 @@
+//! Finds the heading row of a sheet and the columns that hold recipients.
+
+use std::collections::BTreeMap;
+
+use super::cell::{Content, has_words};
+use super::heading::{Heading, comparable};
+use crate::ingest::table::{Row, Sheet, column_name};
+use crate::recipient::{Confidence, Region};
+
+/// The heading row is among this many non-empty rows.
+const TOP_ROWS: usize = 30;
+
+pub(super) struct Layout<'a> {
+    pub(super) sheet: &'a Sheet,
+    /// The number of the heading row, or zero. Rows above it are titles.
+    pub(super) heading_row: u32,
+    pub(super) columns: BTreeMap<u32, Column<'a>>,
+}
+
+/// A column's heading, and how many cells of each kind are below it.
+#[derive(Default)]
+pub(super) struct Column<'a> {
+    title: Option<&'a str>,
+    pub(super) heading: Option<Heading>,
+    cells: usize,
+    /// Anything that may be meant as a phone number.
+    pub(super) numbers: usize,
+    pub(super) phones: usize,
+    phones_without_words: usize,
+    emails: usize,
+    identifiers: usize,
+}
+
+/// Evidence that a column holds the recipients.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Evidence {
+    Weak,
+    Moderate,
+    Strong,
+}
+
+impl Column<'_> {
+    /// Whether a number in this column is a phone number rather than an id.
+    pub(super) fn is_phone(&self, confidence: Confidence) -> bool {
+        let is_other = self.heading == Some(Heading::OtherNumber);
+        confidence >= if is_other { Confidence::Certain } else { Confidence::Likely }
+    }
+
+    fn count(&mut self, text: &str, region: Region) {
+        let content = Content::of(text, region);
+        self.cells += 1;
+        self.numbers += usize::from(content.is_number());
+        match content {
+            Content::Phones { confidence, .. } if self.is_phone(confidence) => {
+                self.phones += 1;
+                self.phones_without_words += usize::from(!has_words(text));
+            }
+            Content::Email => self.emails += 1,
+            Content::Identifier => self.identifiers += 1,
+            _ => {}
+        }
+    }
+
+    /// Release 0.1.0 read the first column, so recipients of other kinds count for more there.
+    fn evidence(&self, is_first: bool, accepts_ids: bool) -> Option<Evidence> {
+        let is_majority = |count: usize| count > 0 && 2 * count >= self.cells;
+        let has_emails = accepts_ids && is_majority(self.emails);
+        match self.heading {
+            Some(Heading::Phone | Heading::Recipient) if self.numbers > 0 => Some(Evidence::Strong),
+            _ if is_majority(self.phones_without_words) || (is_first && has_emails) => Some(Evidence::Strong),
+            _ if self.phones > 0 || has_emails => Some(Evidence::Moderate),
+            Some(Heading::OtherNumber) => None,
+            _ => (self.numbers > 0).then_some(Evidence::Weak),
+        }
+    }
+}
+
+impl<'a> Layout<'a> {
+    pub(super) fn of(sheet: &'a Sheet, region: Region) -> Self {
+        let mut layout = Self { sheet, heading_row: 0, columns: BTreeMap::new() };
+        if let Some(row) = heading_row(sheet, region) {
+            layout.heading_row = row.number;
+            for cell in row.cells {
+                let column =
+                    Column { title: Some(cell.text), heading: Heading::of(cell.text), ..Column::default() };
+                layout.columns.insert(cell.column, column);
+            }
+        }
+        for row in sheet.rows() {
+            for cell in row.cells {
+                let column = layout.columns.entry(cell.column).or_default();
+                if row.number > layout.heading_row {
+                    column.count(cell.text, region);
+                }
+            }
+        }
+        layout
+    }
+
+    /// The columns with the best evidence. More than one means that the sheet is ambiguous.
+    pub(super) fn candidates(&self, accepts_ids: bool) -> Vec<u32> {
+        let evidence = |index: &u32| self.columns[index].evidence(*index == 0, accepts_ids);
+        let Some(best) = self.columns.keys().filter_map(evidence).max() else { return Vec::new() };
+        let starts_with_ids = accepts_ids && self.columns.get(&0).is_some_and(|first| first.identifiers > 0);
+        let is_candidate = |index: &u32| {
+            evidence(index) == Some(best) || (*index == 0 && starts_with_ids && best == Evidence::Weak)
+        };
+        self.columns.keys().copied().filter(is_candidate).collect()
+    }
+
+    /// The columns that a heading, a letter, a position from 1 or `all` refers to.
+    pub(super) fn resolve(&self, name: &str) -> Vec<u32> {
+        let name = comparable(name);
+        let select = |wanted: &dyn Fn(u32, &Column<'_>) -> bool| -> Vec<u32> {
+            self.columns.keys().copied().filter(|index| wanted(*index, &self.columns[index])).collect()
+        };
+        match select(&|_, column| column.title.is_some_and(|title| comparable(title) == name)) {
+            by_title if !by_title.is_empty() => by_title,
+            _ if name == "all" => select(&|_, column| column.evidence(false, false) > Some(Evidence::Weak)),
+            _ => select(&|index, _| {
+                column_name(index).eq_ignore_ascii_case(&name) || name.parse() == Ok(index + 1)
+            }),
+        }
+    }
+
+    /// `B (휴대폰)`.
+    pub(super) fn describe(&self, index: u32) -> String {
+        match self.columns[&index].title {
+            Some(title) => format!("{} ({:.40})", column_name(index), title.replace('\n', " ")),
+            None => column_name(index),
+        }
+    }
+
+    /// `sheet "May", row 3`, or `row 3` in a text file.
+    pub(super) fn locate(&self, place: &str) -> String {
+        match self.sheet.name.as_str() {
+            "" => place.to_owned(),
+            name => format!("sheet \"{name}\", {place}"),
+        }
+    }
+}
+
+/// The last row with a known heading before the data starts; without one, the last row before the first recipient.
+fn heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
+    let (mut known, mut previous, mut before_data) = (None, None, None);
+    for row in sheet.rows().take(TOP_ROWS) {
+        let is_data = |text: &&str| !matches!(Content::of(text, region), Content::Text | Content::Identifier);
+        let data: Vec<&str> = row.cells.iter().map(|cell| cell.text).filter(is_data).collect();
+        if !data.is_empty() {
+            before_data.get_or_insert(previous.take());
+            // A title may mention the shop's own number, so a number among words does not end the search.
+            if known.is_some() || data.iter().any(|text| text.contains('@') || !has_words(text)) {
+                break;
+            }
+        } else if row.cells.iter().any(|cell| Heading::of(cell.text).is_some()) {
+            known = Some(row);
+        } else if !matches!(Content::of(row.cells[0].text, region), Content::Identifier) {
+            previous = Some(row);
+        }
+    }
+    known.or(before_data.flatten())
+}

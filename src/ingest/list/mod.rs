@@ -1,0 +1,190 @@
+//! Finds the recipients in a table. Every cell is examined, and every phone number is either returned or reported.
+
+mod cell;
+mod heading;
+mod layout;
+mod select;
+
+use self::cell::{Content, has_words};
+use self::heading::{Heading, comparable, is_annotation};
+use self::layout::Layout;
+use self::select::Selection;
+pub(crate) use self::select::{ListError, Options};
+use super::table::{Cell, Row, Sheet, column_name};
+use crate::recipient::{Confidence, RecipientError};
+use crate::text::lines::LineError;
+
+/// A table whose recipient columns are known.
+pub(crate) struct List<'a> {
+    sheets: Vec<SelectedSheet<'a>>,
+    /// Which columns are read and which are not.
+    pub(crate) notes: Vec<String>,
+}
+
+/// One finding in a list.
+pub(crate) struct Entry {
+    /// Such as `row 3, column B`.
+    pub(crate) place: String,
+    pub(crate) finding: Finding,
+}
+
+#[derive(Debug, PartialEq)]
+pub(crate) enum Finding {
+    Recipient(String),
+    /// A title, heading, comment or total.
+    Skipped,
+    /// The reason never repeats the cell.
+    Rejected(String),
+}
+
+impl<'a> List<'a> {
+    pub(crate) fn new(sheets: &'a [Sheet], options: &'a Options<'a>) -> Result<Self, ListError> {
+        let is_wanted =
+            |sheet: &&Sheet| options.sheet.is_none_or(|name| comparable(name) == comparable(&sheet.name));
+        let layouts: Vec<_> =
+            sheets.iter().filter(is_wanted).map(|sheet| Layout::of(sheet, options.region)).collect();
+        if let (Some(name), []) = (options.sheet, &layouts[..]) {
+            return Err(ListError::NoSuchSheet(name.to_owned()));
+        }
+        let selections = match select::select(&layouts, options) {
+            // The numbers may be in the overlong rows, which are reported as entries.
+            Err(ListError::NoNumbers) if !sheets.iter().all(|sheet| sheet.overlong_rows.is_empty()) => {
+                layouts.iter().map(|_| Selection::default()).collect()
+            }
+            selections => selections?,
+        };
+        let sheets: Vec<_> = layouts
+            .into_iter()
+            .zip(selections)
+            .map(|(layout, selection)| SelectedSheet { layout, selection, options })
+            .collect();
+        let list = Self { notes: sheets.iter().flat_map(SelectedSheet::notes).collect(), sheets };
+        if list.entries().all(|entry| entry.finding == Finding::Skipped) {
+            return Err(ListError::NoNumbers);
+        }
+        Ok(list)
+    }
+
+    pub(crate) fn entries(&self) -> impl Iterator<Item = Entry> {
+        self.sheets.iter().flat_map(|selected| {
+            let sheet = selected.layout.sheet;
+            let overlong =
+                sheet.overlong_rows.iter().map(|row| selected.row_entry(*row, rejected(LineError::TooLong)));
+            overlong.chain(sheet.rows().flat_map(|row| selected.read_row(&row)))
+        })
+    }
+}
+
+struct SelectedSheet<'a> {
+    layout: Layout<'a>,
+    selection: Selection,
+    options: &'a Options<'a>,
+}
+
+impl SelectedSheet<'_> {
+    fn notes(&self) -> Vec<String> {
+        let Self { layout, selection, .. } = self;
+        let mut notes = Vec::new();
+        if selection.columns.is_empty() && !layout.columns.is_empty() {
+            notes.push(layout.locate("all rows: skipped, no phone column found"));
+        }
+        for (index, column) in &layout.columns {
+            let note = match (selection.columns.contains(index), column.numbers) {
+                (true, _) if selection.holds_ids => "read as ids, which block no phone number".to_owned(),
+                (true, 1..) if column.phones == 0 => {
+                    "read, but has no recognised phone number; check the column".to_owned()
+                }
+                (true, _) if layout.columns.len() > 1 || !layout.sheet.name.is_empty() => {
+                    "read as recipients".to_owned()
+                }
+                (false, count @ 1..) => format!("not read; cells that may hold phone numbers: {count}"),
+                _ => continue,
+            };
+            notes.push(layout.locate(&format!("column {}: {note}", layout.describe(*index))));
+        }
+        notes
+    }
+
+    fn row_entry(&self, row: u32, finding: Finding) -> Entry {
+        Entry { place: self.layout.locate(&format!("row {row}")), finding }
+    }
+
+    fn read_row(&self, row: &Row<'_>) -> Vec<Entry> {
+        let is_title = row.number <= self.layout.heading_row;
+        let mut entries = Vec::new();
+        let mut has_number = false;
+        for cell in &row.cells {
+            let content = Content::of(cell.text, self.options.region);
+            has_number |= content.is_number();
+            let findings = match self.selection.columns.contains(&cell.column) {
+                true if is_title && content.is_number() => {
+                    vec![rejected("has a phone number above the headings")]
+                }
+                true if is_title => continue,
+                true => self.read_recipients(cell.text, content),
+                false => Vec::from_iter(self.report_stray(cell, &content)),
+            };
+            let place =
+                || self.layout.locate(&format!("row {}, column {}", row.number, column_name(cell.column)));
+            entries.extend(findings.into_iter().map(|finding| Entry { place: place(), finding }));
+        }
+        if self.selection.columns.is_empty() {
+            return entries;
+        }
+        let repeats_heading = |cell: &Cell<'_>| {
+            self.selection.columns.contains(&cell.column) && Heading::of(cell.text) == Some(Heading::Phone)
+        };
+        let has_recipient = entries.iter().any(|entry| matches!(entry.finding, Finding::Recipient(_)));
+        let is_label = || is_annotation(row.cells[0].text) || row.cells.iter().any(repeats_heading);
+        if (is_title && entries.is_empty()) || (!has_number && !has_recipient && is_label()) {
+            return vec![self.row_entry(row.number, Finding::Skipped)];
+        }
+        if entries.is_empty() {
+            entries.push(self.row_entry(row.number, rejected("has no recipient")));
+        }
+        entries
+    }
+
+    fn read_recipients(&self, text: &str, content: Content) -> Vec<Finding> {
+        match content {
+            Content::Phones { numbers, has_leftover, .. } => {
+                let leftover =
+                    has_leftover.then(|| rejected("also has digits that are not a complete phone number"));
+                numbers.into_iter().map(Finding::Recipient).chain(leftover).collect()
+            }
+            Content::Broken(error) => vec![rejected(error)],
+            _ if text.contains(char::REPLACEMENT_CHARACTER) => {
+                vec![rejected("has an unknown encoding; save the file as UTF-8")]
+            }
+            _ if text.starts_with('=') => {
+                vec![rejected("is a formula without a result; open the file in a spreadsheet and save it")]
+            }
+            Content::Email | Content::Identifier if self.options.accepts_ids => {
+                vec![Finding::Recipient(text.to_owned())]
+            }
+            _ if self.selection.holds_ids && text.contains(char::is_alphanumeric) => {
+                vec![Finding::Recipient(text.to_owned())]
+            }
+            // One of several phone columns often has a dash or a remark.
+            _ if self.selection.columns.len() > 1 && !text.contains(char::is_numeric) => Vec::new(),
+            _ => vec![rejected(RecipientError::NotAPhoneNumber)],
+        }
+    }
+
+    fn report_stray(&self, cell: &Cell<'_>, content: &Content) -> Option<Finding> {
+        let Content::Phones { confidence, .. } = *content else { return None };
+        // Bare digits in a remark are usually an order number. The column's note counts them.
+        let is_phone = self.layout.columns[&cell.column].is_phone(confidence)
+            && (confidence == Confidence::Certain || !has_words(cell.text));
+        (is_phone && !self.selection.is_explicit).then(|| {
+            rejected("has a phone number outside the phone column. Choose the columns to read with --column")
+        })
+    }
+}
+
+fn rejected(reason: impl ToString) -> Finding {
+    Finding::Rejected(reason.to_string())
+}
+
+#[cfg(test)]
+mod tests;

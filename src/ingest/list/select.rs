@@ -1,0 +1,130 @@
+//! Decides which columns of which sheets are read.
+
+use super::cell::Content;
+use super::heading::Heading;
+use super::layout::Layout;
+use crate::recipient::{Confidence, Region};
+
+/// What the caller knows about a list.
+#[derive(Default)]
+pub(crate) struct Options<'a> {
+    pub(crate) region: Region,
+    /// Headings, letters or positions. Empty: detect the column.
+    pub(crate) columns: &'a [String],
+    /// `None`: all sheets.
+    pub(crate) sheet: Option<&'a str>,
+    /// Whether a destination takes recipients that are not phone numbers.
+    pub(crate) accepts_ids: bool,
+}
+
+/// Why a list cannot be used at all.
+#[derive(Debug, PartialEq, thiserror::Error)]
+pub(crate) enum ListError {
+    #[error("the file has no phone numbers")]
+    NoNumbers,
+    #[error(
+        "{0} could each hold the recipients. Choose with --column, or use --column all for every phone number"
+    )]
+    Ambiguous(String),
+    #[error("there is no column {0:?}. Use a heading, a letter or a position")]
+    NoSuchColumn(String),
+    #[error("the chosen column has no phone numbers")]
+    WrongColumn,
+    #[error("there is no sheet {0:?}")]
+    NoSuchSheet(String),
+    #[error("{0} has a phone number that is split across cells. Join the parts in one column")]
+    SplitNumber(String),
+}
+
+/// The columns to read in one sheet.
+#[derive(Default)]
+pub(super) struct Selection {
+    pub(super) columns: Vec<u32>,
+    /// Chosen by the user, so numbers in other columns are no error.
+    pub(super) is_explicit: bool,
+    /// Any text in these columns is a recipient.
+    pub(super) holds_ids: bool,
+}
+
+/// One selection per sheet.
+pub(super) fn select(layouts: &[Layout<'_>], options: &Options<'_>) -> Result<Vec<Selection>, ListError> {
+    let is_unknown = |name: &&String| layouts.iter().all(|layout| layout.resolve(name).is_empty());
+    if let Some(name) = options.columns.iter().find(is_unknown) {
+        return Err(ListError::NoSuchColumn(name.clone()));
+    }
+    let is_explicit = !options.columns.is_empty();
+    let chosen = |layout: &Layout<'_>| -> Vec<u32> {
+        let mut columns: Vec<u32> = options.columns.iter().flat_map(|name| layout.resolve(name)).collect();
+        columns.sort_unstable();
+        columns.dedup();
+        columns
+    };
+    let chose_numbers =
+        |layout: &Layout<'_>| chosen(layout).iter().any(|index| layout.columns[index].numbers > 0);
+    let has_recipients = |layout| {
+        if is_explicit { chose_numbers(layout) } else { !layout.candidates(options.accepts_ids).is_empty() }
+    };
+    let is_id_list = !layouts.iter().any(has_recipients);
+    let select_in = |layout| {
+        if is_id_list {
+            return select_ids(layout, is_explicit.then(|| chosen(layout)), options);
+        }
+        if chose_numbers(layout) {
+            return Ok(Selection { columns: chosen(layout), is_explicit, holds_ids: false });
+        }
+        detect(layout, options)
+    };
+    layouts.iter().map(select_in).collect()
+}
+
+fn detect(layout: &Layout<'_>, options: &Options<'_>) -> Result<Selection, ListError> {
+    let columns = layout.candidates(options.accepts_ids);
+    if columns.len() > 1 {
+        let names: Vec<String> = columns.iter().take(10).map(|index| layout.describe(*index)).collect();
+        return Err(ListError::Ambiguous(layout.locate(&format!("columns {}", names.join(", ")))));
+    }
+    if columns.iter().all(|index| layout.columns[index].phones == 0) {
+        refuse_split_numbers(layout, options.region)?;
+    }
+    Ok(Selection { columns, ..Selection::default() })
+}
+
+/// A list without phone numbers is a list of ids, unless its headings say otherwise.
+fn select_ids(
+    layout: &Layout<'_>,
+    chosen: Option<Vec<u32>>,
+    options: &Options<'_>,
+) -> Result<Selection, ListError> {
+    let is_explicit = chosen.is_some();
+    if !is_explicit {
+        refuse_split_numbers(layout, options.region)?;
+    }
+    let with_heading =
+        |wanted| layout.columns.keys().find(|index| layout.columns[index].heading == Some(wanted));
+    let default =
+        with_heading(Heading::Phone).or(with_heading(Heading::Recipient)).or(layout.columns.keys().next());
+    let columns = chosen.unwrap_or_else(|| Vec::from_iter(default.copied()));
+    let contradicts = |index| matches!(layout.columns[index].heading, Some(Heading::Phone | Heading::Name));
+    if !options.accepts_ids || columns.iter().any(contradicts) {
+        return Err(if is_explicit { ListError::WrongColumn } else { ListError::NoNumbers });
+    }
+    Ok(Selection { columns, is_explicit, holds_ids: true })
+}
+
+fn refuse_split_numbers(layout: &Layout<'_>, region: Region) -> Result<(), ListError> {
+    for row in layout.sheet.rows() {
+        let texts: Vec<&str> = row.cells.iter().map(|cell| cell.text).collect();
+        let is_number = |parts: &[&str]| {
+            parts[0].len() <= 4
+                && (parts[0].starts_with(['0', '+']) || parts[0] == "10")
+                && matches!(
+                    Content::of(&parts.join("-"), region),
+                    Content::Phones { confidence: Confidence::Certain, .. }
+                )
+        };
+        if texts.windows(2).chain(texts.windows(3)).any(is_number) {
+            return Err(ListError::SplitNumber(layout.locate(&format!("row {}", row.number))));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,121 @@
+//! A message from `enqueue`, the API or a bridge, before it is in an outbox.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+use super::route;
+use super::validate::{self, FieldError};
+use crate::config::Settings;
+use crate::message::{DestinationName, Message, MessageId};
+use crate::policy::number;
+use crate::reason::{Reason, ReasonCode};
+use crate::vendor::fitness;
+use crate::{clock, json};
+
+/// A message as programs write it: the columns of `outbox`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NewMessage {
+    /// From business keys: one event is one message.
+    pub dedup_key: String,
+    /// What it is about.
+    pub kind: String,
+    /// To whom.
+    pub recipient: String,
+    /// What to send: any JSON.
+    pub payload: Box<RawValue>,
+    /// TRANSACTIONAL (default) or ADVERTISING.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub class: Option<String>,
+    /// Empty: by route.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub destination: Option<String>,
+    /// Messages of one key go one after another.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ordering_key: Option<String>,
+    /// 0 (first) to 9; 5 by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub priority: Option<u8>,
+    /// Due time, UTC milliseconds; empty: at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_before_ms: Option<i64>,
+    /// Deadline, UTC milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_at_ms: Option<i64>,
+    /// W3C trace context.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub traceparent: Option<String>,
+}
+
+/// A message that its destination can send.
+pub(crate) struct Accepted {
+    pub(crate) message: Message,
+    /// Warnings for the writer.
+    pub(crate) remarks: Vec<String>,
+}
+
+impl NewMessage {
+    /// The payload as an outbox has it.
+    pub fn payload_text(&self) -> String {
+        match serde_json::from_str(self.payload.get()) {
+            Ok(text @ Value::String(_)) => json::payload_text(&text),
+            _ => self.payload.get().to_owned(),
+        }
+    }
+
+    /// Checks the rules that do not depend on an agent's settings. The error starts with the name of the invalid field.
+    pub fn validate(&self) -> Result<(), String> {
+        self.to_message(clock::wall_ms()).map(drop).map_err(|error| error.to_string())
+    }
+
+    fn to_message(&self, now_ms: i64) -> Result<Message, FieldError> {
+        validate::name("dedup_key", &self.dedup_key)?;
+        let message = Message {
+            message_id: MessageId::new("ow-000000000000000000000000000"), // the outbox makes one of this length
+            dedup_key: self.dedup_key.clone(),
+            kind: self.kind.clone(),
+            class: validate::class(self.class.as_deref())?,
+            destination: DestinationName::new(self.destination.as_deref().unwrap_or_default()),
+            recipient: self.recipient.clone(),
+            payload: self.payload_text(),
+            ordering_key: self.ordering_key.clone(),
+            priority: validate::priority(self.priority.map(i64::from))?,
+            not_before_ms: self.not_before_ms.unwrap_or(0),
+            expires_at_ms: self.expires_at_ms,
+            created_at_ms: now_ms,
+            traceparent: self.traceparent.clone(),
+        };
+        validate::content(&message).map(|()| message)
+    }
+
+    /// Checks every rule, including the route and the destination's own limits.
+    pub(crate) fn accept(&self, settings: &Settings, now_ms: i64) -> Result<Accepted, FieldError> {
+        let bad = |field: &str, problem: String| FieldError::new(field, problem);
+        let mut message = self.to_message(now_ms)?;
+        if self.expires_at_ms.is_some_and(|ms| ms <= now_ms) {
+            return Err(bad("expires_at_ms", "is in the past".into()));
+        }
+        let given = message.destination.clone();
+        route::assign(&mut message, &settings.routes);
+        match message.destination.as_str() {
+            "" => return Err(bad("kind", format!("has no [[route]] in the settings: {}", self.kind))),
+            name if settings.destination(name).is_none() => {
+                return Err(bad("destination", format!("is not in the settings: {name:?}")));
+            }
+            _ => {}
+        }
+        let fit = fitness::check(settings, &message).map_err(|unfit| {
+            let Reason { code, detail } = Reason::parse(&unfit.reason);
+            match code {
+                ReasonCode::InvalidRecipient => bad("recipient", number::without_label(detail).to_owned()),
+                // The field's name is printed before the detail, so it is not repeated.
+                _ => bad("payload", detail.strip_prefix("payload ").unwrap_or(detail).to_owned()),
+            }
+        })?;
+        message.destination = given; // routes may change until it is taken over
+        message.recipient = fit.recipient.unwrap_or(message.recipient);
+        let odd = fit.sizes.iter().filter(|size| size.outside_ksx1001 > 0).map(ToString::to_string);
+        Ok(Accepted { message, remarks: odd.collect() })
+    }
+}

@@ -1,0 +1,128 @@
+//! CSV and its relatives.
+
+use std::io::{self, Read};
+
+use csv::{ReaderBuilder, StringRecord};
+
+use super::sheet::{Sheet, Usage};
+use crate::text::limits::{self, invalid};
+use crate::text::lines::{Line, LineError, Lines};
+use crate::text::pattern::captures;
+
+/// In a tie the later one wins, because it is less likely to be part of a cell.
+const SEPARATORS: [u8; 4] = *b",|;\t";
+/// Stands in for an overlong line. Text that contains it is refused as binary.
+const OVERLONG: char = '\0';
+/// Each unclosed quote restarts the parser.
+const UNCLOSED_QUOTES_MAX: usize = 100;
+
+pub(super) fn read(input: impl Read) -> io::Result<Sheet> {
+    let text = decode(input)?;
+    if captures!(r"^(?i)\s*(<(\?xml|!doctype|html|head|meta|style|table)|%pdf|\{\\rtf|mime-version)", &text)
+        .is_some()
+    {
+        return Err(not_a_table());
+    }
+    let (separator, mut rest) = match text.as_bytes() {
+        // Excel does not show this line as a row.
+        [b's', b'e', b'p', b'=', separator, b'\n', ..] => (*separator, &text[6..]),
+        _ => (detect_separator(&text), &text[..]),
+    };
+    let mut parser = Parser { separator, row: 0, sheet: Sheet::default(), usage: Usage::default() };
+    for _ in 0..=UNCLOSED_QUOTES_MAX {
+        rest = parser.read_records(rest)?;
+        let Some((line, after)) = rest.split_once('\n') else { return Ok(parser.sheet) };
+        parser.push_row(line.split(char::from(separator)))?;
+        rest = after;
+    }
+    Err(invalid(format!("row {} and many rows before it have an unclosed quote", parser.row)))
+}
+
+/// The text with LF after each line.
+fn decode(input: impl Read) -> io::Result<String> {
+    let (mut all, mut overlong) = (String::new(), None);
+    for line in Lines::new(input, limits::TABLE_FILE)? {
+        let Line { number, text } = line.map_err(|error| match overlong {
+            Some(number) => invalid(format!("line {number} {}; {error}", LineError::TooLong)),
+            None => error,
+        })?;
+        match text {
+            Ok(text) | Err(LineError::Encoding { lossy: text }) if text.contains(OVERLONG) => {
+                return Err(not_a_table());
+            }
+            Ok(text) | Err(LineError::Encoding { lossy: text }) => all += &text,
+            Err(LineError::TooLong) => {
+                overlong = Some(number);
+                all.push(OVERLONG);
+            }
+        }
+        all.push('\n');
+        limits::TABLE_FILE.check("the file", all.len() as u64)?;
+    }
+    Ok(all)
+}
+
+fn not_a_table() -> io::Error {
+    invalid(
+        "the file is neither CSV text nor an Excel workbook. Open it in a spreadsheet and save it as xlsx or CSV (UTF-8)",
+    )
+}
+
+/// The separator that occurs outside quotes in the most lines.
+fn detect_separator(text: &str) -> u8 {
+    let lines_with = |separator: &u8| {
+        let has_it =
+            |line: &&str| line.trim().split('"').step_by(2).any(|part| part.as_bytes().contains(separator));
+        text.lines().filter(|line| !line.is_empty()).take(1_000).filter(has_it).count()
+    };
+    SEPARATORS
+        .into_iter()
+        .filter(|separator| lines_with(separator) > 0)
+        .max_by_key(lines_with)
+        .unwrap_or(b',')
+}
+
+struct Parser {
+    separator: u8,
+    row: u32,
+    sheet: Sheet,
+    usage: Usage,
+}
+
+impl Parser {
+    /// Stops before a line whose unclosed quote would swallow the following rows, and returns the unread text.
+    fn read_records<'t>(&mut self, text: &'t str) -> io::Result<&'t str> {
+        let mut reader = ReaderBuilder::new()
+            .has_headers(false)
+            .flexible(true)
+            .delimiter(self.separator)
+            .from_reader(text.as_bytes());
+        let (mut record, mut start) = (StringRecord::new(), 0);
+        while reader.read_record(&mut record)? {
+            let end = reader.position().byte() as usize;
+            let raw = text[start..end].trim_start_matches('\n');
+            // The library skips empty lines, but a spreadsheet counts them.
+            self.row += (end - start - raw.len()) as u32;
+            if record.as_slice().contains('\n') && raw.matches('"').count() % 2 == 1 {
+                return Ok(&text[end - raw.len()..]);
+            }
+            self.push_row(record.iter())?;
+            start = end;
+        }
+        Ok("")
+    }
+
+    fn push_row<'c>(&mut self, cells: impl Iterator<Item = &'c str>) -> io::Result<()> {
+        self.row += 1;
+        for (column, text) in (0..).zip(cells) {
+            if text.contains(OVERLONG) || text.len() as u64 > limits::LINE.0 {
+                self.sheet.overlong_rows.push(self.row);
+                continue;
+            }
+            // Exporters write ="010…" to keep leading zeros.
+            let text = text.strip_prefix("=\"").and_then(|text| text.strip_suffix('"')).unwrap_or(text);
+            self.sheet.push(self.row, column, text, &mut self.usage)?;
+        }
+        Ok(())
+    }
+}

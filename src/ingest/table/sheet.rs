@@ -1,0 +1,93 @@
+//! A sheet in memory. Only cells with content are stored, so one cell in a far corner costs nothing extra.
+
+use std::io;
+use std::ops::Range;
+
+use crate::text::limits::{self, invalid};
+
+#[derive(Default)]
+pub(crate) struct Sheet {
+    /// Empty for a text file.
+    pub(crate) name: String,
+    /// Rows that were dropped because they exceed the line limit.
+    pub(crate) overlong_rows: Vec<u32>,
+    text: String,
+    cells: Vec<StoredCell>,
+}
+
+struct StoredCell {
+    row: u32,
+    column: u32,
+    text: Range<u32>,
+}
+
+/// A row with at least one cell.
+pub(crate) struct Row<'a> {
+    /// As a spreadsheet shows it: from 1, counting empty rows.
+    pub(crate) number: u32,
+    pub(crate) cells: Vec<Cell<'a>>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Cell<'a> {
+    /// From 0.
+    pub(crate) column: u32,
+    /// Trimmed and not empty. U+FFFD stands for undecodable bytes, so check for it before using the text.
+    pub(crate) text: &'a str,
+}
+
+/// The size of all sheets of a file so far.
+#[derive(Default)]
+pub(super) struct Usage {
+    cells: usize,
+    bytes: u64,
+}
+
+impl Usage {
+    pub(super) fn add(&mut self, cells: usize, bytes: usize) -> io::Result<()> {
+        self.cells = self.cells.saturating_add(cells);
+        self.bytes += bytes as u64;
+        if self.cells > limits::CELLS {
+            return Err(invalid(format!("the table is too large: the limit is {} cells", limits::CELLS)));
+        }
+        limits::TABLE_FILE.check("the text in the table", self.bytes)
+    }
+}
+
+impl Sheet {
+    pub(super) fn named(name: String) -> Self {
+        Self { name, ..Self::default() }
+    }
+
+    /// Appends a cell, in reading order.
+    pub(super) fn push(&mut self, row: u32, column: u32, text: &str, usage: &mut Usage) -> io::Result<()> {
+        let text = text.trim_matches(|c: char| c.is_whitespace() || matches!(c, '\u{200b}' | '\u{feff}'));
+        if text.is_empty() {
+            return Ok(());
+        }
+        if column >= limits::COLUMNS {
+            return Err(invalid(format!("row {row} is too wide: the limit is {} columns", limits::COLUMNS)));
+        }
+        usage.add(1, text.len())?;
+        let start = self.text.len() as u32;
+        self.text.push_str(text);
+        self.cells.push(StoredCell { row, column, text: start..self.text.len() as u32 });
+        Ok(())
+    }
+
+    pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'_>> {
+        let cell = |stored: &StoredCell| Cell {
+            column: stored.column,
+            text: &self.text[stored.text.start as usize..stored.text.end as usize],
+        };
+        let rows = self.cells.chunk_by(|a, b| a.row == b.row);
+        rows.map(move |cells| Row { number: cells[0].row, cells: cells.iter().map(cell).collect() })
+    }
+}
+
+/// `A` for column 0, `AA` for column 26.
+pub(crate) fn column_name(column: u32) -> String {
+    let mut name = if column < 26 { String::new() } else { column_name(column / 26 - 1) };
+    name.push(char::from(b'A' + (column % 26) as u8));
+    name
+}

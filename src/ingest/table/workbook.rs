@@ -1,0 +1,142 @@
+//! Excel workbooks. Sizes are checked before the library allocates anything for their content.
+
+use std::io::{self, Cursor, Read};
+use std::panic::catch_unwind;
+
+use calamine::{Data, Reader, SheetType, Xls, Xlsx};
+
+use super::sheet::{Sheet, Usage};
+use crate::text::limits::{self, invalid};
+
+pub(super) fn read_xlsx(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
+    check_unpacked_size(bytes)?;
+    catch_unwind(|| xlsx_sheets(bytes)).map_err(unreadable)?
+}
+
+pub(super) fn read_xls(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
+    catch_unwind(|| check_xls_area(bytes).and_then(|()| xls_sheets(bytes))).map_err(unreadable)?
+}
+
+/// The library's errors name its internals and may quote cells.
+fn unreadable<E>(_: E) -> io::Error {
+    invalid(
+        "the file is damaged, password-protected or not an Excel workbook. Save it as xlsx or CSV, without a password",
+    )
+}
+
+fn xlsx_sheets(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
+    let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(unreadable)?;
+    let (mut sheets, mut usage) = (Vec::new(), Usage::default());
+    for name in worksheet_names(workbook.sheets_metadata())? {
+        let mut cells = workbook.worksheet_cells_reader(&name).map_err(unreadable)?;
+        let mut sheet = Sheet::named(name);
+        while let Some(cell) = cells.next_cell_with_formula().map_err(unreadable)? {
+            let (row, column) = cell.pos;
+            let text = match (Data::from(cell.value), cell.formula) {
+                // Libraries write formulas without results. Such a cell must not pass for an empty one.
+                (Data::Empty, Some(formula)) => format!("={formula}"),
+                (value, _) => display(&value),
+            };
+            sheet.push(row.saturating_add(1), column, &text, &mut usage)?;
+        }
+        sheets.push(sheet);
+    }
+    Ok(sheets)
+}
+
+fn xls_sheets(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
+    let mut workbook = Xls::new(Cursor::new(bytes)).map_err(unreadable)?;
+    let (mut sheets, mut usage) = (Vec::new(), Usage::default());
+    for name in worksheet_names(workbook.sheets_metadata())? {
+        let range = workbook.worksheet_range(&name).map_err(unreadable)?;
+        let (top, left) = range.start().unwrap_or_default();
+        let mut sheet = Sheet::named(name);
+        for (row, column, value) in range.used_cells() {
+            sheet.push(top + row as u32 + 1, left + column as u32, &display(value), &mut usage)?;
+        }
+        sheets.push(sheet);
+    }
+    Ok(sheets)
+}
+
+fn worksheet_names(sheets: &[calamine::Sheet]) -> io::Result<Vec<String>> {
+    if sheets.is_empty() {
+        return Err(unreadable(()));
+    }
+    Ok(sheets
+        .iter()
+        .filter(|sheet| sheet.typ == SheetType::WorkSheet)
+        .map(|sheet| sheet.name.clone())
+        .collect())
+}
+
+/// Numbers keep all their digits, and dates use ISO order.
+fn display(value: &Data) -> String {
+    /// The serial number of 1 January 10000. A larger value has a date format by mistake.
+    const END_OF_DATES: f64 = 2_958_466.0;
+    let Data::DateTime(time) = value else { return value.to_string() };
+    if !(0.0..END_OF_DATES).contains(&time.as_f64()) {
+        return time.as_f64().to_string();
+    }
+    let (year, month, day, hour, minute, second, _) = time.to_ymd_hms_milli();
+    let date = format!("{year}-{month:02}-{day:02}");
+    let clock = format!("{hour:02}:{minute:02}:{second:02}");
+    match clock.strip_suffix(":00").unwrap_or(&clock) {
+        clock if time.as_f64() < 1.0 => clock.to_owned(),
+        "00:00" => date,
+        clock => format!("{date} {clock}"),
+    }
+}
+
+/// Checks the declared sizes, then decompresses each part without storing it, because a declared size can be wrong.
+fn check_unpacked_size(bytes: &[u8]) -> io::Result<()> {
+    let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(unreadable)?;
+    let (mut total, mut chunk) = (0_u64, Vec::new());
+    for index in 0..archive.len() {
+        let mut part = archive.by_index(index).map_err(unreadable)?;
+        let name = String::from_utf8_lossy(part.name_raw()).to_lowercase();
+        let mut remaining = part.size();
+        total = total.saturating_add(remaining);
+        limits::UNPACKED_WORKBOOK.check("the unpacked workbook", total)?;
+        if !name.contains("worksheets") {
+            limits::WORKBOOK_PART.check("a part of the unpacked workbook", remaining)?;
+        }
+        while part.by_ref().take(limits::LINE.0).read_to_end(&mut chunk).map_err(unreadable)? > 0 {
+            remaining = remaining.checked_sub(chunk.len() as u64).ok_or_else(|| unreadable(()))?;
+            if name.ends_with(".xml") && !chunk.contains(&b'<') {
+                limits::LINE.check("a cell", chunk.len() as u64 + 1)?;
+            }
+            chunk.clear();
+        }
+    }
+    Ok(())
+}
+
+/// The library allocates the whole rectangle around the cells of each xls sheet, however few they are.
+fn check_xls_area(bytes: &[u8]) -> io::Result<()> {
+    const END_OF_SHEET: usize = 0x000a;
+    const ROW_OF_NUMBERS: usize = 0x00bd;
+    /// Formula, RString, LabelSst, Number, Label, BoolErr and RK records, which start with a row and a column.
+    const CELLS: [usize; 7] = [0x0006, 0x00d6, 0x00fd, 0x0203, 0x0204, 0x0205, 0x027e];
+
+    let mut file = cfb::CompoundFile::open(Cursor::new(bytes)).map_err(unreadable)?;
+    let stream = file.open_stream("Workbook").or_else(|_| file.open_stream("Book")).map_err(unreadable)?;
+    let records = limits::TABLE_FILE.read(stream).map_err(unreadable)?;
+    let word = |at: usize| {
+        records.get(at..at + 2).map_or(0, |word| usize::from(u16::from_le_bytes([word[0], word[1]])))
+    };
+    let (mut at, mut rows, mut columns, mut usage) = (0, 0_usize, 0, Usage::default());
+    while at < records.len() {
+        let (kind, end) = (word(at), at + 4 + word(at + 2));
+        if kind == ROW_OF_NUMBERS || CELLS.contains(&kind) {
+            rows = rows.max(word(at + 4) + 1);
+            columns = columns.max(word(if kind == ROW_OF_NUMBERS { end - 2 } else { at + 6 }) + 1);
+        }
+        if kind == END_OF_SHEET || end >= records.len() {
+            usage.add(rows.saturating_mul(columns), 0)?;
+            (rows, columns) = (0, 0);
+        }
+        at = end;
+    }
+    Ok(())
+}

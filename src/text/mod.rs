@@ -1,0 +1,8 @@
+//! Text as people type, paste and save it: encodings, line endings, invisible characters, dates and times.
+
+pub(crate) mod encoding;
+pub(crate) mod limits;
+pub(crate) mod lines;
+pub(crate) mod normalize;
+pub(crate) mod pattern;
+pub(crate) mod time;

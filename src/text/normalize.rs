@@ -1,0 +1,73 @@
+//! Replaces characters that look like ordinary text but are not: decomposed Hangul from macOS, and the special spaces and
+//! hyphens of word processors. Never applied to keys, fingerprint input or raw HTTP bodies.
+
+use unicode_normalization::UnicodeNormalization;
+use unicode_normalization::char::compose;
+
+/// Message text for a channel that carries Unicode. Keeps joiners and direction marks, which emoji and some scripts need.
+///
+/// This only composes. Full NFC would also replace Hanja and unit signs that EUC-KR has, such as the Ångström sign.
+pub(crate) fn for_unicode(text: &str) -> String {
+    let mut normalized = String::with_capacity(text.len());
+    for character in text.chars().filter_map(replace_look_alike) {
+        let composed = normalized.chars().next_back().and_then(|last| compose(last, character));
+        if composed.is_some() {
+            normalized.pop();
+        }
+        normalized.push(composed.unwrap_or(character));
+    }
+    normalized
+}
+
+/// Message text for a Korean SMS, whose character set has no formatting characters and few dashes.
+pub(crate) fn for_euc_kr(text: &str) -> String {
+    let replace = |character| match character {
+        '\u{2012}' | '\u{2013}' | '\u{2212}' => Some('-'),
+        '\u{2014}' => Some('\u{2015}'),
+        '\u{20a9}' => Some('\u{ffe6}'), // the won sign
+        '\u{200c}'..='\u{200f}'
+        | '\u{202a}'..='\u{202e}'
+        | '\u{2061}'..='\u{2069}'
+        | '\u{fe00}'..='\u{fe0f}' => None,
+        other => Some(other),
+    };
+    for_unicode(&text.chars().filter_map(replace).collect::<String>())
+}
+
+/// Text that is parsed rather than sent. Full-width digits and punctuation become ASCII too.
+pub(crate) fn for_parsing(text: &str) -> String {
+    if text.is_ascii() {
+        return text.trim().to_owned();
+    }
+    for_euc_kr(&text.nfkc().collect::<String>()).trim().replace('\u{2015}', "-")
+}
+
+fn replace_look_alike(character: char) -> Option<char> {
+    match character {
+        '\u{a0}' | '\u{2000}'..='\u{200a}' | '\u{202f}' | '\u{205f}' => Some(' '),
+        '\u{2010}' | '\u{2011}' => Some('-'),
+        '\u{85}' | '\u{2028}' | '\u{2029}' => Some('\n'),
+        '\u{ad}' | '\u{200b}' | '\u{2060}' | '\u{feff}' => None,
+        other => Some(other),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_decomposed_syllable_is_composed() {
+        let all: String = ('가'..='힣').collect();
+        assert_eq!(for_euc_kr(&all.nfd().collect::<String>()), all);
+    }
+
+    #[test]
+    fn visible_text_that_a_channel_carries_is_unchanged() {
+        let is_encodable = |c: &char| *c != '\u{ad}' && !encoding_rs::EUC_KR.encode(&c.to_string()).2;
+        let all: String = (' '..'\u{3400}').chain('\u{f900}'..='\u{ffff}').filter(is_encodable).collect();
+        assert_eq!(for_euc_kr(&all), all);
+        let emoji = "👩\u{200d}⚕\u{fe0f}";
+        assert_eq!(for_unicode(emoji), emoji);
+    }
+}

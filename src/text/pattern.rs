@@ -1,0 +1,16 @@
+//! Helpers for parsers that use regular expressions.
+
+/// The captures of a regular expression, which is compiled on first use.
+macro_rules! captures {
+    ($pattern:expr, $text:expr) => {{
+        static PATTERN: std::sync::LazyLock<regex_lite::Regex> =
+            std::sync::LazyLock::new(|| regex_lite::Regex::new($pattern).expect("a valid pattern"));
+        PATTERN.captures($text)
+    }};
+}
+pub(crate) use captures;
+
+/// The number in a capture group, or zero if the group did not match.
+pub(super) fn number<T: std::str::FromStr + Default>(found: &regex_lite::Captures<'_>, group: usize) -> T {
+    found.get(group).and_then(|digits| digits.as_str().parse().ok()).unwrap_or_default()
+}

@@ -1,0 +1,81 @@
+//! Dates, times and offsets from now, as people write them in English and Korean. Ambiguous input is refused.
+
+mod date;
+mod error;
+mod of_day;
+mod relative;
+
+use jiff::civil::{Date, DateTime};
+use jiff::tz::{Offset, TimeZone};
+use jiff::{SignedDuration, Timestamp, ToSpan, ZonedDateTime};
+
+use self::error::TimeError;
+pub(crate) use self::of_day::time_of_day;
+use super::normalize;
+use super::pattern::{captures, number};
+
+/// The direction of a duration, or of a time without a date.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Towards {
+    /// `2h` is two hours ago, and `18:00` is the most recent one.
+    Past,
+    /// `2h` is in two hours, and `18:00` is the next one.
+    Future,
+}
+
+/// Parses a point in time. Without a zone of its own, it is in the zone of `now`.
+pub(crate) fn parse(text: &str, towards: Towards, now: &ZonedDateTime) -> Result<Timestamp, TimeError> {
+    let text = normalize::for_parsing(text);
+    if let Ok(exact) = text.parse().or_else(|_| text.parse::<ZonedDateTime>().map(|zoned| zoned.timestamp()))
+    {
+        return Ok(exact);
+    }
+    if let Ok(ms @ 1_000_000_000_000..10_000_000_000_000) = text.parse() {
+        return Ok(Timestamp::from_millisecond(ms)?);
+    }
+    if let Ok(local) = text.parse::<DateTime>() {
+        return Ok(local.to_zoned_datetime(now.time_zone().clone())?.timestamp());
+    }
+    let text = text.to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ");
+    if let Some(span) = relative::parse(&text, towards == Towards::Past) {
+        return Ok(now.checked_add(span)?.timestamp());
+    }
+    let (text, zone) = split_zone(&text)?;
+    on_calendar(
+        text,
+        towards,
+        &now.timestamp().to_zoned_datetime(zone.unwrap_or_else(|| now.time_zone().clone())),
+    )
+}
+
+fn on_calendar(text: &str, towards: Towards, now: &ZonedDateTime) -> Result<Timestamp, TimeError> {
+    let at = |date: Date, time: SignedDuration| -> Result<Timestamp, TimeError> {
+        Ok(DateTime::from(date).checked_add(time)?.to_zoned_datetime(now.time_zone().clone())?.timestamp())
+    };
+    if let Some((date, rest)) = date::split(text, now.date(), towards == Towards::Past)? {
+        return at(date, of_day::after_date(rest)?);
+    }
+    let time = of_day::since_midnight(text)?;
+    let today = at(now.date(), time)?;
+    match towards {
+        Towards::Past if today > now.timestamp() => at(now.date().checked_sub(1.day())?, time),
+        Towards::Future if today < now.timestamp() => at(now.date().checked_add(1.day())?, time),
+        _ => Ok(today),
+    }
+}
+
+/// A negative offset needs a space or `UTC` before it, because `09:00-10:00` is a range.
+fn split_zone(text: &str) -> Result<(&str, Option<TimeZone>), TimeError> {
+    let pattern = captures!(
+        r" ?\(?(?:(kst)|(?:(?:utc|gmt| )(-)|(?:utc|gmt)?\+)([0-9]{1,2}):?([0-5][0-9])?|utc|gmt|z)\)?$",
+        text
+    );
+    let Some(found) = pattern else { return Ok((text, None)) };
+    let hours = if found.get(1).is_some() { 9 } else { number(&found, 3) };
+    let seconds = 3_600 * hours + 60 * number::<i32>(&found, 4);
+    let offset = Offset::from_seconds(if found.get(2).is_some() { -seconds } else { seconds })?;
+    Ok((&text[..text.len() - found[0].len()], Some(TimeZone::fixed(offset))))
+}
+
+#[cfg(test)]
+mod tests;

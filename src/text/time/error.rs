@@ -1,0 +1,23 @@
+//! Why a text is not accepted as a time.
+
+#[derive(Clone, Copy, Debug, PartialEq, thiserror::Error)]
+pub(crate) enum TimeError {
+    #[error("is not a time. Use a form like 2h, 18:00, 'tomorrow 09:00' or '2026-12-01 18:00'")]
+    Unrecognized,
+    #[error("names a date or time that does not exist")]
+    OutOfRange,
+    #[error("is ambiguous. Start with the four-digit year, as in 2026-12-01")]
+    AmbiguousDate,
+    #[error("is ambiguous. Use the 24-hour clock, as in 15:00")]
+    AmbiguousHour,
+    #[error("needs a time of day, as in 'tomorrow 09:00'")]
+    MissingTime,
+    #[error("has a weekday that does not match its date")]
+    WrongWeekday,
+}
+
+impl From<jiff::Error> for TimeError {
+    fn from(_: jiff::Error) -> Self {
+        Self::OutOfRange
+    }
+}
