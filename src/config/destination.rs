@@ -73,7 +73,11 @@ impl DestinationSettings {
             section.optional("connect_timeout", "a third of timeout, at most 5s", duration("100ms", "5m"));
         let threads_here = section.optional("threads", "as in [worker]", whole(1, 256));
         let destination = Self {
-            name: section.required("name", "\"gateway\"", text("1 to 40 of a-z, 0-9, _ and -", name)),
+            name: section.required(
+                "name",
+                "\"gateway\"",
+                text("1 to 40 characters from a-z, 0-9, _ and -", name),
+            ),
             url: match is_http {
                 true if kind.is_empty() => section.optional("url", "", address).unwrap_or_default(),
                 true => section.required("url", "\"https://api.example.com/send\"", address),
@@ -98,15 +102,21 @@ impl DestinationSettings {
             },
         };
         if section.are_sound(&["timeout", "connect_timeout"]) && destination.connect_timeout > timeout {
-            section.problem("connect_timeout", "is longer than timeout, which includes it");
+            section.problem(
+                "connect_timeout",
+                "must not be longer than timeout, which covers the whole request",
+            );
         }
         if above.iter().any(|other| other.name == destination.name && !other.name.is_empty()) {
-            section.problem("name", format!("is {:?}, like that of another destination", destination.name));
+            section.problem(
+                "name",
+                format!("is {:?}, which another destination already uses", destination.name),
+            );
         }
         let account = destination.polled_account();
         if account.is_some() && above.iter().any(|other| other.polled_account() == account) {
-            let what = "is missing: another destination asks for the reports of this account already, and each report comes \
-                        once; write reports = \"off\" here";
+            let what = "conflicts with another destination that polls this account's delivery reports. Each report is returned \
+                        only once, so set reports = \"off\" here";
             section.problem("reports", what);
         }
         Some(destination)
@@ -183,7 +193,7 @@ impl BizPpurioSettings {
             let fits = text.len() <= 20 && text.bytes().all(|byte| byte.is_ascii_graphic() && byte != b':');
             (fits && !text.is_empty()).then(|| text.to_owned())
         });
-        let digits = text("a registered number, digits only, in quotes", |text| {
+        let digits = text("a registered sender number, digits only, in quotes", |text| {
             let fits = (1..=16).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
             fits.then(|| text.to_owned())
         });
@@ -208,7 +218,7 @@ impl Reports {
             match (16..=200).contains(&secret.len()) && secret.bytes().all(usable) {
                 true => Ok(()),
                 false => {
-                    Err("cannot stand in an address, expected 16 to 200 letters, digits, - and _".into())
+                    Err("is not valid in the webhook URL, expected 16 to 200 letters, digits, - and _".into())
                 }
             }
         };

@@ -108,14 +108,14 @@ impl HttpSettings {
                 .iter()
                 .any(|own| own.eq_ignore_ascii_case(name))
             {
-                section.problem("headers", format!("sets {name}, which carries the message id already"));
+                section.problem("headers", format!("sets {name}, which is already used for the message id"));
             }
         }
     }
 
     fn check_rules(&self, section: &Section<'_>) {
         if self.accepted.status.is_empty() {
-            section.problem("accepted", "lists no status, so that nothing would ever count as sent");
+            section.problem("accepted", "lists no status, so no message would ever become SENT");
         }
         // A timeout, a gateway's error or a redirection proves nothing: the receiver may have the message.
         let proves = |status: &u16| matches!(status, 307 | 308 | 400..=407 | 409..=499 | 503);
@@ -123,8 +123,8 @@ impl HttpSettings {
             section.problem(
                 "not_sent",
                 format!(
-                    "status {status} alone does not prove that the message was not taken, and it would be sent again; \
-                     leave it out, or add json and equals"
+                    "status {status} alone does not prove that the message was refused, so a retry could send it twice; \
+                     remove the status, or add json and equals"
                 ),
             );
         }
@@ -137,7 +137,7 @@ impl HttpSettings {
                 {
                     let key = if section.has(name) { name } else { other_name };
                     let what = format!(
-                        "status {status} is in {name} and in {other_name}; write down both, and it in one"
+                        "status {status} matches both {name} and {other_name}; set both rules explicitly, and list the status in only one"
                     );
                     section.problem(key, what);
                 }
@@ -176,7 +176,7 @@ impl LookUpSettings {
         let insecure_http = lookup.get("insecure_http", "false", yes_or_no);
         let url = |value: &DeValue<'_>| {
             let text = value.as_str().filter(|text| text.matches("{message_id}").count() == 1);
-            let text = text.ok_or("does not have {message_id} in it once")?;
+            let text = text.ok_or("must contain {message_id} exactly once")?;
             safe_url(insecure_http)(&DeValue::String(text.replace("{message_id}", "ow-1").into()))?;
             Ok(text.to_owned())
         };
@@ -197,7 +197,7 @@ impl LookUpSettings {
             );
         }
         if settings.never_received.statuses().any(|status| status != 404 && status != 410) {
-            let what = "only 404 and 410 may mean by themselves that the message never came; with any other status, add json \
+            let what = "can match by status alone only for 404 and 410; for any other status, add json \
                         and equals";
             lookup.problem("never_received", what);
         }
@@ -219,11 +219,11 @@ fn status(value: &DeValue<'_>) -> Result<RangeInclusive<u16>, String> {
 fn json_value(value: &DeValue<'_>) -> Result<Value, String> {
     let number = integer(value).map(Value::from);
     let known = number.or(value.as_str().map(Value::from)).or(value.as_bool().map(Value::from));
-    known.ok_or_else(|| wrong(value, "a text, a whole number, true or false"))
+    known.ok_or_else(|| wrong(value, "a string, an integer, true or false"))
 }
 
 fn json_pointer(value: &DeValue<'_>) -> Result<String, String> {
-    text("a place in the answer's JSON like \"/result/code\"", |text| {
+    text("a JSON pointer into the response, like \"/result/code\"", |text| {
         text.starts_with('/').then(|| text.to_owned())
     })(value)
 }
@@ -245,7 +245,7 @@ fn header_name(name: &str) -> Result<String, String> {
     let known = HeaderName::from_bytes(name.as_bytes())
         .map_err(|_| format!("is {name:?}, which is not a header name"))?;
     match OURS.contains(&known.as_str()) {
-        true => Err(format!("is {name}, a header that the agent writes itself")),
+        true => Err(format!("is {name}, a header that the agent sets itself")),
         false => Ok(name.to_owned()),
     }
 }
@@ -253,7 +253,7 @@ fn header_name(name: &str) -> Result<String, String> {
 fn header_name_or_none(value: &DeValue<'_>) -> Result<String, String> {
     match value.as_str() {
         Some("") => Ok(String::new()),
-        name => header_name(name.ok_or_else(|| wrong(value, "a header's name like \"X-Reference\""))?),
+        name => header_name(name.ok_or_else(|| wrong(value, "a header name like \"X-Reference\""))?),
     }
 }
 
@@ -263,7 +263,7 @@ fn headers(section: &Section<'_>, secrets: Secrets<'_>) -> Vec<(String, Secret)>
         let read = header_name(name).and_then(|_| header_value(name, value, secrets));
         match read {
             Ok(_) if headers.iter().any(|(known, _)| known.eq_ignore_ascii_case(name)) => {
-                section.problem(name, "is there twice");
+                section.problem(name, "is set twice");
             }
             Ok(value) => headers.push((name.to_owned(), value)),
             Err(what) => section.problem(name, what),
@@ -278,8 +278,8 @@ fn header_value(name: &str, value: &DeValue<'_>, secrets: Secrets<'_>) -> Result
     let is_secret =
         ["auth", "cookie", "token", "secret", "key", "password"].iter().any(|word| name.contains(word));
     let sendable = |text: &str| match text.len() <= 4_096 && text.trim() == text && text.is_ascii() {
-        true => HeaderValue::from_str(text).map(drop).map_err(|_| "cannot stand in a header".into()),
-        false => Err("cannot stand in a header, expected at most 4096 ASCII characters".into()),
+        true => HeaderValue::from_str(text).map(drop).map_err(|_| "is not a valid header value".into()),
+        false => Err("is not a valid header value, expected at most 4096 ASCII characters".into()),
     };
     match value.as_str() {
         Some(text) if !is_secret && place(text).is_none() => {

@@ -65,7 +65,7 @@ pub struct Settings {
 #[derive(Debug, thiserror::Error)]
 pub enum SettingsError {
     /// There is no such file.
-    #[error("{0}: no such file. Create it with `onceward init`, or name your settings file with --config")]
+    #[error("{0}: no such file. Create it with `onceward init`, or specify a settings file with --config")]
     Missing(PathBuf),
     /// The file cannot be read.
     #[error("{0}: cannot be read: {1}")]
@@ -172,7 +172,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     let threads = root.table("worker").get("threads", "5", whole(1, 256));
     let sections = root.tables("destination");
     if sections.is_empty() && !root.has("destination") {
-        root.missing("[destination]", "is missing: without a destination nothing can be sent");
+        root.missing("[destination]", "is missing: at least one destination is required");
     }
     let mut destinations: Vec<DestinationSettings> = Vec::new();
     let mut names = Vec::new();

@@ -159,7 +159,7 @@ impl<'a> Section<'a> {
         read: impl Fn(&DeValue<'_>) -> Result<T, String>,
     ) -> T {
         if !self.has(key) {
-            self.missing(key, format!("is missing; write for example: {key} = {example}"));
+            self.missing(key, format!("is missing; for example: {key} = {example}"));
         }
         self.optional(key, "", read).unwrap_or_default()
     }
@@ -192,7 +192,7 @@ impl<'a> Section<'a> {
             .map(|(table, at)| Self::new(self.notes, name.clone(), String::new(), at, Some(table)))
             .collect();
         if tables.is_empty() {
-            self.notes.problem(at, name.clone(), format!("begins with {name} in double brackets"));
+            self.notes.problem(at, name.clone(), format!("must be written as {name}, with double brackets"));
         }
         tables
     }
@@ -265,7 +265,7 @@ impl Drop for Section<'_> {
             if !known.contains(&word) && !self.takes_any_key.get() {
                 let hint = match nearest(word, known.iter().copied()) {
                     Some(near) => format!("did you mean {near}?"),
-                    None => format!("known here: {}", known.join(", ")),
+                    None => format!("valid keys: {}", known.join(", ")),
                 };
                 self.problem(word, format!("is unknown; {hint}"));
             }

@@ -47,7 +47,7 @@ pub(super) struct Secrets<'a> {
 }
 
 const PLACES: &str =
-    "has to say where the secret is kept: \"credential:NAME\" (systemd), \"file:PATH\" or \"env:NAME\"";
+    "must be a reference to a secret: \"credential:NAME\" (systemd), \"file:PATH\" or \"env:NAME\"";
 
 impl Secrets<'_> {
     /// A secret that `check` accepts. Errors never repeat what stands in the file, since that may be the secret itself.
@@ -70,22 +70,22 @@ impl Secrets<'_> {
     fn fetch(self, (kind, name): (&str, &str), credentials: Option<&Path>) -> Result<String, String> {
         let read = |path: &Path| {
             crate::text::lines::read_file(path).map_err(|error| match error.kind() {
-                ErrorKind::NotFound => format!("there is no file {}", path.display()),
+                ErrorKind::NotFound => format!("{} does not exist", path.display()),
                 _ => format!("{} cannot be read: {error}", path.display()),
             })
         };
         match kind {
             "credential" => read(&credentials.map(|folder| folder.join(name)).ok_or_else(|| {
                 format!(
-                    "can only be read by the service: systemd hands it over, if the unit has LoadCredential={name}:PATH"
+                    "can only be read by the service: systemd provides it if the unit has LoadCredential={name}:PATH"
                 )
             })?),
-            "env" => std::env::var(name).map_err(|_| "is not set, or is not text".into()),
+            "env" => std::env::var(name).map_err(|_| "is not set, or is not valid UTF-8".into()),
             _ => {
                 let path = self.beside.join(name);
                 let mode = std::fs::metadata(&path).map_or(0, |file| file.permissions().mode());
                 if mode & 0o077 != 0 {
-                    return Err(format!("can be read by others; run: chmod 600 '{}'", path.display()));
+                    return Err(format!("is accessible to other users; run: chmod 600 '{}'", path.display()));
                 }
                 read(&path)
             }
@@ -102,7 +102,7 @@ pub(super) fn place(text: &str) -> Option<(&str, &str)> {
 fn one_line(text: String) -> Result<String, String> {
     let line = text.trim_matches(['\n', '\r', '\u{feff}']);
     match line.trim().is_empty() || line.contains(char::is_control) {
-        true => Err("is empty, or more than one line of text".into()),
+        true => Err("is empty, has more than one line, or contains control characters".into()),
         false => Ok(line.to_owned()),
     }
 }

@@ -38,14 +38,18 @@ impl AgentSettings {
             state_dir: section.get("state_dir", "'/var/lib/onceward'", path(secrets.beside)),
             environment: section.get("environment", "'production'", some_text),
             // People's numbers: not repeated in errors.
-            allowed_recipients: section.get("allowed_recipients", "[]", |value| {
-                list(|entry| entry.as_str().map(str::to_owned).ok_or_else(|| "is not text in quotes".into()))(
-                    value,
-                )
-            }),
+            allowed_recipients:
+                section.get("allowed_recipients", "[]", |value| {
+                    list(|entry| {
+                        entry.as_str().map(str::to_owned).ok_or_else(|| "is not a quoted string".into())
+                    })(value)
+                }),
             timezone: section.optional("timezone", ZONE, zone).unwrap_or_else(|| {
                 TimeZone::get("Asia/Seoul").unwrap_or_else(|_| {
-                    section.problem("timezone", "cannot be Asia/Seoul here: install the package tzdata");
+                    section.problem(
+                        "timezone",
+                        "defaults to Asia/Seoul, which is not installed; install the tzdata package",
+                    );
                     TimeZone::UTC
                 })
             }),
@@ -58,8 +62,8 @@ impl AgentSettings {
             section.problem(
                 "environment",
                 format!(
-                    "is {:?}, a test system, and nobody is in allowed_recipients: nothing would ever be sent. List the \
-                     numbers that may get messages, or write \"production\"",
+                    "is {:?}, which is a test environment, but allowed_recipients is empty, so nothing would be sent. List the \
+                     test recipients, or use \"production\"",
                     agent.environment
                 ),
             );
@@ -137,7 +141,8 @@ impl Route {
             Err(wrong(value, &expected) + &hint.unwrap_or_default())
         });
         if let Some(first) = above.iter().find(|route| route.kind == "*" || route.kind == kind) {
-            section.problem("kind", format!("never counts: the route {:?} above comes first", first.kind));
+            section
+                .problem("kind", format!("is unreachable: the earlier route {:?} matches first", first.kind));
         }
         Self { kind, destination }
     }
@@ -169,15 +174,15 @@ impl SourceSettings {
         let address = |value: &DeValue<'_>| {
             let url = value.as_str().unwrap_or_default();
             let rest = url.strip_prefix("postgres://").or_else(|| url.strip_prefix("postgresql://"));
-            let rest = rest.ok_or("is not an address like \"postgres://onceward@db.example.com/shop\"")?;
+            let rest = rest.ok_or("is not a URL like \"postgres://onceward@db.example.com/shop\"")?;
             let user = rest.split_once('@').map_or("", |(user, _)| user);
             if user.contains(':') || rest.contains("password=") {
-                return Err("has a password in it; write password = \"credential:NAME\" instead".to_owned());
+                return Err("contains a password; use password = \"credential:NAME\" instead".to_owned());
             }
             #[cfg(feature = "postgres")]
             url.parse::<tokio_postgres::Config>().map_err(|error| match url.contains("sslmode=verify") {
                 true => {
-                    "has an unknown sslmode; write sslmode=require, which checks the certificate and its name"
+                    "has an unsupported sslmode; use sslmode=require, which verifies certificate and host name"
                         .into()
                 }
                 false => format!("cannot be used: {error}"),
@@ -197,7 +202,7 @@ impl SourceSettings {
             ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
         };
         if above.iter().any(|other| other.name == source.name && !other.name.is_empty()) {
-            section.problem("name", format!("is {:?}, like that of another source", source.name));
+            section.problem("name", format!("is {:?}, which another source already uses", source.name));
         }
         source
     }
@@ -250,12 +255,12 @@ pub struct ListenSettings {
 
 impl ListenSettings {
     pub(super) fn read(section: Section<'_>, secrets: Secrets<'_>) -> Self {
-        let loopback = text("an address of this machine like \"127.0.0.1:7780\"", |text| {
+        let loopback = text("a loopback address like \"127.0.0.1:7780\"", |text| {
             text.parse().ok().filter(|address: &SocketAddr| address.ip().is_loopback())
         });
         let long = |token: &str| match token.len() {
             16.. => Ok(()),
-            _ => Err("can be guessed, expected at least 16 characters".into()),
+            _ => Err("is too short, expected at least 16 characters".into()),
         };
         Self {
             socket: section.get("socket", "'/run/onceward/onceward.sock'", path(secrets.beside)),
@@ -293,8 +298,7 @@ impl AlertSettings {
         let command = |value: &DeValue<'_>| match list(some_text)(value)? {
             // The service has another PATH than the shell in which it was tried.
             words if words.first().is_some_and(|program| !program.starts_with('/')) => {
-                Err("has a program without its full path, expected for example [\"/usr/local/bin/notify\"]"
-                    .into())
+                Err("must start with an absolute path, for example [\"/usr/local/bin/notify\"]".into())
             }
             words => Ok(words),
         };
@@ -328,7 +332,7 @@ impl RetentionSettings {
             keys: section.get("keys", "'400d'", duration("1d", "3650d")),
         };
         if section.are_sound(&["bodies", "keys"]) && retention.bodies > retention.keys {
-            section.problem("bodies", "is longer than keys, and a text cannot outlive its message");
+            section.problem("bodies", "must not be longer than [retention].keys");
         }
         retention
     }
@@ -336,5 +340,5 @@ impl RetentionSettings {
 
 /// Any text that is not empty.
 pub(super) fn some_text(value: &DeValue<'_>) -> Result<String, String> {
-    text("a text in quotes", |text| (!text.is_empty()).then(|| text.to_owned()))(value)
+    text("a non-empty quoted string", |text| (!text.is_empty()).then(|| text.to_owned()))(value)
 }

@@ -79,7 +79,7 @@ impl Template {
     /// Compiles it, and refuses one that no message could fill.
     pub fn compile(source: &str, escaping: Escaping) -> Result<Self, String> {
         if source.contains(MARKS) {
-            return Err("has a control character in it".to_owned());
+            return Err("contains a control character".to_owned());
         }
         let mut environment = Environment::new();
         environment.set_undefined_behavior(UndefinedBehavior::Strict);
@@ -93,7 +93,7 @@ impl Template {
         environment.add_filter("tojson", move |value: Value| to_json(&value, escaping));
         environment
             .add_template_owned("body", source.to_owned())
-            .map_err(|error| format!("is not a template: {}", without_values(&error, source)))?;
+            .map_err(|error| format!("is not a valid template: {}", without_values(&error, source)))?;
         let template = Self { environment, escaping };
         template.try_out(source)?;
         Ok(template)
@@ -108,7 +108,9 @@ impl Template {
             template.undeclared_variables(false).into_iter().find(|name| !FIELDS.contains(&name.as_str()));
         if let Some(name) = unknown {
             let fields = FIELDS.join(", ");
-            return Err(format!("uses {name}, which no message has; there are {fields} (and payload.NAME)"));
+            return Err(format!(
+                "uses the unknown variable {name}; available variables: {fields} (and payload.NAME)"
+            ));
         }
         let mut payload = serde_json::Value::Null;
         for path in template.undeclared_variables(true) {
@@ -135,7 +137,7 @@ impl Template {
                     TemplateNotFound | UnknownFilter | UnknownFunction | UnknownMethod | UnknownTest
                 ) =>
             {
-                Err(format!("can never be filled: {}", without_values(&error, source)))
+                Err(format!("cannot be rendered for any message: {}", without_values(&error, source)))
             }
             Ok(body) if !source.contains("{%") => self.finish(&body).map(drop),
             _ => Ok(()),
@@ -158,7 +160,7 @@ impl Template {
         };
         let template = self.environment.get_template("body").expect("`compile` has added it");
         let body = template.render(fields).map_err(|error| {
-            format!("the body template does not fit: {}", without_values(&error, template.source()))
+            format!("the body template cannot be rendered: {}", without_values(&error, template.source()))
         })?;
         self.finish(&body).map_err(|what| format!("the body template {what}"))
     }
@@ -170,7 +172,7 @@ impl Template {
         let body = walk(body)?;
         match serde_json::from_str::<serde::de::IgnoredAny>(&body) {
             Ok(_) => Ok(body.into_bytes()),
-            Err(error) => Err(format!("does not give JSON: {}", place(&error))),
+            Err(error) => Err(format!("does not produce valid JSON: {}", place(&error))),
         }
     }
 }
@@ -179,7 +181,7 @@ impl Template {
 fn without_values(error: &Error, source: &str) -> String {
     let what = match error.kind() {
         ErrorKind::UndefinedError => "a field is missing".to_owned(),
-        ErrorKind::BadSerialization => "a value cannot stand at this place".to_owned(),
+        ErrorKind::BadSerialization => "a value is not allowed at this position".to_owned(),
         kind => kind.to_string(),
     };
     let place = error.range().and_then(|range| source.get(..range.end)).and_then(|before| {
@@ -353,7 +355,7 @@ mod tests {
         refused(r#"{"m":"{{ payload.list }}"}"#, r#"{"list":[",",":","]}"]}"#, "inside quotes");
         refused(r#"{"m":"{{ payload.list | tojson }}"}"#, r#"{"list":[",",":"]}"#, "inside quotes");
         refused(r#"{"m":"{{ payload.name }}"}"#, r#"{"name":null}"#, "inside quotes");
-        refused(r#"{"m":"{{ payload.name }}"}"#, r#"{"name":"Hong\u0002[1]\u0004"}"#, "cannot stand");
+        refused(r#"{"m":"{{ payload.name }}"}"#, r#"{"name":"Hong\u0002[1]\u0004"}"#, "not allowed");
         refused(r#"{"m":"\{{ payload.name }}"}"#, r#"{"name":"\"Hong"}"#, "backslash");
     }
 
@@ -389,7 +391,7 @@ mod tests {
             "missing: payload.missing | tojson",
         );
         refused(r#"{"m":{{ payload.name | big }}}"#, r#"{"name":"Hong"}"#, "payload.name | big (line 1)");
-        refused(r#"{"m":{{ payload.name }}"#, r#"{"name":"Hong"}"#, "does not give JSON");
+        refused(r#"{"m":{{ payload.name }}"#, r#"{"name":"Hong"}"#, "does not produce valid JSON");
         refused(r#"{% include "other" %}"#, r#"{"name":"Hong"}"#, "template not found");
         refused("{}", r#"{"name":"Hong""#, "payload is not JSON");
     }

@@ -68,7 +68,7 @@ pub(super) fn list<T>(
     read: impl Fn(&DeValue<'_>) -> Result<T, String>,
 ) -> impl Fn(&DeValue<'_>) -> Result<Vec<T>, String> {
     move |value| {
-        let entries = value.as_array().ok_or_else(|| wrong(value, "a list in [ ]"))?;
+        let entries = value.as_array().ok_or_else(|| wrong(value, "an array in [ ]"))?;
         let results: Vec<_> = entries.iter().map(|entry| read(entry.get_ref())).collect();
         let errors: Vec<&str> =
             results.iter().filter_map(|result| Some(result.as_ref().err()?.as_str())).collect();
@@ -139,7 +139,7 @@ pub(super) fn zone(value: &DeValue<'_>) -> Result<TimeZone, String> {
     }
     let known: Vec<String> = jiff::tz::db().available().map(|name| name.to_string()).collect();
     let hint = match nearest(name, known.iter().map(String::as_str)) {
-        _ if known.is_empty() => "; this machine knows no time zones: install the package tzdata".to_owned(),
+        _ if known.is_empty() => "; no time zone database was found: install the tzdata package".to_owned(),
         Some(near) => format!("; did you mean {near}?"),
         None => String::new(),
     };
@@ -155,10 +155,10 @@ pub(super) fn path(beside: &Path) -> impl Fn(&DeValue<'_>) -> Result<PathBuf, St
 pub(super) fn url(text: &str) -> Result<Uri, String> {
     let uri = text.parse::<Uri>().ok();
     let uri = uri.filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
-    let uri = uri.ok_or("is not an address like \"https://api.example.com/send\"")?;
+    let uri = uri.ok_or("is not a URL like \"https://api.example.com/send\"")?;
     let (host, authority) = (uri.host().unwrap_or_default(), uri.authority().map_or("", |all| all.as_str()));
     if authority.contains('@') {
-        return Err("has a user name or a password in it; no secret may stand in this file".into());
+        return Err("contains a user name or password; secrets are not allowed in the settings file".into());
     }
     if host.is_empty() || (authority != host && uri.port_u16().is_none()) {
         return Err("has no host, or a port that is not a number".into());
@@ -175,7 +175,7 @@ pub(super) fn safe_url(insecure_http: bool) -> impl Fn(&DeValue<'_>) -> Result<U
             || host.parse::<std::net::IpAddr>().is_ok_and(|address| address.is_loopback());
         if uri.scheme_str() == Some("http") && !is_here && !insecure_http {
             return Err(format!(
-                "is plain http to {host}, which anybody on the way can read and change; use https, or set \
+                "uses unencrypted http to {host}; use https, or set \
                  insecure_http = true"
             ));
         }
