@@ -11,13 +11,13 @@ use crate::operator::{Kind, Ledger, Refusal, TryAlerts};
 /// Arguments of `check`.
 #[derive(clap::Args)]
 pub struct Args {
-    /// Only connect and log in to this destination
+    /// Only test the connection and login to this destination
     #[arg(value_name = "DESTINATION")]
     destination: Option<String>,
-    /// Instead, check that no message is lost: each has exactly one state, and all databases agree
+    /// Only verify that no message is lost: each has exactly one state, and all databases agree
     #[arg(long, conflicts_with = "destination")]
     ledger: bool,
-    /// Instead, send a test alert
+    /// Only send a test alert
     #[arg(long, conflicts_with_all = ["destination", "ledger"])]
     alerts: bool,
     /// Print JSON
@@ -42,7 +42,7 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
         all.add(Grade::Ok, "settings", format!("{}: {count} {destinations}", path.display()));
     }
     if !context.has_agent() {
-        all.add(Grade::Warning, "agent", "not running; messages wait");
+        all.add(Grade::Warning, "agent", "not running; messages stay queued");
     }
     match context.ask(&Check { destination: args.destination.clone(), file: Some(file) }) {
         Ok(found) => all.verdicts.extend(found.verdicts),
@@ -87,8 +87,7 @@ fn ledger(context: &Context, json: bool) -> Result<(), Refusal> {
             print::table(&["STATUS", "MESSAGES"], rows);
         }
         for finding in &books.findings {
-            let example =
-                finding.example.as_ref().map(|id| format!(" One of them: {id}")).unwrap_or_default();
+            let example = finding.example.as_ref().map(|id| format!(" Example: {id}")).unwrap_or_default();
             outln!("{}", print::plain(&format!("{}: {}{example}", finding.count, finding.text)));
         }
     }

@@ -19,10 +19,10 @@ use crate::outbox::postgres::people::SharingAgent;
 /// What to do with outboxes.
 #[derive(clap::Subcommand)]
 pub enum Source {
-    /// Create the outbox table in an application's SQLite file, and send what is inserted there
+    /// Create the outbox tables in an application's SQLite database and start sending from it
     #[command(after_help = "Example:\n  onceward source add shop /srv/shop/shop.db")]
     Add {
-        /// A name for it, which cannot be changed later
+        /// Name of the source; it cannot be changed later
         name: String,
         /// The application's database
         file: PathBuf,
@@ -33,13 +33,13 @@ pub enum Source {
         #[arg(long)]
         json: bool,
     },
-    /// Take over the messages of an agent that never comes back, where several agents share an outbox in PostgreSQL
+    /// Take over the messages of a permanently lost agent in a shared PostgreSQL outbox
     #[cfg(feature = "postgres")]
     Reassign(Reassign),
     /// Copy the deduplication keys of a source into a PostgreSQL outbox, when an application moves there
     #[cfg(feature = "postgres")]
     ImportKeys(ImportKeys),
-    /// Stop sending from an outbox; its file stays as it is
+    /// Stop reading an outbox; its database file is not changed
     Remove(RemoveSource),
 }
 
@@ -92,7 +92,7 @@ fn agent_row(one: &SharingAgent) -> Vec<String> {
 /// Arguments of `backup` and `restore`.
 #[derive(clap::Args)]
 pub struct FolderArgs {
-    /// Folder of the backup
+    /// Backup directory
     folder: PathBuf,
 }
 
@@ -100,7 +100,7 @@ pub struct FolderArgs {
 pub fn backup(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
     let (settings, _) = Settings::load_despite_mistakes(settings)?;
     backup::backup(&settings.agent.state_dir, &settings.agent.timezone, &args.folder)?;
-    outln!("Both databases are in {}.", args.folder.display());
+    outln!("Backed up both databases to {}.", args.folder.display());
     Ok(())
 }
 
@@ -108,7 +108,7 @@ pub fn backup(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
 pub fn restore(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
     let (settings, _) = Settings::load_despite_mistakes(settings)?;
     let opt_outs = backup::restore(&settings.agent.state_dir, &args.folder)?;
-    outln!("Restored. The old databases are still there, with .old- in their names.");
+    outln!("Restored. The previous databases were kept, with .old- in their names.");
     match opt_outs {
         Some(0) => {}
         Some(newer) => {
@@ -119,7 +119,7 @@ pub fn restore(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
         }
         None => outln!(
             "The old outbox.db cannot be read, so opt-outs that are newer than the backup are missing. Add them with `onceward \
-             suppress` before you go on."
+             suppress` before you resume sending."
         ),
     }
     outln!("Nothing is sent until you run `onceward adopt`.");
@@ -130,7 +130,7 @@ pub fn restore(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
 pub fn purge(context: &Context) -> Result<(), Refusal> {
     let purged = context.ask(&Purge {})?;
     outln!(
-        "Deleted the texts and numbers of {} messages, and all about {} more.",
+        "Deleted the texts and numbers of {} messages, and the complete records of {} more.",
         purged.wiped,
         purged.forgotten
     );

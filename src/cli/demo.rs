@@ -25,19 +25,19 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// What happens, the recipient (whose last digits choose the vendor's fault), and how it has to end.
 const MESSAGES: [(&str, &str, Status); 8] = [
     ("accepted", "01000001234", Status::Sent),
-    ("told to slow down, tried again", "01000000429", Status::Sent),
-    ("told to log in again, tried again", "01000000401", Status::Sent),
-    ("refused for good", "01000000400", Status::Failed),
-    ("no clear answer: never sent again", "01000000502", Status::Error),
-    ("no answer, but a report says that it arrived", "01000000501", Status::Sent),
-    ("the customer wants no messages", "01000005678", Status::Skipped),
+    ("rate limited, then retried", "01000000429", Status::Sent),
+    ("token expired, then retried", "01000000401", Status::Sent),
+    ("rejected permanently", "01000000400", Status::Failed),
+    ("unknown outcome: never resent", "01000000502", Status::Error),
+    ("no response, but reported as delivered", "01000000501", Status::Sent),
+    ("the customer opted out", "01000005678", Status::Skipped),
     ("the same event twice: one message", "01000002222", Status::Sent),
 ];
 
 /// Arguments of `demo`.
 #[derive(clap::Args)]
 pub struct Args {
-    /// Use this new folder and keep it, to look around afterwards
+    /// Create the demo's files in this new directory and keep them
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }
@@ -47,14 +47,17 @@ pub fn run(args: &Args) -> Result<(), Refusal> {
     let temporary = std::env::temp_dir().join(format!("onceward-demo-{}", std::process::id()));
     let folder = args.dir.clone().unwrap_or(temporary);
     if folder.exists() {
-        return Err(Refusal::new(Kind::CannotCreate, format!("{}: exists already", folder.display())));
+        return Err(Refusal::new(Kind::CannotCreate, format!("{}: already exists", folder.display())));
     }
     let folder = std::path::absolute(&folder).unwrap_or(folder);
     let done = demo(&folder);
     if args.dir.is_none() {
         let _ = std::fs::remove_dir_all(&folder);
     } else if done.is_ok() {
-        outln!("\nLook around: onceward --config {} queue", folder.join("onceward.toml").display());
+        outln!(
+            "\nTo inspect the messages: onceward --config {} queue",
+            folder.join("onceward.toml").display()
+        );
     }
     done
 }
@@ -80,10 +83,10 @@ fn demo(folder: &Path) -> Result<(), Refusal> {
     });
     print::table(&["WHAT HAPPENS", "STATUS", "REQUESTS", "REFUSED", "ACCEPTED"], table);
     let totals = vendor.ledger().totals();
-    outln!("\nThe last three columns are the vendor's own count.");
+    outln!("\nThe last three columns were counted by the sandbox vendor.");
     match totals.duplicates {
         0 if as_expected => outln!("Every message is accounted for, and none was sent twice."),
-        0 => return Err(Refusal::new(Kind::No, "some messages did not end as expected")),
+        0 => return Err(Refusal::new(Kind::No, "some messages did not reach their expected status")),
         duplicates => {
             return Err(Refusal::new(
                 Kind::No,

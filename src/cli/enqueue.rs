@@ -33,56 +33,56 @@ const A_MOMENT: Duration = Duration::from_secs(1);
 /// Arguments of `enqueue`.
 #[derive(clap::Args)]
 #[command(after_help = "\
-This is safe to repeat: an event with the same key is sent only once.
+Running the command again is safe: messages are deduplicated by key.
 
 Examples:
   onceward enqueue --key ORDER_READY:1842 --kind ORDER_READY --to 01012345678 \\
       --payload '{\"type\":\"sms\",\"content\":{\"sms\":{\"message\":\"Your order is ready.\"}}}'
   onceward enqueue messages.jsonl --wait
 
-Each line of a file is an object with the columns of the table: dedup_key, kind, recipient, payload, and, if needed, class, \
+Each line of a file is a JSON object with the outbox columns: dedup_key, kind, recipient, payload, and optionally class, \
 destination, ordering_key, priority, not_before_ms, expires_at_ms, traceparent.")]
 pub struct Args {
-    /// One JSON object a line; - reads standard input
+    /// A file with one JSON object per line; - reads standard input
     #[arg(conflicts_with = "key")]
     file: Option<PathBuf>,
-    /// Names the event, like ORDER_READY:1842
+    /// Deduplication key that identifies the event, such as ORDER_READY:1842
     #[arg(long, requires_all = ["kind", "to", "payload"])]
     key: Option<String>,
-    /// What it is about, like ORDER_READY
+    /// Message kind, used for routing, such as ORDER_READY
     #[arg(long, requires = "key")]
     kind: Option<String>,
-    /// To whom
+    /// Recipient
     #[arg(long, value_name = "NUMBER", requires = "key")]
     to: Option<String>,
-    /// What to send, as JSON
+    /// Message content in the destination's JSON format
     #[arg(long, value_name = "JSON", requires = "key")]
     payload: Option<String>,
-    /// TRANSACTIONAL, or ADVERTISING, which is sent during the day only
+    /// TRANSACTIONAL (the default), or ADVERTISING, which is restricted to the advertising hours
     #[arg(long, requires = "key")]
     class: Option<String>,
-    /// To this destination; by default, the routes in the settings choose
+    /// Destination [default: chosen by the routes in the settings]
     #[arg(long, value_name = "NAME", requires = "key")]
     dest: Option<String>,
-    /// Messages with the same ordering key are sent one after another
+    /// Messages with the same ordering key are sent one at a time, in order
     #[arg(long, value_name = "KEY", requires = "key")]
     ordering_key: Option<String>,
-    /// 0 (first) to 9 [default: 5]
+    /// Priority from 0 (highest) to 9 [default: 5]
     #[arg(long, value_name = "N", requires = "key")]
     priority: Option<u8>,
-    /// Send it then: 2h (from now), 18:00 or '2026-12-01 18:00'
+    /// Earliest send time: 2h (from now), 18:00, 'tomorrow 09:00' or '2026-12-01 18:00'
     #[arg(long, value_name = "TIME", requires = "key")]
     at: Option<String>,
-    /// Do not send it after this time
+    /// Deadline after which the message expires unsent; same formats as --at
     #[arg(long, value_name = "TIME", requires = "key")]
     expires: Option<String>,
     /// W3C trace context
     #[arg(long, requires = "key")]
     traceparent: Option<String>,
-    /// Wait until each message is done or needs you; exit 1 if one was not sent
+    /// Wait until each message is finished or needs attention; exit 1 if any was not sent
     #[arg(long)]
     wait: bool,
-    /// Print what became of each message, as JSON lines
+    /// Print the result for each message as JSON lines
     #[arg(long)]
     json: bool,
     /// Check the file and print the summary without queueing anything
@@ -160,7 +160,7 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
             errln!("{due}");
         }
     } else {
-        let text = "give --key, --kind, --to and --payload for one message, or a file for many";
+        let text = "specify --key, --kind, --to and --payload for one message, or a file for many";
         return Err(Refusal::new(Kind::Usage, text));
     }
     if tally.bad > 0 {
@@ -201,11 +201,11 @@ fn due(context: &Context, message: &NewMessage, ms: i64) -> String {
     let at = clock::local(ms, &settings.agent.timezone);
     let is_advertising = message.class.as_deref() == Some("ADVERTISING");
     let hours = if is_advertising && !Policy::new(settings).advertises(Now::sure(ms)) {
-        ", or as soon as advertising may be sent after that"
+        ", or when the advertising hours next begin"
     } else {
         ""
     };
-    format!("It will be sent {}{hours}.", at.strftime("%Y-%m-%d %H:%M (%Q)"))
+    format!("Scheduled for {}{hours}.", at.strftime("%Y-%m-%d %H:%M (%Q)"))
 }
 
 fn from_file(context: &Context, input: Input, json: bool, tally: &mut Tally) -> Result<(), Refusal> {
@@ -292,7 +292,7 @@ fn put(
                 tally.other += 1;
                 let key = &message.dedup_key;
                 let text = format!(
-                    "an earlier message, {message_id}, has this key and other content. The new one is HELD: see `onceward queue --key \
+                    "message {message_id} already has this key, with different content. The new message is HELD: see `onceward queue --key \
                      '{key}'`"
                 );
                 errln!("{}", Refusal { line, ..Refusal::new(Kind::No, text) });
@@ -320,7 +320,7 @@ fn wait_for(context: &Context, ids: &[String]) -> Result<(), Refusal> {
             }
             if !context.has_agent() {
                 return Err(Refusal::unavailable(
-                    "the agent is not running, so the message waits. Start it first",
+                    "the agent is not running, so the message stays queued. Start the agent to send it",
                 ));
             }
             let waits = Some((story.message.due_ms, story.message.reason));

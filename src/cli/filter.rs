@@ -9,28 +9,28 @@ use crate::operator::{Filter, Refusal};
 /// The same for lists and for actions.
 #[derive(clap::Args)]
 pub struct Filters {
-    /// In one of these states, like ERROR,PARKED
+    /// Filter by state, such as ERROR,PARKED
     #[arg(long, value_name = "STATE", value_delimiter = ',', value_parser = state)]
     state: Vec<Status>,
-    /// To this number, in any format, or just its last four digits
+    /// Filter by recipient: a number in any format, or its last four digits
     #[arg(long, value_name = "NUMBER")]
     to: Option<String>,
-    /// With this key, also if its content was another; * matches anything
+    /// Filter by deduplication key, including conflicting messages; * is a wildcard
     #[arg(long)]
     key: Option<String>,
-    /// Of this kind; * matches anything
+    /// Filter by kind; * is a wildcard
     #[arg(long)]
     kind: Option<String>,
-    /// To this destination
+    /// Filter by destination
     #[arg(long, value_name = "NAME")]
     dest: Option<String>,
-    /// Arrived since: 2h (ago), 08:00, 2026-12-01 or '2026-12-01 08:00'
+    /// Only messages queued since this time: 2h (ago), 08:00, yesterday or '2026-12-01 08:00'
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
-    /// Only what the vendor could not deliver
+    /// Only messages that the vendor reported as undelivered
     #[arg(long)]
     undelivered: bool,
-    /// Only what needs you: ERROR, HELD, PARKED, and what was not delivered in the last 7 days
+    /// Only messages that need attention: ERROR, HELD, PARKED, or undelivered in the last 7 days
     #[arg(long)]
     trouble: bool,
 }
@@ -56,7 +56,7 @@ impl Filters {
 
 fn state(text: &str) -> Result<Status, String> {
     Status::parse(&text.to_ascii_uppercase()).ok_or_else(|| {
-        "there is no such state. Choose from PENDING, SENDING, SENT, FAILED, ERROR, HELD, PARKED, SKIPPED, EXPIRED or CANCELLED"
+        "unknown state. Choose from PENDING, SENDING, SENT, FAILED, ERROR, HELD, PARKED, SKIPPED, EXPIRED or CANCELLED"
             .into()
     })
 }

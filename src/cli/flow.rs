@@ -105,7 +105,7 @@ pub fn page(context: &Context, request: &OpenPage) -> Result<(), Refusal> {
     let address = link.url.split('/').nth(2).unwrap_or_default();
     let port = address.rsplit(':').next().unwrap_or_default();
     errln!(
-        "It opens once, within 10 minutes. On another computer, first run: ssh -L {port}:{address} THIS_SERVER"
+        "The link works once and expires in 10 minutes. To open it from another computer, first run: ssh -L {port}:{address} THIS_SERVER"
     );
     Ok(())
 }
@@ -113,13 +113,13 @@ pub fn page(context: &Context, request: &OpenPage) -> Result<(), Refusal> {
 /// Arguments of `drain`.
 #[derive(clap::Args)]
 pub struct DrainArgs {
-    /// Give up after this time, like 30s or 10m. What is due only later is left where it is
+    /// Maximum time to wait, such as 30s or 10m. Messages scheduled after the timeout are ignored
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = span)]
     timeout: Duration,
 }
 
 fn span(text: &str) -> Result<Duration, String> {
-    parse_duration(text).ok_or_else(|| "expected a time like 30s, 10m or 2h".into())
+    parse_duration(text).ok_or_else(|| "expected a duration like 30s, 10m or 2h".into())
 }
 
 /// Waits until nothing is left to send. Whoever moves a server does not wait for what is due next week: it moves, too.
@@ -132,7 +132,10 @@ pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
         let total = &overview.total;
         let later = total.next_ms.map(|next_ms| {
             let many = words::count(total.later, "message is", "messages are");
-            format!("{many} due later, the first at {}.", words::time(next_ms, clock::wall_ms(), zone))
+            format!(
+                "{many} scheduled for later, the first at {}.",
+                words::time(next_ms, clock::wall_ms(), zone)
+            )
         });
         // Nobody knows what waits in an outbox that cannot be read.
         let unread = overview.sources.iter().find(|one| one.waiting.is_none() && one.state != "OK");
@@ -146,8 +149,8 @@ pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
         }
         let left = total.waiting + total.later + total.sending;
         if !context.has_agent() {
-            let waits = words::count(left, "message waits", "messages wait");
-            let text = format!("the agent is not running, so {waits}. Start it first");
+            let waits = words::count(left, "message stays queued", "messages stay queued");
+            let text = format!("the agent is not running, so {waits}. Start the agent first");
             return Err(Refusal::unavailable(text));
         }
         // It goes on waiting, since a pause may end at any time.
@@ -163,7 +166,7 @@ pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
                 let why = reason.as_deref().unwrap_or("it cannot be read");
                 return Err(Refusal::new(
                     Kind::No,
-                    format!("messages may be left in the outbox {name}: {why}"),
+                    format!("the outbox {name} may still contain messages: {why}"),
                 ));
             }
             let rows = overview
@@ -174,7 +177,7 @@ pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
             return Err(Refusal::new(
                 Kind::No,
                 format!(
-                    "{} left. To list them: `onceward queue --state PENDING,SENDING`",
+                    "timed out: {} still queued or in flight. To list them: `onceward queue --state PENDING,SENDING`",
                     words::count(left, "message is", "messages are")
                 ),
             ));

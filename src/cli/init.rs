@@ -18,10 +18,10 @@ use crate::user;
 /// Arguments of `init`.
 #[derive(clap::Args)]
 #[command(after_help = "\
-Without --dir the settings are /etc/onceward/onceward.toml and the databases are below /var/lib/onceward. If --config or \
-ONCEWARD_CONFIG names another file, everything new is put beside it.")]
+By default, the settings file is /etc/onceward/onceward.toml and the databases are in /var/lib/onceward. If --config or \
+ONCEWARD_CONFIG names another settings file, new files are created in its directory. Existing files are never overwritten.")]
 pub struct Args {
-    /// Put everything into this folder, for example to try Onceward
+    /// Create all files in this directory, for example for a trial
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }
@@ -55,7 +55,7 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     say(&inbox::path(state_dir), made.inbox);
     if made.inbox && !made.outbox {
         outln!(
-            "\nThe outbox is older than the inbox. Run `onceward adopt`: it puts unfinished messages on hold, and new ones are sent."
+            "\nThe outbox is older than the inbox. Run `onceward adopt` to put unfinished messages on hold and start sending new ones."
         );
     }
     if made.outbox && !made.inbox {
@@ -67,12 +67,12 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         path if path == Path::new(DEFAULT_PATH) => "sudo systemctl enable --now onceward".to_owned(),
         path => format!("onceward --config {} run", path.display()),
     };
-    outln!("\nYour account goes into {}. To start the agent: {start}", config.display());
+    outln!("\nEnter your vendor account in {}. To start the agent: {start}", config.display());
     Ok(())
 }
 
 fn say(path: &Path, made: bool) {
-    outln!("{} {}", if made { "made" } else { "kept" }, path.display());
+    outln!("{} {}", if made { "created" } else { "kept" }, path.display());
 }
 
 /// True if it was written, false if there is one already.

@@ -14,19 +14,16 @@ const FILES: [(&str, &str); 5] = [
     ("/etc/onceward/onceward.toml", "settings, without secrets"),
     (
         "/var/lib/onceward/outbox/outbox.db",
-        "programs insert their messages here; for members of the group onceward",
+        "programs insert their messages here; writable by the group onceward",
     ),
     ("/var/lib/onceward/inbox/inbox.db", "every message and its history; only the agent writes here"),
-    (
-        "/var/lib/onceward-witness/",
-        "remembers the last turn, so that an old copy of the databases is noticed",
-    ),
+    ("/var/lib/onceward-witness/", "records the last commit, to detect restored or copied databases"),
     ("/run/onceward/onceward.sock", "the local API"),
 ];
 
 const ENVIRONMENT: [(&str, &str); 2] = [
     ("ONCEWARD_CONFIG", "settings file, unless --config names one"),
-    ("RUST_LOG", "what the agent logs: error, warn, info (the default) or debug"),
+    ("RUST_LOG", "log level: error, warn, info (the default) or debug"),
 ];
 
 /// Prints the manual page of the program, or of one command.
@@ -36,7 +33,7 @@ pub fn man(command: Option<&str>) -> Result<(), Refusal> {
         None => Some(&table),
         Some(name) => table.find_subcommand(name),
     };
-    let no_command = || Refusal::not_found(format!("there is no command {:?}", command.unwrap_or_default()));
+    let no_command = || Refusal::not_found(format!("unknown command {:?}", command.unwrap_or_default()));
     Ok(write(page.ok_or_else(no_command)?, &mut std::io::stdout())?)
 }
 

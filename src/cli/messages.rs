@@ -26,10 +26,10 @@ Examples:
 pub struct QueueArgs {
     #[command(flatten)]
     filters: Filters,
-    /// Only from this outbox
+    /// Filter by source (the name of an outbox)
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
-    /// At most this many, the newest first
+    /// Maximum number of messages to list, newest first
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
     limit: u32,
     /// Print JSON
@@ -65,7 +65,7 @@ pub fn queue(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
     }
     all.remarks.iter().for_each(|remark| errln!("{remark}"));
     if all.next.is_some() {
-        errln!("There are more. Show them with --limit.");
+        errln!("More messages match. Raise --limit to list them.");
     }
     Ok(())
 }
@@ -159,7 +159,8 @@ pub fn show(context: &Context, args: &ShowArgs) -> Result<(), Refusal> {
 fn facts(story: &Story, zone: &TimeZone) -> Vec<(&'static str, Option<String>)> {
     let (message, details) = (&story.message, &story.details);
     let at = |ms: i64| Some(time(ms, zone));
-    let hidden = || (!details.wiped).then(|| "hidden; --reveal shows it, and the whole number".to_owned());
+    let hidden =
+        || (!details.wiped).then(|| "hidden; --reveal shows the payload and the full number".to_owned());
     vec![
         ("message", Some(message.message_id.clone())),
         ("key", Some(format!("{} (in {})", message.dedup_key, message.source))),
@@ -186,21 +187,21 @@ fn facts(story: &Story, zone: &TimeZone) -> Vec<(&'static str, Option<String>)> 
 /// Arguments of `hold`, and of `release` and `cancel`, too.
 #[derive(clap::Args)]
 pub struct ChangeArgs {
-    /// Ids or keys; - reads them from standard input, one a line
+    /// Message ids or keys; - reads them from standard input, one per line
     #[arg(conflicts_with = "all")]
     messages: Vec<String>,
-    /// All messages that match the options below
+    /// Apply to all messages that match the filters
     #[arg(long)]
     all: bool,
     #[command(flatten)]
     filters: Filters,
-    /// Only from this outbox
+    /// Filter by source (the name of an outbox)
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
-    /// Only show what would be done
+    /// Show what would change without changing anything
     #[arg(long)]
     dry_run: bool,
-    /// Why; kept in the history of the message
+    /// Reason, recorded in the audit log
     #[arg(long, value_name = "TEXT")]
     note: Option<String>,
 }
@@ -208,10 +209,10 @@ pub struct ChangeArgs {
 /// Arguments of `release`.
 #[derive(clap::Args)]
 pub struct ReleaseArgs {
-    /// Send as soon as possible, even before the due time; PENDING messages, too
+    /// Ignore the scheduled time and send as soon as possible; also applies to PENDING messages
     #[arg(long)]
     now: bool,
-    /// With --all: confirm that everything is to be sent, even what may have been sent already
+    /// Confirm --all when it has no filter, or includes messages that may already have been sent
     #[arg(long, requires = "all")]
     yes: bool,
     #[command(flatten)]
@@ -221,7 +222,7 @@ pub struct ReleaseArgs {
 /// Arguments of `cancel`.
 #[derive(clap::Args)]
 pub struct CancelArgs {
-    /// With --all and no filter: confirm that everything unsent is to be cancelled
+    /// Confirm that --all without a filter cancels every unsent message
     #[arg(long, requires = "all")]
     yes: bool,
     #[command(flatten)]
@@ -249,9 +250,9 @@ fn change(context: &Context, action: Action, args: ChangeArgs, is_sure: bool) ->
     let narrows = filter != Filter { source: args.source.clone(), ..Filter::default() };
     let usage = |text: &str| Err(Refusal::new(Kind::Usage, text));
     match (args.all, args.messages.is_empty(), narrows) {
-        (false, true, false) => return usage("name messages by id or key, or give --all"),
-        (false, true, true) => return usage("add --all to change every message that these options leave"),
-        (false, false, true) => return usage("give ids or keys, or --all and filters, but not both"),
+        (false, true, false) => return usage("specify message ids or keys, or use --all"),
+        (false, true, true) => return usage("add --all to change every message that matches these filters"),
+        (false, false, true) => return usage("specify either ids or keys, or --all with filters"),
         _ => {}
     }
     let request = Change {
@@ -266,7 +267,7 @@ fn change(context: &Context, action: Action, args: ChangeArgs, is_sure: bool) ->
         let plan = context.ask(&Change { dry_run: true, ..request.clone() })?;
         if plan.may_repeat > 0 || (is_everything && plan.changed > 0) {
             let text = format!(
-                "{} Look first with `onceward queue`, narrow it, with --kind for example, or add --yes",
+                "{} Review the messages with `onceward queue`, then add a filter such as --kind, or confirm with --yes",
                 plan.text
             );
             return Err(Refusal::new(Kind::Usage, text));
@@ -278,27 +279,27 @@ fn change(context: &Context, action: Action, args: ChangeArgs, is_sure: bool) ->
 /// Arguments of `settle`.
 #[derive(clap::Args)]
 #[command(group = clap::ArgGroup::new("fate").required(true), after_help = "\
-First ask the vendor, by the message id. If it did arrive and you say --not-sent, the customer gets it twice.
+Look up the message id at the vendor first. If you use --not-sent for a message that was sent, the customer receives it twice.
 
 Example:
   onceward settle ow-19b2c3d4e5f0123456789abcdef --sent --note 'found in their list'")]
 pub struct SettleArgs {
-    /// Ids or keys; - reads them from standard input, one a line
+    /// Message ids or keys; - reads them from standard input, one per line
     #[arg(required = true)]
     messages: Vec<String>,
-    /// The vendor has sent it
+    /// The vendor sent the message: mark it SENT
     #[arg(long, group = "fate")]
     sent: bool,
-    /// It did not arrive and never will; it is not sent again
+    /// Delivery failed permanently: mark the message FAILED and do not resend it
     #[arg(long, group = "fate")]
     failed: bool,
-    /// The vendor never got it: send it again. Needs --note
+    /// The vendor never received the message: send it again. Requires --note
     #[arg(long, group = "fate")]
     not_sent: bool,
-    /// How you know; kept in the history of the message
+    /// Evidence for the outcome, recorded in the audit log
     #[arg(long, value_name = "TEXT")]
     note: Option<String>,
-    /// Which outbox, if two have the same key
+    /// Source to use if the key exists in several outboxes
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
 }

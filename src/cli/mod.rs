@@ -67,47 +67,47 @@ enum Command {
     Check(check::Args),
     /// Run the agent in the foreground
     Run,
-    /// See it work in a few seconds, with a practice vendor
+    /// Run a short demonstration against the sandbox vendor
     Demo(demo::Args),
-    /// Add one message, or many from a file
+    /// Queue one message, or many from a file
     Enqueue(enqueue::Args),
     /// List messages
     Queue(messages::QueueArgs),
-    /// Show everything about one message
+    /// Show a message's status, history and available actions
     Show(messages::ShowArgs),
-    /// Put waiting messages on hold
+    /// Put queued messages on hold
     Hold(messages::ChangeArgs),
     /// Release messages that are HELD or PARKED
     Release(messages::ReleaseArgs),
     /// Cancel messages that have not been sent
     Cancel(messages::CancelArgs),
-    /// Record what became of messages in ERROR, after asking the vendor
+    /// Record the outcome of ERROR messages, after checking with the vendor
     Settle(messages::SettleArgs),
-    /// Show whether messages are sent, what waits, and what needs you
+    /// Show the sending status, the backlog and what needs attention
     Status(flow::StatusArgs),
-    /// Stop sending, to all destinations or one, until `resume`
+    /// Pause sending to one destination or to all
     Pause(Pause),
-    /// Send again
+    /// Resume sending after a pause
     Resume(Resume),
-    /// Wait until nothing is left to send
+    /// Wait until the queue is empty
     Drain(flow::DrainArgs),
-    /// Print a link that opens the page in a browser
+    /// Print a one-time login link for the web page
     Page(OpenPage),
-    /// Back up both databases, even while messages are sent
+    /// Back up both databases; the agent can keep running
     Backup(data::FolderArgs),
-    /// Restore both databases from a backup, while the agent is stopped
+    /// Restore both databases from a backup; stop the agent first
     Restore(data::FolderArgs),
-    /// Start sending again after a restore or on a copied server
+    /// Resume after a restore or copy, holding messages that may have been sent
     Adopt,
     /// Upgrade the outbox schema in applications' databases
     Migrate(data::MigrateArgs),
     /// Manage outboxes in applications' own databases
     #[command(subcommand)]
     Source(data::Source),
-    /// Manage opt-outs: the numbers that get no messages
+    /// Manage opt-outs: recipients who must not receive messages
     #[command(subcommand)]
     Suppress(opt_outs::Suppress),
-    /// Delete old texts, numbers and keys now, as the settings allow
+    /// Delete texts, numbers and keys whose retention period has ended
     Purge,
     /// Query the databases with SQL, read-only
     Sql(sql::Args),
@@ -115,21 +115,21 @@ enum Command {
     Metrics,
     /// Print the SQL schema of both databases
     Schema {
-        /// That of an outbox in PostgreSQL, which several servers share
+        /// Print the schema of a shared PostgreSQL outbox instead
         #[arg(long)]
         postgres: bool,
     },
-    /// Run the practice vendor, which sends nothing to anybody
+    /// Run a simulated vendor for testing; no message is delivered
     Sandbox(sandbox::Args),
     /// Print the manual page of the program or of a command
     Man {
-        /// Without it, the page of the whole program
+        /// The command to describe [default: the whole program]
         command: Option<String>,
-        /// Write the pages of all commands into this folder
+        /// Write the manual pages of all commands to this directory
         #[arg(long, value_name = "DIR", conflicts_with = "command")]
         all: Option<PathBuf>,
     },
-    /// Print completions for a shell
+    /// Print a shell completion script
     Completions { shell: clap_complete::Shell },
 }
 
@@ -243,7 +243,8 @@ fn table() -> clap::Command {
         |command: &&clap::Command| GROUPS.iter().any(|(_, names)| names.contains(&command.get_name()));
     let more: String = table.get_subcommands().filter(|command| !is_listed(command)).map(line).collect();
     let long = format!("{short}{}\n{more}\n{EXIT_CODES}", console::style("More:").bold());
-    let short = short + "`onceward COMMAND --help` explains a command, and `onceward --help` lists the rest.";
+    let short =
+        short + "`onceward COMMAND --help` explains a command, and `onceward --help` lists all commands.";
     table
         .help_template("{about}\n\n{usage-heading} {usage}{after-help}\n\n{options}")
         .after_help(short)
@@ -251,8 +252,8 @@ fn table() -> clap::Command {
 }
 
 const EXIT_CODES: &str = "\
-Exit codes: 0 done, 1 the answer is no, 64 usage, 65 bad data, 66 no such file or message, 69 unavailable, \
-73 cannot create, 74 input or output failed, 75 try again later, 77 not permitted, 78 settings wrong";
+Exit codes: 0 success, 1 check failed or action refused, 64 usage error, 65 invalid data, 66 file or message not found, \
+69 service unavailable, 73 cannot create file, 74 I/O error, 75 temporary failure, 77 permission denied, 78 invalid settings";
 
 #[cfg(test)]
 mod tests {

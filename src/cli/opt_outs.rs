@@ -10,9 +10,9 @@ use crate::operator::{AddOptOuts, Kind, ListOptOuts, Refusal, RemoveOptOuts};
 /// What to do with the list.
 #[derive(clap::Subcommand)]
 pub enum Suppress {
-    /// Send nothing more to these numbers
+    /// Block messages to these recipients
     Add(AddOptOuts),
-    /// Send to these numbers again
+    /// Remove opt-outs, so that these recipients receive messages again
     Remove(RemoveOptOuts),
     /// List opt-outs
     List {

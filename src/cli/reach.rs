@@ -38,7 +38,7 @@ impl Context {
     pub fn load(path: &Path) -> Result<Self, Refusal> {
         let (settings, mistakes) = Settings::load_despite_mistakes(path)?;
         if let Some(mistakes) = &mistakes {
-            errln!("{mistakes}\nUsing the rest of the settings.\n");
+            errln!("{mistakes}\nContinuing with the valid settings.\n");
         }
         Ok(Self { mistakes, ..Self::new(settings)? })
     }
@@ -63,7 +63,7 @@ impl Context {
         self.answer(request).map_err(|refusal| match refusal.kind {
             Kind::NotPermitted => {
                 let text = format!(
-                    "{}. While the agent is not running, only root and the agent's user may do this",
+                    "{}. While the agent is not running, only root and the agent's user can run this command",
                     refusal.text
                 );
                 Refusal { text, ..refusal }
@@ -112,7 +112,7 @@ pub fn ask_agent<R: Request>(socket: &Path, request: &R) -> Result<Option<R::Ans
         Ok(stream) => stream,
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
             let text = format!(
-                "{}: permission denied. Members of its group may use it: sudo usermod -aG onceward {}",
+                "{}: permission denied. Join the socket's group, then log in again: sudo usermod -aG onceward {}",
                 socket.display(),
                 who::this_user()
             );
@@ -122,7 +122,7 @@ pub fn ask_agent<R: Request>(socket: &Path, request: &R) -> Result<Option<R::Ans
     };
     let broken = |why: &dyn std::fmt::Display| {
         Refusal::unavailable(format!(
-            "{}: the agent did not answer ({why}). It may have done it all the same: look with `onceward show` or `onceward \
+            "{}: the agent did not respond ({why}). The command may still have taken effect: check with `onceward show` or `onceward \
              status`",
             socket.display()
         ))

@@ -51,7 +51,7 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
             tell_systemd(&[NotifyState::Status(&overview.text)]);
         }
     }
-    log::info!("stopping: sending nothing new, waiting for requests in progress");
+    log::info!("stopping: waiting for requests in flight");
     operator.is_stopping.store(true, Ordering::Relaxed);
     tell_systemd(&[NotifyState::Stopping]);
     agent.stop();

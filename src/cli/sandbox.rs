@@ -11,19 +11,19 @@ use crate::operator::{Kind, Refusal};
 #[derive(clap::Args)]
 #[command(after_long_help = format!("{FAULTS_HELP}\nWith --magic, the last digits of the recipient choose a fault:\n{MAGIC_HELP}"))]
 pub struct Args {
-    /// Where to listen
+    /// Address to listen on
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:7790")]
     listen: SocketAddr,
-    /// Make something go wrong, like status=500,every=10; can be repeated
+    /// Inject a fault, such as status=500,every=10; can be repeated
     #[arg(long = "fault", value_name = "FAULT")]
     faults: Vec<Fault>,
-    /// The last digits of the recipient choose a fault; --help lists them all. The others meet those of --fault
+    /// Select a fault by the recipient's last digits (listed by --help). Takes precedence over --fault
     #[arg(long)]
     magic: bool,
-    /// Accept only this login; by default, any
+    /// Accept only these credentials [default: accept any]
     #[arg(long, value_name = "ACCOUNT:PASSWORD")]
     login: Option<String>,
-    /// Post delivery reports to this URL; by default they wait to be fetched
+    /// Post delivery reports to this URL [default: keep them for polling]
     #[arg(long, value_name = "URL")]
     webhook: Option<String>,
 }
@@ -40,8 +40,8 @@ pub fn run(args: Args) -> Result<(), Refusal> {
     let options = Options { listen: args.listen, faults, login, webhook: args.webhook, ..Options::default() };
     let sandbox =
         Sandbox::start(options).map_err(|error| Refusal::unavailable(format!("{}: {error}", args.listen)))?;
-    outln!("Practice vendor on http://{}. It sends nothing to anybody.", sandbox.address());
-    outln!("What arrived: http://{}/sandbox/arrivals", sandbox.address());
+    outln!("Sandbox vendor on http://{}. No message is delivered.", sandbox.address());
+    outln!("Received requests: http://{}/sandbox/arrivals", sandbox.address());
     loop {
         std::thread::park();
     }

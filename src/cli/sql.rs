@@ -12,12 +12,12 @@ use crate::outbox::sqlite;
 /// Arguments of `sql`.
 #[derive(clap::Args)]
 #[command(after_help = "\
-The tables of inbox.db and the views v_waiting, v_trouble, v_today and v_message; outbox.db is attached as `producers`.
+You can query the tables of inbox.db and the views v_waiting, v_trouble, v_today and v_message; outbox.db is attached as `producers`.
 
 Example:
   onceward sql 'SELECT * FROM v_today'")]
 pub struct Args {
-    /// Without it, you get a prompt
+    /// SQL to run [default: open an interactive prompt]
     query: Option<String>,
 }
 
@@ -39,7 +39,7 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
         .exec();
     Err(match error.kind() {
         std::io::ErrorKind::NotFound => Refusal::unavailable(
-            "this needs the program sqlite3. Install it, for example with `sudo apt install sqlite3`",
+            "this command requires sqlite3. Install it, for example with `sudo apt install sqlite3`",
         ),
         _ => Refusal::new(Kind::Io, format!("sqlite3: {error}")),
     })

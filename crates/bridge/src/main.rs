@@ -31,24 +31,24 @@ use crate::receiver::Receiver;
 #[command(version, arg_required_else_help = true)]
 #[command(group(ArgGroup::new("direction").required(true).multiple(true).args(["take", "listen"])))]
 struct Settings {
-    /// Where the broker's address is kept: credential:NAME (systemd), file:PATH or env:NAME. It looks like
+    /// Location of the secret broker URL: credential:NAME (systemd), file:PATH or env:NAME. The URL has the form
     /// amqps://USER:PASSWORD@HOST/%2f
     #[arg(long, value_name = "PLACE", value_parser = Secret::read)]
     broker: Secret,
-    /// Hand the messages of this queue to the agent on this machine
+    /// Consume this queue and pass its messages to the local agent
     #[arg(long, value_name = "QUEUE")]
     take: Option<String>,
-    /// Hand them to a shared PostgreSQL outbox instead. Its address is kept there, and looks like
+    /// Insert consumed messages into a shared PostgreSQL outbox instead. PLACE is the location of a secret URL of the form
     /// postgres://USER:PASSWORD@HOST/DATABASE?sslmode=require
     #[arg(long, value_name = "PLACE", value_parser = Secret::read, requires = "take")]
     outbox: Option<Secret>,
     /// The agent's socket
     #[arg(long, value_name = "PATH", default_value = "/run/onceward/onceward.sock")]
     socket: PathBuf,
-    /// Trusted certificates, instead of the system's
+    /// CA certificates to trust instead of the system's
     #[arg(long, value_name = "PATH")]
     ca_file: Option<PathBuf>,
-    /// Publish what the agent posts to this address, like 127.0.0.1:7781
+    /// Listen on this address, such as 127.0.0.1:7781, and publish the agent's requests to RabbitMQ
     #[arg(long, value_name = "ADDRESS")]
     listen: Option<SocketAddr>,
 }
@@ -68,7 +68,7 @@ fn main() {
 
     if let Some(address) = settings.listen {
         if !address.ip().is_loopback() {
-            wrong("--listen: has to be an address of this machine only, like 127.0.0.1:7781".into());
+            wrong("--listen: must be a loopback address, like 127.0.0.1:7781".into());
         }
         let listener = TcpListener::bind(address).unwrap_or_else(|why| wrong(format!("--listen: {why}")));
         std::thread::spawn(move || publish::serve(broker, &listener));

@@ -94,7 +94,7 @@ fn publish(broker: &Broker, link: &mut Option<Link>, head: &Head, body: &[u8]) -
     }
     let link = match link {
         Some(link) if link.is_blocked() => {
-            return Err("RabbitMQ takes nothing while its memory or disk is full".into());
+            return Err("RabbitMQ blocks publishing while its memory or disk is full".into());
         }
         Some(link) if link.is_good() => link,
         _ => link.insert(broker.connect().map_err(|error| error.to_string())?),

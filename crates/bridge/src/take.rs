@@ -33,7 +33,7 @@ pub fn run(broker: &Broker, receiver: &mut Receiver, queue: &str) {
         let Err(error) = take(broker, receiver, queue);
         let error = error.to_string();
         if error != last {
-            eprintln!("{queue}: {error}. Its messages wait there; trying again every {} s", PAUSE.as_secs());
+            eprintln!("{queue}: {error}. Messages stay in the queue; retrying every {} s", PAUSE.as_secs());
         }
         last = error;
         std::thread::sleep(PAUSE);
@@ -80,7 +80,7 @@ async fn next_batch(messages: &mut Consumer) -> Result<Vec<Delivery>> {
         let Ok(arrived) = timeout(Duration::ZERO, messages.next()).await else { break };
         next = arrived;
     }
-    if batch.is_empty() { Err("RabbitMQ gives out nothing more".into()) } else { Ok(batch) }
+    if batch.is_empty() { Err("RabbitMQ cancelled the consumer".into()) } else { Ok(batch) }
 }
 
 /// What a message says. If it has no `dedup_key`, the id that its publisher gave it tells repeats apart.
@@ -94,7 +94,7 @@ fn read(message: &Delivery) -> std::result::Result<NewMessage, String> {
     if !fields.contains_key("dedup_key") {
         let id = message.properties.message_id().as_ref().filter(|id| !id.is_empty());
         let id =
-            id.ok_or("there is neither a message_id nor a dedup_key, so repeats could not be told apart")?;
+            id.ok_or("there is neither a message_id nor a dedup_key, so the message cannot be deduplicated")?;
         fields.insert("dedup_key".into(), to_raw_value(id.as_str()).expect("text is JSON"));
     }
     let new = lines::read(&serde_json::to_string(&fields).expect("JSON stays JSON"))
@@ -116,7 +116,7 @@ fn hand_over(receiver: &mut Receiver, new: &Enqueue) -> Vec<Option<String>> {
             continue; // a connection may die while nobody uses it
         }
         if failures == 2 {
-            eprintln!("{error}. The messages wait; trying again every {} s", PAUSE.as_secs());
+            eprintln!("{error}. Messages stay unacknowledged; retrying every {} s", PAUSE.as_secs());
         }
         std::thread::sleep(PAUSE);
     }
@@ -132,7 +132,7 @@ fn park(broker: &Broker, link: &mut Link, parked: &ShortString, message: &Delive
     }
     match broker.publish(link, &"".into(), parked, properties, &message.data) {
         Published::Confirmed => {
-            eprintln!("a message is in {parked} now: {}", why.escape_debug());
+            eprintln!("moved a message to {parked}: {}", why.escape_debug());
             Ok(())
         }
         Published::Refused(why) | Published::Unknown(why) => Err(format!("{parked}: {why}").into()),

@@ -17,7 +17,7 @@ pub const BROWSER_MS: i64 = 30 * 86_400_000;
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
 pub struct OpenPage {
-    /// Whoever opens it can look, but not change anything
+    /// Create a read-only login
     #[arg(long)]
     pub read_only: bool,
 }

@@ -18,7 +18,7 @@ use crate::operator::{Operator, Refusal, Request};
 pub struct Pause {
     /// Only this destination
     pub destination: Option<String>,
-    /// Why; `status` shows it to everybody
+    /// Reason for the pause, shown by `status`
     #[arg(long, value_name = "TEXT")]
     pub note: Option<String>,
 }

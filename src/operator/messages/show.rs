@@ -20,11 +20,11 @@ use crate::vendor::fitness;
 pub struct Show {
     /// Message id or key
     pub message: String,
-    /// Which outbox, if two have the same key
+    /// Source to use if the key exists in several outboxes
     #[serde(default)]
     #[arg(long, value_name = "NAME")]
     pub source: Option<String>,
-    /// Also show the number and the text
+    /// Show the full recipient and the payload
     #[serde(default)]
     #[arg(long)]
     pub reveal: bool,

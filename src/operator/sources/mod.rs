@@ -34,7 +34,7 @@ pub struct AddSource {
 #[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
 #[serde(deny_unknown_fields)]
 pub struct RemoveSource {
-    /// Its name
+    /// Name of the source
     pub name: String,
 }
 

@@ -25,10 +25,10 @@ pub(in crate::operator) const LONG: Duration = Duration::from_secs(540);
 #[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
 #[serde(deny_unknown_fields)]
 pub struct Reassign {
-    /// The outbox
+    /// Name of the PostgreSQL source
     #[arg(value_name = "NAME")]
     pub source: String,
-    /// The agent, as `source list` names it
+    /// Id of the lost agent, as shown by `source list`
     #[arg(long)]
     pub from: String,
 }
