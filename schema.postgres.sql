@@ -131,12 +131,12 @@ BEGIN
   this_server := onceward.server_id();
   now_ms := onceward.now_ms();
   is_remote := inet_client_addr() IS DISTINCT FROM inet_server_addr();
-  -- Somebody has put back an earlier state of the disk, which looks like the same server. It has forgotten what was sent since.
+  -- A lower heartbeat count means that a disk snapshot was restored: the server has the same identity, but has lost commits.
   IF last_beat > (SELECT a.beats FROM onceward.agent AS a WHERE a.id = me) THEN
     UPDATE onceward.server SET id = '';
     UPDATE onceward.agent SET compared = NULL, beats = greatest(beats, last_beat) WHERE seen_at IS NOT NULL;
   END IF;
-  -- If a person is just giving its messages away, this waits until it is done.
+  -- Blocks while an operator is reassigning this agent's messages.
   UPDATE onceward.agent AS a SET seen_at = clock_timestamp(), beats = a.beats + 1
    WHERE a.id = me AND a.seen_at < clock_timestamp() - interval '5 s' AND a.run = my_run AND a.compared = this_server;
   SELECT a.beats, a.told, a.seen_at IS NOT NULL AND a.run = my_run AND a.compared = this_server INTO beat, told, is_known
@@ -199,9 +199,9 @@ DECLARE
   chosen bigint[] := '{}';
   blocked bigint[] := '{}';
 BEGIN
-  -- One claim after another: so each sees what the others have taken, and of which ordering_key.
+  -- Serialize claims, so that each one sees the rows and ordering keys that other agents have claimed.
   PERFORM FROM onceward.server FOR UPDATE;
-  -- Nothing new before it has what it has claimed.
+  -- An agent must ingest its earlier claims before it can claim more.
   IF onceward.all_known() AND NOT EXISTS (SELECT FROM onceward.outbox AS o WHERE o.claimed_by = me AND o.status = 'PUBLISHING') THEN
     PERFORM onceward.bring_back();
     FOR kind IN
@@ -215,7 +215,7 @@ BEGIN
          WHERE o.status = 'PENDING' AND NOT o.is_aside
            AND (o.kind, o.destination, o.class, o.priority) = (kind.kind, kind.destination, kind.class, kind.priority)
            AND coalesce(o.not_before_ms, 0) <= now_ms
-         ORDER BY coalesce(o.not_before_ms, 0), o.id FOR UPDATE SKIP LOCKED -- its program may be deleting it
+         ORDER BY coalesce(o.not_before_ms, 0), o.id FOR UPDATE SKIP LOCKED -- the application may be deleting the row
       LOOP
         IF NOT new.is_first THEN
           blocked := blocked || new.id;
@@ -230,7 +230,7 @@ BEGIN
       UPDATE onceward.outbox SET is_aside = true WHERE id IN (
         SELECT o.id FROM onceward.outbox AS o WHERE o.id = ANY (blocked) AND o.status = 'PENDING' FOR UPDATE SKIP LOCKED);
     END IF;
-    -- It needs no free destination to expire. (The agent's clock may be some minutes behind.)
+    -- Claim expired messages even if their destination is busy. The margin allows for five minutes of clock skew.
     chosen := chosen || ARRAY(SELECT o.id FROM onceward.outbox AS o WHERE o.status = 'PENDING' AND o.expires_at_ms <= now_ms - 300000
                                ORDER BY o.expires_at_ms LIMIT most FOR UPDATE SKIP LOCKED);
     UPDATE onceward.outbox AS o SET status = 'PUBLISHING', claimed_by = me, claimed_at_ms = now_ms, is_aside = false
@@ -249,10 +249,10 @@ $$ SELECT $1.status = 'PUBLISHING' AND coalesce($1.reason ~ '^(REASSIGNED|MAY_BE
 CREATE FUNCTION onceward.content(kind text, recipient text, payload text) RETURNS text LANGUAGE plpgsql STABLE
   SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-  IF recipient = '' AND payload LIKE 'content:%' THEN RETURN payload; END IF; -- an agent has wiped it after its time
+  IF recipient = '' AND payload LIKE 'content:%' THEN RETURN payload; END IF; -- retention has replaced the payload with its hash
   BEGIN
     payload := payload::jsonb::text;
-  EXCEPTION WHEN others THEN NULL; -- no JSON
+  EXCEPTION WHEN others THEN NULL; -- not JSON: hash the text unchanged
   END;
   RETURN 'content:' || md5(concat_ws(E'\n', kind, recipient, payload));
 END $$;
@@ -281,10 +281,10 @@ BEGIN
   NEW.class := coalesce(NEW.class, 'TRANSACTIONAL');
   NEW.destination := coalesce(NEW.destination, '');
   NEW.priority := coalesce(NEW.priority, 5);
-  IF NEW.claimed_by IS NOT NULL THEN RETURN NEW; END IF; -- an agent puts back what this server has forgotten
+  IF NEW.claimed_by IS NOT NULL THEN RETURN NEW; END IF; -- an agent is restoring a row that the database lost
   IF wrong IS NOT NULL THEN RAISE EXCEPTION 'onceward: %', wrong USING ERRCODE = 'check_violation'; END IF;
   FOR try IN 1..4 LOOP
-    -- If somebody else is just inserting the same key, this waits for the end of that transaction.
+    -- Blocks until any concurrent transaction that inserts the same key has ended.
     INSERT INTO onceward.outbox_key (dedup_key) VALUES (NEW.dedup_key) ON CONFLICT DO NOTHING;
     IF FOUND THEN RETURN NEW; END IF;
     content := onceward.content(NEW.kind, NEW.recipient, NEW.payload);
@@ -293,8 +293,8 @@ BEGIN
     IF known = content THEN RETURN NULL; END IF;
     IF known IS NOT NULL THEN
       NEW.reason := 'OTHER_CONTENT: its dedup_key stands for other content';
-      NEW.dedup_key := NEW.dedup_key || '#0:' || substr(content, 9); -- as agents write it
-    END IF; -- else its program has just deleted it
+      NEW.dedup_key := NEW.dedup_key || '#0:' || substr(content, 9); -- the format that agents use for a key conflict
+    END IF; -- otherwise the application has just deleted the row, so retry
   END LOOP;
   RAISE EXCEPTION 'onceward: this dedup_key is being changed by others; try again' USING ERRCODE = 'serialization_failure';
 END $$;

@@ -52,10 +52,12 @@ fn schema(server: &Server) -> Vec<String> {
     pg_dump.args(["-h", "127.0.0.1", "-p", &server.port.to_string(), "-U", "postgres", "--schema-only"]);
     let output = pg_dump.output().expect("pg_dump runs");
     assert!(output.status.success(), "{output:?}");
-    // The \restrict lines carry a random key.
+    // The \restrict lines carry a random key. Comments in function bodies may be reworded without a migration.
     String::from_utf8_lossy(&output.stdout)
         .lines()
         .filter(|line| !line.starts_with('\\'))
+        .map(|line| line.split_once("-- ").map_or(line, |(code, _comment)| code).trim_end())
+        .filter(|line| !line.is_empty())
         .map(str::to_owned)
         .collect()
 }
