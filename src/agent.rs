@@ -65,7 +65,9 @@ impl Agent {
         }
         #[cfg(not(feature = "postgres"))]
         if !settings.sources.is_empty() {
-            return Err(StartError::Settings("[[source]]: this program was built without PostgreSQL".into()));
+            return Err(StartError::Settings(
+                "[[source]]: this program was built without PostgreSQL support".into(),
+            ));
         }
         let state_dir = &settings.agent.state_dir;
         let lock = Lock::take(state_dir)?;

@@ -104,7 +104,7 @@ impl Destination {
         // A fiftieth slower, so that catching up never exceeds the rate in any second.
         let gap = settings.rate.map_or(Duration::ZERO, Rate::gap) * 51 / 50;
         let answers = match was_closed && settings.close_after_unknown > 0 {
-            true => CircuitBreaker::closed("it was closed when the agent ended", now),
+            true => CircuitBreaker::closed("the circuit breaker had tripped when the agent stopped", now),
             false => CircuitBreaker::default(),
         };
         Self {
@@ -215,7 +215,7 @@ impl Destination {
             }
         }
         if let Some(pause) = pause {
-            self.slow_down(pause, "it has asked us to slow down", now);
+            self.slow_down(pause, "the vendor is rate limiting requests", now);
         }
     }
 

@@ -74,7 +74,7 @@ impl<'de> Visitor<'de> for Reader {
         let mut all = Map::new();
         while let Some((key, Strict(value))) = pairs.next_entry::<String, Strict>()? {
             if all.insert(key, value).is_some() {
-                return Err(A::Error::custom("a key twice"));
+                return Err(A::Error::custom("duplicate key"));
             }
         }
         Ok(Value::Object(all))

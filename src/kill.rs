@@ -78,7 +78,7 @@ mod imp {
         }
         assert!(
             !due(PANIC.get_or_init(|| plan("ONCEWARD_PANIC_AT")), name),
-            "a panic at {name}, as a test wants it"
+            "panic injected by a test at {name}"
         );
         if due(FAIL.get_or_init(|| plan("ONCEWARD_FAIL_AT")), name) { Err(Fail) } else { Ok(()) }
     }

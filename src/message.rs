@@ -292,7 +292,7 @@ impl Sending {
 impl Drop for Sending {
     fn drop(&mut self) {
         if let Some(report) = self.report.take() {
-            let reason = ReasonCode::Internal.with("the worker crashed; it may have been sent");
+            let reason = ReasonCode::Internal.with("the worker crashed; the message may have been sent");
             let reply = Reply::without_answer(Outcome::Unknown { code: None, reason });
             report(Finished { started_at_ms: crate::clock::wall_ms(), reply });
         }

@@ -17,7 +17,7 @@ static CALLER: OnceLock<Uid> = OnceLock::new();
 
 /// The system did not let root go on as that user.
 #[derive(Debug, thiserror::Error)]
-#[error("root cannot go on as the owner of the state folder: {0}")]
+#[error("cannot switch from root to the owner of the state directory: {0}")]
 pub struct NotPossible(#[from] rustix::io::Errno);
 
 /// If root runs this, the program goes on as the folder's owner, with that user's groups. To be called before there are

@@ -98,7 +98,7 @@ impl Worker {
         let opt_outs = self.opt_outs.current().map_err(|error| {
             not_sent(
                 NotSentKind::Postponed,
-                ReasonCode::OptOuts.with(format_args!("the list cannot be read: {error}")),
+                ReasonCode::OptOuts.with(format_args!("cannot read the opt-out list: {error}")),
             )
         })?;
         if let Some(reason) = opt_outs.judge(message) {

@@ -61,7 +61,7 @@ put() { # key, number, more
   onceward enqueue --key "$1" --kind "${1%:*}" --to "$2" "${@:3}" \
     --payload '{"type": "sms", "content": {"sms": {"message": "Hello"}}}'
 }
-# The last digits make the practice vendor give no clear answer: these become ERROR.
+# The last digits make the mock vendor give no clear answer: these become ERROR.
 for order in 1843 1844 1845; do put ORDER_READY:$order 01000000502 --wait || true; done
 # These wait.
 for member in 17 18 19; do put GRADE_RENEWAL:$member 01000000001 --at 2h; done

@@ -138,16 +138,16 @@ fn answer_reset(name: &'static str, text: &str, want: Want) -> Row {
     row(name, vec![Request, say(text), Settle, Reset], want, (1, 1))
 }
 
-const CLOSED: Want = Unknown(None, "connection closed before an answer");
-const SILENT: Want = Unknown(None, "no answer within 500 ms");
-const CUT: Want = Unknown(Some(200), "answer cut");
+const CLOSED: Want = Unknown(None, "connection closed before a response");
+const SILENT: Want = Unknown(None, "no response within 500 ms");
+const CUT: Want = Unknown(Some(200), "truncated");
 
 fn rows() -> Vec<Row> {
     let mut rows = vec![
         row("B1", vec![Request, say(OK)], Answered(200, 11, true), (1, 1)).tls(Tls::Good),
         row("B2", vec![Head], NotSent("issuer is unknown"), (0, 0)).tls(Tls::UnknownIssuer),
         row("B3", vec![Head], NotSent("certificate has expired"), (0, 0)).tls(Tls::Expired),
-        row("B4", vec![Head], NotSent("for another name"), (0, 0)).tls(Tls::OtherName),
+        row("B4", vec![Head], NotSent("host name"), (0, 0)).tls(Tls::OtherName),
         row("B5", vec![Take(8), Fin], NotSent("connection closed by"), (0, 0)).tls(Tls::UrlOnly),
         row("B6", vec![Take(8), Reset], NotSent("connection closed by"), (0, 0)).tls(Tls::UrlOnly),
         row("B7", vec![Deaf], NotSent("no connection to"), (0, 0)).tls(Tls::UrlOnly).hasty(),
@@ -155,7 +155,7 @@ fn rows() -> Vec<Row> {
             .tls(Tls::UrlOnly),
         row("B9", vec![Fin], NotSent("connection closed by"), (0, 0)).tls(Tls::Good),
         row("B9 RST", vec![Reset], NotSent("connection closed by"), (0, 0)).tls(Tls::Good),
-        row("B11", vec![Request, Fin], Unknown(None, "connection closed before an answer"), (1, 1))
+        row("B11", vec![Request, Fin], Unknown(None, "connection closed before a response"), (1, 1))
             .tls(Tls::Good),
         row("B12", vec![Request, Close], CLOSED, (1, 1)).tls(Tls::Good),
         row("B13", vec![Request], Unknown(None, ""), (0, 0)).tls(Tls::Demanding13),
@@ -208,12 +208,12 @@ fn rows() -> Vec<Row> {
         row("E2", vec![Request, Reset], CLOSED, (1, 1)),
         row("E3", vec![Request], SILENT, (1, 1)).hasty(),
         row("E4", vec![Request, Drip(OK.repeat(9).into_bytes())], SILENT, (1, 1)).hasty(),
-        answer("E5", "what is this?\r\n\r\n", Unknown(None, "not proper HTTP")),
+        answer("E5", "what is this?\r\n\r\n", Unknown(None, "malformed HTTP")),
         answer("E5b", "HTTP/1.1 2", CLOSED),
         answer("E5c", "HTTP/1.1 200 OK\r\nContent-Le", CLOSED),
-        answer("E5d", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", Unknown(None, "not proper HTTP")),
+        answer("E5d", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", Unknown(None, "malformed HTTP")),
         answer("E5e", "HTTP/1.1 999 x\r\nContent-Length: 0\r\n\r\n", Answered(999, 0, true)),
-        answer("E5f", "HTTP/1.1 99 x\r\nContent-Length: 0\r\n\r\n", Unknown(None, "not proper HTTP")),
+        answer("E5f", "HTTP/1.1 99 x\r\nContent-Length: 0\r\n\r\n", Unknown(None, "malformed HTTP")),
         row(
             "E6",
             vec![Request, say("HTTP/1.1 200 OK\r\n"), Flood(b"X-Filler: 0123456789\r\n".to_vec())],
@@ -223,7 +223,7 @@ fn rows() -> Vec<Row> {
         row(
             "E6b",
             vec![Request, say("HTTP/1.1 200 OK\r\nX-Long: "), Flood(vec![b'a'; 4096])],
-            Unknown(None, "head is longer than 16 KiB"),
+            Unknown(None, "16 KiB"),
             (1, 1),
         ),
         answer("E7", &format!("HTTP/1.1 100 Continue\r\n\r\n{OK}"), Answered(200, 11, true)),
@@ -232,19 +232,19 @@ fn rows() -> Vec<Row> {
         answer(
             "E7c",
             "HTTP/1.1 100 x\r\nX-A: b\r\n\r\nHTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n",
-            Unknown(None, "not proper HTTP"),
+            Unknown(None, "malformed HTTP"),
         ),
         answer(
             "E8",
             "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nContent-Length: 3\r\n\r\nok",
-            Unknown(None, "not proper HTTP"),
+            Unknown(None, "malformed HTTP"),
         ),
         answer(
             "E8b",
             "HTTP/1.1 200 OK\r\nContent-Length: 9\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n",
             Answered(200, 2, true),
         ),
-        answer("E8c", "HTTP/1.1 200 OK\r\nContent-Length: two\r\n\r\nok", Unknown(None, "not proper HTTP")),
+        answer("E8c", "HTTP/1.1 200 OK\r\nContent-Length: two\r\n\r\nok", Unknown(None, "malformed HTTP")),
         answer("E9", "HTTP/1.0 200 OK\r\n\r\n{\"ok\":true}", Answered(200, 11, false)),
         answer_reset("E9b", "HTTP/1.1 200 OK\r\n\r\n{\"ok\":tr", Answered(200, 8, false)),
         answer("E10", "HTTP/1.1 204 No Content\r\n\r\n", Answered(204, 0, true)),
@@ -275,7 +275,7 @@ fn rows() -> Vec<Row> {
                 say("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"),
                 Flood(b"4\r\nmore\r\n".repeat(512)),
             ],
-            Unknown(Some(200), "longer than 256 KiB"),
+            Unknown(Some(200), "256 KiB"),
             (1, 1),
         ),
         row(
@@ -285,7 +285,7 @@ fn rows() -> Vec<Row> {
                 say("HTTP/1.1 200 OK\r\nContent-Length: 1000000000000\r\n\r\n"),
                 Flood(vec![b'x'; 4096]),
             ],
-            Unknown(Some(200), "longer than 256 KiB"),
+            Unknown(Some(200), "256 KiB"),
             (1, 1),
         ),
         answer(
@@ -293,7 +293,7 @@ fn rows() -> Vec<Row> {
             &format!("HTTP/1.1 200 OK\r\nContent-Length: 262144\r\n\r\n{}", "x".repeat(262_144)),
             Answered(200, 262_144, true),
         ),
-        answer("F9", "HTTP/1.1 500 no\r\nContent-Length: 50\r\n\r\n{", Unknown(Some(500), "answer cut")),
+        answer("F9", "HTTP/1.1 500 no\r\nContent-Length: 50\r\n\r\n{", Unknown(Some(500), "truncated")),
         row("P2", vec![Head, say("HTTP/1.1 403 no\r\nContent-Length: 0\r\n\r\n")], NotSent("403"), (0, 0))
             .proxy(),
         row("P2b", vec![Head, say("HTTP/1.1 407 no\r\nContent-Length: 0\r\n\r\n")], NotSent("407"), (0, 0))
@@ -473,7 +473,7 @@ fn a_rows_nothing_listens_or_the_request_is_no_request() {
     for (name, url, want) in [
         ("A1", format!("http://{}/pay", dead_port()), NotSent("connection refused by 127.0.0.1:")),
         ("A2", format!("http://{}/pay", hole.address), NotSent("no connection to")),
-        ("A6", long_label, NotSent("name look-up of")),
+        ("A6", long_label, NotSent("DNS lookup")),
         ("A7b", "/pay".to_owned(), NotSent("url")),
         ("A7b", "ftp://127.0.0.1/pay".to_owned(), NotSent("url")),
         ("A7b", "http://".to_owned(), NotSent("url")),
@@ -565,7 +565,7 @@ fn get_once_asks_once_under_our_name_and_a_probe_asks_nothing() {
                 .unwrap();
         let said = client.connect_only(&url).unwrap();
         assert!(said.contains("no request was made") && !said.contains("key"), "{said}");
-        assert_eq!(said.contains("TLS agreed"), tls == Tls::Good, "{said}");
+        assert_eq!(said.contains("with TLS"), tls == Tls::Good, "{said}");
         assert_eq!(server.counts(), (0, 0));
         check(Answered(200, 11, true), &client.get_once(&url, &[("Accept", "application/json")]).0).unwrap();
         drop(client);
@@ -606,7 +606,7 @@ fn a_self_signed_certificate_is_trusted_if_it_is_in_the_ca_file() {
         (Flaw::None, "own", Answered(200, 11, true)),
         (Flaw::None, "other", NotSent("issuer is unknown")),
         (Flaw::Expired, "own", NotSent("has expired")),
-        (Flaw::OtherName, "own", NotSent("for another name")),
+        (Flaw::OtherName, "own", NotSent("host name")),
     ] {
         self_signed(flaw, &file("other"));
         let security = Security::Tls(self_signed(flaw, &file("own")));

@@ -321,7 +321,7 @@ fn page_shows(html: &str, name: &str, answer: &Value) -> bool {
         _ => {
             let total = &answer["total"];
             html.contains(&format!(">{} wait", total["waiting"]))
-                && html.contains(&format!(">{} messages need you.", total["needs_you"]))
+                && html.contains(&format!(">{} messages need attention.", total["needs_you"]))
         }
     }
 }

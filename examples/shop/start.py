@@ -1,4 +1,4 @@
-"""Starts the shop with Onceward and a practice vendor, in a new folder that is deleted at the end.
+"""Starts the shop with Onceward and a mock vendor, in a new folder that is deleted at the end.
 
     python3 examples/shop/start.py [ONCEWARD]
 """

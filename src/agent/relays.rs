@@ -55,7 +55,7 @@ impl Relays {
         let health = self.context.dispatcher.health.clone();
         loop {
             if let Some(Err(error)) = health.guard(Thread::Relay, || self.follow()) {
-                health.report(Thread::Relay, format!("relays cannot be started or stopped: {error}"));
+                health.report(Thread::Relay, format!("cannot start or stop relays: {error}"));
             }
             if stop.recv_timeout(LOOK_EVERY) != Err(RecvTimeoutError::Timeout) {
                 return end(self.running);

@@ -52,7 +52,7 @@ fn parse(list: &str, file: Id, shm: Id) -> Vec<(u32, &'static str)> {
             "WRITE" if Some(id) == shm && covers(120) => "write lock",
             "WRITE" if Some(id) == shm && covers(121) => "checkpoint lock",
             "WRITE" if Some(id) == shm && covers(122) => "recovery lock",
-            "READ" if Some(id) == shm && (123..=127).any(covers) => "reads an old state",
+            "READ" if Some(id) == shm && (123..=127).any(covers) => "open read transaction",
             "WRITE" if Some(id) == file && to >= 1 << 30 => "exclusive lock on the file",
             _ => continue,
         };
@@ -91,7 +91,7 @@ mod tests {
 9: garbage";
         assert_eq!(
             parse(list, Some((dev, 6)), Some((dev, 7))),
-            [(11, "write lock"), (12, "reads an old state"), (13, "exclusive lock on the file"),]
+            [(11, "write lock"), (12, "open read transaction"), (13, "exclusive lock on the file"),]
         );
         assert_eq!(parse(list, None, None), []);
     }

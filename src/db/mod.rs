@@ -83,7 +83,7 @@ impl DbError {
             }
             Some(ErrorCode::NotADatabase | ErrorCode::DatabaseCorrupt) => Self::Unusable {
                 path,
-                reason: "is damaged or no SQLite database. If it was one, keep a copy of it, then restore a backup".into(),
+                reason: "is damaged or is not a SQLite database. If it is damaged, keep a copy, then restore a backup".into(),
             },
             _ => Self::Sqlite { path, source },
         }
@@ -148,7 +148,7 @@ pub enum Use {
 /// Finds out without SQLite whether there is a file that this user may use.
 pub fn check_file(path: &Path) -> Result<(), DbError> {
     match std::fs::metadata(path) {
-        Ok(meta) if meta.len() == 0 => Err(DbError::unusable(path, "is empty. Restore a backup of it")),
+        Ok(meta) if meta.len() == 0 => Err(DbError::unusable(path, "is empty. Restore a backup")),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Err(DbError::Missing(path.to_owned())),
         Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => {
             Err(DbError::NotPermitted(path.to_owned()))
@@ -202,7 +202,7 @@ fn prepare(connection: Connection, purpose: Use) -> rusqlite::Result<Connection>
 fn prepare_own(connection: &Connection) -> rusqlite::Result<()> {
     let journal: String = connection.query_row("PRAGMA journal_mode = WAL", [], |row| row.get(0))?;
     if journal != "wal" {
-        return Err(other("WAL mode is not possible here (a network file system?)"));
+        return Err(other("cannot enable WAL mode. Check that the file is on a local file system"));
     }
     connection
         .execute_batch("PRAGMA synchronous = FULL; PRAGMA cache_size = -4000; PRAGMA foreign_keys = OFF")?;
@@ -269,12 +269,14 @@ impl FilePlace {
     pub fn check(&self) -> Result<(), String> {
         match place(&self.path) {
             id if id == self.id => Ok(()),
-            None => {
-                Err("it was moved or deleted while the agent runs. Put it back, or restore a backup".into())
-            }
-            Some(_) => {
-                Err("it was replaced while the agent runs. Restart the agent to use the new file".into())
-            }
+            None => Err(
+                "the file was moved or deleted while the agent was running. Put it back, or restore a backup"
+                    .into(),
+            ),
+            Some(_) => Err(
+                "the file was replaced while the agent was running. Restart the agent to use the new file"
+                    .into(),
+            ),
         }
     }
 }
@@ -295,6 +297,6 @@ pub fn other(text: impl Into<String>) -> rusqlite::Error {
 pub(crate) fn simulated_disk_full() -> rusqlite::Error {
     rusqlite::Error::SqliteFailure(
         rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_FULL),
-        Some("a test wants it".into()),
+        Some("failure injected by a test".into()),
     )
 }

@@ -186,7 +186,7 @@ impl Turn<'_> {
                 "UPDATE inbox SET status = 'PENDING', attempts = attempts - 1, reason = ?2
                   WHERE id = ?1 AND status = 'SENDING'",
             )?
-            .execute(params![id, ReasonCode::ClaimFailed.with("its commit reported an error")])?;
+            .execute(params![id, ReasonCode::ClaimFailed.with("the commit before the request failed")])?;
         }
         Ok(())
     }
@@ -200,7 +200,7 @@ impl Turn<'_> {
         let mut lost = 0;
         for (id, delivery) in left {
             let status = or_as_reported(Status::Error, delivery);
-            let reason = ReasonCode::AgentDied.with("the agent ended while this was being sent");
+            let reason = ReasonCode::AgentDied.with("the agent stopped while the request was in flight");
             self.move_on(
                 id,
                 Status::Sending,
@@ -250,7 +250,7 @@ impl Turn<'_> {
             .query_map([known], |row| row.lossy(0))?
             .collect::<rusqlite::Result<Vec<i64>>>()?;
         for id in &ids {
-            let reason = ReasonCode::NoDestination.with("the settings do not have its destination any more");
+            let reason = ReasonCode::NoDestination.with("its destination is no longer in the settings");
             self.move_on(*id, Status::Pending, Status::Parked, Some(&reason))?;
         }
         Ok(ids.len())

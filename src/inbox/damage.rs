@@ -37,8 +37,8 @@ impl Turn<'_> {
     pub(super) fn park_damaged(&self, id: i64, column: &str) -> rusqlite::Result<()> {
         let message_id: String =
             self.query_row("SELECT message_id FROM inbox WHERE id = ?1", [id], |row| row.lossy(0))?;
-        let damage = format!("row {id} of inbox.db has an impossible value in the column {column}");
-        log::error!("message {} is set aside: {damage}", message_id.escape_debug());
+        let damage = format!("row {id} of inbox.db has an invalid value in the column {column}");
+        log::error!("message {} is damaged and will not be sent: {damage}", message_id.escape_debug());
         self.move_on(id, Status::Pending, Status::Parked, Some(&ReasonCode::Damaged.with(damage))).map(drop)
     }
 

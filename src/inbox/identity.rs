@@ -42,7 +42,7 @@ impl Witness {
             options.read(true).write(true).create(true).truncate(false).mode(0o600).open(dir.join("witness"))
         };
         let named = |error: io::Error| {
-            let what = format!("{}: {error}. `onceward init`, run by root, sets it right", dir.display());
+            let what = format!("{}: {error}. Run `onceward init` as root to fix this", dir.display());
             io::Error::new(error.kind(), what)
         };
         Ok(Self { file: open().map_err(named)? })
@@ -70,12 +70,12 @@ impl Witness {
         let seen: Option<i64> = lines.next().and_then(|line| line.parse().ok());
         let (of_agent, of_machine) = (lines.next(), lines.next());
         Ok(match seen {
-            None => Some("this is a copy of a state folder, or its witness folder was deleted"),
+            None => Some("the state directory is a copy, or its witness directory was deleted"),
             Some(_) if of_agent != Some(agent) => Some("inbox.db belongs to another agent"),
-            Some(_) if of_machine != Some(&machine()) => Some("this is a copy of another machine"),
-            Some(seen) if seen > turn => {
-                Some("inbox.db is older than this agent's last turn: an old copy, or a disk that lost data")
-            }
+            Some(_) if of_machine != Some(&machine()) => Some("this machine is a copy of another machine"),
+            Some(seen) if seen > turn => Some(
+                "inbox.db is older than this agent's last commit: it was restored, or the disk lost data",
+            ),
             Some(_) => None,
         })
     }
@@ -125,14 +125,14 @@ impl Inbox {
     pub fn compare_with(&mut self, witness: Witness) -> Result<(), DbError> {
         let compare = || {
             let doubt = witness.doubt(&agent_id(&self.connection)?, self.last.turn);
-            if let Some(doubt) = doubt.map_err(|error| db::other(format!("its witness: {error}")))? {
+            if let Some(doubt) = doubt.map_err(|error| db::other(format!("witness file: {error}")))? {
                 mark_as_copy(&self.connection, doubt)?;
             }
             needs_adopt(&self.connection)
         };
         let why = compare().map_err(|error| DbError::new(&self.path, error))?;
         if let Some(why) = why {
-            log::error!("nothing is sent: {why}. See `onceward adopt`");
+            log::error!("sending is suspended: {why}. See `onceward adopt`");
         }
         self.witness = Some(witness);
         Ok(())
@@ -157,7 +157,7 @@ impl Turn<'_> {
     pub fn clear_copy_mark(&self) -> rusqlite::Result<()> {
         if let Some(witness) = self.witness {
             let begun = witness.begin(&agent_id(self)?, self.number());
-            begun.map_err(|error| db::other(format!("the witness cannot be written: {error}")))?;
+            begun.map_err(|error| db::other(format!("cannot write the witness file: {error}")))?;
         }
         self.execute("DELETE FROM meta WHERE key = 'held'", [])?;
         Ok(())

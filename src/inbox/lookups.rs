@@ -47,10 +47,10 @@ impl Turn<'_> {
             return self.look_up_later(id);
         }
         let reason = match status {
-            Status::Pending => {
-                ReasonCode::NeverReceived.with(format_args!("the vendor says so ({code}), so it goes again"))
-            }
-            _ => ReasonCode::Lookup.with(format_args!("the vendor says so ({code})")),
+            Status::Pending => ReasonCode::NeverReceived.with(format_args!(
+                "a lookup showed that the vendor never received it ({code}), so it will be retried"
+            )),
+            _ => ReasonCode::Lookup.with(format_args!("confirmed by a lookup at the vendor ({code})")),
         };
         let change = Move {
             id,

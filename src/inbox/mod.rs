@@ -86,7 +86,7 @@ pub struct Inbox {
 
 /// A turn is written only on top of the one before it.
 const ANOTHER_COPY: &str =
-    "another copy of the database was put in its place while the agent runs. Restart the agent to use it";
+    "the database was replaced while the agent was running. Restart the agent to use the new file";
 
 /// In the place of a day: since `onceward init`. These counts never fall.
 pub const EVER: &str = "";

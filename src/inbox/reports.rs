@@ -24,13 +24,13 @@ impl ReportsTaken {
     /// Says in the log what is worth reading.
     pub fn log(&self, destination: &DestinationName) {
         let Self { new, settled, strange } = self;
-        log::debug!("{destination}: {new} new reports");
+        log::debug!("{destination}: {new} new delivery reports");
         if *settled > 0 {
             log::info!("{destination}: delivery reports have settled {settled} messages");
         }
         if *strange > 0 {
             log::warn!(
-                "{destination}: {strange} delivery reports are not about messages of this agent. Does something else use this account?"
+                "{destination}: {strange} delivery reports match no message of this agent. Check whether another system uses this account"
             );
         }
     }

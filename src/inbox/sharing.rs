@@ -95,7 +95,7 @@ impl Turn<'_> {
     /// Another agent has these messages now, and this one never sends them. If they come back one day, they are new here: so they
     /// leave their names.
     pub fn give_away(&self, ids: &[i64]) -> rusqlite::Result<()> {
-        let reason = ReasonCode::GivenAway.with("another agent has it now");
+        let reason = ReasonCode::GivenAway.with("another agent owns it now");
         for id in ids {
             for from in [Status::Pending, Status::Held, Status::Parked, Status::Error] {
                 if self.move_on(*id, from, Status::Cancelled, Some(&reason))? {
@@ -132,7 +132,7 @@ impl Turn<'_> {
             if could_be_sent(self, name)?.is_empty() {
                 self.remove_source(name)?;
             } else {
-                let reason = "the settings have no [[source]] of this name any more, and its messages wait";
+                let reason = "this [[source]] is no longer in the settings. Its messages stay queued until it is added again";
                 self.show_source(name, "TROUBLE", Some(&ReasonCode::SourceRemoved.with(reason)))?;
             }
         }

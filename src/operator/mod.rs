@@ -100,7 +100,7 @@ macro_rules! requests {
             pub fn answer(&self, name: &str, request: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {
                 match name {
                     $($(#[$when])? $request::NAME => self.answer_json::<$request>(request, who),)*
-                    _ => Err(Refusal::not_found(format!("there is no request {name:?}"))),
+                    _ => Err(Refusal::not_found(format!("unknown request {name:?}"))),
                 }
             }
         }
@@ -163,7 +163,10 @@ impl Operator {
     /// The refusal of a destination that nobody knows.
     pub fn no_destination(&self, name: &str) -> Refusal {
         let known: Vec<&str> = self.settings.destinations.iter().map(|one| one.name.as_str()).collect();
-        Refusal::not_found(format!("there is no destination {name:?}, only {}", known.join(", ")))
+        Refusal::not_found(format!(
+            "unknown destination {name:?}. Available destinations: {}",
+            known.join(", ")
+        ))
     }
 
     /// The outboxes that other servers may send from, too, as `shop, school`. Mostly there are none.
@@ -190,7 +193,7 @@ impl Operator {
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
     ) -> Result<T, Refusal> {
         self.running()?.write(work).map_err(|error| match error {
-            WriteError::NotNow(why) => Refusal::try_again(format!("inbox.db cannot be written now: {why}")),
+            WriteError::NotNow(why) => Refusal::try_again(format!("cannot write to inbox.db: {why}")),
             WriteError::Refused(error) => Refusal::new(Kind::Io, error.to_string()),
         })
     }

@@ -140,22 +140,25 @@ impl Outbox for PostgresOutbox {
         let name = &self.server.settings.name;
         let held = row.get::<_, Option<String>>("must_compare").map(|agent| {
             ReasonCode::SourceReconciling.with(format_args!(
-                "it may have forgotten messages (a failover, or a restored backup): nothing from there is sent until the agent {agent} has \
-                 compared its own with it. If that one never comes back, run `onceward source reassign {name} --from {agent}`"
+                "the database may have lost commits in a failover or restore. Sending from it is suspended until the agent \
+                 {agent} has reconciled. If that agent is permanently lost, run `onceward source reassign {name} --from {agent}`"
             ))
         });
         let missing = row.get::<_, Option<String>>("missing").map(|host| {
             ReasonCode::AgentMissing.with(format_args!(
-                "the agent on {host} has not been seen for over a minute, and has messages from there. Start it. If it never comes back, \
-                 run `onceward source reassign {name} --from {host}`"
+                "the agent on {host} has not been seen for over a minute, and owns messages from this outbox. Start it. If \
+                 it is permanently lost, run `onceward source reassign {name} --from {host}`"
             ))
         });
         let notice = if row.get("is_new") {
-            Some(ReasonCode::SourceStarting.with(
-                "it was just set up, or has failed over. Sending from there begins within half a minute",
-            ))
+            Some(
+                ReasonCode::SourceStarting.with(
+                    "the database was just set up or has failed over. Sending starts within 30 seconds",
+                ),
+            )
         } else if !self.has_right_clock {
-            Some(ReasonCode::Clock.with("its clock and this server's are over five minutes apart. Until they agree, this agent takes nothing new from there"))
+            Some(ReasonCode::Clock.with("the database's clock differs from this server's by more than five minutes. Ingestion is suspended until the \
+             clocks are synchronised"))
         } else {
             missing
         };
@@ -215,7 +218,7 @@ impl Outbox for PostgresOutbox {
         })?;
         self.doubts = done.is_none();
         let Some((rows, untold)) = done else {
-            return Err(self.server.error("some of this agent's messages are not its own any more"));
+            return Err(self.server.error("this agent no longer owns some of its messages"));
         };
         to_tell.retain(|change| untold.contains(&change.message_id));
         (self.told, self.untold) = (told, to_tell);
@@ -239,8 +242,8 @@ impl Outbox for PostgresOutbox {
             Joined::SeenElsewhere(at_ms) => match self.seen_elsewhere.replace(at_ms) {
                 Some(before_ms) if before_ms < at_ms => Ok(None),
                 _ => Err(self.server.error(
-                    "an agent with this one's identity was seen elsewhere moments ago, or here before a restart of the machine. If it \
-                     does not run there, this one goes on within half a minute",
+                    "an agent with the same identity was just seen on another machine, or on this one before a reboot. \
+                     Unless it is still running, this agent resumes within 30 seconds",
                 )),
             },
         }

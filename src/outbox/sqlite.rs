@@ -126,7 +126,7 @@ impl Outbox for SqliteOutbox {
             }
             let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
             if meta(&tx, "served_by")? != Some(agent) {
-                return Err(db::other("another agent has just taken it over"));
+                return Err(db::other("another agent has just adopted this outbox"));
             }
             OUTBOX.version(&tx)?;
             mark_published(&tx, taken)?;
@@ -216,7 +216,7 @@ fn check_owner(connection: &Connection, source: &Source, agent: &str) -> Result<
     if served_by.as_deref() != Some(agent) {
         let other = served_by.as_deref().unwrap_or("nobody");
         let what = format!(
-            "belongs to another agent ({other}). `onceward adopt` takes it over, and puts unfinished messages on hold"
+            "belongs to another agent ({other}). Run `onceward adopt` to transfer it to this agent and put its unfinished messages on hold"
         );
         return Err(DbError::unusable(&source.path, what));
     }
@@ -361,7 +361,7 @@ pub fn install(path: &Path, name: &str, agent: &str) -> Result<String, DbError> 
         (Some(known), _) if known != name => Err(DbError::unusable(
             path,
             format!(
-                "was added as the source {known:?} before. Its dedup_keys belong to that name: use it again"
+                "was previously added as the source {known:?}. Use that name again, because keys are deduplicated per source"
             ),
         )),
         (_, served_by) => Ok(served_by.unwrap_or_default()),

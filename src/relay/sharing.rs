@@ -16,7 +16,7 @@ const TELL_EVERY: Duration = Duration::from_secs(5);
 /// The other agents need a moment to notice that one more shares the vendors' rates.
 const NOTICE: Duration = Duration::from_millis(600);
 const ANOTHER: &str =
-    "another agent with this one's identity sends from the shared outbox: one of them is a copy";
+    "another agent with the same identity is using the shared outbox, so one of the two is a copy";
 /// Pause while a request is under way that began before.
 const SOON: Duration = Duration::from_millis(50);
 
@@ -64,7 +64,7 @@ impl Relay {
     /// of.
     pub(super) fn join(&mut self, permission: &Permission, told: i64) -> Result<Join, String> {
         if told > inbox::last_change(&self.inbox).map_err(wrong)? {
-            self.is_copy("inbox.db is older than what this agent has told its shared outbox: an old copy")?;
+            self.is_copy("inbox.db is an old copy: the shared outbox has newer records from this agent")?;
             return Ok(Join::Wait);
         }
         let Some(until) = permission.until else { return Ok(Join::Compare) };
@@ -171,7 +171,7 @@ impl Relay {
     /// Nothing goes out from here any more until `adopt`, whatever outbox it came from.
     fn is_copy(&self, why: &'static str) -> Result<Duration, String> {
         if self.write(move |turn| inbox::mark_as_copy(turn, why))? {
-            log::error!("nothing is sent: {why}. See `onceward adopt`");
+            log::error!("sending is suspended: {why}. See `onceward adopt`");
         }
         Ok(self.context.poll)
     }

@@ -29,6 +29,6 @@ pub fn refused(refusal: &Refusal) -> Answer {
 pub fn json(status: u16, value: &impl Serialize) -> Answer {
     match serde_json::to_vec(value) {
         Ok(body) => Answer::json(status, body),
-        Err(error) => Answer::text(500, format!("The answer cannot be written as JSON: {error}\n")),
+        Err(error) => Answer::text(500, format!("Cannot serialize the response as JSON: {error}\n")),
     }
 }

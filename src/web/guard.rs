@@ -33,7 +33,7 @@ impl Token {
         if !head.header("Host").is_some_and(|host| self.is_us(host))
             || !origin.is_none_or(|host| self.is_us(host))
         {
-            return Err(Answer::text(421, "This address answers only to its own name.\n"));
+            return Err(Answer::text(421, "The Host header does not match this listener's address.\n"));
         }
         // The page has logins of its own.
         if page::is_at(head.path()) || matches!(head.path(), "/healthz" | "/readyz") {
@@ -43,7 +43,7 @@ impl Token {
         if given.zip(self.token.as_ref()).is_some_and(|(given, token)| token.is(given)) {
             return Ok(());
         }
-        let text = "This needs the header `Authorization: Bearer TOKEN`, with the token of [listen] in the settings.\n";
+        let text = "Authentication required. Send the header `Authorization: Bearer TOKEN`, with the token from [listen] in the settings.\n";
         Err(Answer::text(401, text).header("WWW-Authenticate", "Bearer"))
     }
 

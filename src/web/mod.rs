@@ -109,14 +109,20 @@ impl Server {
 /// Binds the socket. A file that nobody answers on is left from an agent that died.
 fn bind_socket(path: &Path) -> io::Result<UnixListener> {
     match UnixStream::connect(path) {
-        Ok(_) => return Err(io::Error::new(io::ErrorKind::AddrInUse, "another process listens on it")),
+        Ok(_) => {
+            return Err(io::Error::new(
+                io::ErrorKind::AddrInUse,
+                "another process is already listening on it",
+            ));
+        }
         Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => std::fs::remove_file(path)?,
         Err(_) => {}
     }
     let listener = UnixListener::bind(path).map_err(|error| match error.kind() {
-        io::ErrorKind::NotFound => {
-            io::Error::new(error.kind(), "there is no such folder. Make it, or set another socket")
-        }
+        io::ErrorKind::NotFound => io::Error::new(
+            error.kind(),
+            "the directory does not exist. Create it, or set `socket` to another path",
+        ),
         _ => error,
     })?;
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o660))?;
@@ -139,10 +145,7 @@ fn accept(shared: &Arc<Shared>, doors: &[Door]) {
                 }
             };
             if let Err(error) = begun {
-                shared
-                    .operator
-                    .health()
-                    .report(Thread::Api, format!("a connection could not be served: {error}"));
+                shared.operator.health().report(Thread::Api, format!("cannot serve a connection: {error}"));
                 // Most likely there are no file descriptors left.
                 std::thread::sleep(Duration::from_millis(100));
             }

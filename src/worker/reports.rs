@@ -44,7 +44,7 @@ impl Fetcher {
             let (destination, part) = (self.destination.clone(), part.to_vec());
             let taken = dispatcher
                 .write(move |turn| turn.take_reports(&destination, &part))
-                .map_err(|error| refused(format!("reports cannot be stored: {error}")))?;
+                .map_err(|error| refused(format!("cannot store delivery reports: {error}")))?;
             taken.log(&self.destination);
         }
         let _ = kill::point("reports-before-confirm");
@@ -68,7 +68,7 @@ fn reserve(source: &dyn ReportSource) -> Result<Arc<Mutex<UnixDatagram>>, NoRepo
         .and_then(|address| UnixDatagram::bind_addr(&address))
         .map_err(|_| {
             refused(
-                "another agent on this machine fetches them. Stop it, or set reports = \"off\" here".into(),
+                "another agent on this machine is fetching this account's reports. Stop it, or set reports = \"off\" for this agent".into(),
             )
         })?;
     Ok(reserved.entry(name).or_insert(Arc::new(Mutex::new(socket))).clone())

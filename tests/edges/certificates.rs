@@ -22,8 +22,8 @@ fn the_environment_selects_the_store() {
     Authority::new("other", &world.path("other.pem"));
     world.write("empty.pem", "");
     for (variable, path, expected) in [
-        ("SSL_CERT_FILE", "certs/ca.pem", "TLS agreed"),
-        ("SSL_CERT_DIR", "certs", "TLS agreed"),
+        ("SSL_CERT_FILE", "certs/ca.pem", "with TLS"),
+        ("SSL_CERT_DIR", "certs", "with TLS"),
         ("SSL_CERT_FILE", "other.pem", "issuer is unknown"),
         ("SSL_CERT_FILE", "empty.pem", "no usable certificate"),
         ("SSL_CERT_FILE", "missing.pem", "missing.pem"),

@@ -132,7 +132,7 @@ fn f18_a_full_disk_stops_everything_until_there_is_room() {
         world.count("SENT") == 5 || agent.log().contains("until writes succeed")
     });
     let status = world.command(&["status"]).out;
-    assert!(status.contains("Nothing is sent") && status.contains("disk"), "{status}");
+    assert!(status.contains("Sending is suspended") && status.contains("disk"), "{status}");
     assert_eq!(world.vendor.ledger().totals().arrived, 5);
 
     outbox.execute("DELETE FROM outbox WHERE status = 'PENDING' AND recipient = '1'", []).ok();

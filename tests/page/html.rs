@@ -127,7 +127,7 @@ fn nothing_in_a_message_is_taken_for_html_and_its_number_is_shown_only_on_reques
     support::wait("both are taken over", || page.world.count("PENDING") == 2);
     assert_eq!(page.world.command(&["hold", "K", "N", "--note", HOSTILE]).code, 0);
     let browser = page.log_in(&[]);
-    for (lang, words) in [("en", "Needs you"), ("ko", "확인 필요")] {
+    for (lang, words) in [("en", "Needs attention"), ("ko", "확인 필요")] {
         for path in ["/", "/list?show=held", "/list?q=4321", "/message?id=K", "/message?id=N", "/cancel?id=K"]
         {
             let more = if path.contains('?') { '&' } else { '?' };
@@ -149,7 +149,7 @@ fn nothing_in_a_message_is_taken_for_html_and_its_number_is_shown_only_on_reques
     let both = || browser.get("/list?q=4321&lang=en").contains("2 customers");
     support::wait("the page tells them apart", both);
 
-    assert!(browser.get("/cancel?show=HELD&lang=en").contains("Never send 2 messages?"));
+    assert!(browser.get("/cancel?show=HELD&lang=en").contains("Cancel 2 messages?"));
     assert_eq!(browser.post("/cancel", "show=HELD").status, 400, "nobody was asked");
     assert_eq!(page.world.count("HELD"), 2);
 }
@@ -166,7 +166,7 @@ fn a_list_that_may_miss_something_says_so_and_nobody_waits_long_for_it() {
     let begun = std::time::Instant::now();
     for (path, said) in [
         ("/?lang=en", "Ready, except shop."),
-        ("/?lang=en", "Nothing else waits."),
+        ("/?lang=en", "No other messages are waiting."),
         ("/list?lang=en&q=010-1234-5678", "No message found here."),
         ("/list?lang=en&q=ORDER:7", "shop cannot be reached, so messages may be missing."),
         ("/list?lang=ko&q=5678", "shop에 연결할 수 없어"),
@@ -179,7 +179,7 @@ fn a_list_that_may_miss_something_says_so_and_nobody_waits_long_for_it() {
     page.world.insert_with("A", &[("recipient", "'010-1234-5678'")]);
     support::wait("it is sent", || page.world.count("SENT") == 1);
     let html = browser.get("/list?lang=en&q=5678");
-    assert!(html.contains("Yes, it went out.") && html.contains("messages may be missing"), "{html}");
+    assert!(html.contains("Yes, it was sent.") && html.contains("messages may be missing"), "{html}");
 }
 
 #[test]
@@ -190,11 +190,11 @@ fn the_first_line_says_that_an_outbox_in_a_file_cannot_be_used() {
         .and_then(|file| file.execute_batch("CREATE TABLE orders (id)"))
         .expect("made");
     assert_eq!(page.world.command(&["source", "add", "shop", shop.to_str().expect("text")]).code, 0);
-    assert!(page.world.command(&["status"]).out.starts_with("Ready. Nothing waits."));
+    assert!(page.world.command(&["status"]).out.starts_with("Ready. Nothing queued."));
     std::fs::remove_file(&shop).expect("removed");
     let status = page.world.command(&["status"]).out;
     assert!(
-        status.starts_with("Ready, but the outbox of shop cannot be used. Nothing else waits."),
+        status.starts_with("Ready, but the outbox of shop cannot be used. Nothing else queued."),
         "{status}"
     );
     assert!(page.log_in(&[]).get("/?lang=en").contains("Ready, except shop."));

@@ -70,7 +70,7 @@ fn a_machine_that_went_back_to_a_snapshot_sends_nothing_again() {
     wait("it knows", || is_copy(&worlds[0]));
     let status = worlds[0].command(&["status"]);
     assert!(
-        status.out.starts_with("Nothing is sent: ") && status.out.contains("onceward adopt"),
+        status.out.starts_with("Sending is suspended: ") && status.out.contains("onceward adopt"),
         "{}",
         status.text()
     );
@@ -90,7 +90,7 @@ fn a_machine_that_went_back_with_its_memory_stops_by_itself() {
     server.sql("UPDATE onceward.agent SET told = told + 100");
     wait("it knows", || is_copy(&worlds[0]));
     server.insert("later", 5);
-    wait("people are told", || worlds[0].command(&["status"]).out.starts_with("Nothing is sent: "));
+    wait("people are told", || worlds[0].command(&["status"]).out.starts_with("Sending is suspended: "));
     assert_eq!(worlds[0].vendor.ledger().totals().arrived, 5);
     agent.stop();
 }

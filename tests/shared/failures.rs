@@ -192,7 +192,7 @@ fn an_agent_that_never_comes_back_loses_its_messages_to_another_one() {
     wait("it knows", || worlds[0].count("PENDING") + worlds[0].count("ERROR") == 0);
     let id = server.sql("SELECT message_id FROM onceward.outbox WHERE status = 'ERROR' LIMIT 1");
     let elsewhere = worlds[0].command(&["show", &id]);
-    assert!(elsewhere.text().contains("has it, and knows more"), "{}", elsewhere.text());
+    assert!(elsewhere.text().contains("belongs to the agent"), "{}", elsewhere.text());
     let list = worlds[0].command(&["queue", "--json", "--key", "order:*"]).out;
     assert_eq!(list.matches("\"message_id\"").count(), 20, "each message once: {list}");
     assert!(!list.contains("CANCELLED"), "{list}");
@@ -418,7 +418,7 @@ fn an_agent_with_a_wrong_clock_leaves_the_messages_to_others() {
     let worlds = agents(2, server.port, "");
     worlds[0].set_clock_off(DAY_MS);
     let wrong = worlds[0].start();
-    wait("people are told", || worlds[0].command(&["status"]).out.contains("five minutes apart"));
+    wait("people are told", || worlds[0].command(&["status"]).out.contains("five minutes"));
     // It still has to compare its messages after a failover, or all would wait for it.
     server.sql("UPDATE onceward.server SET id = ''; UPDATE onceward.agent SET compared = NULL");
     wait("it has compared", || server.sql("SELECT id = onceward.server_id() FROM onceward.server") == "t");

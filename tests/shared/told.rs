@@ -69,9 +69,9 @@ fn each_server_knows_what_the_others_have_sent_and_what_waits() {
     server.sql("UPDATE onceward.outbox SET status = 'FAILED' WHERE dedup_key = 'order:2'");
     assert!(ledger().text().contains("the outbox of shop show different statuses"), "{}", ledger().text());
     let shown = worlds[1].command(&["show", "other:1"]).text();
-    assert!(shown.contains("The vendor accepted it at") && shown.contains("has it"), "{shown}");
+    assert!(shown.contains("The vendor accepted it at") && shown.contains("belongs to the agent"), "{shown}");
     let refused = worlds[1].command(&["cancel", "other:1"]);
-    assert!(refused.code == 1 && refused.text().contains("on its server"), "{}", refused.text());
+    assert!(refused.code == 1 && refused.text().contains("belongs to the agent"), "{}", refused.text());
     second.stop();
 }
 
@@ -113,12 +113,12 @@ fn status_counts_what_waits_in_a_shared_outbox_and_says_first_if_it_cannot_be_us
     let worlds = agents(1, server.port, "");
     let first_line = || worlds[0].command(&["status"]).out.lines().next().unwrap_or_default().to_owned();
     let agent = worlds[0].start();
-    wait("it is ready", || first_line() == "Ready. Nothing waits.");
+    wait("it is ready", || first_line() == "Ready. Nothing queued.");
     let paused = worlds[0].command(&["pause"]);
     assert!(paused.code == 0 && paused.text().contains("share shop go on until"), "{}", paused.text());
     server.insert("order", 3_000);
     let status = || worlds[0].command(&["status"]).out;
-    wait("they are counted", || status().contains("3000 wait, the oldest for"));
+    wait("they are counted", || status().contains("3000 queued"));
     let list = worlds[0].command(&["queue", "--kind", "K", "--json", "--limit", "1000"]).out;
     assert_eq!(list.matches("\"message_id\"").count(), 1_000, "people see what waits");
     // What no agent has yet, any server may send. So this one fetches it first.
@@ -140,9 +140,9 @@ fn status_counts_what_waits_in_a_shared_outbox_and_says_first_if_it_cannot_be_us
     assert!(done.code != 0 && done.text().contains("agent is not running"), "{}", done.text());
     let agent = worlds[0].start();
     assert_eq!(worlds[0].command(&["resume"]).code, 0);
-    wait("the rest is sent", || first_line() == "Ready. Nothing waits.");
+    wait("the rest is sent", || first_line() == "Ready. Nothing queued.");
     drop(server);
-    assert_eq!(first_line(), "Ready, but the outbox of shop cannot be used. Nothing else waits.");
+    assert_eq!(first_line(), "Ready, but the outbox of shop cannot be used. Nothing else queued.");
     let done = worlds[0].command(&["hold", "--all"]);
     assert!(done.code == 75 && done.text().contains("may still be sent"), "{}", done.text());
     agent.stop();

@@ -12,13 +12,13 @@ pub enum OnceError<E> {
     #[error("the effect failed: {0}")]
     Effect(E),
     /// This event id stands for other content. Delivering it again will not help: somebody must look at it.
-    #[error("the event id is known, with other content")]
+    #[error("the event ID was already used with different content")]
     OtherContent,
     /// The database is locked, full or broken. Have the event delivered again.
     #[error(transparent)]
     Database(#[from] rusqlite::Error),
     /// The result cannot be stored as JSON, or the stored one is of another type.
-    #[error("the result of the effect: {0}")]
+    #[error("cannot serialize or deserialize the effect's result: {0}")]
     Result(#[from] serde_json::Error),
 }
 

@@ -112,14 +112,14 @@ impl Fault {
             ("report", "twice") => self.report = ReportPlan::Twice,
             ("report", "fallback") => self.report = ReportPlan::Fallback,
             ("report", _) => self.report = ReportPlan::Result(number(value)?),
-            _ => return Err("there is no such fault"),
+            _ => return Err("unknown fault"),
         }
         Ok(())
     }
 
     fn act(&mut self, action: Action) -> Result<(), &'static str> {
         if self.action != Action::Usual {
-            return Err("a fault does one thing; write a second fault for this");
+            return Err("a fault can have only one action; add a second fault");
         }
         self.action = action;
         Ok(())
@@ -169,12 +169,12 @@ impl Fault {
 }
 
 fn number<T: FromStr>(value: &str) -> Result<T, &'static str> {
-    value.parse().map_err(|_| "a number is needed here")
+    value.parse().map_err(|_| "expected a number")
 }
 
 fn duration(value: &str) -> Result<Duration, &'static str> {
     let duration = value.parse::<jiff::SignedDuration>().ok().and_then(|duration| duration.try_into().ok());
-    duration.ok_or("a time such as 200ms, 2s or 1m is needed here")
+    duration.ok_or("expected a duration such as 200ms, 2s or 1m")
 }
 
 fn when(value: &str) -> Result<When, &'static str> {
@@ -182,7 +182,7 @@ fn when(value: &str) -> Result<When, &'static str> {
         "" | "read" => Ok(When::Read),
         "answer" => Ok(When::Answer),
         "idle" => Ok(When::Idle),
-        _ => Err("read, answer or idle is needed here"),
+        _ => Err("expected read, answer or idle"),
     }
 }
 

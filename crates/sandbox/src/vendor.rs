@@ -13,12 +13,12 @@ use crate::reports::Reports;
 use crate::{bizppurio, generic};
 
 const WELCOME: &str = "\
-This is the sandbox of onceward, a stand-in for a vendor. Nothing that you send here reaches anybody.
+This is the Onceward sandbox, a mock vendor. It delivers no real messages.
 
-  POST /v1/token, /v3/message ...   like BizPpurio
-  POST anywhere else                a message in any JSON; GET /messages/ID tells whether it was accepted
-  GET  /sandbox/arrivals            what arrived
-  PUT  /sandbox/faults              replaces the faults, one a line:  status=500,every=10
+  POST /v1/token, /v3/message ...   emulates the BizPpurio API
+  POST anywhere else                accepts any JSON as a message; GET /messages/ID returns whether it was accepted
+  GET  /sandbox/arrivals            lists the received messages
+  PUT  /sandbox/faults              replaces the faults, one per line:  status=500,every=10
 ";
 
 pub(crate) struct Vendor {
@@ -66,7 +66,7 @@ impl Vendor {
             ("GET", path) if let Some(id) = path.strip_prefix("/messages/") => {
                 generic::look_up(self.ledger.counts(id).accepted > 0)
             }
-            _ => Answer::text(404, "There is nothing here. GET / tells what there is.\n"),
+            _ => Answer::text(404, "Not found. GET / lists the endpoints.\n"),
         }
     }
 

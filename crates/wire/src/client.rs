@@ -21,6 +21,6 @@ pub fn post(
     let mut head = httparse::Response::new(&mut headers);
     match head.parse(&answer) {
         Ok(httparse::Status::Complete(length)) => Ok((head.code.unwrap_or(0), answer.split_off(length))),
-        _ => Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the answer is not whole")),
+        _ => Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the response is incomplete")),
     }
 }

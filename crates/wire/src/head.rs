@@ -80,11 +80,11 @@ impl Head {
             ..Self::default()
         };
         if head.header("transfer-encoding").is_some() {
-            return refuse(411, "A body needs a Content-Length here.");
+            return refuse(411, "A request body requires a Content-Length header.");
         }
         for once in ["content-length", "host"] {
             if head.headers.iter().filter(|(name, _)| name.eq_ignore_ascii_case(once)).count() > 1 {
-                return refuse(400, &format!("The header {once} came more than once."));
+                return refuse(400, &format!("The header {once} appears more than once."));
             }
         }
         if let Some(length) = head.header("content-length") {
@@ -95,7 +95,7 @@ impl Head {
             };
         }
         if head.body_bytes > BODY_BYTES_MAX {
-            return refuse(413, &format!("A body has at most {BODY_BYTES_MAX} bytes here."));
+            return refuse(413, &format!("The request body exceeds the limit of {BODY_BYTES_MAX} bytes."));
         }
         let connection = head.header("connection").unwrap_or_default().to_ascii_lowercase();
         let says = |word| connection.split(',').any(|part| part.trim() == word);

@@ -120,7 +120,7 @@ impl<S: Socket> Connection<S> {
                 return Ok(head);
             }
             if self.filled >= HEAD_BYTES_MAX {
-                return Err(NoRequest::Bad(Answer::text(431, "The request's head is too large.\n")));
+                return Err(NoRequest::Bad(Answer::text(431, "The request headers are too large.\n")));
             }
             self.read_more().map_err(|_| NoRequest::Gone)?;
         }

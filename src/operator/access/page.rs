@@ -35,8 +35,7 @@ impl Request for OpenPage {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Link, Refusal> {
         let address = operator.settings.listen.http.ok_or_else(|| {
-            let what = "the page has no address. Write http = \"127.0.0.1:7780\" under [listen] in the settings, and restart \
-                        the agent";
+            let what = "the web page is not enabled. Set http = \"127.0.0.1:7780\" under [listen] in the settings, and restart the agent";
             Refusal::unavailable(what)
         })?;
         let code = random::<16>();

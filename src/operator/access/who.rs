@@ -22,7 +22,7 @@ pub fn peer(stream: &UnixStream, own_word: Option<&str>) -> String {
     let word = own_word.map(|word| word.chars().filter(char::is_ascii_graphic).take(60).collect::<String>());
     match (socket_peercred(stream).map(|peer| peer.uid.as_raw()), word) {
         (Ok(uid), Some(word)) if uid == 0 || uid == rustix::process::geteuid().as_raw() => word,
-        (Ok(NOBODY), Some(word)) => format!("{word} (by their own word)"),
+        (Ok(NOBODY), Some(word)) => format!("{word} (self-reported)"),
         (Ok(uid), _) => name(uid),
         (Err(_), _) => "unknown".to_owned(),
     }

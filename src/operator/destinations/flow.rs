@@ -16,7 +16,7 @@ use crate::operator::{Operator, Refusal, Request};
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
 pub struct Pause {
-    /// Only this destination
+    /// Limit the command to this destination [default: all destinations]
     pub destination: Option<String>,
     /// Reason for the pause, shown by `status`
     #[arg(long, value_name = "TEXT")]
@@ -27,7 +27,7 @@ pub struct Pause {
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
 pub struct Resume {
-    /// Only this destination
+    /// Limit the command to this destination [default: all destinations]
     pub destination: Option<String>,
 }
 
@@ -78,7 +78,7 @@ impl Request for Resume {
         let by = By { who: who.to_owned(), did: "RESUME", note: None };
         let resumed = name.clone();
         let ended = operator.write(move |turn| turn.resume(&resumed, &by))?;
-        let begin = if ended { "The pause is over." } else { "Nothing was paused." };
+        let begin = if ended { "Resumed." } else { "Nothing was paused." };
         // Something else may still keep messages back: say so now, and not when somebody wonders.
         Ok(Obstacles::now(operator)?.tell(begin, &names(operator, &name)))
     }
@@ -110,7 +110,10 @@ impl Request for Probe {
                 return Ok(obstacles.tell("Tried.", &names));
             }
             if clock::mono() > end {
-                return Ok(obstacles.tell("No answer yet, or no message to try it with.", &names));
+                return Ok(obstacles.tell(
+                    "The vendor has not responded yet, or no message is queued to probe it with.",
+                    &names,
+                ));
             }
             std::thread::sleep(Duration::from_millis(50));
         }

@@ -11,7 +11,8 @@ use crate::reason::{self, ReasonCode};
 use crate::{clock, disk};
 
 /// What is said of the practice vendor.
-pub const PRACTICE: &str = "the practice vendor: nobody gets these messages. Remove the line `url` from the settings to use the real one";
+pub const PRACTICE: &str =
+    "the mock vendor, which delivers no real messages. Remove `url` from the settings to use the real vendor";
 
 /// How destinations are, at one moment.
 pub struct Obstacles<'a> {
@@ -38,11 +39,12 @@ impl<'a> Obstacles<'a> {
     /// What can stop all messages beside a pause, in a word; and why, if it does.
     pub fn causes(&self) -> [(&'static str, Option<String>); 4] {
         let Operator { dispatcher, settings, .. } = self.operator;
-        let copy = self.copy.as_ref().map(|why| format!("{why}. To continue with it, run `onceward adopt`"));
+        let copy =
+            self.copy.as_ref().map(|why| format!("{why}. To send from this data, run `onceward adopt`"));
         let trouble = dispatcher.as_ref().and_then(|dispatcher| dispatcher.trouble());
         let dir = &settings.agent.state_dir;
         let full =
-            disk::is_low(dir).then(|| format!("less than 64 MiB are free on the disk of {}", dir.display()));
+            disk::is_low(dir).then(|| format!("the disk of {} has less than 64 MiB free", dir.display()));
         [("adopt", copy), ("not_running", self.operator.not_running()), ("database", trouble), ("disk", full)]
     }
 
@@ -50,9 +52,9 @@ impl<'a> Obstacles<'a> {
     pub fn stops(&self) -> Vec<String> {
         let stopping = self.operator.is_stopping.load(Ordering::Relaxed);
         let stopping =
-            stopping.then(|| "The agent is stopping. It only waits for requests in progress.".to_owned());
+            stopping.then(|| "The agent is stopping, and is waiting for requests in flight.".to_owned());
         let causes = self.causes().into_iter().filter_map(|(_, why)| why);
-        let told = causes.map(|why| format!("Nothing is sent: {why}."));
+        let told = causes.map(|why| format!("Sending is suspended: {why}."));
         stopping.into_iter().chain(told).chain(self.pause("ALL")).collect()
     }
 
@@ -99,11 +101,11 @@ impl<'a> Obstacles<'a> {
         let text = match known.state.as_str() {
             "CLOSED" => Some(format!(
                 "{name} is closed: {why}.{}",
-                next("Next try", "It is tried with the next message")
+                next("Next retry", "The next message will probe it")
             )),
             "WAITING" => Some(format!(
-                "{name} asked us to slow down: {why}.{}",
-                next("Sending continues", "Sending continues soon")
+                "{name} is rate limiting requests: {why}.{}",
+                next("Sending resumes", "Sending resumes soon")
             )),
             _ => reason.as_ref().map(|why| format!("{name}: {why}.")),
         };
@@ -135,9 +137,9 @@ impl<'a> Obstacles<'a> {
             "ALL" => ("This server", "onceward resume".to_owned()),
             name => (name, format!("onceward resume {name}")),
         };
-        let mut text = format!("{what} has been paused since {since}{note}. `{command}` ends the pause.");
+        let mut text = format!("{what} has been paused since {since}{note}. To resume, run `{command}`.");
         if !shared.is_empty() {
-            text += &format!(" Other servers that share {shared} go on until they are paused, too.");
+            text += &format!(" Other servers that share {shared} keep sending until they are paused, too.");
         }
         Some(text)
     }

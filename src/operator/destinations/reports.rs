@@ -16,9 +16,10 @@ impl Operator {
             VendorSettings::Http(_) => false,
         });
         if !is_right {
-            return Err(Refusal::not_found("there is no such webhook"));
+            return Err(Refusal::not_found("unknown webhook"));
         }
-        let reports = read_body(body).ok_or_else(|| Refusal::new(Kind::BadData, "this is not JSON"))?;
+        let reports =
+            read_body(body).ok_or_else(|| Refusal::new(Kind::BadData, "the request body is not JSON"))?;
         let destination = DestinationName::new(destination);
         let name = destination.clone();
         self.write(move |turn| turn.take_reports(&name, &reports))?.log(&destination);

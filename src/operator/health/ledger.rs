@@ -54,10 +54,8 @@ impl Request for Ledger {
             findings.add("The vendor has accepted a message more than once.", &id);
         }
         for id in ledger::stuck(&reader)? {
-            findings.add(
-                "A message waits for an earlier one with the same ordering_key, which does not exist.",
-                &id,
-            );
+            findings
+                .add("A message is blocked by its ordering_key, but no earlier message has that key.", &id);
         }
         let mut late = 0;
         for SourceState { name, path, .. } in operator.sources(&reader)? {
@@ -73,7 +71,7 @@ impl Request for Ledger {
         }
         let total = words::count(messages.iter().map(|(_, count)| count).sum(), "message", "messages");
         let agree = findings.0.is_empty();
-        let end = if agree { "Inbox and outboxes agree." } else { "But something is wrong." };
+        let end = if agree { "Inbox and outboxes agree." } else { "Inconsistencies were found." };
         let mut text = format!("{total}, each in exactly one state. {end}");
         if late > 0 {
             text +=
@@ -95,7 +93,7 @@ fn compare(
         let page = match next(after) {
             Ok(page) => page,
             Err(error) => {
-                findings.add(&format!("Not everything could be compared with {outbox}: {error}."), name);
+                findings.add(&format!("The comparison with {outbox} is incomplete: {error}."), name);
                 return Ok(late);
             }
         };

@@ -108,28 +108,36 @@ impl Figures {
 
         let mut page = Self(Vec::new());
         let mut gauge = |name, help, series| page.0.push((MetricType::Gauge, name, help, series));
-        gauge("build_info", "The versions of Onceward and of SQLite in it.", vec![(versions, 1.0)]);
-        gauge("held", "1 if nothing is sent for this reason.", held.into());
+        gauge("build_info", "Versions of Onceward and its bundled SQLite.", vec![(versions, 1.0)]);
+        gauge("held", "1 if sending is suspended for this reason.", held.into());
         let threads = Thread::ALL.map(|thread| {
             let name = thread.name().to_owned();
             let is_ok = !overview.failing_threads.contains(&name);
             (vec![("thread", name)], flag(is_ok))
         });
         gauge("thread_ok", "0 if a thread of this kind failed within the last two minutes.", threads.into());
-        gauge("messages", "Messages that have not ended, or need a person.", unfinished);
-        gauge("messages_due", "Messages that could be sent now.", each(&|one| one.load.waiting.into()));
-        let help = "For how long the oldest of them has waited; 0 if there is none.";
+        gauge("messages", "Messages that are unfinished or need attention.", unfinished);
+        gauge("messages_due", "Queued messages that are due.", each(&|one| one.load.waiting.into()));
+        let help = "Time for which the oldest due message has been waiting; 0 if none is due.";
         gauge("oldest_due_age_seconds", help, each(&|one| age(one.load.oldest_ms)));
         let undelivered = each(&|one| one.load.undelivered.into());
-        gauge("messages_undelivered", "Messages of a week that did not reach the customer.", undelivered);
-        gauge("destination_open", "1 if messages can go there.", each(&|one| flag(one.sends())));
-        gauge("destination_paused", "1 if a person has stopped it.", each(&|one| flag(is_paused(&one.name))));
+        gauge("messages_undelivered", "Messages that were not delivered in the last 7 days.", undelivered);
+        gauge(
+            "destination_open",
+            "1 if the agent can send to this destination.",
+            each(&|one| flag(one.sends())),
+        );
+        gauge(
+            "destination_paused",
+            "1 if an operator has paused this destination.",
+            each(&|one| flag(is_paused(&one.name))),
+        );
         let ok = each(&|one| flag(!obstacles.lacks_reports(&one.name)));
         gauge("destination_reports_ok", "0 if the vendor's delivery reports cannot be fetched.", ok);
         let ok = source(&|one| Some(flag(one.state == "OK")));
         gauge("outbox_ok", "0 if the agent cannot use this outbox.", ok);
         let waiting = source(&|one| one.waiting.map(f64::from));
-        gauge("outbox_messages", "Messages that the agent has not taken over yet.", waiting);
+        gauge("outbox_messages", "Messages in this outbox that have not been ingested yet.", waiting);
         // What waits in PostgreSQL waits for any agent, and perhaps for a destination that is paused: nothing is wrong then.
         let is_file = |one: &&SourceStatus| !outbox::is_shared(&one.path);
         let oldest = source(&|one| Some(one).filter(is_file)?.waiting.map(|_| age(one.oldest_ms)));
@@ -137,20 +145,24 @@ impl Figures {
         let hooks = alert::hook_health(settings, &reader)?;
         let ok = hooks.iter().map(|hook| (vec![("hook", hook.name.into())], flag(hook.failure.is_none())));
         gauge("alert_hook_ok", "0 if alerts cannot be delivered to this hook.", ok.collect());
-        gauge("database_size_bytes", "Size of a database.", files(""));
-        gauge("wal_size_bytes", "Size of its write-ahead log.", files("-wal"));
+        gauge("database_size_bytes", "Size of the database file.", files(""));
+        gauge("wal_size_bytes", "Size of the database's write-ahead log.", files("-wal"));
         gauge(
             "disk_free_bytes",
-            "Free space where the databases are.",
+            "Free disk space in the state directory.",
             free.map(plain).into_iter().collect(),
         );
         // Only a running agent has watched the clock for long enough.
         let trusted = vec![plain(flag(operator.dispatcher.is_none() || clock::now().trusted))];
-        gauge("clock_trusted", "0 if the clock may be wrong: then messages that depend on it wait.", trusted);
+        gauge(
+            "clock_trusted",
+            "0 if the clock may be wrong, which delays messages that depend on the time.",
+            trusted,
+        );
 
         // The names of counters get `_total`.
         let mut counter = |name, help, series| page.0.push((MetricType::Counter, name, help, series));
-        counter("messages_enqueued", "Messages that the agent has taken over.", vec![plain(enqueued as f64)]);
+        counter("messages_enqueued", "Messages ingested from all outboxes.", vec![plain(enqueued as f64)]);
         let help = "Messages that ended in this status. A settled ERROR counts again, with its new status.";
         counter("messages_finished", help, finished);
         Ok(page)

@@ -18,10 +18,10 @@ use crate::policy::Policy;
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
 pub struct GetStatus {
-    /// Only this destination
+    /// Limit the command to this destination [default: all destinations]
     #[arg(value_name = "DESTINATION")]
     pub destination: Option<String>,
-    /// Count waiting messages by age
+    /// Count queued messages by age
     #[arg(long)]
     pub by_age: bool,
 }
@@ -180,21 +180,21 @@ fn tell(
     };
     let plus = if overview.more { "+" } else { "" };
     let mut counts = match (total.waiting, total.oldest_ms.map(|ms| words::span(now_ms.saturating_sub(ms)))) {
-        (0, _) if sources.iter().any(|source| source.waiting.is_none()) => "Nothing else waits.".into(),
-        (0, _) => "Nothing waits.".into(),
-        (1, Some(age)) => format!("1 waits, for {age}."),
-        (many, Some(age)) => format!("{many}{plus} wait, the oldest for {age}."),
-        (many, None) => format!("{many} wait."),
+        (0, _) if sources.iter().any(|source| source.waiting.is_none()) => "Nothing else queued.".into(),
+        (0, _) => "Nothing queued.".into(),
+        (1, Some(age)) => format!("1 queued (for {age})."),
+        (many, Some(age)) => format!("{many}{plus} queued (oldest {age})."),
+        (many, None) => format!("{many} queued."),
     };
     if let Some(next_ms) = total.next_ms {
         let (later, are) = (total.later, if total.later == 1 { "is" } else { "are" });
-        counts += &format!(" {later}{plus} {are} due later, the first at {}.", obstacles.time(next_ms));
+        counts += &format!(" {later}{plus} {are} scheduled, the first at {}.", obstacles.time(next_ms));
     }
     if total.needs_you > 0 {
-        counts += &format!(" {}.", words::count(total.needs_you, "needs you", "need you"));
+        counts += &format!(" {}.", words::count(total.needs_you, "needs attention", "need attention"));
     }
     if total.undelivered > 0 {
-        counts += &format!(" {} did not arrive in the last 7 days.", total.undelivered);
+        counts += &format!(" {} undelivered in the last 7 days.", total.undelivered);
     }
     // A reason is long enough for a line of its own.
     if overview.sends {
@@ -208,7 +208,7 @@ fn tell(
     for source in sources {
         let outbox = words::outbox(&source.name);
         match &source.reason {
-            Some(why) if source.state == "OK" => remarks.push(format!("About {outbox}: {why}.")),
+            Some(why) if source.state == "OK" => remarks.push(format!("Warning for {outbox}: {why}.")),
             Some(why) => remarks.push(format!("The agent cannot use {outbox}: {why}.")),
             None => {}
         }
@@ -218,8 +218,8 @@ fn tell(
     if overview.waiting_for_clock > 0 {
         let wait = words::count(
             overview.waiting_for_clock,
-            "message depends on it and waits",
-            "messages depend on it and wait",
+            "time-dependent message is delayed",
+            "time-dependent messages are delayed",
         );
         remarks.push(format!("The clock may be wrong: {wait}."));
     }

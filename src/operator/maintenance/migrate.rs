@@ -73,7 +73,7 @@ impl Request for MigrationScript {
         let [target] = &targets[..] else {
             return Err(Refusal::new(
                 Kind::Usage,
-                format!("a script is for one database. Name one source: {}", names(&targets)),
+                format!("a script applies to one database. Name one source: {}", names(&targets)),
             ));
         };
         let script = match &target.location {
@@ -105,7 +105,7 @@ impl Migrate {
         if let Some(name) = &self.source {
             if targets.iter().all(|target| target.name != *name) {
                 return Err(Refusal::not_found(format!(
-                    "there is no source {name:?}, only {}",
+                    "unknown source {name:?}. Available sources: {}",
                     names(&targets)
                 )));
             }

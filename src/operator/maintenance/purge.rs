@@ -36,7 +36,7 @@ impl Request for Purge {
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Purged, Refusal> {
         if !clock::now().trusted {
-            let text = "the clock may be wrong: it is not synchronised. Try again when it has been steady for ten minutes";
+            let text = "the clock is not synchronised and may be wrong. Try again when it has been stable for ten minutes";
             return Err(Refusal::try_again(text));
         }
         let mut purged = Purged::default();

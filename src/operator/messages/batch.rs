@@ -127,7 +127,7 @@ impl Changes<'_> {
                     stopped += 1;
                     RETRIES_STOPPED
                 } else {
-                    "its state has just changed. Look at it, then try again"
+                    "its state has just changed. Check it with `onceward show`, then try again"
                 };
                 late.push((one.message_id.clone(), why));
             }

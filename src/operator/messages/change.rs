@@ -78,7 +78,7 @@ impl Request for Change {
                 if in_outboxes > 0 {
                     let more = words::count(in_outboxes, "message was", "messages were");
                     changed.text = format!(
-                        " At least {more} still in an outbox, and left alone: run this again in a moment, or delete the rows there."
+                        " At least {more} still in an outbox and unchanged. Run this again in a moment, or delete the rows from the outbox."
                     );
                 }
                 #[cfg(feature = "postgres")]
@@ -113,7 +113,10 @@ impl Request for Change {
                 changed
             }
             _ => {
-                return Err(Refusal::new(Kind::Usage, "give ids or keys, or a filter, but not both"));
+                return Err(Refusal::new(
+                    Kind::Usage,
+                    "specify either message IDs or keys, or a filter, but not both",
+                ));
             }
         };
         match (self.action, self.dry_run) {
@@ -130,7 +133,7 @@ impl Request for Change {
         }
         if self.dry_run && changed.may_repeat > 0 {
             changed.text += &format!(
-                " {} been sent already: then the customer gets it twice.",
+                " {} been sent already, so customers may receive duplicates.",
                 words::count(changed.may_repeat, "of them may have", "of them may have")
             );
         }
@@ -190,7 +193,7 @@ impl Change {
 /// that is a new one.
 pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
     if record.wiped {
-        return Err("its text has been deleted because of its age. Cancel it".into());
+        return Err("its text was deleted after the retention period. Cancel it".into());
     }
     if let Some(problem) = record.reason.as_deref().and_then(damage::invalid_column) {
         return Err(format!("its {problem}. Cancel it and insert a corrected one under a new key"));
@@ -215,7 +218,7 @@ pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, St
                 }
                 _ => reason.detail.to_owned(),
             };
-            Err(format!("{why}. Cancel it and insert a corrected one under a new key"))
+            Err(format!("{why}. Cancel it and insert a corrected message with a new key"))
         }
     }
 }
@@ -243,18 +246,16 @@ impl Action {
 /// Why an action does not fit a state, and what does.
 fn unfitting(action: Action, status: Status) -> String {
     match status {
-        Status::Pending => {
-            "it is not on hold, it is waiting for its turn. Use `--now` to send it as soon as possible"
-        }
-        Status::Sending => "it is being sent right now",
+        Status::Pending => "it is already queued. Use `--now` to send it as soon as possible",
+        Status::Sending => "its request is in flight",
         Status::Sent => "the vendor has already accepted it",
         Status::Error => "it may have been sent already. Ask the vendor, then use `onceward settle`",
-        Status::Failed => "the vendor has refused it. Insert a corrected one under a new dedup_key",
+        Status::Failed => "the vendor has rejected it. Insert a corrected message with a new dedup_key",
         Status::Held => "it is already on hold",
         Status::Parked => "it is already PARKED. Use `onceward release` or `onceward cancel`",
         Status::Cancelled if action == Action::Cancel => "it is already cancelled",
         Status::Skipped | Status::Expired | Status::Cancelled => {
-            "it ended without being sent. To send it after all, insert it again under a new dedup_key"
+            "it ended without being sent. To send it, insert it again with a new dedup_key"
         }
     }
     .into()

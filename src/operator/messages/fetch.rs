@@ -41,7 +41,7 @@ impl Operator {
         }
         if elsewhere > 0 {
             let more = words::count(elsewhere, "more is", "more are");
-            changed.text += &format!(" {more} on other servers: run this there, too.");
+            changed.text += &format!(" {more} on other servers. Run this command on those servers, too.");
         }
         fetched
     }
@@ -73,9 +73,8 @@ impl Operator {
         });
         let is_twice = |name: &&String| found.iter().filter(|one| one == name).count() > 1;
         if let Some(name) = unknown.iter().find(is_twice) {
-            let text = format!(
-                "the key {name:?} is in several outboxes. Name one as the source, or use the message id"
-            );
+            let text =
+                format!("the key {name:?} is in several outboxes. Specify the source, or use the message ID");
             return Err(Refusal::new(Kind::Conflict, text));
         }
         if dry_run {
@@ -98,7 +97,7 @@ impl Operator {
         for shared in self.shared_named(source) {
             if let Err(refusal) = self.fetch_from(shared, dry_run, find, &mut fetched) {
                 let outbox = words::outbox(&shared.name);
-                changed.text += &format!(" What waits in {outbox} may still be sent: {}.", refusal.text);
+                changed.text += &format!(" Messages queued in {outbox} may still be sent: {}.", refusal.text);
                 changed.in_outboxes += 1; // at least
             }
         }
@@ -134,7 +133,8 @@ impl Operator {
                 return Ok(());
             }
             if !self.settings.with_secrets {
-                let text = "this server's agent is not running. Start it, or do this on another server";
+                let text =
+                    "this server's agent is not running. Start it, or run this command on another server";
                 return Err(Refusal::unavailable(text));
             }
             let asked = ids.len();
@@ -142,7 +142,7 @@ impl Operator {
             let missed = (asked - ids.len()) as u32;
             if ids.is_empty() {
                 if waits_too_long(last) {
-                    let text = "a program is just changing it, or `onceward status` says why this agent takes nothing from there";
+                    let text = "an application has locked the row, or this agent is not ingesting from that outbox. See `onceward status`";
                     return Err(Refusal::try_again(text));
                 }
                 continue; // it may have just started
@@ -150,8 +150,7 @@ impl Operator {
             for id in ids {
                 while !is_here(&id)? {
                     if waits_too_long(last) {
-                        let text =
-                            "the agent does not take it over now. What it had asked for already will be HELD";
+                        let text = "the agent cannot ingest it now. Messages that it has already claimed will be HELD";
                         return Err(Refusal::try_again(text));
                     }
                 }
@@ -161,7 +160,7 @@ impl Operator {
             if missed > 0 {
                 let text = words::count(missed, "message was", "messages were");
                 return Err(Refusal::try_again(format!(
-                    "{text} just being changed by a program, or taken by another agent. Run this again"
+                    "{text} locked by an application or claimed by another agent. Run this command again"
                 )));
             }
             if is_last {

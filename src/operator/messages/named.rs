@@ -12,7 +12,7 @@ use crate::outbox::postgres::people::SharedRow;
 use crate::outbox::sqlite::waiting;
 
 /// What is said of a copied inbox that does not have a message.
-pub const MAY_MISS: &str = "Messages that are newer than this copy are not in it";
+pub const MAY_MISS: &str = "Messages created after this copy was made are missing from it";
 
 /// Where a message was found.
 pub enum Found {
@@ -32,7 +32,7 @@ impl Operator {
             if records.len() > 1 {
                 let sources: Vec<&str> = records.iter().map(|record| record.source.as_str()).collect();
                 let text = format!(
-                    "the key {name:?} is in several outboxes: {}. Name one as the source, or use the message id",
+                    "the key {name:?} is in several outboxes: {}. Specify the source, or use the message ID",
                     sources.join(", ")
                 );
                 return Err(Refusal::new(Kind::Conflict, text));
@@ -43,7 +43,7 @@ impl Operator {
             return Ok(Found::Taken(record));
         }
         let _ = kill::point("find-between-looks");
-        let mut text = format!("no message has the id or key {name:?}");
+        let mut text = format!("no message has the ID or key {name:?}");
         for one in self.sources(reader)? {
             if source.is_some_and(|wanted| wanted != one.name) {
                 continue;
@@ -51,9 +51,7 @@ impl Operator {
             match waiting::named(one.path.as_ref(), name) {
                 Ok(Some(row)) => return Ok(Found::InOutbox(row.message, one.name, one.reason)),
                 Ok(None) => {}
-                Err(error) => {
-                    text += &format!(". In {} it cannot be looked for: {error}", words::outbox(&one.name))
-                }
+                Err(error) => text += &format!(". Cannot search {}: {error}", words::outbox(&one.name)),
             }
         }
         #[cfg(feature = "postgres")]
@@ -71,9 +69,7 @@ impl Operator {
                     });
                 }
                 Ok(None) => {}
-                Err(why) => {
-                    text += &format!(". In {} it cannot be looked for: {why}", words::outbox(&shared.name))
-                }
+                Err(why) => text += &format!(". Cannot search {}: {why}", words::outbox(&shared.name)),
             }
         }
         // The agent may have taken it over between the two looks.
@@ -98,8 +94,8 @@ impl Operator {
                 Some(other) if record.message.message_id.as_str() != name => {
                     let (first, status) = (&record.message.message_id, record.status);
                     let text = format!(
-                        "two messages came under this key: {first}, which is {status}, and {other} with other content, which is HELD. \
-                         Use the id of the one you mean"
+                        "two messages have this key: {first}, which is {status}, and {other} with different content, which \
+                         is HELD. Specify a message ID"
                     );
                     Err(Refusal::new(Kind::Conflict, text))
                 }
@@ -109,15 +105,17 @@ impl Operator {
                 let why = why.map(|why| format!(" ({why})")).unwrap_or_default();
                 let outbox = words::outbox(&source);
                 let then = if self.settings.sources.iter().any(|shared| shared.name == source) {
-                    "Any server may send it. `onceward hold` or `cancel` fetches it from there"
+                    "Any server may send it. `onceward hold` or `cancel` moves it to this agent"
                 } else {
-                    "Try again when the agent has taken it over"
+                    "Try again when the agent has ingested it"
                 };
-                Err(Refusal::try_again(format!("it still waits in {outbox}{why}. {then}")))
+                Err(Refusal::try_again(format!("it is still queued in {outbox}{why}. {then}")))
             }
             Found::Elsewhere(record, agent) => {
-                let text =
-                    format!("it is {}, and the agent {agent} has it: do this on its server", record.status);
+                let text = format!(
+                    "it is {} and belongs to the agent {agent}. Run this command on that agent's server",
+                    record.status
+                );
                 Err(Refusal::new(Kind::Conflict, text))
             }
         }

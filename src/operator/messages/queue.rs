@@ -147,7 +147,7 @@ impl Request for Queue {
             page.remarks.push(nothing_matches(&self.filter, &[]));
             if !operator.settings.sources.is_empty() && self.filter.to.is_none() && self.filter.key.is_none()
             {
-                let text = "What other servers have sent is found by customer or event: --to or --key.";
+                let text = "To include messages that other servers have sent, search with --to or --key.";
                 page.remarks.push(text.into());
             }
             page.remarks.extend(inbox::needs_adopt(&snapshot)?.map(|why| format!("{}. {MAY_MISS}.", why)));
@@ -172,13 +172,13 @@ impl Queue {
         match waiting::list(source.path.as_ref(), &self.filter, limit) {
             Ok(rows) => {
                 if rows.len() == limit as usize {
-                    page.remarks.push(format!("More messages wait in {outbox}."));
+                    page.remarks.push(format!("More messages are queued in {outbox}."));
                 }
                 page.messages.extend(rows.iter().map(|row| Summary::in_outbox(&row.message, &source.name)));
                 recipients.extend(rows.iter().map(|row| number::canonical(&row.message.recipient)));
             }
             Err(error) => {
-                page.remarks.push(format!("What waits in {outbox} cannot be shown: {error}."));
+                page.remarks.push(format!("Cannot list the messages queued in {outbox}: {error}."));
                 page.unread.push(source.name.clone());
             }
         }
@@ -201,7 +201,7 @@ impl Queue {
             });
             let rows = found.unwrap_or_else(|why| {
                 page.remarks.push(format!(
-                    "What waits in {outbox}, and what other servers have sent from there, cannot be shown: {why}."
+                    "Cannot list the messages in {outbox}, including those that other servers have sent: {why}."
                 ));
                 page.unread.push(shared.name.clone());
                 Vec::new()
@@ -263,7 +263,7 @@ impl Summary {
 /// Says that nothing matches, and what narrowed the search.
 pub fn nothing_matches(filter: &Filter, fitting: &[Status]) -> String {
     if fitting.is_empty() && *filter == (Filter { trouble: true, ..Filter::default() }) {
-        return "Nothing needs you.".into();
+        return "Nothing needs attention.".into();
     }
     let mut narrowed = Vec::new();
     let given = [
@@ -283,10 +283,10 @@ pub fn nothing_matches(filter: &Filter, fitting: &[Status]) -> String {
         (narrowed, _) => format!("No message matches {}.", narrowed.join(" and ")),
     };
     if !fitting.is_empty() {
-        text.push_str(&format!(" This command is for messages that are {}.", words::any_of(fitting)));
+        text.push_str(&format!(" This command applies to messages that are {}.", words::any_of(fitting)));
     }
     if filter.to.as_ref().is_some_and(|to| to.chars().count() != 4 && number::check(to).is_err()) {
-        text.push_str(" Give the whole number or its last four digits.");
+        text.push_str(" Enter the full number or its last four digits.");
     }
     text
 }

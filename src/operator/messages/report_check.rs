@@ -70,6 +70,6 @@ impl<'a> ReportCheck<'a> {
                 return Ok(());
             }
         }
-        Err(Refusal::try_again("too many are waiting"))
+        Err(Refusal::try_again("too many reports are pending"))
     }
 }

@@ -45,8 +45,8 @@ impl Request for Settle {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
         if self.fate == Fate::NotSent && self.note.as_ref().is_none_or(|note| note.trim().is_empty()) {
-            let text = "say how you know that the vendor never got it, with --note TEXT. It is sent again, and if you are wrong, the \
-                        customer gets it twice";
+            let text = "use --note TEXT to record how you know that the vendor never received the message. It will be sent again, so \
+             a mistake causes a duplicate";
             return Err(Refusal::new(Kind::Usage, text));
         }
         let reports = ReportCheck::new(operator);

@@ -18,7 +18,7 @@ use crate::vendor::fitness;
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
 #[serde(deny_unknown_fields)]
 pub struct Show {
-    /// Message id or key
+    /// Message ID or deduplication key
     pub message: String,
     /// Source to use if the key exists in several outboxes
     #[serde(default)]
@@ -95,15 +95,14 @@ impl Request for Show {
                 let telling = Telling { operator, obstacles: &obstacles, reader: &reader, record: &record };
                 let (happened, mut next) = telling.sentences()?;
                 if let Some(other) = inbox::other_content(&reader, &record)? {
-                    next += &format!(
-                        " Another message came under the same key and is HELD: `onceward show {other}`."
-                    );
+                    next +=
+                        &format!(" Another message has the same key and is HELD: `onceward show {other}`.");
                 }
                 let destination = message.destination.as_str();
                 if matches!(record.status, Status::Pending | Status::Sent)
                     && obstacles.is_practice(destination)
                 {
-                    next += &format!(" {destination} is the practice vendor: nobody gets the message.");
+                    next += &format!(" {destination} is the mock vendor, which delivers no real messages.");
                 }
                 Story {
                     happened,
@@ -130,13 +129,13 @@ impl Request for Show {
                 happened: format!("It was inserted at {}.", obstacles.time(message.created_at_ms)),
                 next: match (trouble, obstacles.stopped()) {
                     (Some(why), _) => {
-                        format!("The agent cannot take it over from {}: {why}.", words::outbox(&source))
+                        format!("The agent cannot ingest it from {}: {why}.", words::outbox(&source))
                     }
-                    (None, Some(why)) => format!("The agent has not taken it over yet. {why}"),
+                    (None, Some(why)) => format!("The agent has not ingested it yet. {why}"),
                     (None, None) if message.not_before_ms > clock::wall_ms() => {
                         format!("It is due at {}.", obstacles.time(message.not_before_ms))
                     }
-                    (None, None) => "The agent is about to take it over.".into(),
+                    (None, None) => "The agent is about to ingest it.".into(),
                 },
                 you_can: match operator.settings.sources.iter().any(|shared| shared.name == source) {
                     true => Choice::to_stop(&message.message_id),
@@ -150,13 +149,15 @@ impl Request for Show {
                 let happened = match record.status {
                     Status::Pending => {
                         let at = obstacles.time(record.taken_at_ms);
-                        format!("An agent took it over at {at}, and it has not ended yet.")
+                        format!("An agent ingested it at {at}, and it has no final status yet.")
                     }
                     _ => telling.sentences()?.0,
                 };
                 Story {
                     happened,
-                    next: format!("The agent {agent} has it, and knows more: ask on its server."),
+                    next: format!(
+                        "It belongs to the agent {agent}. For details, run this command on that agent's server."
+                    ),
                     details: Details {
                         taken_at_ms: Some(record.taken_at_ms),
                         wiped: record.wiped,

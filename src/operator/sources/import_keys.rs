@@ -17,7 +17,7 @@ pub(crate) struct ImportKeys {
     /// The PostgreSQL source that the application uses from now on
     #[arg(value_name = "NAME")]
     source: String,
-    /// The source that it used before; `outbox` for outbox.db
+    /// The source that the application used before; `outbox` for outbox.db
     #[arg(long, value_name = "OLD")]
     from: String,
 }
@@ -40,7 +40,7 @@ impl Request for ImportKeys {
         let old = status::files(operator, &reader)?.into_iter().find(|old| old.name == *from);
         if old.as_ref().is_some_and(|old| old.waiting != Some(0)) {
             return Err(Refusal::try_again(format!(
-                "the agent has not read all messages of {from} yet. Stop the application, check `onceward source list`, and try again"
+                "the agent has not ingested all messages of {from} yet. Stop the application, check `onceward source list`, and try again"
             )));
         }
         let (mut counts, mut last) = (ImportCounts::default(), None);

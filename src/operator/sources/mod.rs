@@ -57,7 +57,7 @@ impl Request for AddSource {
         for other in inbox::sources(&reader)? {
             if (other.name == *name) != (other.path == path) {
                 let text = format!(
-                    "the source {0} is {1}. If that has changed, `onceward source remove {0}` first",
+                    "the source {0} is already registered as {1}. To change its path, run `onceward source remove {0}` first",
                     other.name, other.path
                 );
                 return Err(Refusal::new(Kind::Conflict, text));
@@ -73,11 +73,11 @@ impl Request for AddSource {
             turn.audit(&by, &name, None, Some(&file))
         })?;
         Ok(if owner == agent {
-            format!("Programs can now insert messages into the table outbox in {path}.")
+            format!("Applications can now insert messages into the outbox table in {path}.")
         } else {
             format!(
-                "{path} belongs to another agent ({owner}). `onceward adopt` takes it over, and puts unfinished messages on \
-                 hold then."
+                "{path} belongs to another agent ({owner}). Run `onceward adopt` to transfer it to this agent and put its \
+                 unfinished messages on hold."
             )
         })
     }
@@ -96,12 +96,12 @@ impl AddSource {
         if state_dir.canonicalize().is_ok_and(|own| path.starts_with(own)) {
             return Err(Refusal::new(
                 Kind::Usage,
-                format!("{shown} is the agent's own, and needs no `source add`"),
+                format!("{shown} is the agent's own database and does not need `source add`"),
             ));
         }
         path.into_os_string()
             .into_string()
-            .map_err(|_| Refusal::new(Kind::Usage, format!("{shown}: the path has to be UTF-8")))
+            .map_err(|_| Refusal::new(Kind::Usage, format!("{shown}: the path must be valid UTF-8")))
     }
 }
 
@@ -109,8 +109,8 @@ impl AddSource {
 fn with_advice(error: DbError) -> Refusal {
     let advice = match &error {
         DbError::NotPermitted(path) => format!(
-            ". The agent's user has to be able to write the file and its folder. Under systemd run `systemctl edit onceward`, \
-             too, and add there: [Service] ReadWritePaths={}",
+            ". The agent's user needs write access to the file and its directory. Under systemd, also run `systemctl edit \
+             onceward` and add: [Service] ReadWritePaths={}",
             path.parent().unwrap_or(path).display()
         ),
         _ => String::new(),
@@ -122,7 +122,7 @@ fn with_advice(error: DbError) -> Refusal {
 fn check_name(name: &str) -> Result<(), Refusal> {
     if !SourceSettings::can_be_called(name) {
         let text = format!(
-            "{name:?} cannot be a source's name: it has up to 40 letters, digits, - and _, and is not {OWN:?}"
+            "invalid source name {name:?}: use up to 40 letters, digits, - and _. The name {OWN:?} is reserved"
         );
         return Err(Refusal::new(Kind::Usage, text));
     }
@@ -138,14 +138,12 @@ impl Request for RemoveSource {
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let name = self.name.clone();
         if name == OWN {
-            return Err(Refusal::new(
-                Kind::Usage,
-                "outbox.db is the agent's own outbox, and cannot be removed",
-            ));
+            return Err(Refusal::new(Kind::Usage, "outbox.db is the built-in outbox and cannot be removed"));
         }
         let is_it = |source: &inbox::SourceState| source.name == name && outbox::is_shared(&source.path);
         if inbox::sources(&*operator.read()?)?.iter().any(is_it) {
-            let text = "it is in PostgreSQL. Remove its [[source]] from the settings, and restart the agent";
+            let text =
+                "this is a PostgreSQL source. Remove its [[source]] from the settings, and restart the agent";
             return Err(Refusal::new(Kind::Usage, text));
         }
         let by = By { who: who.to_owned(), did: "REMOVE_SOURCE", note: None };
@@ -158,12 +156,12 @@ impl Request for RemoveSource {
         })?;
         if !removed {
             return Err(Refusal::not_found(format!(
-                "there is no source {:?}. See `onceward source list`",
+                "unknown source {:?}. See `onceward source list`",
                 self.name
             )));
         }
         Ok(format!(
-            "Nothing more is sent from {}, except what the agent has already taken over. Its file stays as it is.",
+            "Removed the source {}. Messages that were already ingested will still be sent. Its file is unchanged.",
             self.name
         ))
     }

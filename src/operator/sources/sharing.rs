@@ -49,14 +49,19 @@ impl Request for Reassign {
             [one] => one,
             [] => {
                 return Err(Refusal::not_found(format!(
-                    "no agent {:?}. See `onceward source list`",
+                    "unknown agent {:?}. See `onceward source list`",
                     self.from
                 )));
             }
-            _ => return Err(Refusal::new(Kind::Usage, "several agents are on that host: give the whole id")),
+            _ => {
+                return Err(Refusal::new(
+                    Kind::Usage,
+                    "several agents run on that host. Specify the full agent ID",
+                ));
+            }
         };
         if agent.is_this {
-            return Err(Refusal::new(Kind::Usage, "that is this agent itself"));
+            return Err(Refusal::new(Kind::Usage, "cannot reassign from this agent to itself"));
         }
         let settings = &operator.settings;
         let longest = settings.destinations.iter().map(|one| one.timeout).max().unwrap_or_default();
@@ -70,7 +75,7 @@ impl Request for Reassign {
                 return Err(Refusal::new(
                     Kind::TryAgain,
                     format!(
-                        "{from} was seen {seen} ago, and may still be sending. Stop it, and try again {silent_s} s after that"
+                        "{from} was last seen {seen} ago, and may still be sending. Stop it, and try again {silent_s} s later"
                     ),
                 ));
             }
@@ -79,18 +84,18 @@ impl Request for Reassign {
             (By { who: who.to_owned(), did: "REASSIGN", note: Some(from.clone()) }, self.source.clone());
         operator.write(move |turn| turn.audit(&by, &target, None, None))?;
         let free = words::count(free, "message was", "messages were");
-        let mut text = format!("{free} certainly not sent, and others can send them now.");
+        let mut text = format!("{free} definitely not sent, and can now be claimed by other agents.");
         if doubtful > 0 {
             text += &format!(
-                " {} ERROR here, even if on hold there: nobody knows what that agent did last. Ask the vendor, then use `onceward \
-                 settle`.",
+                " {} ERROR on this agent, even if previously on hold, because the other agent's last actions are unknown. \
+                 Ask the vendor, then use `onceward settle`.",
                 words::count(doubtful, "may have been sent, and becomes", "may have been sent, and become")
             );
         }
         if held > 0 {
             text += &format!(
-                " The database has failed over since that agent was seen, so all that waits there ({held}) may have been sent, too: it \
-                 is HELD here. See `onceward queue --state held`, then `release` or `cancel`."
+                " The database has failed over since that agent was last seen, so all queued messages ({held}) may have \
+                 been sent, too. They are HELD on this agent. See `onceward queue --state held`, then `release` or `cancel`."
             );
         }
         Ok(text)

@@ -94,7 +94,7 @@ pub(in crate::operator) fn sources(
     for source in listed.into_iter().filter(|source| outbox::is_shared(&source.path)) {
         let waiting =
             Err(ReasonCode::SourceRemoved
-                .with(source.reason.as_deref().unwrap_or("the settings do not have it")));
+                .with(source.reason.as_deref().unwrap_or("it is not in the settings")));
         #[cfg(feature = "postgres")]
         let waiting = match operator.settings.sources.iter().find(|shared| shared.name == source.name) {
             Some(shared) => operator

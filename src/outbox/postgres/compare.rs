@@ -159,7 +159,7 @@ impl Comparing<'_> {
             .await?;
         if self.last {
             // It was given away here, and the server has forgotten that. A person looks at it.
-            let reason = ReasonCode::Reassigned.with("its agent does not know it any more");
+            let reason = ReasonCode::Reassigned.with("the agent that owned it has no record of it");
             client
                 .execute_typed(
                     "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = $3

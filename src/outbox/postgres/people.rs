@@ -275,8 +275,8 @@ impl Server {
                 client.batch_execute("ROLLBACK").await?;
                 return Ok(Reassigned::TooEarly(seen_s, silent_s));
             }
-            let reason = ReasonCode::Reassigned.with(format_args!("it may have been sent by the agent {from}, which was seen last at {last_seen}"));
-            let forgotten = ReasonCode::MayBeSent.with(format_args!("it may have been sent by the agent {from}, which has not come back since the database has failed over"));
+            let reason = ReasonCode::Reassigned.with(format_args!("it may have been sent by the agent {from}, which was last seen at {last_seen}"));
+            let forgotten = ReasonCode::MayBeSent.with(format_args!("it may have been sent by the agent {from}, which has not been seen since the database failed over"));
             // The server has forgotten commits, and nobody is left who knows what this agent has sent: so that may be anything.
             let held = client
                 .execute_typed(
@@ -326,9 +326,9 @@ impl Server {
                 .await?;
             client.batch_execute("COMMIT").await?;
             let warnings = [
-                ("is_unsynced", "fsync is off: a power cut can damage the database, and messages could go out twice"),
-                ("is_asynchronous", "its standbys are asynchronous (synchronous_standby_names is empty): a failover forgets the last commits. The agents \
-                 put back what they know, but events that were just inserted may be lost"),
+                ("is_unsynced", "fsync is off: a power failure can corrupt the database and cause duplicate messages"),
+                ("is_asynchronous", "replication is asynchronous (synchronous_standby_names is empty), so a failover can lose recent commits. \
+                 Agents restore the messages that they have ingested, but newly inserted ones may be lost"),
             ];
             Ok(warnings.into_iter().filter(|(column, _)| row.get(*column)).map(|(_, text)| text).collect())
         })

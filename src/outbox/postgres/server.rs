@@ -115,7 +115,7 @@ impl Server {
                 Ok(done)
             }
             Ok(Err(what)) => Err(self.error(what)),
-            Err(_) => Err(self.error(format!("does not answer within {} s", patience.as_secs()))),
+            Err(_) => Err(self.error(format!("did not respond within {} s", patience.as_secs()))),
         }
     }
 
@@ -171,11 +171,12 @@ fn in_words(error: &tokio_postgres::Error) -> String {
     if let Some(said) = error.as_db_error() {
         return match *said.code() {
             SqlState::INVALID_SCHEMA_NAME | SqlState::UNDEFINED_TABLE | SqlState::UNDEFINED_FUNCTION => {
-                "has no tables for Onceward. Make them with `onceward schema --postgres | psql -1 DATABASE`"
+                "has no tables for Onceward. Create them with `onceward schema --postgres | psql -1 DATABASE`"
                     .into()
             }
             SqlState::LOCK_NOT_AVAILABLE => {
-                "a program has changed or deleted rows there and has not committed yet. This agent has to wait for it".into()
+                "the agent is blocked by an uncommitted transaction that changed or deleted outbox rows"
+                    .into()
             }
             _ => said.message().to_owned(),
         };

@@ -13,7 +13,7 @@ use crate::outbox::{Place, Row, Source};
 use crate::reason::damage;
 
 /// Why a row of an outbox that was adopted waits for a person.
-pub const MAY_BE_SENT: &str = "ADOPTED: another agent, or an earlier state of this one, may have sent it";
+pub const MAY_BE_SENT: &str = "ADOPTED: another agent, or this one before a restore, may have sent it";
 
 /// The agent that a file belongs to, if it belongs to one.
 pub fn served_by(source: &Source) -> Result<Option<String>, DbError> {

@@ -80,7 +80,7 @@ impl Visit<'_> {
             Some("not_sent") if self.field("asked").is_some() => Fate::NotSent,
             _ => {
                 let text = self.words.say(
-                    "Ask the vendor first, and tick that you did: the message goes out again.",
+                    "This sends the message again. Ask the vendor first, then tick the box to confirm.",
                     "메시지가 다시 발송됩니다. 먼저 업체에 확인하고 확인란을 선택해 주세요.",
                 );
                 return Err(Refusal::new(Kind::Usage, text));

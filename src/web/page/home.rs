@@ -103,7 +103,7 @@ impl Visit<'_> {
                 let mut reason = full_stop(&words.reason(message.reason.as_deref()));
                 let is_known = same.iter().any(|cause| cause.reason == reason);
                 if !is_known && same.len() >= CAUSES {
-                    reason = words.say("There are other reasons.", "그 밖의 이유입니다.").into();
+                    reason = words.say("There are other reasons.", "기타 사유입니다.").into();
                 }
                 let at = same.iter().position(|cause| cause.reason == reason).unwrap_or_else(|| {
                     let (icon, state) = words.state(status, None);

@@ -41,7 +41,7 @@ impl Visit<'_> {
         };
         let names = [
             ("", words.say("All", "전체")),
-            ("needs", words.say("Needs you", "확인 필요")),
+            ("needs", words.say("Needs attention", "확인 필요")),
             ("waiting", words.say("Waiting", "대기")),
             ("sent", words.say("Sent", "발송")),
         ];
@@ -72,9 +72,10 @@ impl Visit<'_> {
         let (first, second) = match q {
             _ if let Some((first, _)) = &missing => ((*first).to_owned(), None),
             "" if destination.is_some() => (self.field("to").unwrap_or_default().to_owned(), None),
-            "" if show == "undelivered" => {
-                (words.say("These did not arrive.", "도착하지 않은 메시지입니다.").to_owned(), None)
-            }
+            "" if show == "undelivered" => (
+                words.say("These messages were not delivered.", "도착하지 않은 메시지입니다.").to_owned(),
+                None,
+            ),
             "" => {
                 let state =
                     Status::parse(&show.to_ascii_uppercase()).map(|status| words.state(status, None).1);
@@ -86,7 +87,7 @@ impl Visit<'_> {
             _ if is_number && page.recipients > 1 => {
                 let many = page.recipients;
                 (
-                    say!(words, "{many} customers have this ending.", "고객 {many}명의 번호가 일치합니다."),
+                    say!(words, "{many} customers match these digits.", "고객 {many}명의 번호가 일치합니다."),
                     None,
                 )
             }
@@ -130,11 +131,11 @@ impl Visit<'_> {
         let words = &self.words;
         if !is_number || (q.len() != 4 && number::check(q).is_err()) {
             let hint = words.say(
-                "Type the whole number, or its last four digits.",
+                "Enter the full number or its last four digits.",
                 "전체 번호나 뒤 4자리를 입력해 주세요.",
             );
-            let first =
-                words.say("This is no phone number, key or id.", "전화번호나 키, 참조 번호가 아닙니다.");
+            let first = words
+                .say("This is not a phone number, key or reference.", "전화번호나 키, 참조 번호가 아닙니다.");
             return (first, hint.to_owned());
         }
         let hint = say!(
@@ -156,26 +157,26 @@ impl Visit<'_> {
         let all = format!("{}{}", messages.len(), if more { "+" } else { "" });
         let waiting = match waits {
             0 => String::new(),
-            1 => say!(words, ", 1 waits", ", 1건 대기 중"),
-            _ => say!(words, ", {waits} wait", ", {waits}건 대기 중"),
+            1 => say!(words, ", 1 waiting", ", 1건 대기 중"),
+            _ => say!(words, ", {waits} waiting", ", {waits}건 대기 중"),
         };
         let first = match messages.len() {
-            1 if went == 1 => words.say("Yes, it went out.", "네, 발송했습니다.").into(),
+            1 if went == 1 => words.say("Yes, it was sent.", "네, 발송했습니다.").into(),
             many if many == went => {
-                say!(words, "Yes, all {all} went out.", "네, {all}건 모두 발송했습니다.")
+                say!(words, "Yes, all {all} were sent.", "네, {all}건 모두 발송했습니다.")
             }
             _ if went > 0 => {
-                say!(words, "{went} of {all} went out{waiting}.", "{all}건 중 {went}건 발송{waiting}.")
+                say!(words, "{went} of {all} sent{waiting}.", "{all}건 중 {went}건 발송{waiting}.")
             }
-            _ if unknown > 0 => words.say("Nobody knows yet.", "아직 알 수 없습니다.").into(),
+            _ if unknown > 0 => words.say("Not known yet.", "아직 알 수 없습니다.").into(),
             _ if waits + kept > 0 => words.say("Not yet.", "아직 보내지 않았습니다.").into(),
-            _ if is_whole => words.say("No, nothing went out.", "아니요, 발송되지 않았습니다.").into(),
+            _ if is_whole => words.say("No, nothing was sent.", "아니요, 발송되지 않았습니다.").into(),
             _ => words.say("Not as far as we know.", "확인된 발송이 없습니다.").into(),
         };
         let second = match (unknown, kept) {
             (0, 0) => None,
-            (0, 1) => Some(say!(words, "1 needs you.", "1건을 확인해 주세요.")),
-            (0, _) => Some(say!(words, "{kept} need you.", "{kept}건을 확인해 주세요.")),
+            (0, 1) => Some(say!(words, "1 needs attention.", "1건을 확인해 주세요.")),
+            (0, _) => Some(say!(words, "{kept} need attention.", "{kept}건을 확인해 주세요.")),
             (1, _) => Some(say!(words, "1 outcome is unknown.", "결과 미확인 1건.")),
             _ => Some(say!(words, "{unknown} outcomes are unknown.", "결과 미확인 {unknown}건.")),
         };

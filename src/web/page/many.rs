@@ -43,7 +43,7 @@ impl Visit<'_> {
     pub(super) fn change_all(&self, action: Action) -> Result<Answer, Refusal> {
         let number = |name: &str| self.field(name).and_then(|value| value.parse::<i64>().ok());
         let Some(as_of) = number("as_of") else {
-            let text = self.words.say("Open the list, and ask from there.", "목록에서 다시 시도해 주세요.");
+            let text = self.words.say("Go back to the list and try again.", "목록에서 다시 시도해 주세요.");
             return Err(Refusal::new(Kind::Usage, text));
         };
         let who = &self.login.who;

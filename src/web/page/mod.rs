@@ -87,7 +87,7 @@ fn page(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
         _ => Ok(stranger(&words)),
     };
     let answer = answer.unwrap_or_else(|refusal| {
-        let title = words.say("This did not work.", "처리하지 못했습니다.");
+        let title = words.say("That could not be done.", "처리하지 못했습니다.");
         alone(&words, refusal.kind.codes().1, title, &words.refusal(&refusal), came_from(head))
     });
     match head.parameter("lang") {
@@ -130,7 +130,7 @@ fn log_in(operator: &Operator, head: &Head, code: &str, words: &Words) -> Result
 }
 
 fn stranger(words: &Words) -> Answer {
-    let title = words.say("This page needs a link.", "접속 링크가 필요합니다.");
+    let title = words.say("You need a sign-in link.", "접속 링크가 필요합니다.");
     let text = words.say(
         "Run `onceward page` on the server, and open the link that it prints. Each link works once.",
         "서버에서 `onceward page`를 실행하고 표시되는 링크를 열어 주세요. 링크는 한 번만 쓸 수 있습니다.",
@@ -208,9 +208,9 @@ impl<'a> Visit<'a> {
         let host = self.head.header("Host").unwrap_or_default();
         let from_here = self.head.header("Origin").is_none_or(|origin| origin == format!("http://{host}"));
         let text = if !from_here || self.field("token") != Some(&self.token) {
-            self.words.say("Open the page anew, and try again.", "페이지를 새로 열고 다시 시도해 주세요.")
+            self.words.say("Reload the page and try again.", "페이지를 새로 열고 다시 시도해 주세요.")
         } else if !self.login.may_act {
-            self.words.say("You may look, and change nothing.", "보기만 할 수 있습니다.")
+            self.words.say("You have view-only access.", "조회 권한만 있습니다.")
         } else {
             return Ok(());
         };
@@ -330,7 +330,7 @@ fn render(template: &str, words: &Words, values: Value) -> String {
     let values = context! { words => Value::from_object(words.clone()), ..values };
     let page = templates.get_template(template).and_then(|page| page.render(values));
     page.unwrap_or_else(|error| {
-        log::error!("the page {template} has a mistake in line {}", error.line().unwrap_or(0));
+        log::error!("cannot render the template {template}: error in line {}", error.line().unwrap_or(0));
         String::new()
     })
 }

@@ -66,12 +66,14 @@ impl Visit<'_> {
                 // Some vendors say so twice.
                 Some("DELIVERED") if std::mem::replace(&mut arrived, true) => continue,
                 Some("DELIVERED") => {
-                    (report.at_ms, "delivered", say!(words, "It has arrived", "고객에게 도착"), Vec::new())
+                    (report.at_ms, "delivered", say!(words, "It was delivered", "고객에게 도착"), Vec::new())
                 }
                 Some(_) => {
-                    (report.at_ms, "cross", say!(words, "It did not arrive", "도착하지 않음"), details)
+                    (report.at_ms, "cross", say!(words, "It was not delivered", "도착하지 않음"), details)
                 }
-                None => (report.at_ms, "inbox", say!(words, "The vendor reported", "업체 보고"), details),
+                None => {
+                    (report.at_ms, "inbox", say!(words, "The vendor reported", "업체 결과 수신"), details)
+                }
             });
         }
         steps.extend(story.audit.iter().map(|action| self.action(action)));
@@ -88,7 +90,7 @@ impl Visit<'_> {
         let now = match story.message.status {
             _ if story.message.agent.is_some() => words.happened(&story.message, &self.overview),
             Status::Error => say!(words, "Waiting for the vendor’s answer", "업체의 답변을 기다리는 중"),
-            Status::Held | Status::Parked => say!(words, "Waiting for you", "결정을 기다리는 중"),
+            Status::Held | Status::Parked => say!(words, "Waiting for your decision", "결정을 기다리는 중"),
             Status::Pending | Status::Sending => words.happened(&story.message, &self.overview),
             _ => return rows,
         };
@@ -99,8 +101,8 @@ impl Visit<'_> {
     fn begin(&self, story: &Story) -> Step<'static> {
         let source = &story.message.source;
         let text = match source.as_str() {
-            OWN => say!(self.words, "Handed over by a program", "발송 요청"),
-            _ => say!(self.words, "Handed over by {source}", "{source}에서 발송 요청"),
+            OWN => say!(self.words, "Requested by an application", "발송 요청"),
+            _ => say!(self.words, "Requested by {source}", "{source}에서 발송 요청"),
         };
         (story.message.created_at_ms, "inbox", text, Vec::new())
     }
@@ -111,14 +113,13 @@ impl Visit<'_> {
         let took_ms = (attempt.connect_us + attempt.answer_us) / 1_000;
         let waited = words.long_span(took_ms);
         let why = || Some(words.reason(reason));
-        let unsure =
-            || Some(say!(words, "It may or may not have gone out.", "발송됐을 수도, 아닐 수도 있습니다."));
+        let unsure = || Some(say!(words, "It may or may not have been sent.", "발송 여부를 알 수 없습니다."));
         let (icon, text, detail) = match attempt.outcome.as_str() {
-            "ACCEPTED" => ("check", say!(words, "The vendor took it", "업체가 접수함"), None),
+            "ACCEPTED" => ("check", say!(words, "The vendor accepted it", "업체가 접수함"), None),
             "REJECTED" => ("cross", say!(words, "The vendor refused it", "업체가 거절함"), why()),
             "NOT_SENT" => ("again", say!(words, "It was not sent", "발송되지 않음"), why()),
             _ if attempt.reason_code == Some(ReasonCode::Timeout) => {
-                ("unknown", say!(words, "No answer for {waited}", "{waited} 동안 응답 없음"), unsure())
+                ("unknown", say!(words, "No response for {waited}", "{waited} 동안 응답 없음"), unsure())
             }
             _ => ("unknown", say!(words, "No clear answer", "응답이 불명확함"), unsure()),
         };
@@ -129,7 +130,7 @@ impl Visit<'_> {
             _ => format!("HTTP {status}"),
         });
         [
-            (attempt.started_at_ms, "arrow", say!(words, "Passed to {to}", "{to}로 전달"), Vec::new()),
+            (attempt.started_at_ms, "arrow", say!(words, "Passed to {to}", "{to} 채널로 전달"), Vec::new()),
             (attempt.started_at_ms + took_ms, icon, text, detail.into_iter().chain(answer).collect()),
         ]
     }
@@ -144,11 +145,11 @@ impl Visit<'_> {
         let did = match action.did.as_str() {
             "HOLD" => say!(words, "put it on hold", "확인 대기로 돌림"),
             "RELEASE" => say!(words, "decided to send it", "보내기로 결정"),
-            "CANCEL" => say!(words, "decided never to send it", "보내지 않기로 결정"),
+            "CANCEL" => say!(words, "cancelled it", "보내지 않기로 결정"),
             "SETTLE" | "LOOKUP" => {
                 say!(words, "recorded the vendor’s answer: {answer}", "업체 답변 기록: {answer}")
             }
-            "SHOW" => say!(words, "looked at number and text", "번호와 내용 확인"),
+            "SHOW" => say!(words, "viewed the number and text", "번호와 내용 확인"),
             other => other.to_owned(),
         };
         // The agent itself records lookups, with an English note.

@@ -115,7 +115,7 @@ impl Words {
         }
     }
 
-    /// What stops all sending. Whoever looks after the server reads the English of the command line.
+    /// What stops all sending. Your administrator reads the English of the command line.
     pub fn fault(&self, cause: &str, why: &str) -> String {
         match (self.ko, cause) {
             (true, "adopt") => {
@@ -151,7 +151,7 @@ impl Words {
     pub fn all_stopped(&self, overview: &Overview) -> Option<&'static str> {
         let is_stopped = overview.fault.is_some() || overview.paused_at_ms.is_some();
         is_stopped
-            .then(|| self.say("Nothing goes out until sending starts", "발송을 시작할 때까지 기다립니다"))
+            .then(|| self.say("Waiting until sending is started again", "발송을 시작할 때까지 기다립니다"))
     }
 
     /// A destination's icon and state: `No connection since 16:08, next try 16:43`, `Stopped since 16:08: wrong price`.
@@ -189,7 +189,7 @@ impl Words {
     pub fn waits(&self, message: &Summary, overview: &Overview) -> String {
         if let Some(agent) = &message.agent {
             let host = words::host(agent);
-            return say!(self, "{host} has it", "{host}에서 처리 중");
+            return say!(self, "Handled by {host}", "{host}에서 처리 중");
         }
         if let Some(why) = self.all_stopped(overview) {
             return why.into();
@@ -200,8 +200,8 @@ impl Words {
             return format!("{}: {}", to.name, self.destination(&now).1);
         }
         match message.due_ms.filter(|ms| *ms > self.now_ms).map(|ms| self.at(ms)) {
-            Some(at) => say!(self, "Goes out at {at}", "{at}에 발송합니다"),
-            None => self.say("Goes out soon", "곧 발송합니다").into(),
+            Some(at) => say!(self, "Will be sent at {at}", "{at}에 발송합니다"),
+            None => self.say("Will be sent soon", "곧 발송합니다").into(),
         }
     }
 
@@ -220,7 +220,7 @@ impl Words {
         let host = words::host(agent);
         say!(
             self,
-            "The server {host} has it. Look there for more.",
+            "The server {host} handles this message. Open its page for details.",
             "{host} 서버의 메시지입니다. 자세한 내용은 그 서버에서 확인해 주세요."
         )
     }
@@ -232,14 +232,14 @@ impl Words {
             (Status::Pending, _) => self.waits(message, overview),
             (Status::Held | Status::Parked, _) if let Some(agent) = &message.agent => {
                 let host = words::host(agent);
-                say!(self, "Waits for a person at {host}", "{host}에서 확인 대기")
+                say!(self, "Needs attention on {host}", "{host}에서 확인 대기")
             }
             (Status::Sent, _) if let Some(agent) = &message.agent => {
                 let host = words::host(agent);
                 say!(self, "Sent {at} by {host}", "{at} {host}에서 발송")
             }
             (Status::Sending, _) => self.say("Waiting for the vendor's answer", "업체 응답 대기 중").into(),
-            (Status::Sent, None) => say!(self, "Sent {at}, no delivery report", "{at} 발송, 도착 보고 없음"),
+            (Status::Sent, None) => say!(self, "Sent {at}, no delivery report", "{at} 발송, 도착 미확인"),
             (Status::Sent, _) => say!(self, "Sent {at}", "{at} 발송"),
             _ => self.reason(message.reason.as_deref()),
         }
