@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the pictures of the page: a small shop with a practice vendor, seen by Chromium. Needs chromium, sqlite3 and a Korean font.
+# Takes the screenshots of the web page, for a small shop with a mock vendor. Needs chromium, sqlite3 and a Korean font.
 #   docs/images/make.sh [PROGRAM] [FOLDER]
 set -euo pipefail
 program=$(realpath "${1:-target/debug/onceward}"); out=$(realpath "${2:-$(dirname "$0")}")
