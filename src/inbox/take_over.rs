@@ -87,8 +87,10 @@ impl Turn<'_> {
         if let Some(aside) = self.known(source, &dedup_key)? {
             return self.absorb(aside, initial);
         }
-        let reason = ReasonCode::OtherContent
-            .with(format_args!("its dedup_key was used before with other content, by {}", known.message_id));
+        let reason = ReasonCode::OtherContent.with(format_args!(
+            "its dedup_key was already used with different content by {}",
+            known.message_id
+        ));
         let reason = damage::carry_over(&reason, initial.reason());
         let other = Message { message_id: new_message_id(), dedup_key, ..message.clone() };
         let initial =

@@ -138,7 +138,7 @@ impl Operator {
 
     fn answer_json<R: Request>(&self, request: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {
         let request: R = crate::ingest::json::parse(request)
-            .map_err(|error| Refusal::new(Kind::Usage, format!("the request cannot be read: {error}")))?;
+            .map_err(|error| Refusal::new(Kind::Usage, format!("invalid request: {error}")))?;
         let answer = request.answer(self, who)?;
         serde_json::to_vec(&answer).map_err(|error| Refusal::new(Kind::Io, error.to_string()))
     }

@@ -310,7 +310,7 @@ fn messages_that_may_not_go_yet_keep_no_others_back() {
     let rows = rows_read(&server) - before;
     assert!(rows < 100_000, "each claim goes through all that waits: {rows} rows");
     let status = worlds[0].command(&["status"]).out;
-    assert!(status.contains("10000+ wait") && status.contains("10000+ are due later"), "{status}");
+    assert!(status.contains("10000+ queued") && status.contains("10000+ are scheduled"), "{status}");
     agent.stop();
 }
 
@@ -380,7 +380,7 @@ fn long_lines_keep_no_others_back() {
     server.sql("DELETE FROM onceward.outbox WHERE dedup_key IN ('later:7', 'later:2999')");
     wait("those behind them are sent", || sent("behind") == Some(2));
     let status = worlds[0].command(&["status"]).out;
-    assert!(status.contains("+ wait, "), "{status}");
+    assert!(status.contains("+ queued"), "{status}");
     agent.stop();
 }
 
@@ -435,6 +435,6 @@ fn an_agent_with_a_wrong_clock_leaves_the_messages_to_others() {
     wait("all are sent", || server.count("SENT") == 20);
     assert_eq!(worlds[1].count("SENT"), 20);
     worlds[0].set_clock_off(0);
-    wait("it joins", || !worlds[0].command(&["status"]).out.contains("apart"));
+    wait("it joins", || !worlds[0].command(&["status"]).out.contains("five minutes"));
     [wrong, right].into_iter().for_each(Agent::stop);
 }

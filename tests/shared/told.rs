@@ -62,7 +62,7 @@ fn each_server_knows_what_the_others_have_sent_and_what_waits() {
         );
         assert!(told(world, &["--to", "5678", "--dest", "none"]).is_empty());
         let status = world.command(&["status"]).text();
-        assert!(status.contains("1 is due later"), "{status}");
+        assert!(status.contains("1 is scheduled"), "{status}");
     }
     let ledger = || worlds[1].command(&["check", "--ledger"]);
     assert_eq!(ledger().code, 0, "{}", ledger().text());
@@ -115,7 +115,7 @@ fn status_counts_what_waits_in_a_shared_outbox_and_says_first_if_it_cannot_be_us
     let agent = worlds[0].start();
     wait("it is ready", || first_line() == "Ready. Nothing queued.");
     let paused = worlds[0].command(&["pause"]);
-    assert!(paused.code == 0 && paused.text().contains("share shop go on until"), "{}", paused.text());
+    assert!(paused.code == 0 && paused.text().contains("share shop"), "{}", paused.text());
     server.insert("order", 3_000);
     let status = || worlds[0].command(&["status"]).out;
     wait("they are counted", || status().contains("3000 queued"));

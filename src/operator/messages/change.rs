@@ -204,7 +204,7 @@ pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, St
     if !is_known(message.destination.as_str()) {
         route::reassign(&mut message, &settings.routes);
         if !is_known(message.destination.as_str()) {
-            return Err(format!("the settings have no route for its kind {}", message.kind));
+            return Err(format!("no route in the settings matches its kind {}", message.kind));
         }
         new = Some(message.destination.to_string());
     }
