@@ -95,7 +95,7 @@ END;
 
 -- Keys: schema (format version), name (source name), served_by (agent id), told (cursor of the last status change written back).
 CREATE TABLE outbox_meta (key TEXT PRIMARY KEY NOT NULL, value) WITHOUT ROWID;
-INSERT INTO outbox_meta (key, value) VALUES ('schema', 2), ('told', 0);
+INSERT INTO outbox_meta (key, value) VALUES ('schema', 3), ('told', 0);
 
 -- part: opt-outs
 -- The opt-out list, in outbox.db only. Messages that match a row are SKIPPED. An empty destination, channel or class matches all.
@@ -111,11 +111,58 @@ CREATE TABLE suppress (
   CONSTRAINT recipient_has_1_to_200_characters CHECK (typeof(recipient) = 'text' AND length(recipient) BETWEEN 1 AND 200),
   CONSTRAINT class_is_empty_transactional_or_advertising CHECK (class IN ('', 'TRANSACTIONAL', 'ADVERTISING'))
 );
--- The agent caches the list and reloads it when this counter changes.
+-- Counts changes, for readers that cache the list.
 INSERT INTO outbox_meta (key, value) VALUES ('opt_outs', 0);
 CREATE TRIGGER suppress_insert AFTER INSERT ON suppress BEGIN UPDATE outbox_meta SET value = value + 1 WHERE key = 'opt_outs'; END;
 CREATE TRIGGER suppress_update AFTER UPDATE ON suppress BEGIN UPDATE outbox_meta SET value = value + 1 WHERE key = 'opt_outs'; END;
 CREATE TRIGGER suppress_delete AFTER DELETE ON suppress BEGIN UPDATE outbox_meta SET value = value + 1 WHERE key = 'opt_outs'; END;
+
+-- Changes of `suppress` that the agent copies to inbox.db. Programs do not write this table.
+CREATE TABLE suppress_log (
+  seq    INTEGER PRIMARY KEY,
+  token  INTEGER DEFAULT (random()),  -- distinguishes entries with the same seq in different copies of this file
+  action TEXT,                        -- ADD, DELETE (by SQL), REMOVE (by command), MERGE (compare both lists), or NULL
+  id, recipient, destination, channel, class, note, at_ms
+);
+CREATE TRIGGER suppress_log_insert AFTER INSERT ON suppress
+BEGIN
+  INSERT INTO suppress_log (action, id, recipient, destination, channel, class, note, at_ms)
+  VALUES ('ADD', NEW.id, NEW.recipient, NEW.destination, NEW.channel, NEW.class, NEW.note, NEW.at_ms);
+END;
+CREATE TRIGGER suppress_log_update AFTER UPDATE ON suppress
+BEGIN
+  INSERT INTO suppress_log (action, id, recipient, destination, channel, class, note, at_ms)
+  VALUES ('ADD', NEW.id, NEW.recipient, NEW.destination, NEW.channel, NEW.class, NEW.note, NEW.at_ms);
+  INSERT INTO suppress_log (action, id, recipient, destination, channel, class)
+  SELECT 'DELETE', OLD.id, OLD.recipient, OLD.destination, OLD.channel, OLD.class
+   WHERE (OLD.recipient, OLD.destination, OLD.channel, OLD.class) <> (NEW.recipient, NEW.destination, NEW.channel, NEW.class);
+  INSERT INTO suppress_log (action) SELECT 'MERGE' WHERE OLD.id <> NEW.id;
+END;
+CREATE TRIGGER suppress_log_delete AFTER DELETE ON suppress
+BEGIN
+  INSERT INTO suppress_log (action, id, recipient, destination, channel, class)
+  VALUES ('DELETE', OLD.id, OLD.recipient, OLD.destination, OLD.channel, OLD.class);
+END;
+CREATE TRIGGER suppress_log_check BEFORE INSERT ON suppress
+BEGIN
+  -- INSERT OR IGNORE would drop these rows without an error.
+  SELECT CASE
+    WHEN NEW.class NOT IN ('', 'TRANSACTIONAL', 'ADVERTISING')
+      THEN RAISE(ABORT, 'onceward: class must be empty, TRANSACTIONAL or ADVERTISING')
+    WHEN 'blob' IN (typeof(NEW.recipient), typeof(NEW.destination), typeof(NEW.channel)) OR length(NEW.recipient) > 200
+      THEN RAISE(ABORT, 'onceward: recipient, destination and channel must be text, and recipient at most 200 characters')
+  END;
+  -- It would also drop a row with a NULL. This inserts that row with the defaults.
+  INSERT INTO suppress (recipient, destination, channel, class, note, at_ms)
+  SELECT NEW.recipient, ifnull(NEW.destination, ''), ifnull(NEW.channel, ''), ifnull(NEW.class, ''), NEW.note,
+         ifnull(NEW.at_ms, strftime('%s', 'now') * 1000)
+   WHERE NEW.destination || NEW.channel || NEW.class || NEW.at_ms IS NULL;
+  -- REPLACE by id deletes another opt-out without running the delete trigger.
+  INSERT INTO suppress_log (action) SELECT 'MERGE' FROM suppress
+   WHERE id = NEW.id AND id <> -1
+     AND (recipient, destination, channel, class) IS NOT (NEW.recipient, NEW.destination, NEW.channel, NEW.class);
+END;
+INSERT INTO suppress_log (seq, token) VALUES (0, 0);
 
 -- part: inbox
 -- These tables are in inbox.db, which only the agent's dispatcher writes. The inbox table has one row per message, from all
@@ -316,9 +363,29 @@ BEGIN
   SELECT RAISE(ABORT, 'the format version is 2 or later, and this program supports only version 1. Install the newer Onceward again');
 END;
 
+-- The agent's copy of `suppress` in outbox.db. Only a removal in `suppress_log` deletes a row.
+CREATE TABLE opt_out (
+  entry       INTEGER PRIMARY KEY,
+  id          INTEGER NOT NULL,               -- id to at_ms: as in `suppress`
+  recipient   TEXT NOT NULL,
+  destination TEXT NOT NULL,
+  channel     TEXT NOT NULL,
+  class       TEXT NOT NULL,
+  note        TEXT,
+  at_ms       INTEGER NOT NULL,
+  keys        TEXT NOT NULL,                  -- JSON array of normalised recipients, the most likely reading first
+  shape       TEXT,                           -- groups rows whose validity depends on the settings; NULL if always valid
+  UNIQUE (recipient, destination, channel, class)
+);
+CREATE INDEX opt_out_shape ON opt_out (shape) WHERE shape IS NOT NULL;
+CREATE TABLE opt_out_key (key TEXT NOT NULL, entry INTEGER NOT NULL, PRIMARY KEY (key, entry)) WITHOUT ROWID;
+-- The last entry of `suppress_log` that was applied. Empty while the two lists are being merged.
+CREATE TABLE opt_out_cursor (seq INTEGER NOT NULL, token INTEGER NOT NULL);
+INSERT INTO opt_out_cursor VALUES (0, 0);
+
 -- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '2');
+INSERT INTO meta (key, value) VALUES ('schema', '3');
 
 -- Views for interactive use, with local times, masked recipients and no payloads. `onceward show` has more detail.
 

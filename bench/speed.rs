@@ -2,6 +2,7 @@
 //! process.
 
 mod folder;
+mod opt_outs;
 #[path = "../tests/support/postgres.rs"]
 mod postgres;
 #[path = "../tests/support/programs.rs"]
@@ -312,13 +313,14 @@ fn idle() {
 fn main() {
     let wanted: Vec<String> =
         std::env::args().skip(1).filter(|argument| !argument.starts_with("--")).collect();
-    let parts: [(&str, fn()); 7] = [
+    let parts: [(&str, fn()); 8] = [
         ("drain", drain),
         ("trickle", trickle),
         ("producers", producers),
         ("million", million),
         ("history", history),
         ("idle", idle),
+        ("opt-outs", opt_outs::run),
         ("shared", shared::run),
     ];
     for (name, part) in parts {

@@ -81,7 +81,7 @@ impl Agent {
         }
         let policy = Arc::new(Policy::new(settings));
         let opt_outs = Arc::new(OptOutList::new(&sqlite::own_path(state_dir)));
-        opt_outs.current()?;
+        opt_outs.head()?;
         let mut to_workers = Vec::new();
         let mut jobs = Vec::new();
         let mut vendors = Vec::new();
@@ -169,7 +169,9 @@ fn open_and_migrate(state_dir: &Path) -> Result<Inbox, StartError> {
     let inbox = Inbox::open_at_start(state_dir).inspect_err(|_| db::skip_checkpoint_on_close(&outbox))?;
     match OUTBOX.migrate(&mut outbox, &outbox_path) {
         // The relay works with every version, so a producer's long transaction need not keep the agent down.
-        Err(error @ DbError::Locked { .. }) => log::warn!("{error}. Run `onceward migrate outbox` later"),
+        Err(error @ DbError::Locked { .. }) => {
+            log::warn!("{error}. It is migrated when the lock is released")
+        }
         migrated => drop(migrated?),
     }
     Ok(inbox)

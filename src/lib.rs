@@ -10,7 +10,6 @@
 pub mod lifecycle;
 pub mod message;
 pub mod reason;
-#[allow(dead_code, unused_imports, reason = "not all callers use it yet")]
 pub mod recipient;
 
 pub mod dispatcher;

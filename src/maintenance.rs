@@ -138,6 +138,10 @@ impl Maintenance {
         if self.dispatcher.trouble().is_some() || self.places.iter().any(|place| place.check().is_err()) {
             return Ok(());
         }
+        // Relays do not run before `adopt`. `check` reports a sync that fails.
+        if self.dispatcher.sync_opt_outs().is_ok() {
+            self.dispatcher.opt_outs.trim_log()?;
+        }
         for path in self.files.both() {
             if size(&db::beside(path, "-wal")) > WAL_BYTES_MAX {
                 truncate_wal(path)?;

@@ -254,6 +254,8 @@ pub struct Sending {
     message_id: MessageId,
     /// The dispatcher has checked its times relative to its arrival, so it may go although the clock is not trusted.
     pub(crate) is_timed_by_arrival: bool,
+    /// The state of the opt-out list against which the dispatcher checked the message.
+    pub(crate) cleared_at: Option<LogPosition>,
     report: Option<Box<dyn FnOnce(Finished) + Send>>,
 }
 
@@ -266,16 +268,23 @@ pub struct Finished {
     pub reply: Reply,
 }
 
+/// An entry of `suppress_log`. Identifies one state of the opt-out list, even across copies of `outbox.db`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct LogPosition {
+    pub seq: i64,
+    pub token: i64,
+}
+
 impl Sending {
     /// For the dispatcher alone, after its commit.
     pub(crate) fn committed(message_id: MessageId, report: impl FnOnce(Finished) + Send + 'static) -> Self {
-        Self { message_id, is_timed_by_arrival: false, report: Some(Box::new(report)) }
+        Self { message_id, is_timed_by_arrival: false, cleared_at: None, report: Some(Box::new(report)) }
     }
     /// For adapters' tests.
     #[doc(hidden)]
     #[cfg(debug_assertions)]
     pub fn for_tests(message_id: MessageId) -> Self {
-        Self { message_id, is_timed_by_arrival: false, report: None }
+        Self { message_id, is_timed_by_arrival: false, cleared_at: None, report: None }
     }
     /// The message that may be sent.
     pub fn message_id(&self) -> &MessageId {

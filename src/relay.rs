@@ -23,7 +23,7 @@ use crate::message::{Message, MessageId};
 use crate::outbox::opt_outs::OptOutList;
 use crate::outbox::waker::Waker;
 use crate::outbox::{self, Outbox, Place, Row, Source, Taken, Wanted};
-use crate::policy::consent::OptOuts;
+use crate::policy::consent::{self, OptOut};
 use crate::policy::{Policy, Stage, Verdict};
 use crate::reason::{self, ReasonCode};
 use crate::vendor::Vendor;
@@ -63,7 +63,7 @@ pub struct Intake {
     pub vendors: Vec<(String, Arc<dyn Vendor>)>,
     /// The rules.
     pub policy: Arc<Policy>,
-    /// Who gets nothing.
+    /// The opt-out list.
     pub opt_outs: Arc<OptOutList>,
 }
 
@@ -157,6 +157,10 @@ impl Relay {
         }
         let look = self.outbox.look().map_err(|error| error.source_reason())?;
         self.restore_keys()?;
+        if self.source.name == outbox::OWN {
+            // The commit that woke this relay may be an opt-out. A failure is reported when a message depends on the index.
+            let _ = self.context.dispatcher.sync_opt_outs();
+        }
         if let Some(permission) = &look.permission {
             match self.join(permission, look.last_change)? {
                 Join::Go => {}
@@ -295,12 +299,15 @@ impl Relay {
 
     /// Hands rows to the dispatcher. They are marked PUBLISHED with the next exchange; if this fails, they come again.
     fn hand_over(&mut self, rows: Vec<Row>) -> Result<(), String> {
-        let opt_outs =
-            self.context.intake.opt_outs.current().map_err(|error| ReasonCode::OptOuts.with(error))?;
+        self.context.dispatcher.sync_opt_outs().map_err(|error| ReasonCode::OptOuts.with(error))?;
+        let opt_outs = self
+            .opt_outs_of(&rows)
+            .map_err(|error| ReasonCode::OptOuts.with(format_args!("inbox.db: {error}")))?;
         let places: Vec<Place> = rows.iter().map(|row| row.place).collect();
         let arrivals: Vec<Arrival> = rows
             .into_iter()
-            .map(|row| self.context.intake.judge(row, &opt_outs, &self.context.dispatcher.health))
+            .zip(opt_outs)
+            .map(|(row, opt_outs)| self.context.intake.judge(row, &opt_outs, &self.context.dispatcher.health))
             .collect();
         let source = self.source.name.clone();
         let confirmed = self.sharing.as_ref().map(|sharing| sharing.confirmed.clone());
@@ -321,6 +328,13 @@ impl Relay {
         self.taken =
             places.into_iter().zip(ids).map(|(place, message_id)| Taken { place, message_id }).collect();
         Ok(())
+    }
+
+    /// The opt-outs of each row's recipient.
+    fn opt_outs_of(&self, rows: &[Row]) -> rusqlite::Result<Vec<Vec<OptOut>>> {
+        let (snapshot, region) =
+            (self.inbox.unchecked_transaction()?, self.context.dispatcher.opt_outs.region);
+        rows.iter().map(|row| inbox::opt_outs::of_recipient(&snapshot, &row.message, region)).collect()
     }
 
     fn write<T: Send + 'static>(
@@ -377,7 +391,7 @@ impl Relay {
 
 impl Intake {
     /// Finds the message's destination, and whether it can ever be sent.
-    fn judge(&self, row: Row, opt_outs: &OptOuts, health: &Health) -> Arrival {
+    fn judge(&self, row: Row, opt_outs: &[OptOut], health: &Health) -> Arrival {
         let mut message = row.message;
         route::assign(&mut message, &self.routes);
         // A message that crashes its adapter must not keep the rest of the outbox back.
@@ -399,7 +413,7 @@ impl Intake {
         Arrival { message, initial }
     }
 
-    fn initial_status(&self, message: &Message, opt_outs: &OptOuts) -> InitialStatus {
+    fn initial_status(&self, message: &Message, opt_outs: &[OptOut]) -> InitialStatus {
         let name = message.destination.as_str();
         let Some((_, vendor)) = self.vendors.iter().find(|(known, _)| known == name) else {
             return InitialStatus::Park(match name {
@@ -411,7 +425,7 @@ impl Intake {
                 }
             });
         };
-        if let Some(reason) = opt_outs.judge(message) {
+        if let Some(reason) = consent::judge(opt_outs, message) {
             return InitialStatus::Skip(reason);
         }
         if let Verdict::Skip(reason) = self.policy.judge(message, Stage::TakeOver, clock::now()) {

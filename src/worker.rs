@@ -14,7 +14,7 @@ use crate::health::Thread;
 use crate::kill;
 use crate::message::{Finished, Message, NotSentKind, NotSentProof, Outcome, Reply, Sending};
 use crate::outbox::opt_outs::OptOutList;
-use crate::policy::{Policy, Stage, Verdict};
+use crate::policy::{Policy, Stage, Verdict, consent};
 use crate::reason::ReasonCode;
 use crate::vendor::{NoReports, Vendor};
 
@@ -32,7 +32,7 @@ pub struct Worker {
     pub dispatcher: ToDispatcher,
     /// The rules.
     pub policy: Arc<Policy>,
-    /// Who gets nothing.
+    /// The opt-out list.
     pub opt_outs: Arc<OptOutList>,
     /// Fetches reports.
     pub reports: Arc<Fetcher>,
@@ -74,8 +74,10 @@ impl Worker {
 
     fn send(&self, sending: Sending, message: &Message, begin_before: Option<Instant>) {
         let _ = kill::point("worker-before-request");
+        // The check may wait for the opt-out index, so the clock is read after it.
+        let checked = self.final_check(&sending, message);
         let started_at_ms = clock::wall_ms();
-        let reply = match self.final_check(&sending, message) {
+        let reply = match checked {
             Err(outcome) => Reply::without_answer(outcome),
             Ok(begin_before_ms) => match self.vendor.prepare(message) {
                 Err(unfit) => Reply::without_answer(not_sent(NotSentKind::Refused, unfit.reason)),
@@ -95,13 +97,13 @@ impl Worker {
 
     /// The rules once more, right before the request. Says until when it has to begin.
     fn final_check(&self, sending: &Sending, message: &Message) -> Result<Option<i64>, Outcome> {
-        let opt_outs = self.opt_outs.current().map_err(|error| {
+        let opt_outs = self.dispatcher.recheck_opt_outs(message, sending.cleared_at).map_err(|error| {
             not_sent(
                 NotSentKind::Postponed,
                 ReasonCode::OptOuts.with(format_args!("cannot read the opt-out list: {error}")),
             )
         })?;
-        if let Some(reason) = opt_outs.judge(message) {
+        if let Some(reason) = consent::judge(&opt_outs, message) {
             return Err(not_sent(NotSentKind::NotAllowed, reason));
         }
         let now = clock::now();

@@ -77,6 +77,7 @@ enqueue | {"messages":[{"dedup_key":"new","kind":"K","recipient":"1","payload":{
 enqueue | {"messages":[{"dedup_key":"new","kind":"K","recipient":"2","payload":{}}]} | enqueue --key new --kind K --to 2 --payload {} | POST /v1/messages {"dedup_key":"new","kind":"K","recipient":"2","payload":{}}
 enqueue | {"messages":[{"dedup_key":"","kind":"K","recipient":"1","payload":{}}]} | enqueue --key= --kind K --to 1 --payload {} | POST /v1/messages {"dedup_key":"","kind":"K","recipient":"1","payload":{}}
 add_opt_outs | {"recipients":["01012345678"]} | suppress add 01012345678 | 
+import_opt_outs | {"recipients":["01012345678"]} | suppress add 01012345678 | 
 remove_opt_outs | {"recipients":["010-1234-5678"]} | suppress remove 010-1234-5678 | 
 add_source | {"name":"shop","path":"FOLDER/nothing.db"} | source add shop FOLDER/nothing.db
 add_source | {"name":"shop","path":"FOLDER/shop.db"} | source add shop FOLDER/shop.db

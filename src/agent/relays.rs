@@ -117,7 +117,8 @@ impl Relays {
             use outbox::postgres::{PostgresOutbox, Server, name_there};
             let (server, keys) = (Server::new(shared), self.settings.retention.keys);
             let (agent, own) = (name_there(agent, &source.name), sqlite::own_path(&self.state_dir));
-            return Ok(Box::new(PostgresOutbox::new(server, agent, own, waker.clone(), keys)));
+            let outbox = PostgresOutbox::new(server, agent, own, waker.clone(), keys);
+            return Ok(Box::new(outbox.with_opt_out_index(&self.settings.agent)));
         }
         Ok(Box::new(SqliteOutbox::new(source.clone(), agent, waker.clone())))
     }

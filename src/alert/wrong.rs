@@ -41,6 +41,9 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
             CLOCK,
         );
     }
+    for rows in inbox::opt_outs::defective_rows(inbox, settings)? {
+        add(rows.headline(), rows.to_string(), AT_ONCE);
+    }
     for source in inbox::sources(inbox)? {
         let name = source.name;
         match source.reason {

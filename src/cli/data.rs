@@ -118,8 +118,8 @@ pub fn restore(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
             );
         }
         None => outln!(
-            "The old outbox.db cannot be read, so opt-outs that are newer than the backup are missing. Add them with `onceward \
-             suppress` before you resume sending."
+            "The previous outbox.db is unreadable, so opt-outs newer than the backup were kept only if the previous inbox.db had \
+             them. Check `onceward suppress list` before you continue."
         ),
     }
     outln!("Nothing is sent until you run `onceward adopt`.");

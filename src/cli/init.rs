@@ -60,7 +60,7 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     }
     if made.outbox && !made.inbox {
         outln!(
-            "\nThe list of opt-outs was in the old outbox: restore a backup, or fill it again with `onceward suppress`."
+            "\nThe agent restores the opt-outs that inbox.db has at its next start. Check them with `onceward suppress list`."
         );
     }
     let start = match config.as_path() {

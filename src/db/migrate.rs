@@ -14,7 +14,10 @@ use crate::{kill, systemd};
 pub(crate) const INBOX: Store = Store {
     meta_table: "meta",
     unmarked_version: None,
-    migrations: Migrations(&[include_str!("migrations/inbox/0002_doubt.sql")]),
+    migrations: Migrations(&[
+        include_str!("migrations/inbox/0002_doubt.sql"),
+        include_str!("migrations/inbox/0003_opt_outs.sql"),
+    ]),
 };
 
 /// `outbox.db`, and the same tables in an application's file. The relay must keep working with every version.
@@ -22,8 +25,11 @@ pub(crate) const OUTBOX: Store = Store {
     meta_table: "outbox_meta",
     // Frameworks recreate tables from a schema dump without their rows, and 0.1.0 served such files.
     unmarked_version: Some(1),
-    migrations: Migrations(&[include_str!("migrations/outbox/0002_conflict_index.sql")]),
+    migrations: Migrations(&[include_str!("migrations/outbox/0002_conflict_index.sql"), SUPPRESS_LOG]),
 };
+
+/// Applies only to `outbox.db`, because applications' files have no opt-outs. Running it again repairs the triggers.
+pub(crate) const SUPPRESS_LOG: &str = include_str!("migrations/outbox/0003_suppress_log.sql");
 
 /// The shared outbox. The relay must keep working with every version. Agents since 0.2.0 stop at a version that they do not know, so
 /// each further migration begins with `PERFORM onceward.require_agents('RELEASE')`.
@@ -96,9 +102,10 @@ impl Store {
     }
 
     /// The statements that lead from `version` to the latest one. Applied late, they never lower the stored version.
-    pub(crate) fn statements(&self, version: u32) -> String {
+    pub(crate) fn statements(&self, version: u32, has_opt_outs: bool) -> String {
         let table = self.meta_table;
         let step = |(next, sql)| {
+            let sql = if sql == SUPPRESS_LOG && !has_opt_outs { "" } else { sql };
             format!(
                 "{sql}INSERT INTO {table} (key, value) VALUES ('schema', {next})\n  \
                  ON CONFLICT (key) DO UPDATE SET value = {next} WHERE CAST(value AS INTEGER) < {next};\n"
@@ -118,7 +125,12 @@ impl Store {
         let migrated = systemd::extending_timeout(&activity, || {
             let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
             // Another process may have migrated the file before we had the lock.
-            tx.execute_batch(&self.statements(self.version(&tx)?))?;
+            let version = self.version(&tx)?;
+            // An application may have a table of its own named `suppress`.
+            let has_opt_outs = tx
+                .prepare(&format!("SELECT 1 FROM {} WHERE key = 'opt_outs'", self.meta_table))?
+                .exists([])?;
+            tx.execute_batch(&self.statements(version, has_opt_outs))?;
             kill::point("migrate-before-commit").map_err(|_| super::simulated_disk_full())?;
             tx.commit()?;
             kill::point("migrate-after-commit").map_err(|_| super::simulated_disk_full())

@@ -8,6 +8,7 @@ mod lossy;
 pub(crate) mod migrate;
 mod named_row;
 pub mod pool;
+mod raw_text;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -19,6 +20,7 @@ use crate::reason::ReasonCode;
 
 pub(crate) use self::lossy::Lossy;
 pub(crate) use self::named_row::NamedRow;
+pub(crate) use self::raw_text::RawText;
 
 /// Builds a struct from a row. Each field is read leniently from the column of the same name, unless a value is given.
 macro_rules! from_row {

@@ -8,6 +8,7 @@ use crossbeam_channel::Sender;
 #[cfg(debug_assertions)]
 use crossbeam_channel::TryRecvError;
 
+use super::opt_outs::OptOutSync;
 use crate::db;
 use crate::health::Health;
 use crate::inbox::Turn;
@@ -101,12 +102,13 @@ pub enum WriteError {
 pub struct ToDispatcher {
     pub(super) events: Sender<Event>,
     pub(crate) health: Health,
+    pub(crate) opt_outs: Arc<OptOutSync>,
     trouble: Arc<Mutex<Option<String>>>,
 }
 
 impl ToDispatcher {
-    pub(super) fn new(events: Sender<Event>) -> Self {
-        Self { events, health: Health::default(), trouble: Arc::default() }
+    pub(super) fn new(events: Sender<Event>, opt_outs: OptOutSync) -> Self {
+        Self { events, opt_outs: Arc::new(opt_outs), health: Health::default(), trouble: Arc::default() }
     }
 
     /// Why `inbox.db` cannot be written now.

@@ -7,6 +7,7 @@
 
 mod epoch;
 mod events;
+mod opt_outs;
 mod outcome;
 mod plan;
 mod trouble;
@@ -19,6 +20,7 @@ use crossbeam_channel::{Receiver, Sender, unbounded};
 
 use self::epoch::Epoch;
 pub use self::events::{Event, FinishedRequest, SourcePermission, ToDispatcher, Write, WriteError};
+use self::opt_outs::OptOutSync;
 use self::plan::{Claim, Plan, Planner};
 use self::trouble::{Trouble, UncertainCommit};
 use crate::clock::{self, Now};
@@ -68,7 +70,7 @@ pub struct Workers {
 pub struct Rules {
     /// Sending hours and environment.
     pub policy: Arc<Policy>,
-    /// Who gets nothing.
+    /// The opt-out list.
     pub opt_outs: Arc<OptOutList>,
     /// Pauses between attempts.
     pub retry: RetrySettings,
@@ -123,7 +125,8 @@ impl Dispatcher {
             );
         }
         let (events, receiver) = unbounded();
-        let handle = ToDispatcher::new(events);
+        let opt_outs = OptOutSync::start(rules.opt_outs.clone(), &mut inbox, settings.agent.region);
+        let handle = ToDispatcher::new(events, opt_outs);
         let dispatcher = Self {
             inbox,
             events: receiver,
@@ -161,7 +164,10 @@ impl Dispatcher {
             let first = self.events.recv_timeout(wait).ok();
             match self.handle.health.clone().guard(Thread::Dispatcher, || self.turn(first)) {
                 Some(false) => {}
-                Some(true) => return self.inbox.close(&self.state_dir),
+                Some(true) => {
+                    self.handle.opt_outs.close();
+                    return self.inbox.close(&self.state_dir);
+                }
                 None => {
                     return self
                         .handle
@@ -242,14 +248,13 @@ impl Dispatcher {
             }
         }
         let epoch = Epoch::advance(self.epoch.as_ref(), &turn, now, read_at)?;
-        let opt_outs = self.rules.opt_outs.last_known();
         let planner = Planner {
             turn: &turn,
             rules: &self.rules,
             workers: &self.workers,
             health: &self.handle.health,
             epoch: &epoch,
-            opt_outs,
+            region: self.handle.opt_outs.region,
             now,
             mono,
         };
@@ -326,7 +331,7 @@ impl Dispatcher {
 
     fn send_job(
         &self,
-        Claim { destination, waiting, begin_before, is_timed_by_arrival }: Claim,
+        Claim { destination, waiting, begin_before, is_timed_by_arrival, cleared_at }: Claim,
         began: Instant,
     ) -> Job {
         let (handle, id, attempt, kind) =
@@ -335,6 +340,7 @@ impl Dispatcher {
             handle.send(Event::Finished(FinishedRequest { destination, id, kind, began, attempt, finished }));
         });
         sending.is_timed_by_arrival = is_timed_by_arrival;
+        sending.cleared_at = cleared_at;
         Job::Send(sending, waiting.message, begin_before)
     }
 

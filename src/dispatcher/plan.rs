@@ -1,6 +1,5 @@
 //! What one turn writes and decides. Everything here counts only after the commit.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::epoch::Epoch;
@@ -10,13 +9,14 @@ use crate::clock::{self, Now};
 use crate::db;
 use crate::destination::{Destination, Permit, State};
 use crate::health::{Health, Thread};
-use crate::inbox::{DestinationState, Turn, Waiting};
+use crate::inbox::{DestinationState, Turn, Waiting, opt_outs};
 use crate::lifecycle::Status;
-use crate::message::{Message, MessageId, Outcome};
-use crate::policy::consent::OptOuts;
+use crate::message::{LogPosition, Message, MessageId, Outcome};
+use crate::policy::consent;
 use crate::policy::idempotency::{Moment, NoRetry};
 use crate::policy::{Stage, Verdict};
 use crate::reason::ReasonCode;
+use crate::recipient::Region;
 use crate::reports::LookedUp;
 
 /// Messages that one turn checks for one destination: those that have to wait take time, too.
@@ -48,6 +48,8 @@ pub(super) struct Claim {
     pub(super) begin_before: Option<Instant>,
     /// It goes although the clock is not trusted: see [`Epoch::vouches_for`].
     pub(super) is_timed_by_arrival: bool,
+    /// The cursor of the opt-out index at the time of the claim.
+    pub(super) cleared_at: Option<LogPosition>,
 }
 
 /// What a turn decides by.
@@ -57,7 +59,7 @@ pub(super) struct Planner<'a> {
     pub(super) workers: &'a [Workers],
     pub(super) health: &'a Health,
     pub(super) epoch: &'a Epoch,
-    pub(super) opt_outs: Arc<OptOuts>,
+    pub(super) region: Region,
     pub(super) now: Now,
     pub(super) mono: Instant,
 }
@@ -196,13 +198,18 @@ impl Planner<'_> {
         };
         let is_timed_by_arrival =
             !self.now.trusted && self.epoch.vouches_for(&waiting, self.turn.taken_at_ms(id)?, self.now.ms);
+        let opt_outs = opt_outs::of_recipient(self.turn, &waiting.message, self.region)?;
+        if let Some(reason) = consent::judge(&opt_outs, &waiting.message) {
+            return self.end(id, Status::Skipped, &reason).map(|()| None);
+        }
         match self.judge(&waiting.message, destination, is_timed_by_arrival) {
             Verdict::Go(deadline_ms) => {
                 let deadline = deadline_ms
                     .filter(|_| is_timed_by_arrival)
                     .map(|ms| self.mono + Duration::from_millis(ms.abs_diff(self.now.ms)));
                 let begin_before = [lease_end, window_end, deadline].into_iter().flatten().min();
-                let claim = Claim { destination: at, waiting, begin_before, is_timed_by_arrival };
+                let cleared_at = opt_outs::cursor(self.turn)?;
+                let claim = Claim { destination: at, waiting, begin_before, is_timed_by_arrival, cleared_at };
                 return Ok(self.turn.claim(id)?.then_some(claim));
             }
             Verdict::Wait { until_ms, reason } => self.turn.postpone(id, until_ms, &reason)?,
@@ -269,12 +276,9 @@ impl Planner<'_> {
                 .with(format_args!("recent messages of kind {} had unknown outcomes", message.kind));
             return Verdict::Wait { until_ms: self.now.ms + clock::ms(wait), reason };
         }
-        match self.opt_outs.judge(message) {
-            Some(reason) => Verdict::Skip(reason),
-            None => match self.rules.policy.judge(message, Stage::Claim, self.now) {
-                Verdict::Wait { .. } if is_timed_by_arrival => Verdict::Go(message.expires_at_ms),
-                verdict => verdict,
-            },
+        match self.rules.policy.judge(message, Stage::Claim, self.now) {
+            Verdict::Wait { .. } if is_timed_by_arrival => Verdict::Go(message.expires_at_ms),
+            verdict => verdict,
         }
     }
 

@@ -20,6 +20,7 @@ pub mod ledger;
 mod list;
 mod logins;
 mod lookups;
+pub(crate) mod opt_outs;
 mod overview;
 mod people;
 mod record;

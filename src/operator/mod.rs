@@ -45,6 +45,7 @@ use self::messages::enqueue::PreviewEnqueue;
 pub use self::messages::queue::Queue;
 pub use self::messages::settle::{Fate, Settle};
 pub use self::messages::show::Show;
+pub(crate) use self::opt_outs::ImportOptOuts;
 pub use self::opt_outs::{AddOptOuts, ListOptOuts, RemoveOptOuts};
 pub use self::refusal::{Kind, Refusal};
 pub use self::sources::adopt::{Adopt, Adopted};
@@ -109,7 +110,7 @@ macro_rules! requests {
 requests! {
     GetStatus Queue Show Change Settle Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
     Enqueue ListSources AddSource RemoveSource Adopt Ledger Check TryAlerts Metrics OpenPage Purge
-    Migrate MigrationScript PreviewEnqueue
+    Migrate MigrationScript PreviewEnqueue ImportOptOuts
     #[cfg(feature = "postgres")] Reassign
     #[cfg(feature = "postgres")] ImportKeys
 }

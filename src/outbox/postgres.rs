@@ -35,6 +35,7 @@ use crate::ingest::row::{Key, ParsedRow, RawRow};
 use crate::message::MessageId;
 use crate::reason::damage::carry_over;
 use crate::reason::{Reason, ReasonCode};
+use crate::recipient::Region;
 
 /// So long after it has heard from the server, an agent may begin to send what it has claimed there.
 ///
@@ -73,6 +74,9 @@ pub struct PostgresOutbox {
     /// `outbox.db`, where this agent's list of opt-outs is; and how far it follows the list there.
     own: PathBuf,
     opt_outs: Option<LastRow>,
+    /// `inbox.db`, for the opt-out index.
+    inbox: Option<PathBuf>,
+    region: Region,
     waker: Waker,
     /// Keys are remembered this long after their rows are gone.
     keys: Duration,
@@ -105,6 +109,8 @@ impl PostgresOutbox {
             seen_elsewhere: None,
             own,
             opt_outs: None,
+            inbox: None,
+            region: Region::KOREA,
             waker,
             keys,
             doubts: false,

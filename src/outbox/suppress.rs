@@ -1,29 +1,46 @@
-//! Edits the list of opt-outs. Programs may write numbers in any way; here one person has one form.
+//! The table `suppress` in `outbox.db`.
+//!
+//! The public functions need only that file: they assume region KR, and scan the table to find a recipient. The agent uses the
+//! submodules, which work with the index in `inbox.db`.
 
-use std::collections::{HashMap, HashSet};
+pub(crate) mod head;
+pub(crate) mod log;
+pub(crate) mod rows;
+pub(crate) mod search;
 
-use rusqlite::{Connection, TransactionBehavior, params};
+use rusqlite::{Connection, TransactionBehavior};
 use serde::{Deserialize, Serialize};
 
+use self::search::Matches;
+use crate::inbox::opt_outs::OptOutRow;
 use crate::policy::consent::OptOut;
-use crate::policy::number::{canonical, forms};
+use crate::recipient::{self, Region};
+
+/// Rows per page, and per write to the index.
+pub(crate) const BATCH: u32 = 2_000;
 
 /// A row of the list.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Listed {
-    /// Its row.
+    /// The row id.
     pub id: i64,
-    /// Who, as it was written.
+    /// The recipient as it was written.
     pub recipient: String,
-    /// Of what.
+    /// The scope.
     pub covers: OptOut,
-    /// Where it came from.
+    /// The reason or origin.
     pub note: Option<String>,
-    /// Since when, UTC milliseconds.
+    /// When it was added, UTC milliseconds.
     pub at_ms: i64,
 }
 
-/// Adds opt-outs in one transaction. Says how many are new.
+impl Listed {
+    fn new(OptOutRow { id, identity, note, at_ms }: OptOutRow) -> Self {
+        Self { id, recipient: identity.recipient.lossy().into(), covers: identity.scope(), note, at_ms }
+    }
+}
+
+/// Adds opt-outs in one transaction. Returns the number of new rows.
 pub fn add(
     outbox: &mut Connection,
     recipients: &[&str],
@@ -33,98 +50,60 @@ pub fn add(
 ) -> rusqlite::Result<usize> {
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
     let mut added = 0;
-    for recipient in recipients {
-        added += tx
-            .prepare_cached(
-                "INSERT INTO suppress (recipient, destination, channel, class, note, at_ms) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
-                 ON CONFLICT DO NOTHING",
-            )?
-            .execute(params![canonical(recipient), opt_out.destination, opt_out.channel, opt_out.class, note, at_ms])?;
+    for text in recipients {
+        let row = OptOutRow::new(&recipient::stored_form(text, Region::KOREA), opt_out, note, at_ms);
+        added += usize::from(rows::insert(&tx, &row)?);
     }
-    tx.commit()?;
-    Ok(added)
+    tx.commit().map(|()| added)
 }
 
-/// Removes opt-outs that cover exactly this, however they are written, and are not newer. Says how many of the recipients had one.
+/// Removes the opt-outs with exactly this scope that are not newer than `until_ms`. Returns how many recipients had one.
 pub fn remove(
     outbox: &mut Connection,
     recipients: &[&str],
     opt_out: &OptOut,
     until_ms: i64,
 ) -> rusqlite::Result<usize> {
-    let mut wanted = HashMap::new();
-    for recipient in recipients {
-        wanted.extend(forms(recipient, None).into_iter().map(|form| (form, *recipient)));
-    }
+    let mut matches = Matches::of_recipients(outbox, None, Region::KOREA, recipients)?;
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    let rows: Vec<(i64, String)> = tx
-        .prepare("SELECT id, recipient FROM suppress WHERE destination = ?1 AND channel = ?2 AND class = ?3 AND at_ms <= ?4")?
-        .query_map(params![opt_out.destination, opt_out.channel, opt_out.class, until_ms], |row| {
-            Ok((row.get("id")?, row.get("recipient")?))
-        })?
-        .collect::<rusqlite::Result<_>>()?;
-    let mut removed = HashSet::new();
-    for (id, written) in rows {
-        if let Some(recipient) = wanted.get(&canonical(&written)) {
-            tx.prepare_cached("DELETE FROM suppress WHERE id = ?1")?.execute([id])?;
-            removed.insert(*recipient);
-        }
+    let mut removed = 0;
+    for text in recipients {
+        removed += usize::from(!matches.delete(&tx, text, opt_out, until_ms)?.is_empty());
     }
-    tx.commit()?;
-    Ok(removed.len())
+    tx.commit().map(|()| removed)
 }
 
-/// The rows before `before`, newest first; all, or those of one recipient.
+/// The rows with an id below `before`, newest first: all, or those of one recipient.
 pub fn list(
     outbox: &Connection,
     recipient: Option<&str>,
     before: i64,
-    most: u32,
+    limit: u32,
 ) -> rusqlite::Result<Vec<Listed>> {
-    let wanted = recipient.map(|recipient| forms(recipient, None));
-    let mut statement = outbox.prepare_cached(
-        "SELECT id, recipient, destination, channel, class, note, at_ms FROM suppress WHERE id < ?1 ORDER BY id DESC",
-    )?;
-    let mut rows = statement.query([before])?;
-    let mut found = Vec::new();
-    while let Some(row) = rows.next()?
-        && found.len() < most as usize
-    {
-        let recipient: String = row.get("recipient")?;
-        if wanted.as_ref().is_none_or(|wanted| wanted.contains(&canonical(&recipient))) {
-            found.push(Listed {
-                id: row.get("id")?,
-                recipient,
-                covers: OptOut {
-                    destination: row.get("destination")?,
-                    channel: row.get("channel")?,
-                    class: row.get("class")?,
-                },
-                note: row.get("note")?,
-                at_ms: row.get("at_ms")?,
-            });
-        }
+    if let Some(text) = recipient {
+        return Ok(newest(&Matches::of_recipients(outbox, None, Region::KOREA, &[text])?, before, limit));
     }
-    Ok(found)
+    let mut select =
+        outbox.prepare_cached("SELECT * FROM suppress WHERE id < ?1 ORDER BY id DESC LIMIT ?2")?;
+    select.query_map([before, limit.into()], |row| OptOutRow::read(row).map(Listed::new))?.collect()
 }
 
-/// Adds to one list what only another one has. Says how many these are.
+/// One page of search results, ordered like [`list`].
+pub(crate) fn newest(matches: &Matches, before: i64, limit: u32) -> Vec<Listed> {
+    let mut rows: Vec<Listed> =
+        matches.rows().filter(|row| row.id < before).cloned().map(Listed::new).collect();
+    rows.sort_by_key(|row| std::cmp::Reverse(row.id));
+    rows.truncate(limit as usize);
+    rows
+}
+
+/// Merges one list into another. Returns the number of added rows.
 pub fn copy(from: &Connection, to: &mut Connection) -> rusqlite::Result<usize> {
-    let tx = to.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    let mut copied = 0;
-    for Listed { recipient, covers, note, at_ms, .. } in list(from, None, i64::MAX, u32::MAX)? {
-        copied += tx
-            .prepare_cached(
-                "INSERT INTO suppress (recipient, destination, channel, class, note, at_ms) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
-                 ON CONFLICT DO NOTHING",
-            )?
-            .execute(params![recipient, covers.destination, covers.channel, covers.class, note, at_ms])?;
-    }
-    tx.commit()?;
-    Ok(copied)
+    rows::remember_regions(to, &rows::regions(from)?)?;
+    rows::pages(from).map(|page| rows::merge(to, &page?)).sum()
 }
 
-/// How many there are.
+/// The number of rows.
 pub fn count(outbox: &Connection) -> rusqlite::Result<u32> {
     outbox.query_row("SELECT count(*) FROM suppress", [], |row| row.get(0))
 }

@@ -1,4 +1,4 @@
-//! Who gets nothing more. An opt-out names a recipient, and may cover only one destination, one channel or one class.
+//! Whether an opt-out covers a message. An opt-out names a recipient, and can be limited to a destination, a channel or a class.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -6,18 +6,19 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::number;
-use crate::message::Message;
+use super::{channel, number};
+use crate::message::{Class, Message};
 use crate::reason::ReasonCode;
+use crate::recipient::{self, Region};
 
-/// What an opt-out covers. What is empty covers everything.
+/// The scope of an opt-out. An empty field matches everything.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
 pub struct OptOut {
     /// Only messages to this destination
     #[arg(long = "dest", value_name = "NAME", default_value = "", hide_default_value = true)]
     pub destination: String,
-    /// Only this type of message, like sms (which includes lms and mms)
+    /// Only this channel: sms (includes lms and mms), kakao, alimtalk, rcs, ntalk, or a payload type
     #[arg(long, value_name = "TYPE", default_value = "", hide_default_value = true)]
     pub channel: String,
     /// Only TRANSACTIONAL or ADVERTISING
@@ -25,7 +26,7 @@ pub struct OptOut {
     pub class: String,
 }
 
-/// The whole list, in memory.
+/// An in-memory list for library users, in region KR. The agent uses the index in `inbox.db` instead.
 #[derive(Debug, Default)]
 pub struct OptOuts {
     /// The list to which the others were added.
@@ -41,7 +42,9 @@ impl OptOuts {
 
     /// Adds a row of the list, however its number is written.
     pub fn add(&mut self, recipient: &str, opt_out: OptOut) {
-        self.by_recipient.entry(number::canonical(recipient).into()).or_default().push(opt_out);
+        for key in recipient::keys(recipient, Region::KOREA) {
+            self.by_recipient.entry(key.into()).or_default().push(opt_out.clone());
+        }
     }
 
     /// Why the message is not sent, if its recipient has opted out of it.
@@ -52,26 +55,46 @@ impl OptOuts {
         if self.by_recipient.is_empty() {
             return None;
         }
-        let forms = number::forms(&message.recipient, number::country(&message.payload).as_deref());
-        let mut opt_outs = forms.iter().filter_map(|form| self.by_recipient.get(form.as_str())).flatten();
-        opt_outs.find(|opt_out| opt_out.covers(message)).map(OptOut::reason)
+        let keys = keys(message, Region::KOREA);
+        keys.iter().find_map(|key| judge(self.by_recipient.get(key.as_str())?, message))
     }
+}
+
+/// The keys under which opt-outs of the message's recipient are indexed.
+pub(crate) fn keys(message: &Message, region: Region) -> Vec<String> {
+    recipient::keys_in_country(&message.recipient, region, number::country(&message.payload).as_deref())
+}
+
+/// The reason to skip a message, if one of its recipient's opt-outs covers it.
+pub(crate) fn judge(opt_outs: &[OptOut], message: &Message) -> Option<String> {
+    opt_outs.iter().find(|opt_out| opt_out.covers(message)).map(OptOut::reason)
 }
 
 impl OptOut {
     fn covers(&self, message: &Message) -> bool {
-        let covers = |own: &str, other: &str| own.is_empty() || own == other;
-        covers(&self.destination, message.destination.as_str())
-            && covers(&self.class, message.class.as_str())
-            && (self.channel.is_empty() || self.covers_channel(&message.payload))
+        self.covers_destination(message.destination.as_str())
+            && Class::parse(&self.class).is_none_or(|class| class == message.class)
+            && (channel::normalize(&self.channel).is_empty() || self.covers_channel(&message.payload))
     }
 
-    /// A message may fall back to other channels. If its payload does not tell, it is covered: that is no consent.
+    pub(crate) fn covers_destination(&self, name: &str) -> bool {
+        let own = self.destination.trim();
+        own.is_empty() || own.eq_ignore_ascii_case(name)
+    }
+
+    /// Whether both are spellings of the same scope.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        self.destination.trim().eq_ignore_ascii_case(other.destination.trim())
+            && self.class == other.class
+            && channel::normalize(&self.channel) == channel::normalize(&other.channel)
+    }
+
+    /// Fallback channels count too. A payload that names no channel is covered.
     fn covers_channel(&self, payload: &str) -> bool {
         let payload: Value = serde_json::from_str(payload).unwrap_or(Value::Null);
         let places = ["/type", "/resend/first", "/resend/second"];
         let mut channels = places.iter().filter_map(|place| payload.pointer(place)?.as_str()).peekable();
-        channels.peek().is_none() || channels.any(|channel| family(channel) == family(&self.channel))
+        channels.peek().is_none() || channels.any(|name| channel::covers(&self.channel, name))
     }
 
     fn reason(&self) -> String {
@@ -81,14 +104,6 @@ impl OptOut {
             .filter(|(_, value)| !value.is_empty())
             .map(|(name, value)| format!(" of {name} {value}"));
         ReasonCode::Consent.with(format_args!("this customer has opted out{}", parts.collect::<String>()))
-    }
-}
-
-/// Text messages are one channel, however long.
-fn family(channel: &str) -> String {
-    match channel.to_ascii_lowercase().as_str() {
-        "lms" | "mms" => "sms".into(),
-        other => other.into(),
     }
 }
 

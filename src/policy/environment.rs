@@ -2,24 +2,36 @@
 //! mistake in one of them sends no text to a customer from a test system.
 
 use super::number::canonical;
+use crate::recipient::{self, Region};
 
 /// The rule of one agent.
 #[derive(Clone, Debug)]
 pub struct Environment {
     is_production: bool,
     allowed: Vec<String>,
+    /// Only the most likely reading of each entry: an ambiguous one must not allow a stranger.
+    allowed_keys: Vec<String>,
+    region: Region,
 }
 
 impl Environment {
     /// From `[agent] environment` and `allowed_recipients`.
     pub fn new(environment: &str, allowed_recipients: &[String]) -> Self {
+        Self::in_region(environment, allowed_recipients, Region::KOREA)
+    }
+
+    pub(crate) fn in_region(environment: &str, allowed_recipients: &[String], region: Region) -> Self {
         let allowed = allowed_recipients.iter().map(|recipient| canonical(recipient)).collect();
-        Self { is_production: environment == "production", allowed }
+        let allowed_keys =
+            allowed_recipients.iter().map(|text| recipient::keys(text, region).swap_remove(0)).collect();
+        Self { is_production: environment == "production", allowed, allowed_keys, region }
     }
 
     /// Whether this recipient may get anything from here.
     pub fn allows(&self, recipient: &str) -> bool {
-        self.is_production || self.allowed.contains(&canonical(recipient))
+        self.is_production
+            || self.allowed.contains(&canonical(recipient))
+            || matches!(&recipient::keys(recipient, self.region)[..], [key, ..] if self.allowed_keys.contains(key))
     }
 }
 

@@ -79,6 +79,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn version_3_keeps_its_number_rules() {
+        for (recipient, expected) in [
+            ("+82 10-0000-0001", "3:7287950db6467639299713af446ddf1f"),
+            ("7000002002", "3:f75277c1c899171d90a7eead12604414"),
+            ("+7 8 900 000 2001", "3:ceeca20a6812eb66bd8227cc109af0a4"),
+            ("Kim@example.com", "3:51eec0f959e608f2237ada3e397934b5"),
+        ] {
+            assert_eq!(of_parts("K", recipient, "{}"), expected, "{recipient}");
+        }
+    }
+
+    #[test]
     fn one_number_is_one_content_and_versions_are_not_compared() {
         let of = |recipient: &str, payload: &str| of_parts("K", recipient, payload);
         assert_eq!(of("010-0000-0001", "{ }"), of("+82 10 0000 0001", "{}"));

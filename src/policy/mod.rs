@@ -1,11 +1,12 @@
 //! The rules: whether a message may be sent now, where it goes, and when it is tried again. They read no clock and no table.
 //! How long a text may be is for the adapters to say: each vendor counts in its own way.
 
+pub(crate) mod channel;
 pub mod consent;
 pub mod environment;
 pub mod fingerprint;
 pub(crate) mod idempotency;
-pub mod number;
+pub(crate) mod opt_out_validity;
 pub mod retry;
 pub mod route;
 pub mod window;
@@ -18,6 +19,7 @@ use crate::clock::{self, Now};
 use crate::config::Settings;
 use crate::message::{Class, Message};
 use crate::reason::ReasonCode;
+pub use crate::recipient::frozen as number;
 
 /// What the rules need of the settings.
 #[derive(Debug)]
@@ -69,7 +71,7 @@ impl Policy {
         Self {
             timezone: agent.timezone.clone(),
             advertising: Window::new(agent.timezone.clone(), settings.advertising.clone()),
-            environment: Environment::new(&agent.environment, &agent.allowed_recipients),
+            environment: Environment::in_region(&agent.environment, &agent.allowed_recipients, agent.region),
         }
     }
 
@@ -83,7 +85,7 @@ impl Policy {
         now.trusted && matches!(self.advertising.judge(now.ms, Stage::Claim, now.ms), Hours::Open(_))
     }
 
-    /// Judges by everything but consent, which [`consent::OptOuts`] knows.
+    /// Applies every rule except opt-outs, which are in [`consent`].
     pub fn judge(&self, message: &Message, stage: Stage, now: Now) -> Verdict {
         if !self.environment.allows(&message.recipient) {
             return Verdict::Skip(

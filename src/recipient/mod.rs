@@ -3,15 +3,19 @@
 //! [`Recipient::parse`] validates input. [`keys`] never fails and decides equality: two spellings name the same recipient if they
 //! share a key. An ambiguous spelling has one key per reading, so that an opt-out covers all of them. No error repeats its input.
 
+mod forms;
+pub mod frozen;
 mod phone;
 mod plan;
 mod region;
 mod spelling;
+#[cfg(test)]
+mod tests;
 
+pub(crate) use self::forms::{for_korean_vendor, replicated_forms, stored_form};
 pub(crate) use self::phone::{Confidence, Phone};
 use self::plan::Origin;
 pub use self::region::Region;
-use crate::policy::number as frozen;
 
 /// Maximum length of a recipient in characters, as in the schema.
 const CHARS_MAX: usize = 200;

@@ -62,7 +62,12 @@ pub(super) fn all_readings(clean: &str, origin: Origin) -> Vec<String> {
     let whole =
         spelling::digits(clean).ok().flatten().map_or_else(Vec::new, |digits| readings(&digits, origin));
     let is_one_number = whole.first().is_some_and(|reading| reading.validity == Validity::Assigned);
-    let embedded = if is_one_number { Vec::new() } else { find_all(clean, origin) };
+    let embedded = match clean.split_once([',', ';', '~', '/']) {
+        _ if !is_one_number => find_all(clean, origin),
+        // An extension, or the last digit of a second number, can look like part of a longer number.
+        Some((first, _)) => find_all(first, origin),
+        None => Vec::new(),
+    };
     embedded
         .into_iter()
         .map(|phone| phone.e164)
@@ -121,8 +126,9 @@ fn readings(digits: &Digits, origin: Origin) -> Vec<Reading> {
     if let Some(reading) = ordinary_korean(digits, origin) {
         return vec![reading];
     }
-    if digits.has_plus && !text.starts_with('0') {
-        return international(text);
+    // `+082` is a padded calling code, but `+010` is a national number with a stray plus.
+    if digits.has_plus && (!text.starts_with('0') || text.starts_with("082")) {
+        return international(text.trim_start_matches('0'));
     }
     if text.len() < DIGITS_MIN && origin.is_korea() {
         return Vec::new();

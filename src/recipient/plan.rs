@@ -100,7 +100,10 @@ impl Plan {
         }
         // Mexican mobile numbers had a 1 after the country code, and address books still have it.
         let obsolete_prefix = if self.calling_code() == 52 { '1' } else { '0' };
-        numbers.extend(digits.strip_prefix(obsolete_prefix).map(str::to_owned));
+        // A leading 0 can also be part of the number, as in Italy.
+        let without_prefix =
+            digits.strip_prefix(obsolete_prefix).filter(|_| self.validity(digits) != Validity::Assigned);
+        numbers.extend(without_prefix.map(str::to_owned));
         numbers
     }
 

@@ -14,6 +14,7 @@ use crate::operator::{Operator, Refusal, Request};
 #[cfg(feature = "postgres")]
 use crate::outbox::postgres::Server;
 use crate::outbox::{OWN, sqlite};
+use crate::policy::opt_out_validity::Defect;
 use crate::reason;
 use crate::{alert, clock, disk, vendor};
 
@@ -109,6 +110,7 @@ impl Request for Check {
         for source in operator.sources(&reader)? {
             file_source(&mut verdicts, &source);
         }
+        opt_outs(&mut verdicts, operator, settings)?;
         for hook in alert::hook_health(settings, &reader)? {
             if let Some(failure) = hook.failure {
                 verdicts.add(Grade::Warning, &format!("alert {}", hook.name), failure);
@@ -191,6 +193,19 @@ impl Check {
         }
         None
     }
+}
+
+/// Reports opt-outs that cannot be indexed or that match nothing.
+fn opt_outs(verdicts: &mut Verdicts, operator: &Operator, settings: &Settings) -> Result<(), Refusal> {
+    let Some(dispatcher) = &operator.dispatcher else { return Ok(()) };
+    if let Err(error) = dispatcher.sync_opt_outs() {
+        verdicts.add(Grade::Bad, "opt-outs", error.to_string());
+    }
+    for rows in inbox::opt_outs::defective_rows(&*operator.read()?, settings)? {
+        let grade = if rows.defect == Defect::CustomChannel { Grade::Warning } else { Grade::Bad };
+        verdicts.add(grade, "opt-outs", rows.to_string());
+    }
+    Ok(())
 }
 
 /// Opens an outbox file, because its relay may not have looked at it yet.

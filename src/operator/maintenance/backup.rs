@@ -45,8 +45,8 @@ pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Re
 /// Puts the databases of a backup in their places. Those that are there are set aside. The agent has to be stopped, and so
 /// have programs that use the outbox. Afterwards nothing is sent until `adopt`.
 ///
-/// Whoever has opted out since the backup stays on the list. Says how many these are; None if the
-/// old list cannot be read.
+/// Opt-outs that are newer than the backup are kept from both previous databases. Returns their number, or `None` if the previous
+/// `outbox.db` is unreadable.
 pub fn restore(state_dir: &Path, folder: &Path) -> Result<Option<usize>, Refusal> {
     let _lock = Lock::take(state_dir)?;
     let databases = databases(state_dir);
@@ -63,7 +63,7 @@ pub fn restore(state_dir: &Path, folder: &Path) -> Result<Option<usize>, Refusal
     for Database { path, .. } in &databases {
         check_unused(path)?;
     }
-    let kept = keep_opt_outs(&sqlite::own_path(state_dir));
+    let kept = keep_opt_outs(state_dir)?;
     // If the old inbox is lost or damaged, the counters of the backup apply.
     let _ = keep_counters(&inbox::path(state_dir));
     // The inbox first: from then on nothing is sent, also if we break off between the two.
@@ -71,14 +71,25 @@ pub fn restore(state_dir: &Path, folder: &Path) -> Result<Option<usize>, Refusal
         put_in_place(&db::beside(path, ".new"), path, *mode)?;
         let _ = kill::point("restore-one-in-place");
     }
-    Ok(kept.ok())
+    Ok(kept)
 }
 
-fn keep_opt_outs(outbox: &Path) -> Result<usize, DbError> {
-    let present = db::open(outbox, Use::Reading)?;
-    let restored = db::beside(outbox, ".new");
-    let mut new = db::open(&restored, Use::Application)?;
-    suppress::copy(&present, &mut new).map_err(|error| DbError::new(outbox, error))
+fn keep_opt_outs(state_dir: &Path) -> Result<Option<usize>, DbError> {
+    let outbox = sqlite::own_path(state_dir);
+    let path = db::beside(&outbox, ".new");
+    let mut restored = db::open(&path, Use::Application)?;
+    // Either previous file may be damaged. A full disk, however, is no reason to go on without their opt-outs.
+    let if_readable = |copied: Result<rusqlite::Result<usize>, DbError>| match copied {
+        Ok(Err(error)) if error.sqlite_error_code() == Some(rusqlite::ErrorCode::DiskFull) => {
+            Err(DbError::new(&path, error))
+        }
+        copied => Ok(copied.ok().and_then(Result::ok)),
+    };
+    let from_outbox =
+        if_readable(db::open(&outbox, Use::Reading).map(|old| suppress::copy(&old, &mut restored)))?;
+    let old_inbox = db::open(&inbox::path(state_dir), Use::Reading);
+    let from_inbox = if_readable(old_inbox.map(|old| suppress::rows::merge_index(&restored, &old)))?;
+    Ok(from_outbox.map(|count| count + from_inbox.unwrap_or(0)))
 }
 
 fn keep_counters(path: &Path) -> Result<(), DbError> {

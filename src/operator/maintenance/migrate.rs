@@ -77,10 +77,12 @@ impl Request for MigrationScript {
             ));
         };
         let script = match &target.location {
-            Location::File(path) => match OUTBOX.statements(sqlite::format_version(path)?) {
-                statements if statements.is_empty() => statements,
-                statements => format!("BEGIN IMMEDIATE;\n{statements}COMMIT;\n"),
-            },
+            Location::File(path) => {
+                match OUTBOX.statements(sqlite::format_version(path)?, target.name == OWN) {
+                    statements if statements.is_empty() => statements,
+                    statements => format!("BEGIN IMMEDIATE;\n{statements}COMMIT;\n"),
+                }
+            }
             #[cfg(feature = "postgres")]
             Location::Postgres => {
                 let (mut server, _) = operator.connect(&target.name)?;

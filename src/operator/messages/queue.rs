@@ -10,6 +10,7 @@ use super::named::MAY_MISS;
 use crate::inbox::{self, Record, SourceState};
 use crate::lifecycle::Status;
 use crate::message::Message;
+use crate::operator::opt_outs::verdict;
 use crate::operator::text::words;
 use crate::operator::{Filter, Operator, Refusal, Request};
 #[cfg(feature = "postgres")]
@@ -88,6 +89,9 @@ pub struct Summary {
     pub asked_at_ms: Option<i64>,
     /// Since when it stands like this, UTC milliseconds.
     pub updated_at_ms: i64,
+    /// The message is unfinished, and an opt-out will stop it.
+    #[serde(default)]
+    pub opted_out: bool,
 }
 
 impl Request for Queue {
@@ -106,7 +110,7 @@ impl Request for Queue {
             states.is_none_or(|states| states.contains(&Status::Pending)) && !self.filter.undelivered;
         if self.after.is_none() && may_wait {
             for source in operator.sources(&reader)? {
-                self.look_into_outbox(&source, limit, &mut page, &mut recipients);
+                self.look_into_outbox(operator, &source, limit, &mut page, &mut recipients);
             }
         }
         // What other servers have is searched only for a customer or an event.
@@ -137,7 +141,10 @@ impl Request for Queue {
         let mut records = inbox::records(&snapshot, &found.ids)?;
         // What was given to another agent has left its name here.
         records.retain(|record| !others.iter().any(|id| record.message.message_id.as_str().starts_with(id)));
-        page.messages.extend(records.iter().map(Summary::from));
+        page.messages.extend(with_opt_outs(
+            operator,
+            records.iter().map(|record| (Summary::from(record), &record.message)),
+        ));
         if !others.is_empty() {
             page.messages.sort_by_key(|message| Reverse(message.created_at_ms));
         }
@@ -160,6 +167,7 @@ impl Queue {
     /// What the agent has not taken over is the newest.
     fn look_into_outbox(
         &self,
+        operator: &Operator,
         source: &SourceState,
         limit: u32,
         page: &mut Page,
@@ -174,7 +182,9 @@ impl Queue {
                 if rows.len() == limit as usize {
                     page.remarks.push(format!("More messages are queued in {outbox}."));
                 }
-                page.messages.extend(rows.iter().map(|row| Summary::in_outbox(&row.message, &source.name)));
+                let summaries =
+                    rows.iter().map(|row| (Summary::in_outbox(&row.message, &source.name), &row.message));
+                page.messages.extend(with_opt_outs(operator, summaries));
                 recipients.extend(rows.iter().map(|row| number::canonical(&row.message.recipient)));
             }
             Err(error) => {
@@ -209,10 +219,15 @@ impl Queue {
             if rows.len() == limit as usize {
                 page.remarks.push(format!("There are more messages in {outbox}."));
             }
-            for SharedRow { record, agent } in rows.into_iter().map(|row| operator.routed(row)) {
+            let rows: Vec<SharedRow> = rows.into_iter().map(|row| operator.routed(row)).collect();
+            let mut summaries = Vec::new();
+            for SharedRow { record, agent } in &rows {
                 recipients.insert(number::canonical(&record.message.recipient));
-                page.messages.push(Summary { in_outbox: agent.is_none(), agent, ..Summary::from(&record) });
+                let summary =
+                    Summary { in_outbox: agent.is_none(), agent: agent.clone(), ..Summary::from(record) };
+                summaries.push((summary, &record.message));
             }
+            page.messages.extend(with_opt_outs(operator, summaries));
         }
     }
 }
@@ -232,6 +247,23 @@ impl From<&Record> for Summary {
             ..Self::in_outbox(&record.message, &record.source)
         }
     }
+}
+
+/// Sets [`Summary::opted_out`], with one search for all messages.
+pub(super) fn with_opt_outs<'a>(
+    operator: &Operator,
+    all: impl IntoIterator<Item = (Summary, &'a Message)>,
+) -> Vec<Summary> {
+    let mut all = Vec::from_iter(all);
+    let unsent = all.iter_mut().filter(|(summary, _)| {
+        matches!(summary.status, Status::Pending | Status::Held | Status::Parked | Status::Error)
+    });
+    let (summaries, messages): (Vec<_>, Vec<_>) =
+        unsent.map(|(summary, message)| (summary, *message)).unzip();
+    for (summary, opted_out) in summaries.into_iter().zip(verdict::opted_out(operator, &messages)) {
+        summary.opted_out = opted_out;
+    }
+    all.into_iter().map(|(summary, _)| summary).collect()
 }
 
 impl Summary {
@@ -256,6 +288,7 @@ impl Summary {
             due_ms: Some(message.not_before_ms),
             asked_at_ms: None,
             updated_at_ms: message.created_at_ms,
+            opted_out: false,
         }
     }
 }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::named::Found;
-use super::queue::Summary;
+use super::queue::{Summary, with_opt_outs};
 use super::story::{Choice, Telling};
 use crate::clock;
 use crate::inbox::{self, Attempt, AuditEntry, By, KeptReport};
@@ -89,6 +89,7 @@ impl Request for Show {
     fn answer(&self, operator: &Operator, who: &str) -> Result<Story, Refusal> {
         let obstacles = Obstacles::now(operator)?;
         let reader = operator.read()?;
+        let summary = |summary, message: &Message| with_opt_outs(operator, [(summary, message)]).remove(0);
         let mut story = match operator.find(&reader, &self.message, self.source.as_deref())? {
             Found::Taken(record) => {
                 let message = &record.message;
@@ -122,7 +123,7 @@ impl Request for Show {
                     attempts: inbox::attempts(&reader, record.id)?,
                     reports: inbox::reports(&reader, &message.message_id)?,
                     audit: inbox::actions(&reader, message.message_id.as_str())?,
-                    message: Summary::from(&record),
+                    message: summary(Summary::from(&record), message),
                 }
             }
             Found::InOutbox(message, source, trouble) => Story {
@@ -142,7 +143,7 @@ impl Request for Show {
                     false => Vec::new(),
                 },
                 details: Details::new(&message, self.reveal, operator),
-                ..Story::of(Summary::in_outbox(&message, &source))
+                ..Story::of(summary(Summary::in_outbox(&message, &source), &message))
             },
             Found::Elsewhere(record, agent) => {
                 let telling = Telling { operator, obstacles: &obstacles, reader: &reader, record: &record };
@@ -167,6 +168,9 @@ impl Request for Show {
                 }
             }
         };
+        if story.message.opted_out {
+            story.explain_opt_out();
+        }
         // Who looks into the databases while no agent runs could read the number there anyway.
         if self.reveal && operator.dispatcher.is_some() {
             let by = By { who: who.to_owned(), did: "SHOW", note: None };
@@ -181,6 +185,24 @@ impl Request for Show {
 }
 
 impl Story {
+    /// Replaces every promise to send the message.
+    fn explain_opt_out(&mut self) {
+        if self.message.status == Status::Pending {
+            self.next = "It will be SKIPPED: the recipient has opted out.".into();
+            self.you_can.retain(|choice| choice.action != "release");
+            return;
+        }
+        self.next = format!(
+            "{} The recipient has opted out, so it will be SKIPPED if you queue it again.",
+            self.next
+        )
+        .trim_start()
+        .into();
+        for choice in self.you_can.iter_mut().filter(|choice| choice.action == "release") {
+            choice.text = "To release it (it is sent only if the opt-out is removed first):".into();
+        }
+    }
+
     /// One without a history here.
     fn of(message: Summary) -> Self {
         Self {

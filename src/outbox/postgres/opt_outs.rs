@@ -1,14 +1,19 @@
-//! Opt-outs for all agents. The table `onceward.suppress` tells, row by row, who gets nothing more, and who does again. Each agent
-//! follows it in its own list, in `outbox.db`, and sends nothing from there before it has read it.
+//! Replicates opt-outs. `onceward.suppress` is a log of additions and removals. Each agent applies it to `suppress` in its own
+//! `outbox.db` before it sends anything from the shared outbox.
 
-use rusqlite::{Connection, OptionalExtension};
+use rusqlite::{Connection, OptionalExtension, TransactionBehavior};
 use tokio_postgres::types::Type;
 
 use super::{BEGIN, PostgresOutbox, Server};
+use crate::config::AgentSettings;
 use crate::db::migrate::OUTBOX;
 use crate::db::{DbError, Use};
-use crate::outbox::suppress;
+use crate::inbox::opt_outs::OptOutRow;
+use crate::inbox::{self, Inbox};
+use crate::outbox::suppress::rows;
+use crate::outbox::suppress::search::Matches;
 use crate::policy::consent::OptOut;
+use crate::recipient::{self, Region};
 
 /// Rows that are read at once.
 const BATCH: i64 = 10_000;
@@ -17,7 +22,7 @@ const BATCH: i64 = 10_000;
 pub(super) type LastRow = (String, i64);
 
 impl Server {
-    /// Tells all agents that these recipients get nothing more; with `opt_in`, that they do again. Returns the server's time.
+    /// Publishes opt-outs to all agents, or with `opt_in` their removal. Returns the server's time.
     pub fn tell_opt_outs(
         &mut self,
         recipients: &[&str],
@@ -49,9 +54,16 @@ impl Server {
 }
 
 impl PostgresOutbox {
-    /// Writes what is new there into this agent's list. Doing it twice is safe.
+    /// Sets the region, and the index through which replicated removals find their rows.
+    pub(crate) fn with_opt_out_index(mut self, agent: &AgentSettings) -> Self {
+        (self.region, self.inbox) = (agent.region, Some(inbox::path(&agent.state_dir)));
+        self
+    }
+
+    /// Applies the new rows of the shared log to this agent's list. Idempotent.
     pub(super) fn follow_opt_outs(&mut self, (server, last): LastRow) -> Result<(), DbError> {
         let mut own = OUTBOX.open(&self.own, Use::Own)?;
+        let inbox = self.inbox.as_deref().map(Inbox::open_reader).transpose()?;
         let key = format!("opt_outs of {}", self.server.settings.name);
         let wrong = |error| DbError::new(&self.own, error);
         let known: Option<String> = own
@@ -67,29 +79,7 @@ impl PostgresOutbox {
                 &[(&after, Type::INT8), (&BATCH, Type::INT8)],
             )?;
             after = rows.last().map_or(last, |row| row.get("id"));
-            let rows: Vec<(&str, Change<'_>)> = rows
-                .iter()
-                .map(|row| {
-                    let covers = OptOut {
-                        destination: row.get("destination"),
-                        channel: row.get("channel"),
-                        class: row.get("class"),
-                    };
-                    (
-                        row.get("recipient"),
-                        Change {
-                            covers,
-                            note: row.get("note"),
-                            opt_in: row.get("opt_in"),
-                            at_ms: row.get("at_ms"),
-                        },
-                    )
-                })
-                .collect();
-            for alike in rows.chunk_by(|(_, one), (_, next)| one == next) {
-                let recipients: Vec<&str> = alike.iter().map(|(recipient, _)| *recipient).collect();
-                alike[0].1.apply(&mut own, &recipients).map_err(wrong)?;
-            }
+            apply(&mut own, inbox.as_ref(), self.region, &rows).map_err(wrong)?;
             own.execute(
                 "INSERT OR REPLACE INTO outbox_meta VALUES (?1, ?2)",
                 [&key, &format!("{server} {after}")],
@@ -101,21 +91,38 @@ impl PostgresOutbox {
     }
 }
 
-/// What rows say of their recipients.
-#[derive(PartialEq)]
-struct Change<'a> {
-    covers: OptOut,
-    note: Option<&'a str>,
-    opt_in: bool,
-    /// What somebody has written into this agent's own list after that, stays.
-    at_ms: i64,
-}
-
-impl Change<'_> {
-    fn apply(&self, own: &mut Connection, recipients: &[&str]) -> rusqlite::Result<usize> {
-        match self.opt_in {
-            true => suppress::remove(own, recipients, &self.covers, self.at_ms),
-            false => suppress::add(own, recipients, &self.covers, self.note, self.at_ms),
+/// Uses one transaction, so that no request falls between a removal and the opt-out that follows it.
+fn apply(
+    own: &mut Connection,
+    inbox: Option<&Connection>,
+    region: Region,
+    changes: &[tokio_postgres::Row],
+) -> rusqlite::Result<()> {
+    let removed: Vec<&str> =
+        changes.iter().filter(|change| change.get("opt_in")).map(|change| change.get("recipient")).collect();
+    let mut matches = Matches::of_recipients(own, inbox, region, &removed)?;
+    let tx = own.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    for change in changes {
+        let scope = OptOut {
+            destination: change.get("destination"),
+            channel: change.get("channel"),
+            class: change.get("class"),
+        };
+        let (text, at_ms) = (change.get("recipient"), change.get("at_ms"));
+        if change.get("opt_in") {
+            matches.delete(&tx, text, &scope, at_ms)?;
+        } else {
+            let stored = recipient::stored_form(text, region);
+            // The table refuses an empty recipient. A blank one is stored, so that `check` reports it.
+            let row = OptOutRow::new(
+                if stored.is_empty() { text } else { &stored },
+                &scope,
+                change.get("note"),
+                at_ms,
+            );
+            rows::insert(&tx, &row)?;
+            matches.add(row);
         }
     }
+    tx.commit()
 }

@@ -191,6 +191,11 @@ impl Words {
             let host = words::host(agent);
             return say!(self, "Handled by {host}", "{host}에서 처리 중");
         }
+        if message.opted_out {
+            return self
+                .say("Will not be sent: the customer has opted out", "수신 거부 고객이므로 발송하지 않습니다")
+                .into();
+        }
         if let Some(why) = self.all_stopped(overview) {
             return why.into();
         }

@@ -1,5 +1,7 @@
-//! Phone numbers. People write one number in many ways; here it has one form for comparing, and one that Korean vendors
-//! take. No error repeats a number.
+//! The number rules of release 0.1.0, and the format that Korean vendors accept. No error repeats a number.
+//!
+//! **[`in_country`] and its helpers are frozen.** Stored fingerprints of version 3 depend on their exact output, and so does the
+//! guarantee that old opt-outs still match. New spellings belong in [`crate::recipient`].
 
 use serde_json::Value;
 

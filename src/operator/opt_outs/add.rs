@@ -1,0 +1,144 @@
+//! `suppress add` and `suppress import`.
+
+use rusqlite::TransactionBehavior;
+use serde::{Deserialize, Serialize};
+
+use super::{Covers, OptOutsChanged, find, in_outbox, record, replicate, scope, sync};
+use crate::clock;
+use crate::config::Settings;
+use crate::db::Use;
+use crate::inbox::By;
+use crate::inbox::opt_outs::OptOutRow;
+use crate::operator::{Operator, Refusal, Request};
+use crate::outbox::suppress::{BATCH, rows};
+use crate::policy::channel;
+use crate::policy::opt_out_validity::{RecipientKind, defect};
+use crate::recipient::{self, Confidence, Phone, Recipient, RecipientError};
+
+/// Adds opt-outs.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
+#[serde(deny_unknown_fields)]
+pub struct AddOptOuts {
+    /// Phone numbers in any format, or other recipients of an HTTP destination
+    #[arg(value_name = "NUMBERS", required = true)]
+    pub recipients: Vec<String>,
+    /// The scope of the opt-outs.
+    #[serde(default)]
+    #[command(flatten)]
+    pub covers: Covers,
+    /// Reason or origin of the opt-outs
+    #[serde(default)]
+    #[arg(long, value_name = "TEXT")]
+    pub note: Option<String>,
+}
+
+/// Like [`AddOptOuts`], with a dry run. The time taken depends on the request, not on the length of the list.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ImportOptOuts {
+    pub recipients: Vec<String>,
+    pub covers: Covers,
+    pub note: Option<String>,
+    /// Only counts. Needs no dispatcher.
+    pub dry_run: bool,
+}
+
+impl Request for AddOptOuts {
+    const NAME: &'static str = "add_opt_outs";
+    const ACTS: bool = true;
+    type Answer = OptOutsChanged;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutsChanged, Refusal> {
+        let Self { recipients, covers, note } = self.clone();
+        ImportOptOuts { recipients, covers, note, dry_run: false }.answer(operator, who)
+    }
+}
+
+impl Request for ImportOptOuts {
+    const NAME: &'static str = "import_opt_outs";
+    const ACTS: bool = true;
+    type Answer = OptOutsChanged;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutsChanged, Refusal> {
+        let scope = scope::normalize(&self.covers, operator)?;
+        scope::validate(&scope, operator)?;
+        let mut result = OptOutsChanged::default();
+        let valid = self.validate(&scope, &operator.settings, &mut result);
+        for batch in valid.chunks(5 * BATCH as usize) {
+            result.changed += self.add(batch, &scope, operator)?;
+        }
+        result.unchanged = valid.len() as u32 - result.changed;
+        if self.dry_run {
+            return Ok(result.summarize("would be added", "already there"));
+        }
+        let by = By { who: who.to_owned(), did: "OPT_OUT", note: self.note.clone() };
+        replicate::additions(operator, &valid, &scope, self.note.as_deref(), &mut result)?;
+        sync(operator, &mut result);
+        record(operator, by, &valid, &mut result);
+        Ok(result.summarize("added", "already there"))
+    }
+}
+
+impl ImportOptOuts {
+    /// Returns the valid recipients in their stored form, and records the others in `result`.
+    fn validate(&self, scope: &Covers, settings: &Settings, result: &mut OptOutsChanged) -> Vec<String> {
+        let region = settings.agent.region;
+        let (mut valid, mut has_doubtful) = (Vec::new(), false);
+        for (at, text) in self.recipients.iter().enumerate() {
+            match Recipient::parse(text, region) {
+                Ok(Recipient::Phone(Phone { confidence, .. })) => {
+                    has_doubtful |= confidence == Confidence::Possible
+                }
+                parsed => {
+                    let error = parsed.err().unwrap_or(RecipientError::NotAPhoneNumber);
+                    let kind = RecipientKind::of(text.trim(), region);
+                    if error == RecipientError::SeveralNumbers
+                        || text.contains('\0')
+                        || defect(kind, scope, settings).is_some()
+                    {
+                        result.bad.push((at, error.to_string()));
+                        continue;
+                    }
+                }
+            }
+            valid.push(recipient::stored_form(text, region));
+        }
+        if has_doubtful {
+            result.warnings.push(format!(
+                "Some numbers are unassigned or not from region {region}: check them, and write foreign numbers with + and the country code."
+            ));
+        }
+        if !channel::is_built_in(&scope.channel) {
+            result.warnings.push(format!(
+                "This channel covers only payloads whose \"type\" is {:?} or absent.",
+                scope.channel
+            ));
+        }
+        valid
+    }
+
+    /// Writes one transaction. Returns the number of recipients that had no such opt-out in any spelling.
+    fn add(&self, recipients: &[String], scope: &Covers, operator: &Operator) -> Result<u32, Refusal> {
+        let (at_ms, region) = (clock::wall_ms(), operator.settings.agent.region);
+        let known = find(operator, recipients)?;
+        let new = recipients.iter().filter(|text| known.exact(text, scope).is_empty());
+        let new: std::collections::HashSet<String> =
+            new.map(|text| recipient::keys(text, region).swap_remove(0)).collect();
+        if !self.dry_run {
+            let is_replicated = !operator.settings.sources.is_empty();
+            in_outbox(operator, Use::Own, |outbox| {
+                let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+                // Known recipients too: the program that wrote another spelling may delete its row.
+                for text in recipients {
+                    let row = OptOutRow::new(text, scope, self.note.as_deref(), at_ms);
+                    if !rows::insert(&tx, &row)? && is_replicated {
+                        // An earlier removal on another server may not have arrived yet.
+                        rows::set_time(&tx, &row.identity, at_ms)?;
+                    }
+                }
+                tx.commit()
+            })?;
+        }
+        Ok(new.len() as u32)
+    }
+}

@@ -1,0 +1,72 @@
+//! Whether an opt-out can match any message under the current settings. Commands, `check` and alerts share these rules.
+
+use serde::{Deserialize, Serialize};
+
+use super::channel;
+use super::consent::OptOut;
+use crate::config::{DestinationSettings, Settings, VendorSettings};
+use crate::recipient::{Recipient, RecipientError, Region};
+
+/// What a recipient is, as far as validity depends on it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub(crate) enum RecipientKind {
+    Phone,
+    /// An email address or an id, which only HTTP destinations accept.
+    Other,
+    /// A truncated or masked phone number. Valid as an id if the opt-out names an HTTP destination.
+    DamagedPhone,
+    Unreadable,
+}
+
+impl RecipientKind {
+    pub(crate) fn of(text: &str, region: Region) -> Self {
+        let is_padded_id = || !text.starts_with("01") && text.bytes().all(|byte| byte.is_ascii_digit());
+        match Recipient::parse(text, region) {
+            Ok(Recipient::Phone(_)) | Err(RecipientError::SeveralNumbers) => Self::Phone,
+            Ok(_) => Self::Other,
+            Err(RecipientError::Length(_)) if is_padded_id() => Self::Other,
+            Err(RecipientError::Empty | RecipientError::TooLong | RecipientError::Encoding) => {
+                Self::Unreadable
+            }
+            Err(_) => Self::DamagedPhone,
+        }
+    }
+}
+
+/// Why an opt-out matches nothing. Quotes no column, because any of them may hold a phone number by mistake.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
+pub(crate) enum Defect {
+    #[error("the recipient is blank or not valid UTF-8")]
+    Unreadable,
+    #[error("the recipient is not a complete phone number")]
+    NotAPhoneNumber,
+    #[error("the destination is not in the settings")]
+    Destination,
+    #[error("the channel is unknown (use {})", channel::NAMES)]
+    Channel,
+    /// More likely a mistake than not, but it can match.
+    #[error(
+        "the channel is unknown (use {}), and matches only that payload type at HTTP destinations",
+        channel::NAMES
+    )]
+    CustomChannel,
+}
+
+/// The first defect of an opt-out.
+pub(crate) fn defect(kind: RecipientKind, scope: &OptOut, settings: &Settings) -> Option<Defect> {
+    let covered = || settings.destinations.iter().filter(|one| scope.covers_destination(&one.name));
+    let is_http = |one: &DestinationSettings| matches!(one.vendor, VendorSettings::Http(_));
+    let (has_http, names_destination) = (covered().any(is_http), !scope.destination.trim().is_empty());
+    match kind {
+        RecipientKind::Unreadable => Some(Defect::Unreadable),
+        _ if names_destination && covered().next().is_none() => Some(Defect::Destination),
+        RecipientKind::Other if !has_http => Some(Defect::NotAPhoneNumber),
+        RecipientKind::DamagedPhone if !(has_http && names_destination) => Some(Defect::NotAPhoneNumber),
+        _ if channel::is_built_in(&scope.channel) => None,
+        _ if !has_http || scope.channel.contains([',', ';', char::REPLACEMENT_CHARACTER]) => {
+            Some(Defect::Channel)
+        }
+        _ if channel::is_common(&scope.channel) || covered().all(is_http) => None,
+        _ => Some(Defect::CustomChannel),
+    }
+}

@@ -1,0 +1,44 @@
+//! The spellings in which recipients are stored, replicated and sent.
+
+use super::plan::Origin;
+use super::{Confidence, Recipient, Region, frozen, frozen_key, keys, phone, spelling};
+
+/// The spelling that commands write to `suppress`: a normal form if that means the same, and otherwise the text itself.
+pub(crate) fn stored_form(text: &str, region: Region) -> String {
+    let text = text.trim();
+    let Ok(Recipient::Phone(phone)) = Recipient::parse(text, region) else { return text.to_owned() };
+    let is_plain = text.chars().all(|character| character.is_ascii_digit() || "+-() ".contains(character));
+    let is_korea = region == Region::KOREA;
+    let mut meaning = match is_korea && is_plain {
+        true => keys(text, region),
+        false => phone::all_readings(&spelling::clean(text), Origin::Region(region)),
+    };
+    meaning.dedup();
+    // Programs may select rows by the spelling that release 0.1.0 stored.
+    let earlier = [text, &phone.e164].map(frozen::canonical).into_iter().filter(|_| is_korea);
+    earlier.chain([phone.e164]).find(|form| keys(form, region) == meaning).unwrap_or_else(|| text.to_owned())
+}
+
+/// The spellings to replicate, so that agents of release 0.1.0 and agents in other regions match the recipient too.
+pub(crate) fn replicated_forms(text: &str, region: Region) -> Vec<String> {
+    match Recipient::parse(text, region) {
+        Ok(Recipient::Phone(phone)) if frozen_key(&frozen::canonical(text)) != phone.e164 => {
+            vec![text.to_owned(), phone.e164]
+        }
+        _ => vec![text.to_owned()],
+    }
+}
+
+/// Rewrites a recipient so that [`frozen::recipient`] accepts it, if it clearly means one number. Korean vendors read a number
+/// without a country code as Korean, or as belonging to the payload's `country`.
+pub(crate) fn for_korean_vendor(text: &str, country: Option<&str>) -> String {
+    let rewrite = || {
+        let origin = Origin::from_calling_code(country.unwrap_or("82"))?;
+        let digits = spelling::digits(&spelling::clean(text)).ok()??;
+        let phone = phone::best(&digits, origin).filter(|phone| phone.confidence > Confidence::Possible)?;
+        // Without a prefix, only a mobile number is unmistakable. A wrong guess would send the message to a stranger.
+        let has_prefix = digits.has_plus || digits.text.starts_with('0');
+        (has_prefix || !origin.is_korea() || phone.e164.starts_with("+8210")).then_some(phone.e164)
+    };
+    frozen::recipient(text, country).err().and_then(|_| rewrite()).unwrap_or_else(|| text.to_owned())
+}
