@@ -1,5 +1,6 @@
 //! `suppress import`: adds the recipients in a CSV file or workbook as opt-outs.
 
+use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use super::input::{Input, unreadable};
@@ -8,10 +9,10 @@ use super::reach::Context;
 use crate::config::{DestinationSettings, Settings, VendorSettings};
 use crate::ingest::list::{Entry, Finding, List, Options};
 use crate::ingest::table;
-use crate::operator::opt_outs::{AddOptOuts, Covers};
+use crate::operator::opt_outs::{Covers, ImportOptOuts};
 use crate::operator::text::words;
 use crate::operator::{Kind, Refusal};
-use crate::recipient::RecipientError;
+use crate::recipient::{self, RecipientError};
 
 /// Maximum recipients per request.
 const BATCH_RECIPIENTS: usize = 10_000;
@@ -25,7 +26,7 @@ The encoding, separator, heading row and phone column are detected. Rejected row
 rows are still imported. Importing a file again is safe.
 
 Examples:
-  onceward suppress import opt-outs.xlsx
+  onceward suppress import opt-outs.xlsx --dry-run
   onceward suppress import customers.csv --column Mobile --column D")]
 pub struct Args {
     /// A CSV, TSV, text, xlsx or xls file; - reads standard input
@@ -36,6 +37,9 @@ pub struct Args {
     /// Read only this sheet of a workbook [default: all sheets]
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
+    /// Check the file and print the summary without changing anything
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     covers: Covers,
     /// Reason for the opt-outs
@@ -60,7 +64,8 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     })?;
     list.notes.iter().for_each(|note| errln!("{note}"));
 
-    let request = AddOptOuts { recipients: Vec::new(), covers: args.covers, note: args.note };
+    let request =
+        ImportOptOuts { recipients: Vec::new(), covers: args.covers, note: args.note, dry_run: args.dry_run };
     let mut import = Import { request, ..Import::default() };
     let result =
         list.entries().try_for_each(|entry| import.add(context, entry)).and_then(|()| import.flush(context));
@@ -79,10 +84,13 @@ fn accepts_ids(settings: &Settings, covers: &Covers) -> bool {
 #[derive(Default)]
 struct Import {
     /// The current batch.
-    request: AddOptOuts,
+    request: ImportOptOuts,
     /// Where each recipient of the batch is in the file.
     places: Vec<String>,
     batch_bytes: usize,
+    /// A dry run stores nothing, so repeats across batches are counted here.
+    seen: HashSet<String>,
+    warnings: BTreeSet<String>,
     added: u32,
     known: u32,
     rejected: u32,
@@ -90,11 +98,15 @@ struct Import {
 
 impl Import {
     fn add(&mut self, context: &Context, Entry { place, finding }: Entry) -> Result<(), Refusal> {
+        let key = |text: &str| recipient::keys(text, context.settings.agent.region).swap_remove(0);
         match finding {
             Finding::Skipped => errln!("{place}: skipped as a title, heading or total"),
             Finding::Rejected(reason) => self.reject(&place, &reason),
             Finding::Recipient(text) if text.len() > BATCH_BYTES => {
                 self.reject(&place, &RecipientError::TooLong.to_string())
+            }
+            Finding::Recipient(text) if self.request.dry_run && !self.seen.insert(key(&text)) => {
+                self.known += 1
             }
             Finding::Recipient(text) => {
                 if self.places.len() == BATCH_RECIPIENTS || self.batch_bytes + text.len() > BATCH_BYTES {
@@ -122,12 +134,15 @@ impl Import {
         self.batch_bytes = 0;
         self.added += response.changed;
         self.known += response.unchanged;
+        self.warnings.extend(response.warnings);
         response.bad.iter().for_each(|(index, reason)| self.reject(&places[*index], reason));
         Ok(())
     }
 
     fn print_summary(&self) {
+        self.warnings.iter().for_each(|warning| errln!("{warning}"));
         let added = words::count(self.added, "opt-out", "opt-outs");
-        outln!("{added} added, {} already known, {} rejected.", self.known, self.rejected);
+        let verb = if self.request.dry_run { "would be added" } else { "added" };
+        outln!("{added} {verb}, {} already known, {} rejected.", self.known, self.rejected);
     }
 }

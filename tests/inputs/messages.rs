@@ -15,10 +15,10 @@ fn line(key: &str) -> String {
 fn messages_that_look_normal_are_sent() {
     let world = sms_world(false);
     let _agent = world.start();
-    for name in ["bom", "cp949", "nfd"] {
+    for name in ["bom", "cp949", "nfd", "pasted-number"] {
         expect(&world, &["enqueue", &fixture(&format!("messages-{name}.jsonl")), "--wait"], 0, &[]);
     }
-    assert_eq!(world.vendor.ledger().totals().accepted, 5);
+    assert_eq!(world.vendor.ledger().totals().accepted, 7);
     let payload = |key| {
         world.ask::<String>("inbox", &format!("SELECT payload FROM inbox WHERE dedup_key = '{key}'")).unwrap()
     };
