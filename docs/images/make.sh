@@ -2,6 +2,7 @@
 # Takes the screenshots of the web page, for a small shop with a mock vendor. Needs chromium, sqlite3 and a Korean font.
 #   docs/images/make.sh [PROGRAM] [FOLDER]
 set -euo pipefail
+[ -n "$(fc-list :charset=ac00)" ] || { echo "No Korean font found. Install one, such as Pretendard." >&2; exit 1; }
 program=$(realpath "${1:-target/debug/onceward}"); out=$(realpath "${2:-$(dirname "$0")}")
 work=$(mktemp -d); cd "$work"
 trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -rf "$work"' EXIT
@@ -43,7 +44,7 @@ for language in en ko; do
 done
 unknown=$("$program" sql "SELECT message_id FROM inbox WHERE status = 'ERROR' LIMIT 1" | tail -1 | tr -d ' ')
 for language in en ko; do
-  shot "home-$language" / $language 1200 1150
+  shot "home-$language" / $language 1200 1190
   shot "story-$language" "/message?id=$unknown" $language 1200 1060
   shot "phone-$language" / $language 390 844
 done
