@@ -95,11 +95,15 @@ impl OptOutSync {
         sync
     }
 
-    /// Closes the connections, so that the dispatcher's own is the last one and can remove its WAL.
+    /// Closes the read-only connections, which would leave the WAL files behind if they were the last ones.
     pub(super) fn close(&self) {
         self.list.close();
         if let Ok(mut state) = self.state.try_lock() {
             *state = State::default();
+        }
+        // Closing a writable connection removes the WAL, which would corrupt a backup that is copied over the file.
+        if self.list.check_place().is_ok() {
+            let _ = OUTBOX.open(self.path(), Use::Application);
         }
     }
 

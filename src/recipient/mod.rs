@@ -109,6 +109,11 @@ pub(crate) fn keys_in_country(text: &str, region: Region, country: Option<&str>)
         }
         // Whatever release 0.1.0 matched still matches, in every region.
         keys.extend(frozen::forms(text, country).iter().map(|form| frozen_key(form)));
+        if clean.contains('@') {
+            keys.extend(
+                clean.split(|c: char| c.is_whitespace() || ",;()<>".contains(c)).filter_map(spelling::email),
+            );
+        }
     }
     let mut seen = std::collections::BTreeSet::new();
     keys.retain(|key| seen.insert(key.clone()));

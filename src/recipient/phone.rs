@@ -82,9 +82,10 @@ pub(super) fn find_all(clean: &str, origin: Origin) -> Vec<Phone> {
     let phone_at = |span: Range<usize>| {
         let (before, after) = (&clean[..span.start], &clean[span.end..]);
         let has_extension = ["x", "X", "ext"].iter().any(|label| after.starts_with(label));
-        if before.trim_end_matches('-').ends_with(joins)
-            || (after.trim_start_matches('-').starts_with(joins) && !has_extension)
-        {
+        let is_joined = before.trim_end_matches('-').ends_with(joins)
+            || (after.trim_start_matches('-').starts_with(joins) && !has_extension);
+        // Only a Korean mobile number in groups is unmistakable inside a word.
+        if is_joined && !(clean[span.clone()].starts_with("010-") && span.len() == 13) {
             return None;
         }
         let mut digits = spelling::digits(&clean[span]).ok()??;

@@ -118,6 +118,8 @@ fn each_kind_is_compared_by_its_own_rules() {
         ("010-0000-2001 / 010-0000-2002", "01000002002", true),
         ("02-300-2001,3", "02-300-2001", true),
         ("Kim <Kim@Example.COM>", "mailto:kim@example.com", true),
+        ("Kim@example.com (Kim), lee@example.com", "kim@example.com", true),
+        ("Kim_010-0000-2001", "01000002001", true),
         (" store-1\n", "store-1", true),
         ("\u{1100}\u{1161}", "가", true),
         ("Store-1", "store-1", false),

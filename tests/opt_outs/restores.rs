@@ -119,3 +119,27 @@ fn an_outbox_that_is_locked_during_the_upgrade_still_blocks() {
         world.ask("outbox", "SELECT count(*) FROM suppress") == Some(3)
     });
 }
+
+#[test]
+fn an_old_outbox_can_be_moved_over_the_file_of_a_stopped_agent() {
+    let world = World::new();
+    save(&world, "outbox");
+    let agent = world.start();
+    world.opt_out_by_sql(A);
+    agent.stop();
+    assert!(!world.database("outbox").with_extension("db-wal").exists());
+    std::fs::rename(world.path("outbox"), world.database("outbox")).expect("moved");
+    let _agent = world.start();
+    assert_eq!(world.blocked(&[A, B]), [A]);
+}
+
+#[test]
+fn adding_a_number_again_applies_a_corrected_region() {
+    let world = World::new();
+    // Also a valid number in Singapore, so it is stored as written.
+    world.run(&["suppress", "add", "6592345678"]);
+    world.edit_settings("[agent]", "[agent]\nregion = 'US'");
+    assert!(world.run(&["suppress", "add", "6592345678"]).starts_with("1 opt-out added"));
+    let _agent = world.start();
+    assert_eq!(world.blocked(&["+16592345678", "+6592345678"]).len(), 2);
+}

@@ -203,3 +203,18 @@ fn whoever_opts_out_on_one_server_gets_nothing_from_any() {
     assert!(knows(&worlds[0], 2));
     agent.stop();
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn opt_outs_are_published_in_forms_that_the_first_release_understands() {
+    let server = Server::start();
+    let world = &agents(1, server.port, "")[0];
+    let _agent = world.start();
+    let rows = || world.ask::<i64>("outbox", "SELECT count(*) FROM suppress");
+    assert_eq!(world.command(&["suppress", "add", "7000002002", "--channel", "alimtalk"]).code, 0);
+    let channels = server.sql("SELECT string_agg(channel, ' ' ORDER BY channel) FROM onceward.suppress WHERE recipient = '+827000002002'");
+    assert_eq!(channels.trim(), "ai alimtalk at");
+    wait("the agent has applied both spellings", || rows() == Some(6));
+    assert_eq!(world.command(&["suppress", "remove", "070-0000-2002", "--channel", "alimtalk"]).code, 0);
+    wait("all are removed", || rows() == Some(0));
+}

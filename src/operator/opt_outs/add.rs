@@ -1,5 +1,7 @@
 //! `suppress add` and `suppress import`.
 
+use std::collections::HashSet;
+
 use rusqlite::TransactionBehavior;
 use serde::{Deserialize, Serialize};
 
@@ -121,15 +123,23 @@ impl ImportOptOuts {
     fn add(&self, recipients: &[String], scope: &Covers, operator: &Operator) -> Result<u32, Refusal> {
         let (at_ms, region) = (clock::wall_ms(), operator.settings.agent.region);
         let known = find(operator, recipients)?;
-        let new = recipients.iter().filter(|text| known.exact(text, scope).is_empty());
-        let new: std::collections::HashSet<String> =
-            new.map(|text| recipient::keys(text, region).swap_remove(0)).collect();
+        let (mut new, mut spellings) = (HashSet::new(), recipients.to_vec());
+        for text in recipients {
+            let keys = recipient::keys(text, region);
+            if known.exact(text, scope).is_empty() {
+                new.insert(keys[0].clone());
+            } else if !known.scopes(&keys[..1]).iter().any(|known| known.is_same(scope)) {
+                // The same text was stored under another region, and keeps that meaning.
+                new.insert(keys[0].clone());
+                spellings.push(keys[0].clone());
+            }
+        }
         if !self.dry_run {
             let is_replicated = !operator.settings.sources.is_empty();
             in_outbox(operator, Use::Own, |outbox| {
                 let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
                 // Known recipients too: the program that wrote another spelling may delete its row.
-                for text in recipients {
+                for text in &spellings {
                     let row = OptOutRow::new(text, scope, self.note.as_deref(), at_ms);
                     if !rows::insert(&tx, &row)? && is_replicated {
                         // An earlier removal on another server may not have arrived yet.
