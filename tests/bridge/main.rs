@@ -9,6 +9,7 @@
 //!
 //! `cargo test` does not build the bridge's binary: run `cargo build` first.
 
+mod parked;
 #[path = "../support/postgres.rs"]
 mod postgres;
 mod rabbitmq;

@@ -63,6 +63,11 @@ impl Broker {
         Ok(Self { address, tls, runtime: runtime.map_err(|error| error.to_string())? })
     }
 
+    /// The virtual host in the broker's URL.
+    pub fn virtual_host(&self) -> &str {
+        &self.address.vhost
+    }
+
     /// Opens a new connection.
     pub fn connect(&self) -> Result<Link> {
         let named = ConnectionProperties::default().with_connection_name("onceward-bridge".into());

@@ -1,9 +1,15 @@
 //! Declares the queues that a consuming bridge needs: QUEUE, QUEUE.parked and QUEUE.agent.
 
+use std::sync::Once;
+
 use lapin::protocol::AMQPSoftError;
 use lapin::types::{AMQPValue, ShortString};
 
 use crate::broker::{Broker, Link, Result, refusal};
+
+/// Effectively unlimited. Inspecting a message counts as a delivery, and RabbitMQ 4 drops it after 20 redeliveries by default.
+/// The value -1 disables the limit on RabbitMQ 4, but makes RabbitMQ 3 drop a message on its first requeue.
+const PARKED_DELIVERY_LIMIT: i32 = i32::MAX;
 
 /// The names of the declared queues.
 pub struct Queues {
@@ -18,7 +24,7 @@ pub fn set_up(broker: &Broker, link: &Link, queue: &str, receiver_id: &str) -> R
     let name = |suffix: &str| ShortString::try_new(format!("{queue}{suffix}"));
     let (queue, parked) = (name("")?, name(".parked")?);
     be_the_only_receiver(broker, link, receiver_id, &name(".agent")?)?;
-    make_queue(broker, link, &parked, &[])?;
+    declare_parked(broker, link, &parked)?;
     // What is given out a hundred times in vain is parked, too, even if a node of the broker dies meanwhile.
     let limits = [
         ("x-delivery-limit", AMQPValue::LongInt(100)),
@@ -29,6 +35,39 @@ pub fn set_up(broker: &Broker, link: &Link, queue: &str, receiver_id: &str) -> R
     ];
     make_queue(broker, link, &queue, &limits)?;
     Ok(Queues { queue, parked })
+}
+
+/// Declares the queue for parked messages, and warns if an existing one may drop them.
+///
+/// AMQP can neither change a queue's arguments nor read its policy. Replacing the queue could lose messages, because a quorum queue
+/// cannot be deleted on condition that it is empty.
+fn declare_parked(broker: &Broker, link: &Link, parked: &ShortString) -> Result<()> {
+    static WARNING: Once = Once::new();
+    let arguments = [("x-delivery-limit", AMQPValue::LongInt(PARKED_DELIVERY_LIMIT))];
+    let Err(error) = broker.declare(link, parked, Some(&arguments)) else { return Ok(()) };
+    if refusal(&*error).is_none() || broker.declare(link, parked, None).is_err() {
+        return Err(error);
+    }
+    // Only quorum queues have a delivery limit.
+    if !error.to_string().contains("inequivalent arg 'x-queue-type'") {
+        WARNING.call_once(|| {
+            eprintln!(
+                "warning: the existing queue {parked} may have a delivery limit. By default, RabbitMQ 4 deletes a message that is \
+                 inspected 21 times. Unless a policy already raises the limit, run `{}`",
+                policy_command(broker.virtual_host(), parked.as_str())
+            );
+        });
+    }
+    Ok(())
+}
+
+/// The shell command that raises the delivery limit of one existing queue.
+fn policy_command(virtual_host: &str, queue: &str) -> String {
+    let pattern = format!(r"^\Q{queue}\E$");
+    let definition = format!(r#"{{"delivery-limit":{PARKED_DELIVERY_LIMIT}}}"#);
+    let quoted =
+        [virtual_host, queue, &pattern, &definition].map(|word| format!("'{}'", word.replace('\'', r"'\''")));
+    format!("rabbitmqctl set_policy --apply-to queues --priority 100 --vhost {}", quoted.join(" "))
 }
 
 fn text(text: &str) -> AMQPValue {
