@@ -9,6 +9,7 @@
 //!
 //! `cargo test` does not build the bridge's binary: run `cargo build` first.
 
+mod durability;
 mod parked;
 #[path = "../support/postgres.rs"]
 mod postgres;

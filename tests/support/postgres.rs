@@ -86,11 +86,17 @@ impl Server {
 
     fn launch(folder: PathBuf) -> Self {
         let port = free_port();
+        let server = Self { child: Self::spawn(&folder, port), folder, port };
+        server.wait_until_ready();
+        server
+    }
+
+    fn spawn(folder: &Path, port: u16) -> Child {
         let log =
             File::options().create(true).append(true).open(folder.with_extension("log")).expect("a log");
-        let child = as_postgres(programs::postgres("postgres"))
+        as_postgres(programs::postgres("postgres"))
             .arg("-D")
-            .arg(&folder)
+            .arg(folder)
             .args(["-p", &port.to_string(), "-k", ""])
             // No power goes here, so nothing has to be synced.
             .args([
@@ -105,10 +111,20 @@ impl Server {
             .stdout(Stdio::null())
             .stderr(log)
             .spawn()
-            .expect("PostgreSQL starts");
-        let server = Self { folder, port, child };
-        wait("PostgreSQL is ready", || server.psql("SELECT 1").output().expect("psql").status.success());
-        server
+            .expect("PostgreSQL starts")
+    }
+
+    fn wait_until_ready(&self) {
+        wait("PostgreSQL is ready", || self.psql("SELECT 1").output().expect("psql").status.success());
+    }
+
+    /// Stops without a shutdown checkpoint, and restarts on the same port with crash recovery.
+    pub fn crash_and_restart(&mut self) {
+        let pid = rustix::process::Pid::from_child(&self.child);
+        rustix::process::kill_process(pid, rustix::process::Signal::QUIT).expect("signalled");
+        self.child.wait().expect("PostgreSQL exits");
+        self.child = Self::spawn(&self.folder, self.port);
+        self.wait_until_ready();
     }
 
     /// Lets a minute pass for the agents that share the outbox.
@@ -131,6 +147,33 @@ impl Server {
             self.sql("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == "1"
         });
         standby
+    }
+
+    /// A standby that must confirm each commit on this server.
+    pub fn synchronous_standby(&self) -> Self {
+        let standby = self.standby();
+        self.sql("ALTER SYSTEM SET synchronous_standby_names = '*'");
+        self.sql("SELECT pg_reload_conf()");
+        wait("the standby is synchronous", || {
+            self.sql("SELECT sync_state FROM pg_stat_replication") == "sync"
+        });
+        standby
+    }
+
+    /// Number of sessions with this `wait_event`. `SyncRep` is a commit that waits for a standby.
+    pub fn sessions_waiting_for(&self, event: &str) -> u32 {
+        self.sql(&format!("SELECT count(*) FROM pg_stat_activity WHERE wait_event = '{event}'"))
+            .parse()
+            .expect("a number")
+    }
+
+    /// Resumes replication after [`Server::cut_off`].
+    pub fn follow(&self, primary: &Self) {
+        self.sql(&format!(
+            "ALTER SYSTEM SET primary_conninfo = 'host=127.0.0.1 port={} user=postgres'",
+            primary.port
+        ));
+        self.sql("SELECT pg_reload_conf()");
     }
 
     /// The standby hears nothing more: what is committed from now on will be forgotten.

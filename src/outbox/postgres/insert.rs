@@ -1,5 +1,6 @@
 //! Inserts messages as any program does. For the bridge from RabbitMQ, which several hosts can run.
 
+use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
 
@@ -14,6 +15,24 @@ const INSERT: &str = "
       FROM json_populate_recordset(NULL::onceward.outbox, $1::text::json)
     ON CONFLICT (dedup_key) DO NOTHING";
 
+/// Writes an empty record to the WAL, which needs no table privileges. The lock makes retries time out while an earlier commit still
+/// waits for a standby; otherwise each retry would occupy another server connection.
+const WRITE_WAL_RECORD: &str = "
+    SELECT pg_advisory_xact_lock('onceward.outbox_key'::regclass::oid::bigint);
+    SELECT pg_logical_emit_message(true, 'onceward', ''::text)";
+
+/// Commits an insert that skips duplicates, and returns once the existing rows are as durable as the new ones.
+///
+/// A row is visible without being durable if its writer used asynchronous commit, or if the server restarted while that commit waited
+/// for a standby. A later commit flushes and replicates all earlier WAL, but only if its own transaction wrote to the WAL. Assigning
+/// a transaction ID is not enough.
+pub(super) async fn commit_durably(client: &Client, rows_inserted: u64) -> Result<(), tokio_postgres::Error> {
+    if rows_inserted == 0 {
+        client.batch_execute(WRITE_WAL_RECORD).await?;
+    }
+    client.batch_execute("COMMIT").await
+}
+
 impl Server {
     /// Which database this is, also after a failover.
     pub fn id(&mut self) -> Result<String, DbError> {
@@ -21,17 +40,23 @@ impl Server {
         Ok(self.ask(sql, &[])?[0].get(0))
     }
 
-    /// Inserts rows, each a JSON object, and says why one can never be stored. Inserting them again adds nothing.
+    /// Inserts rows, each a JSON object, and returns the reason for each rejected row. All other rows are durable on return,
+    /// including duplicates, which are not inserted again.
     pub fn insert(&mut self, rows: &[String]) -> Result<Vec<Option<String>>, DbError> {
+        if rows.is_empty() {
+            return Ok(Vec::new());
+        }
         let json = format!("[{}]", rows.join(","));
         let refused = self.run(async |client| {
             client.batch_execute(BEGIN).await?;
-            let refused = match client.execute_typed(INSERT, &[(&json, Type::TEXT)]).await {
-                Ok(_) => None,
-                Err(error) => Some(refusal(&error).ok_or(error)?),
-            };
-            client.batch_execute(if refused.is_none() { "COMMIT" } else { "ROLLBACK" }).await?;
-            Ok(refused)
+            match client.execute_typed(INSERT, &[(&json, Type::TEXT)]).await {
+                Ok(inserted) => commit_durably(client, inserted).await.map(|()| None),
+                Err(error) => {
+                    let reason = refusal(&error).ok_or(error)?;
+                    client.batch_execute("ROLLBACK").await?;
+                    Ok(Some(reason))
+                }
+            }
         })?;
         if refused.is_none() || rows.len() == 1 {
             return Ok(vec![refused; rows.len()]);
@@ -49,7 +74,7 @@ fn refusal(error: &tokio_postgres::Error) -> Option<String> {
         &SqlState::CHECK_VIOLATION => Some(error.message().trim_start_matches("onceward: ").to_owned()),
         // It does not fit its column, or its index.
         code if code.code().starts_with("22") || code.code().starts_with("54") => {
-            Some(format!("PostgreSQL cannot store it ({})", code.code()))
+            Some(format!("PostgreSQL cannot store the message (SQLSTATE {})", code.code()))
         }
         _ => None,
     }

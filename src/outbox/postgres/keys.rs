@@ -2,6 +2,7 @@
 
 use tokio_postgres::types::Type;
 
+use super::insert::commit_durably;
 use super::{BEGIN, Server};
 use crate::db::DbError;
 use crate::inbox::{MAY_BE_SENT, Record};
@@ -54,7 +55,8 @@ impl Server {
             let events =
                 [&keys, &kinds, &recipients, &payloads].map(|column| (column as _, Type::TEXT_ARRAY));
             counts.total += records.len() as u64;
-            counts.added += client.execute_typed(INSERT_KEYS, &events).await?;
+            let added = client.execute_typed(INSERT_KEYS, &events).await?;
+            counts.added += added;
             counts.held += client
                 .execute_typed(HOLD_REPEATS, &[(&keys, Type::TEXT_ARRAY), (&reason, Type::TEXT)])
                 .await?;
@@ -62,7 +64,7 @@ impl Server {
                 .query_typed_one(COUNT_CLAIMED, &[(&keys, Type::TEXT_ARRAY), (&ids, Type::TEXT_ARRAY)])
                 .await?;
             counts.claimed += claimed.try_get::<_, i64>(0)?.unsigned_abs();
-            client.batch_execute("COMMIT").await
+            commit_durably(client, added).await
         })
     }
 }

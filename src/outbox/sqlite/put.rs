@@ -19,10 +19,14 @@ pub enum Inserted {
     Refused(String),
 }
 
-/// Puts messages in one transaction. A refused one keeps no other back.
+/// Inserts messages in one transaction, skipping invalid ones. All others are durable on return, including duplicates.
 pub fn put(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    let done = messages.iter().map(|message| put_one(&tx, message)).collect::<rusqlite::Result<_>>()?;
+    let done: Vec<_> =
+        messages.iter().map(|message| put_one(&tx, message)).collect::<rusqlite::Result<_>>()?;
+    if done.iter().any(|inserted| matches!(inserted, Inserted::Same(_) | Inserted::OtherContent(_))) {
+        force_sync_on_commit(&tx)?;
+    }
     tx.commit()?;
     Ok(done)
 }
@@ -31,6 +35,14 @@ pub fn put(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Ve
 pub(crate) fn preview(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
     messages.iter().map(|message| put_one(&tx, message)).collect()
+}
+
+/// Makes the commit sync the write-ahead log, and with it any rows that a producer committed without a sync.
+///
+/// SQLite syncs only if the transaction wrote a page. It skips an UPDATE that changes nothing, but always writes a header field.
+pub(crate) fn force_sync_on_commit(tx: &Connection) -> rusqlite::Result<()> {
+    let version: i32 = tx.pragma_query_value(None, "user_version", |row| row.get(0))?;
+    tx.pragma_update(None, "user_version", version)
 }
 
 fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
