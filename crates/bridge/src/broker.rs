@@ -1,4 +1,4 @@
-//! RabbitMQ, for plain threads: each question waits for its answer, but not for ever.
+//! A blocking RabbitMQ client with a timeout on each operation.
 
 use std::error::Error;
 use std::path::Path;
@@ -17,13 +17,13 @@ use tokio::time::timeout;
 
 use crate::tls::Tls;
 
-/// Longest wait for an answer. Connecting and publishing together stay below the 15 s that the agent waits.
-const LONGEST: Duration = Duration::from_secs(5);
+/// Timeout of one operation. Connecting and publishing together stay below the agent's timeout of 15 s.
+const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// All errors mean the same here: say it, and begin anew.
+/// Callers handle every error alike: log it and reconnect.
 pub type Result<T> = std::result::Result<T, Box<dyn Error + Send + Sync>>;
 
-/// The way to the broker.
+/// The broker's connection settings.
 pub struct Broker {
     address: AMQPUri,
     tls: Option<Tls>,
@@ -33,20 +33,20 @@ pub struct Broker {
 /// A connection with one channel, for one thread.
 pub struct Link {
     connection: Connection,
-    /// Confirms what is published.
+    /// Has publisher confirms enabled.
     pub channel: Channel,
-    /// The answer to its last message may still come.
+    /// The confirmation of the last message may still arrive.
     is_spent: bool,
 }
 
-/// What became of a message.
+/// The outcome of publishing a message.
 #[must_use]
 pub enum Published {
     /// A queue has it.
     Confirmed,
     /// No queue has it, for certain.
     Refused(String),
-    /// Nobody knows.
+    /// A queue may have it.
     Unknown(String),
 }
 
@@ -54,7 +54,7 @@ impl Broker {
     /// Does not connect yet.
     pub fn new(address: &Secret, ca_file: Option<&Path>) -> std::result::Result<Self, String> {
         let mut address: AMQPUri = address.reveal().parse()?;
-        // lapin is told nothing of TLS: that is below it.
+        // TLS is handled in the transport, below lapin.
         let tls = match std::mem::take(&mut address.scheme) {
             AMQPScheme::AMQPS => Some(Tls::new(&address.authority.host, ca_file)?),
             AMQPScheme::AMQP => None,
@@ -87,7 +87,7 @@ impl Broker {
         .map_err(|error| format!("cannot connect to RabbitMQ: {error}").into())
     }
 
-    /// Makes a quorum queue, or finds the same one. Without arguments it only has to exist, of whatever kind.
+    /// Declares a quorum queue. With `None`, only checks that a queue of any type exists.
     pub fn declare(
         &self,
         link: &Link,
@@ -108,13 +108,13 @@ impl Broker {
         })
     }
 
-    /// The answer, if it comes soon.
+    /// Runs an operation with a timeout.
     pub fn wait<T>(&self, answer: impl Future<Output = lapin::Result<T>>) -> Result<T> {
-        let answer = self.block_on(async { timeout(LONGEST, answer).await });
-        Ok(answer.map_err(|_| format!("RabbitMQ has not answered for {} s", LONGEST.as_secs()))??)
+        let answer = self.block_on(async { timeout(TIMEOUT, answer).await });
+        Ok(answer.map_err(|_| format!("RabbitMQ did not respond within {} s", TIMEOUT.as_secs()))??)
     }
 
-    /// What comes of something, however long it takes.
+    /// Runs a future without a timeout.
     pub fn block_on<T>(&self, future: impl Future<Output = T>) -> T {
         self.runtime.block_on(future)
     }
@@ -135,16 +135,21 @@ impl Broker {
             let (exchange, routing_key) = (exchange.clone(), routing_key.clone());
             link.channel.basic_publish(exchange, routing_key, options, body, properties).await?.await
         });
-        // One message at a time: with two under way, lapin may take the return of one for that of the other.
+        // One message at a time: with two in flight, lapin may take the return of one for that of the other.
         link.is_spent = confirmation.is_err();
         let why = match confirmation {
             Ok(Confirmation::Ack(None)) => return Published::Confirmed,
             Ok(Confirmation::Ack(Some(_))) => {
-                let why = format!("the exchange '{exchange}' has no queue for '{routing_key}'");
+                let why =
+                    format!("no queue is bound to exchange '{exchange}' with routing key '{routing_key}'");
                 return Published::Refused(why);
             }
             // With several queues behind an exchange, one refusal is enough for this answer.
-            Ok(_) => return Published::Unknown("a queue has refused it, but another one may have it".into()),
+            Ok(_) => {
+                return Published::Unknown(
+                    "a queue rejected the message, but other queues may have accepted it".into(),
+                );
+            }
             Err(why) => why,
         };
         // RabbitMQ checks exchange and permissions before it gives a message to any queue.
@@ -163,13 +168,13 @@ impl Link {
         self.channel.status().connected() && !self.is_spent
     }
 
-    /// RabbitMQ reads nothing from publishers while its memory or disk is full. It tells those who try.
+    /// Whether RabbitMQ has blocked this connection because of a memory or disk alarm.
     pub fn is_blocked(&self) -> bool {
         self.channel.status().connected() && self.connection.status().blocked()
     }
 }
 
-/// Why RabbitMQ has refused something, if that is what went wrong.
+/// The AMQP channel error, if RabbitMQ rejected the operation.
 pub fn refusal(error: &(dyn Error + Send + Sync + 'static)) -> Option<AMQPSoftError> {
     match error.downcast_ref().map(lapin::Error::kind) {
         Some(ErrorKind::ProtocolError(error)) => match error.kind() {

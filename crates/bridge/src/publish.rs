@@ -4,7 +4,7 @@
 //! |---|---|
 //! | 200 | a queue has the message on disk |
 //! | 429 | no queue has it, for certain: the agent keeps it and tries again |
-//! | 504 | nobody knows |
+//! | 504 | the outcome is unknown |
 
 use std::net::{TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -16,12 +16,12 @@ use onceward_wire::{Answer, Connection, Head, NoRequest};
 
 use crate::broker::{Broker, Link, Published};
 
-/// Longer than the agent keeps a connection that it does not use, so that no request meets a closing door.
-const IDLE: Duration = Duration::from_secs(600);
-const SLOWEST: Duration = Duration::from_secs(10);
+/// Longer than the agent's idle timeout, so that no request arrives on a closing connection.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
+const IO_TIMEOUT: Duration = Duration::from_secs(10);
 
 static STOPPING: AtomicBool = AtomicBool::new(false);
-static UNDER_WAY: AtomicUsize = AtomicUsize::new(0);
+static IN_FLIGHT: AtomicUsize = AtomicUsize::new(0);
 
 /// Answers each connection in a thread of its own.
 pub fn serve(broker: &'static Broker, listener: &TcpListener) {
@@ -33,21 +33,21 @@ pub fn serve(broker: &'static Broker, listener: &TcpListener) {
     }
 }
 
-/// Publishes nothing more, and gives what is under way time to end.
+/// Rejects new requests, and waits for those in flight.
 pub fn finish() {
     STOPPING.store(true, Ordering::SeqCst);
     let begun = Instant::now();
-    std::thread::sleep(Duration::from_millis(500)); // requests on kept connections still get an answer: not now
-    while UNDER_WAY.load(Ordering::SeqCst) > 0 && begun.elapsed() < SLOWEST {
+    std::thread::sleep(Duration::from_millis(500)); // requests on keep-alive connections still get a 429
+    while IN_FLIGHT.load(Ordering::SeqCst) > 0 && begun.elapsed() < IO_TIMEOUT {
         std::thread::sleep(Duration::from_millis(10));
     }
 }
 
 fn answer_all(broker: &Broker, stream: TcpStream) {
-    if stream.set_nodelay(true).and(stream.set_write_timeout(Some(SLOWEST))).is_err() {
+    if stream.set_nodelay(true).and(stream.set_write_timeout(Some(IO_TIMEOUT))).is_err() {
         return;
     }
-    let mut connection = Connection::new(stream, IDLE, SLOWEST);
+    let mut connection = Connection::new(stream, IDLE_TIMEOUT, IO_TIMEOUT);
     let mut link = None;
     loop {
         let head = match connection.head() {
@@ -55,10 +55,10 @@ fn answer_all(broker: &Broker, stream: TcpStream) {
             Err(NoRequest::Gone) => return,
             Err(NoRequest::Bad(answer)) => return connection.refuse(&answer),
         };
-        UNDER_WAY.fetch_add(1, Ordering::SeqCst);
+        IN_FLIGHT.fetch_add(1, Ordering::SeqCst);
         let answer = connection.body(&head).map(|body| answer(broker, &mut link, &head, body));
         let told = answer.and_then(|answer| connection.answer(&answer, head.keep_alive));
-        UNDER_WAY.fetch_sub(1, Ordering::SeqCst);
+        IN_FLIGHT.fetch_sub(1, Ordering::SeqCst);
         if told.is_err() || !head.keep_alive {
             return;
         }
@@ -72,11 +72,11 @@ fn answer(broker: &Broker, link: &mut Option<Link>, head: &Head, body: &[u8]) ->
         Published::Refused(why) => (429, why),
         Published::Unknown(why) => (504, why),
     };
-    eprintln!("not published: {why}");
+    eprintln!("publish not confirmed: {why}");
     Answer::text(status, format!("{why}\n")).header("Retry-After", "10")
 }
 
-/// An error is for certain: the message has not left this program.
+/// An error guarantees that the message was not sent to the broker.
 fn publish(broker: &Broker, link: &mut Option<Link>, head: &Head, body: &[u8]) -> Result<Published, String> {
     let name = |name: &str| {
         let value = head.parameter(name).unwrap_or_default();
@@ -87,10 +87,10 @@ fn publish(broker: &Broker, link: &mut Option<Link>, head: &Head, body: &[u8]) -
     let id = head
         .header("X-Reference")
         .filter(|_| head.method == "POST")
-        .ok_or("expected a POST with X-Reference")?;
+        .ok_or("expected a POST request with an X-Reference header")?;
     let id = ShortString::try_new(id).map_err(|error| error.to_string())?;
     if STOPPING.load(Ordering::SeqCst) {
-        return Err("the bridge is stopping".into());
+        return Err("the bridge is shutting down".into());
     }
     let link = match link {
         Some(link) if link.is_blocked() => {

@@ -23,9 +23,9 @@ pub struct Queues {
 pub fn set_up(broker: &Broker, link: &Link, queue: &str, receiver_id: &str) -> Result<Queues> {
     let name = |suffix: &str| ShortString::try_new(format!("{queue}{suffix}"));
     let (queue, parked) = (name("")?, name(".parked")?);
-    be_the_only_receiver(broker, link, receiver_id, &name(".agent")?)?;
+    reserve_for_receiver(broker, link, receiver_id, &name(".agent")?)?;
     declare_parked(broker, link, &parked)?;
-    // What is given out a hundred times in vain is parked, too, even if a node of the broker dies meanwhile.
+    // A message is also parked after 100 redeliveries. At-least-once dead-lettering survives the failure of a broker node.
     let limits = [
         ("x-delivery-limit", AMQPValue::LongInt(100)),
         ("x-dead-letter-exchange", text("")),
@@ -33,7 +33,7 @@ pub fn set_up(broker: &Broker, link: &Link, queue: &str, receiver_id: &str) -> R
         ("x-dead-letter-strategy", text("at-least-once")),
         ("x-overflow", text("reject-publish")),
     ];
-    make_queue(broker, link, &queue, &limits)?;
+    declare_if_missing(broker, link, &queue, &limits)?;
     Ok(Queues { queue, parked })
 }
 
@@ -74,8 +74,8 @@ fn text(text: &str) -> AMQPValue {
     AMQPValue::LongString(text.into())
 }
 
-/// Makes a queue, unless there is one of this name. That one stays as its owner wants it.
-fn make_queue(
+/// An existing queue keeps its type and arguments.
+fn declare_if_missing(
     broker: &Broker,
     link: &Link,
     name: &ShortString,
@@ -84,13 +84,13 @@ fn make_queue(
     broker.declare(link, name, None).or_else(|_| broker.declare(link, name, Some(arguments)))
 }
 
-/// Only the receiver that has had a message knows it when it comes again; another one would have it sent a second time. So a queue
+/// Only the receiver that stored a message can deduplicate its redelivery; another receiver would send it again. So a queue
 /// belongs to one receiver: its id is an argument of a queue that stays empty, and nobody can declare that one with another id.
-fn be_the_only_receiver(broker: &Broker, link: &Link, id: &str, mark: &ShortString) -> Result<()> {
+fn reserve_for_receiver(broker: &Broker, link: &Link, id: &str, mark: &ShortString) -> Result<()> {
     let arguments = [("x-dead-letter-exchange", text("")), ("x-dead-letter-routing-key", text(id))];
     broker.declare(link, mark, Some(&arguments)).map_err(|error| match refusal(&*error) {
         Some(AMQPSoftError::PRECONDITIONFAILED) => format!(
-            "its messages go to another agent or database. To have them here, stop the other bridge and delete the queue {mark} \
+            "the queue is reserved for another agent or database. To move it, stop the other bridge and delete the queue {mark} \
              ({error})"
         )
         .into(),
