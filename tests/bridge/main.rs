@@ -44,7 +44,7 @@ fn each_message_goes_once_through_a_broker_and_bridges_that_fail() {
     let destinations = ["orders", "points"].map(|queue| {
         format!(
             "[[destination]]\nname = '{queue}'\ntype = 'http'\nurl = 'http://127.0.0.1:{port}/?routing_key={queue}'
-             idempotency_header = 'X-Reference'\n"
+             idempotency_header = 'X-Reference'\nidempotency_window = '24h'\n"
         )
     });
     let world = World::with(&destinations.concat());
@@ -89,6 +89,7 @@ fn each_message_goes_once_through_a_broker_and_bridges_that_fail() {
     }
     let different = |world: &World| world.vendor.ledger().all().len();
     wait("all have been sent", || {
+        std::thread::sleep(Duration::from_millis(200)); // keeps the skipped time within idempotency_window
         world.skip(Duration::from_secs(60));
         (different(&world), different(&sharing)) == (EVENTS, EVENTS)
     });
@@ -104,7 +105,7 @@ fn each_message_goes_once_through_a_broker_and_bridges_that_fail() {
     }
     wait("the others are parked", || {
         let log = agent.log();
-        ["orders", "points"].iter().all(|queue| log.matches(&format!("in {queue}.parked now")).count() >= 3)
+        ["orders", "points"].iter().all(|queue| log.matches(&format!("to {queue}.parked:")).count() >= 3)
     });
     wait("nothing is left", || {
         let queues = rabbitmq.queues();
