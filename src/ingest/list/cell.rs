@@ -24,7 +24,9 @@ pub(super) enum Content {
 
 impl Content {
     pub(super) fn of(text: &str, region: Region) -> Self {
-        if !text.contains(|c: char| c.is_numeric() || c == '@') || is_date(text) {
+        if !text.contains(|c: char| c.is_numeric() || c == '@')
+            || text.split('~').all(|part| is_date(part.trim()))
+        {
             return Self::Text;
         }
         let parsed = Recipient::parse(text, region);
@@ -71,16 +73,16 @@ pub(super) fn has_words(text: &str) -> bool {
     text.contains(|c: char| c.is_alphabetic() || c == char::REPLACEMENT_CHARACTER)
 }
 
-fn is_date(text: &str) -> bool {
+pub(super) fn is_date(text: &str) -> bool {
     text.contains(['-', '.', '/'])
         && captures!(r"^((19|20)\d\d[-./] ?\d\d?[-./] ?\d\d?|\d\d?[-./]\d\d?[-./](19|20)?\d\d)\.?([ T]\D{0,4}\d\d?:[\d:.+Z]+( [AP]M)?)?$", text)
             .is_some()
 }
 
-/// A mistyped number, one that is attached to a word, or half of `1,01E+09` after a split at the comma.
+/// A mistyped or partial number, one that is attached to a word, or half of `1,01E+09` after a split at the comma.
 fn resembles_phone(text: &str) -> bool {
     captures!(
-        r"(^|[^-\da-f])([0Oo][\dOol]{1,3}[-. ][\dOol*]{3,4}[-. ][\dOol*]{3}|[0Oo]1[0Oo]\d{7})|^\d+E\+\d\d$",
+        r"(^|[^-\da-f])([0Oo][\dOol]{1,3}[-. ][\dOol*]{3,4}[-. ][\dOol*]{3}|[0Oo]1[0Oo]\d{7})|^\d+E\+\d\d$|^\d{3,4}[- ]\d{4}$|^(?i:tel|hp|phone)\W?\d{7}",
         text
     )
     .is_some()

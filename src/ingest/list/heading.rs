@@ -11,6 +11,7 @@ pub(super) enum Heading {
     /// Ids and amounts, which resemble phone numbers only by accident.
     OtherNumber,
     Name,
+    CountryCode,
 }
 
 impl Heading {
@@ -26,6 +27,7 @@ impl Heading {
             .is_some()
         {
             Some(Self::OtherNumber)
+} else if captures!(r"^((country|calling|dial)(code)?|국가(번호|코드)?)$", &text).is_some() { Some(Self::CountryCode)
         } else {
             captures!(r"^((full|first|last|customer)?name|이름|성명|성함|고객명|환자명|회원명)$", &text).map(|_| Self::Name)
         }

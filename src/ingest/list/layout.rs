@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::cell::{Content, has_words};
+use super::cell::{Content, has_words, is_date};
 use super::heading::{Heading, comparable};
 use crate::ingest::table::{Row, Sheet, column_name};
 use crate::recipient::{Confidence, Region};
@@ -78,7 +78,7 @@ impl Column<'_> {
 impl<'a> Layout<'a> {
     pub(super) fn of(sheet: &'a Sheet, region: Region) -> Self {
         let mut layout = Self { sheet, heading_row: 0, columns: BTreeMap::new() };
-        if let Some(row) = heading_row(sheet, region) {
+        if let Some(row) = heading_row(sheet, region).or_else(|| guess_heading_row(sheet, region)) {
             layout.heading_row = row.number;
             for cell in row.cells {
                 let column =
@@ -140,23 +140,36 @@ impl<'a> Layout<'a> {
     }
 }
 
-/// The last row with a known heading before the data starts; without one, the last row before the first recipient.
+/// The last row with a known heading before the data starts.
 fn heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
-    let (mut known, mut previous, mut before_data) = (None, None, None);
+    let (mut known, mut has_data_above) = (None, false);
     for row in sheet.rows().take(TOP_ROWS) {
         let is_data = |text: &&str| !matches!(Content::of(text, region), Content::Text | Content::Identifier);
         let data: Vec<&str> = row.cells.iter().map(|cell| cell.text).filter(is_data).collect();
         if !data.is_empty() {
-            before_data.get_or_insert(previous.take());
             // A title may mention the shop's own number, so a number among words does not end the search.
             if known.is_some() || data.iter().any(|text| text.contains('@') || !has_words(text)) {
-                break;
+                return known;
             }
+            has_data_above = true;
         } else if row.cells.iter().any(|cell| Heading::of(cell.text).is_some()) {
             known = Some(row);
-        } else if !matches!(Content::of(row.cells[0].text, region), Content::Identifier) {
-            previous = Some(row);
         }
     }
-    known.or(before_data.flatten())
+    known.filter(|_| !has_data_above)
+}
+
+/// Without a known heading: the last of the rows of plain words or dates that precede the first phone number.
+fn guess_heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
+    let has_number = |row: &Row<'_>| row.cells.iter().any(|cell| Content::of(cell.text, region).is_number());
+    let first_data_row = sheet.rows().take(TOP_ROWS).position(|row| has_number(&row))?;
+    let is_label = |text| {
+        matches!(Content::of(text, region), Content::Text)
+            && (has_words(text) || is_date(text) || !text.contains(char::is_numeric))
+    };
+    sheet
+        .rows()
+        .take(first_data_row)
+        .take_while(|row| row.cells.iter().all(|cell| is_label(cell.text)))
+        .last()
 }

@@ -11,7 +11,7 @@ use self::layout::Layout;
 use self::select::Selection;
 pub(crate) use self::select::{ListError, Options};
 use super::table::{Cell, Row, Sheet, column_name};
-use crate::recipient::{Confidence, RecipientError};
+use crate::recipient::{self, Confidence, RecipientError};
 use crate::text::lines::LineError;
 
 /// A table whose recipient columns are known.
@@ -121,6 +121,9 @@ impl SelectedSheet<'_> {
                     vec![rejected("has a phone number above the headings")]
                 }
                 true if is_title => continue,
+                true if content.is_number() && self.needs_country_code(row, cell) => {
+                    vec![rejected("has its country code in another cell. Join both in one column")]
+                }
                 true => self.read_recipients(cell.text, content),
                 false => Vec::from_iter(self.report_stray(cell, &content)),
             };
@@ -143,6 +146,21 @@ impl SelectedSheet<'_> {
             entries.push(self.row_entry(row.number, rejected("has no recipient")));
         }
         entries
+    }
+
+    /// Whether another cell of the row has a country code that makes this a different number.
+    fn needs_country_code(&self, row: &Row<'_>, number: &Cell<'_>) -> bool {
+        let region = self.options.region;
+        let is_code = |cell: &&Cell<'_>| {
+            self.layout.columns[&cell.column].heading == Some(Heading::CountryCode)
+                || (cell.column + 1 == number.column && cell.text.starts_with('+'))
+        };
+        let code =
+            row.cells.iter().filter(is_code).find(|cell| matches!(cell.text.parse(), Ok(1..1_000_u16)));
+        code.is_some_and(|code| {
+            !recipient::keys(number.text, region)
+                .contains(&recipient::keys_in_country(number.text, region, Some(code.text))[0])
+        })
     }
 
     fn read_recipients(&self, text: &str, content: Content) -> Vec<Finding> {

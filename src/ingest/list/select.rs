@@ -122,7 +122,13 @@ fn refuse_split_numbers(layout: &Layout<'_>, region: Region) -> Result<(), ListE
                     Content::Phones { confidence: Confidence::Certain, .. }
                 )
         };
-        if texts.windows(2).chain(texts.windows(3)).any(is_number) {
+        // 1,000,002,001 without quotes.
+        let is_thousands = |parts: &[&str]| {
+            parts[1..].iter().all(|part| part.len() == 3) && parts.concat().parse::<u64>().is_ok()
+        };
+        if texts.windows(2).chain(texts.windows(3)).any(is_number)
+            || texts.first_chunk::<4>().is_some_and(|parts| is_thousands(parts))
+        {
             return Err(ListError::SplitNumber(layout.locate(&format!("row {}", row.number))));
         }
     }

@@ -11,7 +11,7 @@ use crate::text::pattern::captures;
 
 /// In a tie the later one wins, because it is less likely to be part of a cell.
 const SEPARATORS: [u8; 4] = *b",|;\t";
-/// Stands in for an overlong line. Text that contains it is refused as binary.
+/// Stands in for an overlong line. A NUL in the file itself becomes U+FFFD.
 const OVERLONG: char = '\0';
 /// Each unclosed quote restarts the parser.
 const UNCLOSED_QUOTES_MAX: usize = 100;
@@ -41,16 +41,21 @@ pub(super) fn read(input: impl Read) -> io::Result<Sheet> {
 /// The text with LF after each line.
 fn decode(input: impl Read) -> io::Result<String> {
     let (mut all, mut overlong) = (String::new(), None);
+    let (mut text_lines, mut binary_lines) = (0, 0);
     for line in Lines::new(input, limits::TABLE_FILE)? {
         let Line { number, text } = line.map_err(|error| match overlong {
             Some(number) => invalid(format!("line {number} {}; {error}", LineError::TooLong)),
             None => error,
         })?;
         match text {
-            Ok(text) | Err(LineError::Encoding { lossy: text }) if text.contains(OVERLONG) => {
-                return Err(not_a_table());
+            Ok(text) | Err(LineError::Encoding { lossy: text }) if text.contains('\0') => {
+                binary_lines += 1;
+                all += &text.replace('\0', "\u{fffd}");
             }
-            Ok(text) | Err(LineError::Encoding { lossy: text }) => all += &text,
+            Ok(text) | Err(LineError::Encoding { lossy: text }) => {
+                text_lines += 1;
+                all += &text;
+            }
             Err(LineError::TooLong) => {
                 overlong = Some(number);
                 all.push(OVERLONG);
@@ -59,7 +64,7 @@ fn decode(input: impl Read) -> io::Result<String> {
         all.push('\n');
         limits::TABLE_FILE.check("the file", all.len() as u64)?;
     }
-    Ok(all)
+    if 2 * binary_lines > text_lines { Err(not_a_table()) } else { Ok(all) }
 }
 
 fn not_a_table() -> io::Error {
