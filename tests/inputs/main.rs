@@ -1,6 +1,8 @@
 //! Files, messages, times and secrets as people really write them, tried on the real program. Names and numbers are invented.
 //! Several fixtures in `files/` are deliberately not UTF-8, so do not save them from an editor.
 
+#[path = "../support/postgres.rs"]
+mod postgres;
 #[path = "../support/mod.rs"]
 mod support;
 

@@ -1,5 +1,6 @@
 //! The agent validates outbox rows itself, whatever the triggers let through.
 
+use crate::postgres::Server;
 use crate::support::{World, wait};
 use crate::{expect, fixture, sms_world};
 
@@ -76,4 +77,20 @@ fn adopting_an_outbox_does_not_make_invalid_rows_releasable() {
     expect(&world, &["adopt"], 0, &[]);
     let _agent = world.start();
     assert_nothing_can_be_released(&world, 2);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn rows_in_postgres_follow_the_same_rules() {
+    let server = Server::start();
+    let world = World::with(&Server::settings(server.port));
+    server.insert("order", 3);
+    server.sql("UPDATE onceward.outbox SET not_before_ms = 203501050900 WHERE dedup_key = 'order:1'");
+    server.sql("UPDATE onceward.outbox SET not_before_ms = 20350105090000 WHERE dedup_key = 'order:2'");
+    let _agent = world.start();
+    wait("the due rows are read", || world.count("SENT") + world.count("PARKED") == 2);
+    // Fetches the row that would not be due for centuries.
+    world.command(&["hold", "order:2"]);
+    assert_nothing_can_be_released(&world, 2);
+    assert_eq!(world.vendor.ledger().totals().arrived, 1);
 }
