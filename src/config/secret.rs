@@ -100,10 +100,11 @@ pub(super) fn place(text: &str) -> Option<(&str, &str)> {
 }
 
 fn one_line(text: String) -> Result<String, String> {
-    let line = text.trim_matches(['\n', '\r', '\u{feff}']);
-    match line.trim().is_empty() || line.contains(char::is_control) {
-        true => Err("is empty, has more than one line, or contains control characters".into()),
-        false => Ok(line.to_owned()),
+    let mut lines =
+        text.trim_start_matches('\u{feff}').split(['\n', '\r']).filter(|line| !line.trim().is_empty());
+    match (lines.next(), lines.next()) {
+        (Some(line), None) if !line.contains(char::is_control) => Ok(line.to_owned()),
+        _ => Err("is empty, has more than one line, or contains control characters".into()),
     }
 }
 

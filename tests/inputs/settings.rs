@@ -12,9 +12,11 @@ fn a_secret_is_the_same_in_any_encoding() {
         std::fs::write(world.path("password"), bytes).unwrap();
         Secret::read(&format!("file:{}", world.path("password").display()))
     };
-    for bytes in
-        [std::fs::read(fixture("secret-bom.txt")).unwrap(), utf16("practice\r\n"), b"\npractice\n\n".to_vec()]
-    {
+    for bytes in [
+        std::fs::read(fixture("secret-bom.txt")).unwrap(),
+        utf16("practice\r\n"),
+        b"\npractice\n  \n".to_vec(),
+    ] {
         assert_eq!(read(bytes).unwrap().reveal(), "practice");
     }
     assert!(read(vec![b'x'; 5 << 20]).unwrap_err().contains("too large"));
