@@ -97,7 +97,16 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 }
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that works once.
-const COMMANDS_ALONE: [&str; 5] = ["preview_enqueue", "reassign", "check", "try_alerts", "page"];
+const COMMANDS_ALONE: [&str; 8] = [
+    "migrate",
+    "migration_script",
+    "import_keys",
+    "preview_enqueue",
+    "reassign",
+    "check",
+    "try_alerts",
+    "page",
+];
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Way {

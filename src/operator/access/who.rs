@@ -19,7 +19,8 @@ pub fn this_user() -> String {
 /// The user at the other end of a local socket, by the kernel's word. `own_word` counts where the kernel cannot tell, and for
 /// root and the agent's user, who could write anything into the database.
 pub fn peer(stream: &UnixStream, own_word: Option<&str>) -> String {
-    let word = own_word.map(|word| word.chars().filter(char::is_ascii_graphic).take(60).collect::<String>());
+    let word = own_word
+        .map(|word| word.chars().filter(|letter| matches!(letter, ' '..='~')).take(60).collect::<String>());
     match (socket_peercred(stream).map(|peer| peer.uid.as_raw()), word) {
         (Ok(uid), Some(word)) if uid == 0 || uid == rustix::process::geteuid().as_raw() => word,
         (Ok(NOBODY), Some(word)) => format!("{word} (self-reported)"),
