@@ -13,6 +13,7 @@ mod keys;
 mod readers;
 mod reports;
 mod retention;
+mod shared_outbox;
 mod threads;
 
 use support::World;

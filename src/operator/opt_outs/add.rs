@@ -146,6 +146,8 @@ impl ImportOptOuts {
                         rows::set_time(&tx, &row.identity, at_ms)?;
                     }
                 }
+                // A known row may come from a producer that did not sync its commit.
+                crate::outbox::sqlite::put::force_sync_on_commit(&tx)?;
                 tx.commit()
             })?;
         }

@@ -3,11 +3,12 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::runtime::{Builder, Runtime};
 use tokio_postgres::config::SslMode;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{Client, Config, NoTls, Row};
+use tokio_postgres::{AsyncMessage, Client, Config, Connection, NoTls, Row, Socket};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 use crate::clock;
@@ -143,6 +144,16 @@ async fn stored_version(client: &Client) -> Result<Option<String>, tokio_postgre
         .try_get(0)
 }
 
+/// Runs a connection. When its wait for a synchronous standby is cancelled, PostgreSQL only warns and reports the commit as successful.
+/// Closing the connection at that warning makes the commit an error.
+async fn drive<T: AsyncRead + AsyncWrite + Unpin>(mut connection: Connection<Socket, T>) {
+    while let Some(Ok(message)) = std::future::poll_fn(|context| connection.poll_message(context)).await {
+        if matches!(message, AsyncMessage::Notice(notice) if notice.routine() == Some("SyncRepWaitForLSN")) {
+            return;
+        }
+    }
+}
+
 async fn connect(settings: &SourceSettings) -> Result<Client, String> {
     let mut config: Config = settings.url.parse().map_err(|error| in_words(&error))?;
     if let Some(password) = &settings.password {
@@ -157,11 +168,11 @@ async fn connect(settings: &SourceSettings) -> Result<Client, String> {
     if config.get_ssl_mode() == SslMode::Require {
         let tls = MakeRustlsConnect::new(tls::config(settings.ca_file.as_deref())?);
         let (client, connection) = config.connect(tls).await.map_err(|error| in_words(&error))?;
-        tokio::spawn(connection);
+        tokio::spawn(drive(connection));
         Ok(client)
     } else {
         let (client, connection) = config.connect(NoTls).await.map_err(|error| in_words(&error))?;
-        tokio::spawn(connection);
+        tokio::spawn(drive(connection));
         Ok(client)
     }
 }

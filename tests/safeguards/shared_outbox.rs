@@ -1,0 +1,25 @@
+//! PostgreSQL reports success although something is wrong.
+
+use onceward::config::Settings;
+
+use crate::postgres::Server;
+use crate::support::{World, wait};
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_commit_whose_wait_for_the_standby_is_cancelled_is_an_error() {
+    let server = Server::start();
+    let world = World::with(&Server::settings(server.port));
+    let settings = Settings::load(&world.path("onceward.toml")).unwrap();
+    server.sql("ALTER SYSTEM SET synchronous_standby_names = 'absent'");
+    server.sql("SELECT pg_reload_conf()");
+    wait("the setting applies", || server.sql("SHOW synchronous_standby_names") == "absent");
+    server.sql("CHECKPOINT"); // the checkpointer publishes the setting
+    let insert = std::thread::spawn(move || {
+        let row = r#"{"dedup_key": "order", "kind": "K", "recipient": "1", "payload": "{}"}"#;
+        onceward::outbox::postgres::Server::new(&settings.sources[0]).insert(&[row.into()]).is_ok()
+    });
+    let cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND application_name = 'onceward'";
+    wait("the wait is cancelled", || server.sql(cancel) == "t");
+    assert!(!insert.join().unwrap());
+}
