@@ -23,3 +23,15 @@ fn a_commit_whose_wait_for_the_standby_is_cancelled_is_an_error() {
     wait("the wait is cancelled", || server.sql(cancel) == "t");
     assert!(!insert.join().unwrap());
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn check_names_a_row_that_would_never_become_due() {
+    let server = Server::start();
+    let world = World::with(&Server::settings(server.port));
+    server.insert("order", 2);
+    crate::run(&world, &["check"]);
+    server.sql("UPDATE onceward.outbox SET not_before_ms = 20350105090000 WHERE id = 2");
+    let check = world.command(&["check"]);
+    assert!(check.code == 1 && check.out.contains("onceward.outbox: 2."), "{}", check.text());
+}

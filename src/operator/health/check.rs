@@ -303,6 +303,11 @@ fn shared_source(verdicts: &mut Verdicts, source: &SourceSettings) {
                 format!("{}: connected and ran a transaction in {ms} ms", source.url),
             );
             verdicts.warn_if_outdated(&source.name, version, &POSTGRES);
+            match server.never_due() {
+ Ok(ids) if ids.is_empty() => {}
+ Ok(ids) => verdicts.add(Grade::Bad, &what, format!("not_before_ms is not in epoch milliseconds in these rows of onceward.outbox: {}. Correct or delete them", ids.join(", "))),
+ Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
+}
             warnings.into_iter().for_each(|text| verdicts.add(Grade::Warning, &what, text));
         }
     }

@@ -105,6 +105,13 @@ impl Server {
         Ok(rows.first().map(load).unwrap_or_default())
     }
 
+    /// Some rows whose due time has too many digits for epoch milliseconds. No agent ever claims and validates them.
+    pub(crate) fn never_due(&mut self) -> Result<Vec<String>, DbError> {
+        let sql = "SELECT row.id::text FROM onceward.waiting AS kind JOIN onceward.outbox AS row USING (kind, destination, class, priority)
+                    WHERE row.status = 'PENDING' AND NOT row.is_aside AND coalesce(row.not_before_ms, 0) >= 10000000000000 LIMIT 10";
+        Ok(self.ask(sql, &[])?.iter().map(|row| row.get("id")).collect())
+    }
+
     /// The keys of rows that `this` agent has claimed and may not have stored yet.
     pub(crate) fn claimed_keys(&mut self, this: &str, limit: u32) -> Result<Vec<String>, DbError> {
         let sql =
