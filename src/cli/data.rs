@@ -67,7 +67,7 @@ fn list(context: &Context, json: bool) -> Result<(), Refusal> {
     if json {
         return print::json(&sources);
     }
-    print::table(&["OUTBOX", "STATE", "WAIT", "PLACE", "REASON"], sources.iter().map(source_row));
+    print::table(&["OUTBOX", "STATE", "QUEUED", "LOCATION", "REASON"], sources.iter().map(source_row));
     #[cfg(feature = "postgres")]
     for source in sources.iter().filter(|source| !source.agents.is_empty()) {
         outln!("\nAgents that share {}:", source.name);

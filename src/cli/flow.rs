@@ -46,14 +46,15 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
     {
         outln!();
         print::table(
-            &["OUTBOX", "STATE", "WAIT", "PLACE", "REASON"],
+            &["OUTBOX", "STATE", "QUEUED", "LOCATION", "REASON"],
             overview.sources.iter().map(source_row),
         );
     }
     Ok(())
 }
 
-const HEADS: [&str; 8] = ["DESTINATION", "STATE", "WAIT", "OLDEST", "LATER", "NEED YOU", "TODAY", "REASON"];
+const HEADS: [&str; 8] =
+    ["DESTINATION", "STATE", "QUEUED", "OLDEST", "SCHEDULED", "ATTENTION", "TODAY", "REASON"];
 
 fn destination(one: &DestinationStatus) -> Vec<String> {
     let today: Vec<String> =

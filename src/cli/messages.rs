@@ -171,7 +171,7 @@ fn facts(story: &Story, zone: &TimeZone) -> Vec<(&'static str, Option<String>)> 
         ("destination", Some(message.destination.clone())),
         ("agent", message.agent.clone()),
         ("inserted", at(message.created_at_ms)),
-        ("taken over", details.taken_at_ms.and_then(at)),
+        ("ingested", details.taken_at_ms.and_then(at)),
         ("due", message.due_ms.and_then(at)),
         ("deadline", details.expires_at_ms.and_then(at)),
         ("priority", Some(details.priority.to_string()).filter(|_| details.priority != 5)),

@@ -124,7 +124,7 @@ impl Policy {
             Hours::Opens(at_ms) if at_ms < deadline_ms => Verdict::Wait {
                 until_ms: at_ms,
                 reason: ReasonCode::Window
-                    .with(format_args!("advertising goes out from {}", self.advertising.describe())),
+                    .with(format_args!("advertising is sent only from {}", self.advertising.describe())),
             },
             Hours::Opens(_) => Verdict::Expire(
                 ReasonCode::Window.with("its deadline comes before advertising may be sent again"),

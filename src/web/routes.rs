@@ -58,7 +58,7 @@ pub fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -> Answe
                 _ => typed(operator, &Probe { destination }, who),
             })
         }
-        _ => Err(Refusal::not_found(format!("there is no {} {}", head.method, head.path()))),
+        _ => Err(Refusal::not_found(format!("no such route: {} {}", head.method, head.path()))),
     };
     answer.unwrap_or_else(|refusal| refused(&refusal))
 }
