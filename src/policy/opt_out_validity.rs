@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::channel;
 use super::consent::OptOut;
 use crate::config::{DestinationSettings, Settings, VendorSettings};
-use crate::recipient::{Recipient, RecipientError, Region};
+use crate::recipient::{Recipient, RecipientError, Region, strict};
 
 /// What a recipient is, as far as validity depends on it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -21,7 +21,7 @@ pub(crate) enum RecipientKind {
 impl RecipientKind {
     pub(crate) fn of(text: &str, region: Region) -> Self {
         let is_padded_id = || !text.starts_with("01") && text.bytes().all(|byte| byte.is_ascii_digit());
-        match Recipient::parse(text, region) {
+        match strict::parse(text, region) {
             Ok(Recipient::Phone(_)) | Err(RecipientError::SeveralNumbers) => Self::Phone,
             Ok(_) => Self::Other,
             Err(RecipientError::Length(_)) if is_padded_id() => Self::Other,
@@ -66,7 +66,11 @@ pub(crate) fn defect(kind: RecipientKind, scope: &OptOut, settings: &Settings) -
         _ if !has_http || scope.channel.contains([',', ';', char::REPLACEMENT_CHARACTER]) => {
             Some(Defect::Channel)
         }
-        _ if channel::is_common(&scope.channel) || covered().all(is_http) => None,
+        _ if channel::is_common(&scope.channel)
+            || covered().all(is_http) && (names_destination || scope.channel.is_ascii()) =>
+        {
+            None
+        }
         _ => Some(Defect::CustomChannel),
     }
 }

@@ -1,6 +1,6 @@
 //! Recipients: phone numbers, email addresses and other ids, in any spelling.
 //!
-//! [`Recipient::parse`] validates input. [`keys`] never fails and decides equality: two spellings name the same recipient if they
+//! `Recipient::parse` validates input. `keys` never fails and decides equality: two spellings name the same recipient if they
 //! share a key. An ambiguous spelling has one key per reading, so that an opt-out covers all of them. No error repeats its input.
 
 mod forms;
@@ -9,6 +9,7 @@ mod phone;
 mod plan;
 mod region;
 mod spelling;
+pub(crate) mod strict;
 #[cfg(test)]
 mod tests;
 
@@ -49,6 +50,8 @@ pub(crate) enum RecipientError {
     Length(usize),
     #[error("contains several phone numbers; give each one separately")]
     SeveralNumbers,
+    #[error("has a partial or second recipient; write each one in full, separately")]
+    Partial,
     #[error("is not a phone number")]
     NotAPhoneNumber,
 }
@@ -111,7 +114,9 @@ pub(crate) fn keys_in_country(text: &str, region: Region, country: Option<&str>)
         keys.extend(frozen::forms(text, country).iter().map(|form| frozen_key(form)));
         if clean.contains('@') {
             keys.extend(
-                clean.split(|c: char| c.is_whitespace() || ",;()<>".contains(c)).filter_map(spelling::email),
+                clean
+                    .split(|c: char| c.is_whitespace() || ",;()<>[]:/|?".contains(c))
+                    .filter_map(spelling::email),
             );
         }
     }

@@ -68,10 +68,14 @@ pub(super) fn all_readings(clean: &str, origin: Origin) -> Vec<String> {
         Some((first, _)) => find_all(first, origin),
         None => Vec::new(),
     };
+    // A list that is split into columns leaves a Korean mobile number without its 010.
+    let is_mobile_tail =
+        origin.is_korea() && clean.len() == 8 && matches!(clean.parse(), Ok(20_000_000_u32..));
     embedded
         .into_iter()
         .map(|phone| phone.e164)
         .chain(whole.into_iter().map(|reading| reading.e164))
+        .chain(is_mobile_tail.then(|| format!("+8210{clean}")))
         .collect()
 }
 
@@ -81,7 +85,12 @@ pub(super) fn find_all(clean: &str, origin: Origin) -> Vec<Phone> {
     let joins = |character: char| character.is_ascii_alphanumeric() || "_@".contains(character);
     let phone_at = |span: Range<usize>| {
         let (before, after) = (&clean[..span.start], &clean[span.end..]);
-        let has_extension = ["x", "X", "ext"].iter().any(|label| after.starts_with(label));
+        let has_extension = ["x", "X", "ext"].iter().any(|label| after.starts_with(label))
+            || after
+                .trim_start_matches('-')
+                .trim_end_matches(|c: char| !c.is_ascii_alphanumeric())
+                .parse::<u8>()
+                .is_ok();
         let is_joined = before.trim_end_matches('-').ends_with(joins)
             || (after.trim_start_matches('-').starts_with(joins) && !has_extension);
         // Only a Korean mobile number in groups is unmistakable inside a word.
@@ -90,6 +99,12 @@ pub(super) fn find_all(clean: &str, origin: Origin) -> Vec<Phone> {
         }
         let mut digits = spelling::digits(&clean[span]).ok()??;
         digits.has_plus = before.trim_end_matches([' ', '(']).ends_with('+');
+        // The rest of a truncated international number is not a national one.
+        let lead = before.trim_end_matches([' ', '-', '(']);
+        let code = lead.trim_end_matches(|c: char| c.is_ascii_digit());
+        if code.ends_with('+') && (1..=3).contains(&(lead.len() - code.len())) {
+            return None;
+        }
         // Bare digits count only as a word of their own: `user:1000000001` is an id.
         let is_word = !before.ends_with([':', '#', '/', '.', '=']) && digits.text.len() > 8;
         let required = if is_word { Confidence::Likely } else { Confidence::Certain };
@@ -168,7 +183,12 @@ fn ordinary_korean(digits: &Digits, origin: Origin) -> Option<Reading> {
         _ => return None,
     };
     let lengths = if national.starts_with("10") { 10..=10 } else { 8..=11 };
-    let validity = if lengths.contains(&national.len()) { Validity::Assigned } else { Validity::Unknown };
+    let is_overlong = digits.has_suffix && !national.starts_with("10") && national.len() > 8;
+    let validity = if lengths.contains(&national.len()) && !is_overlong {
+        Validity::Assigned
+    } else {
+        Validity::Unknown
+    };
     Some(Reading { e164: format!("+82{national}"), validity, is_guess: false })
 }
 

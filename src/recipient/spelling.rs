@@ -19,6 +19,8 @@ pub(super) struct Digits {
     pub has_plus: bool,
     /// Whether punctuation divides the digits into groups.
     pub is_grouped: bool,
+    /// One or two digits follow what is already a complete Korean number, as in `02-300-2001 (2)`.
+    pub has_suffix: bool,
 }
 
 impl Digits {
@@ -61,10 +63,13 @@ pub(super) fn email(clean: &str) -> Option<String> {
         return None;
     }
     let bracketed = clean.strip_suffix('>').and_then(|text| text.rsplit_once('<'));
+    if bracketed.is_some_and(|(name, _)| name.matches(char::is_numeric).count() >= DIGITS_MIN) {
+        return None; // the display name may be a phone number
+    }
     let address = bracketed.map_or(clean, |(_, address)| address).trim().to_lowercase();
     let address = address.trim_start_matches("mailto:").trim_end_matches(['.', ',', ';']);
     let (local, domain) = address.split_once('@')?;
-    let has_separator = address.contains(|c: char| c.is_whitespace() || ",;:/|".contains(c));
+    let has_separator = address.contains(|c: char| c.is_whitespace() || ",;:/|()<>[]?".contains(c));
     (!local.is_empty() && domain.contains('.') && !has_separator).then(|| address.to_owned())
 }
 
@@ -73,7 +78,12 @@ pub(super) fn digits(clean: &str) -> Result<Option<Digits>, RecipientError> {
     let uri = from_uri(clean);
     let text = uri.as_deref().unwrap_or(clean);
     if let Some(integer) = from_numeric_cell(text.trim_start_matches('+'))? {
-        return Ok(Some(Digits { text: integer, has_plus: text.starts_with('+'), is_grouped: false }));
+        return Ok(Some(Digits {
+            text: integer,
+            has_plus: text.starts_with('+'),
+            is_grouped: false,
+            has_suffix: false,
+        }));
     }
     let is_mask = |character: char| "*xX●○•?".contains(character);
     let Some(first) = text.find(|character: char| character.is_ascii_digit()) else { return Ok(None) };
@@ -84,7 +94,10 @@ pub(super) fn digits(clean: &str) -> Result<Option<Digits>, RecipientError> {
         return Ok(None);
     }
     let digits: String = text.chars().filter(char::is_ascii_digit).collect();
+    let groups: Vec<usize> =
+        text.split(|c: char| !c.is_ascii_digit()).map(str::len).filter(|length| *length > 0).collect();
     Ok(Some(Digits {
+        has_suffix: matches!(groups[..], [.., 1..=4, 3 | 4, 4, 1 | 2] | [9..=11, 1 | 2]),
         has_plus: text[..first].contains('+'),
         is_grouped: !text.contains(&digits),
         text: digits,

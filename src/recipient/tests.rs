@@ -169,3 +169,65 @@ fn whatever_the_first_release_matched_or_sent_to_still_works() {
         }
     }
 }
+
+#[test]
+fn labels_and_decoration_do_not_change_the_recipient() {
+    for (text, meant) in [
+        ("031-200-2001 2층", "0312002001"),
+        ("02-2000-2001 (2층)", "0220002001"),
+        ("02-300-2001(12)", "023002001"),
+        ("011-200-2001 (2)", "0112002001"),
+        ("+82 31 200 2001-3", "0312002001"),
+        ("20002001", "01020002001"),
+        ("김(kim@example.com)", "kim@example.com"),
+        ("[kim@example.com]", "kim@example.com"),
+        ("mailto:kim@example.com?subject=x", "kim@example.com"),
+        ("01000002001 <kim@example.com>", "01000002001"),
+    ] {
+        for form in [text, &stored_form(text, KR)] {
+            assert!(overlap(&keys(form, KR), &keys(meant, KR)), "{text} as {form}");
+        }
+    }
+    assert_eq!(
+        find_phones("01000002001 / +1 212 555 01", KR)
+            .iter()
+            .filter(|one| one.e164.starts_with("+82"))
+            .count(),
+        1
+    );
+}
+
+#[test]
+fn an_opt_out_that_is_only_partly_understood_is_refused() {
+    for text in [
+        "010-0000-2001/2002",
+        "010-0000-2001~2",
+        "010-0000-2001(2002)",
+        "010-0000-2001 또는 2002",
+        "031-200-2001~3",
+        "2000-2001",
+        "HP01000002001",
+        "O1O-0000-2001",
+        "01000002001_x000D_",
+        "010-****-2001 김",
+        "김 010-00-2001",
+        "김 1.02E+09",
+        "%2B821000002001",
+        "전화:1000002001",
+        "+82 +82 10 0000 2001",
+        "001000002001",
+        "01000002001(kim@example.com)",
+    ] {
+        assert!(strict::parse(text, KR).is_err(), "{text}");
+    }
+    for text in [
+        "010-0000-2001 (2)",
+        "1588-0000",
+        "+1 212 555 0100",
+        "store-01000002001",
+        "1,000,002,001",
+        "kim@example.com",
+    ] {
+        assert!(strict::parse(text, KR).is_ok(), "{text}");
+    }
+}

@@ -1,10 +1,9 @@
 //! Classifies the text of one cell.
 
+pub(super) use crate::recipient::strict::is_date;
+use crate::recipient::strict::{has_leftover, resembles_phone};
 use crate::recipient::{self, Confidence, Phone, Recipient, RecipientError, Region};
 use crate::text::pattern::captures;
-
-/// This many digits beside a phone number may be a second, mistyped one.
-const LEFTOVER_DIGITS: usize = 7;
 
 pub(super) enum Content {
     Phones {
@@ -71,27 +70,4 @@ impl Content {
 
 pub(super) fn has_words(text: &str) -> bool {
     text.contains(|c: char| c.is_alphabetic() || c == char::REPLACEMENT_CHARACTER)
-}
-
-pub(super) fn is_date(text: &str) -> bool {
-    text.contains(['-', '.', '/'])
-        && captures!(r"^((19|20)\d\d[-./] ?\d\d?[-./] ?\d\d?|\d\d?[-./]\d\d?[-./](19|20)?\d\d)\.?([ T]\D{0,4}\d\d?:[\d:.+Z]+( [AP]M)?)?$", text)
-            .is_some()
-}
-
-/// A mistyped or partial number, one that is attached to a word, or half of `1,01E+09` after a split at the comma.
-fn resembles_phone(text: &str) -> bool {
-    captures!(
-        r"(^|[^-\da-f])([0Oo][\dOol]{1,3}[-. ][\dOol*]{3,4}[-. ][\dOol*]{3}|[0Oo]1[0Oo]\d{7})|^\d+E\+\d\d$|^\d{3,4}[- ]\d{4}$|^(?i:tel|hp|phone)\W?\d{7}",
-        text
-    )
-    .is_some()
-}
-
-fn has_leftover(text: &str, found: &[Phone]) -> bool {
-    let words = text.split([' ', '(', ')', ',']).filter(|word| !is_date(word));
-    let digits: usize = words.map(|word| word.matches(char::is_numeric).count()).sum();
-    let explained: usize = found.iter().map(|phone| phone.e164.len() - 1).sum();
-    digits >= explained + LEFTOVER_DIGITS
-        || captures!(r"(-\d{4}|\d{9}) ?[/~,] ?(\d{3,4}-)?\d{1,4}($|[/,)]| \D)", text).is_some()
 }

@@ -102,9 +102,7 @@ impl<'a> Layout<'a> {
         let evidence = |index: &u32| self.columns[index].evidence(*index == 0, accepts_ids);
         let Some(best) = self.columns.keys().filter_map(evidence).max() else { return Vec::new() };
         let starts_with_ids = accepts_ids && self.columns.get(&0).is_some_and(|first| first.identifiers > 0);
-        let is_candidate = |index: &u32| {
-            evidence(index) == Some(best) || (*index == 0 && starts_with_ids && best == Evidence::Weak)
-        };
+        let is_candidate = |index: &u32| evidence(index) == Some(best) || (*index == 0 && starts_with_ids);
         self.columns.keys().copied().filter(is_candidate).collect()
     }
 

@@ -87,7 +87,7 @@ impl ImportOptOuts {
         let region = settings.agent.region;
         let (mut valid, mut has_doubtful) = (Vec::new(), false);
         for (at, text) in self.recipients.iter().enumerate() {
-            match Recipient::parse(text, region) {
+            match recipient::strict::parse(text, region) {
                 Ok(Recipient::Phone(Phone { confidence, .. })) => {
                     has_doubtful |= confidence == Confidence::Possible
                 }
@@ -103,7 +103,15 @@ impl ImportOptOuts {
                     }
                 }
             }
-            valid.push(recipient::stored_form(text, region));
+            // The agent judges the stored form, so an accepted opt-out must not fail `check` later.
+            let stored = recipient::stored_form(text, region);
+            match (stored != *text)
+                .then(|| defect(RecipientKind::of(&stored, region), scope, settings))
+                .flatten()
+            {
+                Some(_) => result.bad.push((at, RecipientError::NotAPhoneNumber.to_string())),
+                None => valid.push(stored),
+            }
         }
         if has_doubtful {
             result.warnings.push(format!(
