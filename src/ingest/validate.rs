@@ -74,7 +74,9 @@ fn is_epoch_ms(ms: i64, created_at_ms: i64) -> bool {
     // A machine that boots with its clock at 1970 computes small but consistent times.
     let follows_writers_clock = ms.abs_diff(created_at_ms) <= YEAR_MS;
     let means_long_ago = ms <= 1;
-    THIRTEEN_DIGITS.contains(&ms) || follows_writers_clock || means_long_ago || means_never(ms)
+    // With 12 or 14 digits, only a number that starts like a year can be YYYYMMDDhhmm[ss].
+    let is_plausible_date = matches!(ms, 300_000_000_000..19_000_000_000_000);
+    is_plausible_date || follows_writers_clock || means_long_ago || means_never(ms)
 }
 
 /// Programs write a date between the years 2999 and 9999, or a row of nines, for "never".
@@ -90,7 +92,16 @@ mod tests {
     #[test]
     fn only_numbers_that_are_clearly_something_else_are_refused() {
         let now_ms = 1_798_761_600_000;
-        for ms in [0, -1, now_ms, 9_999_999_999_999, 253_402_300_799_000, i64::MAX] {
+        for ms in [
+            0,
+            -1,
+            946_684_800_000,
+            16_725_225_600_000,
+            now_ms,
+            9_999_999_999_999,
+            253_402_300_799_000,
+            i64::MAX,
+        ] {
             assert!(is_epoch_ms(ms, now_ms), "{ms}");
         }
         let calendar = [20350105, 2035010509, 203501050900, 20350105090000, 20350105090000000];

@@ -108,7 +108,7 @@ impl Server {
     /// Some rows whose due time has too many digits for epoch milliseconds. No agent ever claims and validates them.
     pub(crate) fn never_due(&mut self) -> Result<Vec<String>, DbError> {
         let sql = "SELECT row.id::text FROM onceward.waiting AS kind JOIN onceward.outbox AS row USING (kind, destination, class, priority)
-                    WHERE row.status = 'PENDING' AND NOT row.is_aside AND coalesce(row.not_before_ms, 0) >= 10000000000000 LIMIT 10";
+                    WHERE row.status = 'PENDING' AND NOT row.is_aside AND coalesce(row.not_before_ms, 0) BETWEEN 19000000000000 AND 32471999999999 LIMIT 10";
         Ok(self.ask(sql, &[])?.iter().map(|row| row.get("id")).collect())
     }
 
