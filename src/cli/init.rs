@@ -67,7 +67,10 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         path if path == Path::new(DEFAULT_PATH) => "sudo systemctl enable --now onceward".to_owned(),
         path => format!("onceward --config {} run", path.display()),
     };
-    outln!("\nEnter your vendor account in {}. To start the agent: {start}", config.display());
+    outln!(
+        "\nTo send real messages, enter your vendor account in {} and remove the mock vendor's url. To start the agent: {start}",
+        config.display()
+    );
     Ok(())
 }
 

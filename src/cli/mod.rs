@@ -89,7 +89,7 @@ enum Command {
     Pause(Pause),
     /// Resume sending after a pause
     Resume(Resume),
-    /// Wait until the queue is empty
+    /// Wait until nothing is left to send, except messages that need attention
     Drain(flow::DrainArgs),
     /// Print a one-time login link for the web page
     Page(OpenPage),

@@ -102,9 +102,9 @@ pub(super) fn duration(first: &str, last: &str) -> impl Fn(&DeValue<'_>) -> Resu
         let given = value.as_str().and_then(parse_duration);
         let within =
             |given: &Duration| parse_duration(first) <= Some(*given) && Some(*given) <= parse_duration(last);
-        given.filter(within).ok_or_else(|| {
-            wrong(value, &format!("a duration from {first} to {last}, like \"10s\", \"15m\" or \"2h\""))
-        })
+        given
+            .filter(within)
+            .ok_or_else(|| wrong(value, &format!("a duration from {first} to {last}, like \"{last}\"")))
     }
 }
 
