@@ -147,7 +147,7 @@ fn the_shop_texts_its_customers() {
         }
         std::thread::sleep(Duration::from_millis(100));
     };
-    kill_process(Pid::from_child(&start), Signal::INT).expect("it runs");
+    kill_process(Pid::from_child(&start), Signal::TERM).expect("it runs");
     assert!(start.wait().expect("it ends").success());
     assert!(orders.contains("SENT") && orders.contains("ERROR"), "{orders}");
 }
