@@ -47,13 +47,16 @@ pub(crate) enum NoRetry {
 
 impl Receiver {
     pub(crate) fn new(settings: &DestinationSettings, boot_id: &str) -> Self {
+        let body;
         let mut account = vec![settings.url.as_str()];
         let (mut window, mut request) = (DEFAULT_WINDOW, String::new());
         if let VendorSettings::Http(http) = &settings.vendor {
             account.extend(http.headers.iter().flat_map(|(name, value)| [name.as_str(), value.reveal()]));
             window = http.idempotency_window;
             // The body may carry credentials, too.
-            request = format!("{} {window:?} {:?}", http.idempotency_header, http.body);
+            body = format!("{:?}", http.body);
+            account.push(&body);
+            request = format!("{} {window:?}", http.idempotency_header);
         }
         let scope = hash(&[&[boot_id, &settings.name, &request], &account[..]].concat());
         Self { account: hash(&account) as u32, scope, window }

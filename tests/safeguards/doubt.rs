@@ -124,13 +124,13 @@ fn a_lookup_resends_neither_at_another_account_nor_after_a_cancel() {
         "lookup = {{ url = 'http://VENDOR/messages/{{message_id}}', accepted = {{ status = [200] }}, \
                      never_received = {{ status = [404] }}, never_received_after = '1m' }}\n{SETTINGS}"
     );
-    for is_cancelled in [false, true] {
+    let in_body = r#"body = '{"account": "other", "to": {{ recipient }}}'"#;
+    for other_account in [Some("headers = { X-Account = 'other' }"), Some(in_body), None] {
         let (world, agent, id) = in_doubt_with(&settings);
         agent.stop();
-        if is_cancelled {
-            world.command(&["cancel", &id]);
-        } else {
-            world.configure(&format!("headers = {{ X-Account = 'other' }}\n{settings}"));
+        match other_account {
+            Some(setting) => world.configure(&format!("{setting}\n{settings}")),
+            None => assert_eq!(world.command(&["cancel", &id]).code, 1),
         }
         let _agent = world.start();
         for _ in 0..3 {
