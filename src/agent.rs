@@ -9,6 +9,7 @@ use std::thread::JoinHandle;
 use crossbeam_channel::{Sender, bounded, unbounded};
 
 use self::relays::Relays;
+use crate::adapter;
 use crate::alert::Alerts;
 use crate::config::Settings;
 use crate::db::migrate::OUTBOX;
@@ -22,7 +23,6 @@ use crate::outbox::sqlite;
 use crate::outbox::waker::Wakers;
 use crate::policy::Policy;
 use crate::relay::{self, Intake};
-use crate::vendor;
 use crate::worker::{Fetcher, Worker};
 
 /// A running agent.
@@ -86,7 +86,7 @@ impl Agent {
         let mut jobs = Vec::new();
         let mut vendors = Vec::new();
         for destination in &settings.destinations {
-            let vendor = vendor::build(destination).map_err(|why| {
+            let vendor = adapter::build(destination).map_err(|why| {
                 StartError::Settings(format!("[[destination]] {}: {why}", destination.name))
             })?;
             let (sender, receiver) = unbounded();

@@ -16,13 +16,15 @@ pub mod dispatcher;
 pub mod relay;
 pub mod worker;
 
+pub mod adapter;
 pub mod destination;
 pub mod inbox;
 mod ingest;
 pub mod outbox;
 pub mod policy;
 pub mod reports;
-pub mod vendor;
+/// The path of [`adapter`] in release 0.1.0.
+pub use adapter as vendor;
 
 pub mod agent;
 pub mod alert;

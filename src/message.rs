@@ -232,7 +232,7 @@ pub struct NotSentProof {
 }
 
 impl NotSentProof {
-    /// For `vendor/` alone.
+    /// For `adapter/` alone.
     pub(crate) fn vendor_only() -> Self {
         Self { _private: () }
     }

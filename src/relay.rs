@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use rusqlite::Connection;
 
 use self::sharing::{Join, SharedState};
+use crate::adapter::Vendor;
 use crate::clock;
 use crate::disk;
 use crate::dispatcher::{ToDispatcher, WriteError};
@@ -26,7 +27,6 @@ use crate::outbox::{self, Outbox, Place, Row, Source, Taken, Wanted};
 use crate::policy::consent::{self, OptOut};
 use crate::policy::{Policy, Stage, Verdict};
 use crate::reason::{self, ReasonCode};
-use crate::vendor::Vendor;
 
 /// Rows of one handover, and changes of status in one exchange.
 const BATCH: u32 = 128;

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::Receiver;
 
 pub use self::reports::Fetcher;
+use crate::adapter::{NoReports, Vendor};
 use crate::clock;
 use crate::dispatcher::{Event, Job, ToDispatcher};
 use crate::health::Thread;
@@ -16,7 +17,6 @@ use crate::message::{Finished, Message, NotSentKind, NotSentProof, Outcome, Repl
 use crate::outbox::opt_outs::OptOutList;
 use crate::policy::{Policy, Stage, Verdict, consent};
 use crate::reason::ReasonCode;
-use crate::vendor::{NoReports, Vendor};
 
 const BROKE_OFF: &str = "the worker crashed";
 

@@ -8,11 +8,11 @@ use std::time::Duration;
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 use rustix::process::{Pid, Signal, kill_process_group};
 
+use crate::adapter::client::{Answer, Client, ClientSettings, Exchange};
+use crate::adapter::pace;
 use crate::clock;
 use crate::config::{Secret, Settings};
 use crate::reason;
-use crate::vendor::client::{Answer, Client, ClientSettings, Exchange};
-use crate::vendor::pace;
 
 const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a running program is looked at.

@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use super::Destination;
+use crate::adapter::NoReports;
 use crate::config::{DestinationSettings, Reports, VendorSettings};
-use crate::vendor::NoReports;
 
 /// Longest pause after reports could not be fetched.
 const FETCH_PAUSE_MAX: Duration = Duration::from_secs(600);

@@ -9,12 +9,12 @@ use crossbeam_channel::Sender;
 use crossbeam_channel::TryRecvError;
 
 use super::opt_outs::OptOutSync;
+use crate::adapter::NoReports;
 use crate::db;
 use crate::health::Health;
 use crate::inbox::Turn;
 use crate::message::{Finished, MessageId, Outcome};
 use crate::reports::LookedUp;
-use crate::vendor::NoReports;
 
 /// What reaches the dispatcher.
 pub enum Event {

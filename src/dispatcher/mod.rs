@@ -23,6 +23,7 @@ pub use self::events::{Event, FinishedRequest, SourcePermission, ToDispatcher, W
 use self::opt_outs::OptOutSync;
 use self::plan::{Claim, Plan, Planner};
 use self::trouble::{Trouble, UncertainCommit};
+use crate::adapter::Vendor;
 use crate::clock::{self, Now};
 use crate::config::{RetentionSettings, RetrySettings, Settings};
 use crate::db::{self, DbError};
@@ -35,7 +36,6 @@ use crate::outbox::opt_outs::OptOutList;
 use crate::outbox::waker::Wakers;
 use crate::policy::Policy;
 use crate::policy::idempotency;
-use crate::vendor::Vendor;
 
 /// A turn takes no more events than this, and goes on no longer than [`TURN_MAX`]. The rest follows in the next one.
 const EVENTS_MAX: usize = 256;

@@ -6,11 +6,11 @@ use serde_json::value::RawValue;
 
 use super::route;
 use super::validate::{self, FieldError};
+use crate::adapter::fitness;
 use crate::config::Settings;
 use crate::message::{DestinationName, Message, MessageId};
 use crate::policy::number;
 use crate::reason::{Reason, ReasonCode};
-use crate::vendor::fitness;
 use crate::{clock, json};
 
 /// A message as programs write it: the columns of `outbox`.

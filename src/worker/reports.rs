@@ -5,11 +5,11 @@ use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use crate::adapter::{Fetched, NoReports, ReportSource, Vendor};
 use crate::dispatcher::ToDispatcher;
 use crate::kill;
 use crate::message::DestinationName;
 use crate::policy::fingerprint;
-use crate::vendor::{Fetched, NoReports, ReportSource, Vendor};
 
 /// Reports that are written in one turn.
 const REPORTS_IN_A_TURN: usize = 50;

@@ -1,9 +1,9 @@
 //! The vendor's webhook: what it posts to `/v1/reports/DESTINATION/SECRET`.
 
+use crate::adapter::bizppurio::reports::read_body;
 use crate::config::{Reports, VendorSettings};
 use crate::message::DestinationName;
 use crate::operator::{Kind, Operator, Refusal};
-use crate::vendor::bizppurio::reports::read_body;
 
 impl Operator {
     /// Takes reports in. Once this returns without a refusal they are on disk; until then the vendor has to post them again.

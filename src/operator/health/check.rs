@@ -16,7 +16,7 @@ use crate::outbox::postgres::Server;
 use crate::outbox::{OWN, sqlite};
 use crate::policy::opt_out_validity::Defect;
 use crate::reason;
-use crate::{alert, clock, disk, vendor};
+use crate::{adapter, alert, clock, disk};
 
 /// Tries everything once, with the settings as they are in the file now. A running agent reads them again for this: it alone
 /// may read some secrets, and it is the one that has to start with them.
@@ -275,7 +275,7 @@ fn destination(
         // A login without its password could lock the account.
         return verdicts.add(Grade::Warning, &what, "not tested, because its credentials could not be read");
     }
-    let found = vendor::build(destination).and_then(|vendor| vendor.probe());
+    let found = adapter::build(destination).and_then(|vendor| vendor.probe());
     let found = found.map_err(|why| reason::detail(&why).to_owned());
     if let (Ok(_), Some(dispatcher)) = (&found, &operator.dispatcher) {
         // It may have been closed until now.

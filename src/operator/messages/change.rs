@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::batch::{Changed, Changes};
 use super::queue::nothing_matches;
 use super::report_check::ReportCheck;
+use crate::adapter::fitness;
 use crate::clock;
 use crate::inbox::{self, By, Move, Record};
 use crate::ingest::route;
@@ -14,7 +15,6 @@ use crate::operator::{Filter, Kind, Operator, Queue, Refusal, Request};
 use crate::policy::number;
 use crate::reason::damage;
 use crate::reason::{Reason, ReasonCode, legacy};
-use crate::vendor::fitness;
 
 /// Changes messages.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

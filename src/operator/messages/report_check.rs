@@ -3,10 +3,10 @@
 use std::cell::RefCell;
 use std::collections::HashMap;
 
+use crate::adapter;
 use crate::inbox::{self, Record};
 use crate::lifecycle::Status;
 use crate::operator::{Operator, Refusal};
-use crate::vendor;
 use crate::worker::Fetcher;
 
 /// A vendor that never stops offering more must not keep the command running forever.
@@ -59,7 +59,7 @@ impl<'a> ReportCheck<'a> {
         let settings = self.operator.settings_with_secrets()?;
         let destination = settings.destination(name).ok_or_else(|| self.operator.no_destination(name))?;
         let (vendor, fetcher) =
-            (vendor::build(destination).map_err(Refusal::unavailable)?, Fetcher::new(name));
+            (adapter::build(destination).map_err(Refusal::unavailable)?, Fetcher::new(name));
         let Some(source) = vendor.report_source() else { return Ok(()) };
         for _ in 0..PAGES_MAX {
             let page = fetcher

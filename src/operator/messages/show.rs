@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::named::Found;
 use super::queue::{Summary, with_opt_outs};
 use super::story::{Choice, Telling};
+use crate::adapter::fitness;
 use crate::clock;
 use crate::inbox::{self, Attempt, AuditEntry, By, KeptReport};
 use crate::lifecycle::Status;
@@ -12,7 +13,6 @@ use crate::message::Message;
 use crate::operator::destinations::obstacle::Obstacles;
 use crate::operator::text::words;
 use crate::operator::{Operator, Refusal, Request};
-use crate::vendor::fitness;
 
 /// One message.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]

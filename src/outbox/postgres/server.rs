@@ -11,11 +11,11 @@ use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{AsyncMessage, Client, Config, Connection, NoTls, Row, Socket};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
+use crate::adapter::client::{tls, tls_reason};
 use crate::clock;
 use crate::config::SourceSettings;
 use crate::db::DbError;
 use crate::db::migrate::POSTGRES;
-use crate::vendor::client::{tls, tls_reason};
 
 /// Longest time of one piece of work, with connecting.
 const PATIENCE: Duration = Duration::from_secs(15);

@@ -4,12 +4,12 @@
 use serde_json::Value;
 
 use super::report_codes;
+use crate::adapter::short_text;
 use crate::json;
 use crate::message::MessageId;
 use crate::policy::fingerprint;
 use crate::reason::ReasonCode;
 use crate::reports::Report;
-use crate::vendor::short_text;
 
 /// The body of a webhook call: one report, or a list. None if it is no JSON.
 pub fn read_body(body: &[u8]) -> Option<Vec<Report>> {

@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
+use crate::adapter::client::Answer;
+use crate::adapter::{not_sent, pace, refusal_code, short_text};
 use crate::config::{HttpSettings, LookUpSettings, Match};
 use crate::lifecycle::Status;
 use crate::message::{NotSentKind, Outcome};
 use crate::reason::ReasonCode;
 use crate::reports::LookedUp;
-use crate::vendor::client::Answer;
-use crate::vendor::{not_sent, pace, refusal_code, short_text};
 
 /// Reads one whole answer.
 pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {

@@ -4,10 +4,10 @@
 use serde_json::{Map, Value};
 
 use super::encode::{text, too_long};
+use crate::adapter::Unfit;
+use crate::adapter::euckr;
 use crate::policy::number;
 use crate::reason::ReasonCode;
-use crate::vendor::Unfit;
-use crate::vendor::euckr;
 
 /// SMS, bytes of EUC-KR.
 const SMS_BYTES_MAX: usize = 90;

@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 
 use super::codes::{Class, look_up};
 use super::{BizPpurio, decode, reports};
+use crate::adapter::client::{Answer, Exchange};
+use crate::adapter::{Fetched, NoReports, ReportSource, Vendor, pace};
 use crate::message::Outcome;
-use crate::vendor::client::{Answer, Exchange};
-use crate::vendor::{Fetched, NoReports, ReportSource, Vendor, pace};
 
 /// A list of 1,000 results of at most 4 KiB each.
 pub(super) const ANSWER_BYTES_MAX: u64 = 4 * 1024 * 1024;

@@ -7,8 +7,8 @@ use std::time::Instant;
 use http::Uri;
 
 use super::{Answer, Client};
+use crate::adapter::pace::http_date_ms;
 use crate::clock;
-use crate::vendor::pace::http_date_ms;
 
 /// The header has whole seconds, and the response takes time to arrive.
 const TOLERANCE_MS: u64 = 30_000;

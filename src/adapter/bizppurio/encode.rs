@@ -7,13 +7,13 @@
 use serde_json::{Map, Value};
 
 use super::content;
+use crate::adapter::Unfit;
 use crate::config::BizPpurioSettings;
 use crate::json;
 use crate::message::Message;
 use crate::policy::number;
 use crate::reason::ReasonCode;
 use crate::recipient;
-use crate::vendor::Unfit;
 
 /// The reference field, bytes of UTF-8 (limit written since v3.0.1, 2023-02-22).
 const REFKEY_BYTES_MAX: usize = 32;

@@ -6,11 +6,11 @@
 use serde_json::Value;
 
 use super::codes::{Class, Code, look_up};
+use crate::adapter::client::Answer;
+use crate::adapter::{not_sent, pace, refusal_code, short_text};
 use crate::json;
 use crate::message::{NotSentKind, Outcome};
 use crate::reason::ReasonCode;
-use crate::vendor::client::Answer;
-use crate::vendor::{not_sent, pace, refusal_code, short_text};
 
 /// What was read.
 pub struct Decoded {
@@ -112,7 +112,7 @@ fn unknown(answer: &Answer, code: Option<u16>, why: &str) -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::vendor::bizppurio::codes::CODES;
+    use crate::adapter::bizppurio::codes::CODES;
 
     const REFERENCE: &str = "ow-1";
 
