@@ -7,6 +7,7 @@
 // Without outboxes in PostgreSQL, nobody uses some of what they need.
 #![cfg_attr(not(feature = "postgres"), allow(unused))]
 
+mod content;
 pub mod lifecycle;
 pub mod message;
 pub mod reason;

@@ -3,6 +3,7 @@
 //! It has no memory that could be lost: which rows still have to be handed over, and which statuses the outbox knows, is
 //! written in the outbox itself. `sharing.rs` has what is added where several agents share an outbox.
 
+mod intake;
 mod sharing;
 
 use std::path::PathBuf;
@@ -11,21 +12,17 @@ use std::time::{Duration, Instant};
 
 use rusqlite::Connection;
 
+pub use self::intake::Intake;
 use self::sharing::{Join, SharedState};
-use crate::adapter::Vendor;
 use crate::clock;
 use crate::disk;
 use crate::dispatcher::{ToDispatcher, WriteError};
-use crate::health::{Health, Thread};
-use crate::inbox::{self, Arrival, InitialStatus, StatusChange, Turn};
-use crate::ingest::route;
+use crate::inbox::{self, Arrival, StatusChange, Turn};
 use crate::kill;
-use crate::message::{Message, MessageId};
-use crate::outbox::opt_outs::OptOutList;
+use crate::message::MessageId;
 use crate::outbox::waker::Waker;
 use crate::outbox::{self, Outbox, Place, Row, Source, Taken, Wanted};
-use crate::policy::consent::{self, OptOut};
-use crate::policy::{Policy, Stage, Verdict};
+use crate::policy::consent::OptOut;
 use crate::reason::{self, ReasonCode};
 
 /// Rows of one handover, and changes of status in one exchange.
@@ -53,18 +50,6 @@ pub struct RelayContext {
     pub poll: Duration,
     /// Each destination, and with how many waiting messages it has enough to do. The rest stays in shared outboxes.
     pub enough: Vec<(String, u32)>,
-}
-
-/// What decides whether a message can ever be sent.
-pub struct Intake {
-    /// From kind to destination.
-    pub routes: Vec<crate::config::Route>,
-    /// The adapters, by destination.
-    pub vendors: Vec<(String, Arc<dyn Vendor>)>,
-    /// The rules.
-    pub policy: Arc<Policy>,
-    /// The opt-out list.
-    pub opt_outs: Arc<OptOutList>,
 }
 
 /// One outbox's relay.
@@ -386,55 +371,5 @@ impl Relay {
         }
         self.is_shown_stored =
             self.write(move |turn| turn.show_source(&name, state, reason.as_deref())).is_ok();
-    }
-}
-
-impl Intake {
-    /// Finds the message's destination, and whether it can ever be sent.
-    fn judge(&self, row: Row, opt_outs: &[OptOut], health: &Health) -> Arrival {
-        let mut message = row.message;
-        route::assign(&mut message, &self.routes);
-        // A message that crashes its adapter must not keep the rest of the outbox back.
-        let initial = row
-            .initial
-            .or_else(|| health.guard(Thread::Relay, || self.initial_status(&message, opt_outs)))
-            .unwrap_or_else(|| {
-                InitialStatus::Park(
-                    ReasonCode::Internal.with("validating this message crashed; please report this bug"),
-                )
-            });
-        let initial = match (row.place, initial) {
-            // The first row of its key may be gone: the program deleted it in time.
-            (Place::Conflict(_), InitialStatus::Wait) => InitialStatus::Hold(
-                ReasonCode::OtherContent.with("its dedup_key was used before, with other content"),
-            ),
-            (_, initial) => initial,
-        };
-        Arrival { message, initial }
-    }
-
-    fn initial_status(&self, message: &Message, opt_outs: &[OptOut]) -> InitialStatus {
-        let name = message.destination.as_str();
-        let Some((_, vendor)) = self.vendors.iter().find(|(known, _)| known == name) else {
-            return InitialStatus::Park(match name {
-                "" => {
-                    ReasonCode::NoRoute.with(format_args!("no [[route]] matches the kind {}", message.kind))
-                }
-                name => {
-                    ReasonCode::NoDestination.with(format_args!("the settings have no destination {name:?}"))
-                }
-            });
-        };
-        if let Some(reason) = consent::judge(opt_outs, message) {
-            return InitialStatus::Skip(reason);
-        }
-        if let Verdict::Skip(reason) = self.policy.judge(message, Stage::TakeOver, clock::now()) {
-            return InitialStatus::Skip(reason);
-        }
-        let _ = kill::point("relay-before-prepare");
-        match vendor.prepare(message) {
-            Ok(_) => InitialStatus::Wait,
-            Err(unfit) => InitialStatus::Park(unfit.reason),
-        }
     }
 }

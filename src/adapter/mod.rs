@@ -3,7 +3,6 @@
 
 pub mod bizppurio;
 pub mod client;
-pub mod euckr;
 pub mod fitness;
 pub mod http;
 pub(crate) mod pace;
@@ -19,6 +18,7 @@ use crate::config::{DestinationSettings, VendorSettings};
 use crate::message::{Message, MessageId, NotSentKind, NotSentProof, Outcome, Reply, Sending, Timing};
 use crate::reason::ReasonCode;
 use crate::reports::{LookedUp, Report};
+pub use crate::text::euckr;
 
 /// Longer values of a vendor are no ids and no codes.
 const SHORT_TEXT_CHARS_MAX: usize = 200;
@@ -39,6 +39,12 @@ pub struct Prepared {
 pub struct Unfit {
     /// For people. It may name fields and sizes, never a number or a text.
     pub reason: String,
+}
+
+impl From<crate::content::ContentError> for Unfit {
+    fn from(error: crate::content::ContentError) -> Self {
+        Self::new(error.reason)
+    }
 }
 
 impl Unfit {

@@ -32,13 +32,28 @@ pub(crate) fn replicated_forms(text: &str, region: Region) -> Vec<String> {
 /// Rewrites a recipient so that [`frozen::recipient`] accepts it, if it clearly means one number. Korean vendors read a number
 /// without a country code as Korean, or as belonging to the payload's `country`.
 pub(crate) fn for_korean_vendor(text: &str, country: Option<&str>) -> String {
-    let rewrite = || {
-        let origin = Origin::from_calling_code(country.unwrap_or("82"))?;
-        let digits = spelling::digits(&spelling::clean(text)).ok()??;
-        let phone = phone::best(&digits, origin).filter(|phone| phone.confidence > Confidence::Possible)?;
-        // Without a prefix, only a mobile number is unmistakable. A wrong guess would send the message to a stranger.
-        let has_prefix = digits.has_plus || digits.text.starts_with('0');
-        (has_prefix || !origin.is_korea() || phone.e164.starts_with("+8210")).then_some(phone.e164)
-    };
+    let rewrite = || unmistakable(text, Origin::from_calling_code(country.unwrap_or("82"))?);
     frozen::recipient(text, country).err().and_then(|_| rewrite()).unwrap_or_else(|| text.to_owned())
+}
+
+/// The E.164 form of a recipient that clearly means one phone number.
+pub(crate) fn for_sending(text: &str, region: Region) -> Option<String> {
+    unmistakable(text, Origin::Region(region))
+}
+
+fn unmistakable(text: &str, origin: Origin) -> Option<String> {
+    let digits = spelling::digits(&spelling::clean(text)).ok()??;
+    let phone = phone::best(&digits, origin).filter(|phone| phone.confidence > Confidence::Possible)?;
+    // Without a prefix, only a mobile number is unmistakable. A wrong guess would send the message to a stranger.
+    let has_prefix = digits.has_plus || digits.text.starts_with('0');
+    (has_prefix || !origin.is_korea() || phone.e164.starts_with("+8210")).then_some(phone.e164)
+}
+
+/// The country calling code of a number in E.164 form.
+pub(crate) fn calling_code(e164: &str) -> Option<&str> {
+    if e164.starts_with("+82") {
+        return Some("82"); // without loading the numbering plans
+    }
+    let is_assigned = |code: &&str| code.parse().is_ok_and(|code| Origin::CallingCode(code).plan().is_some());
+    (1..=3).filter_map(|digits| e164.get(1..=digits)).find(is_assigned)
 }

@@ -13,7 +13,7 @@ pub(crate) mod strict;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::forms::{for_korean_vendor, replicated_forms, stored_form};
+pub(crate) use self::forms::{calling_code, for_korean_vendor, for_sending, replicated_forms, stored_form};
 pub(crate) use self::phone::{Confidence, Phone};
 use self::plan::Origin;
 pub use self::region::Region;

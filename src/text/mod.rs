@@ -1,6 +1,7 @@
 //! Text as people type, paste and save it: encodings, line endings, invisible characters, dates and times.
 
 pub(crate) mod encoding;
+pub mod euckr;
 pub(crate) mod limits;
 pub(crate) mod lines;
 pub(crate) mod normalize;
