@@ -3,8 +3,14 @@
 //! Reports come early, late, twice and out of order, and they contradict each other. What they make of a message does not
 //! depend on the order: one "delivered" is enough, and nothing takes it back.
 
+mod vendor;
+
 use rusqlite::types::{FromSql, FromSqlError, FromSqlResult, ToSql, ToSqlOutput, ValueRef};
 
+pub use self::vendor::Resemblance;
+pub(crate) use self::vendor::{
+    AwaitedReport, Balance, LookupQuery, OptOutScope, Progress, VendorOptOut, VendorReport,
+};
 use crate::lifecycle::Status;
 use crate::message::MessageId;
 

@@ -10,6 +10,7 @@ pub(crate) mod encode;
 pub mod report_codes;
 pub mod reports;
 pub(crate) mod results;
+pub(crate) mod settings;
 mod text;
 
 use std::time::Duration;
@@ -18,6 +19,7 @@ use base64::Engine;
 use serde_json::Value;
 
 use self::codes::Class;
+pub(crate) use self::settings::TYPE;
 use super::client::{Answer, Client, ClientSettings, Exchange};
 use super::token::{Issued, Tokens};
 use super::{Prepared, ReportSource, Unfit, Vendor, not_sent, pace};

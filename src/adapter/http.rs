@@ -1,6 +1,9 @@
 //! Any receiver of a POST. The settings say what it gets, and what its answers mean; any other answer is *unknown*.
 
+mod registration;
 mod rules;
+
+pub(crate) use self::registration::TYPE;
 
 use percent_encoding::utf8_percent_encode;
 

@@ -3,9 +3,11 @@
 
 pub mod bizppurio;
 pub mod client;
+pub(crate) mod contract;
 pub mod fitness;
 pub mod http;
 pub(crate) mod pace;
+pub(crate) mod registry;
 pub mod token;
 
 use std::sync::Arc;
@@ -14,7 +16,7 @@ use std::time::Instant;
 use serde_json::Value;
 
 use self::client::{Answer, Exchange};
-use crate::config::{DestinationSettings, VendorSettings};
+use crate::config::DestinationSettings;
 use crate::message::{Message, MessageId, NotSentKind, NotSentProof, Outcome, Reply, Sending, Timing};
 use crate::reason::ReasonCode;
 use crate::reports::{LookedUp, Report};
@@ -138,6 +140,12 @@ pub struct NoReports {
 
 /// Makes the adapter of a destination. Opens no connection. Fails if the CA file or the proxy cannot be used.
 pub fn build(settings: &DestinationSettings) -> Result<Arc<dyn Vendor>, String> {
+    Ok(build_with_queries(settings)?)
+}
+
+pub(crate) fn build_with_queries(
+    settings: &DestinationSettings,
+) -> Result<Arc<dyn contract::Queries>, String> {
     let client = client::ClientSettings {
         timeout: settings.timeout,
         connect_timeout: settings.connect_timeout,
@@ -146,10 +154,7 @@ pub fn build(settings: &DestinationSettings) -> Result<Arc<dyn Vendor>, String> 
         ca_file: settings.ca_file.clone(),
         proxy: settings.proxy.clone(),
     };
-    Ok(match &settings.vendor {
-        VendorSettings::Http(http) => Arc::new(http::Http::new(settings, http, &client)?),
-        VendorSettings::BizPpurio(biz) => Arc::new(bizppurio::BizPpurio::new(settings, biz, &client)?),
-    })
+    settings.adapter().build(settings, &client)
 }
 
 /// An exchange as a reply; `read` is asked about whole answers only.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::input::{Input, unreadable};
 use super::print::{errln, outln};
 use super::reach::Context;
-use crate::config::{DestinationSettings, Settings, VendorSettings};
+use crate::config::{DestinationSettings, Settings};
 use crate::ingest::list::{Entry, Finding, List, Options};
 use crate::ingest::table;
 use crate::operator::opt_outs::{Covers, ImportOptOuts};
@@ -75,7 +75,7 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
 }
 
 fn accepts_ids(settings: &Settings, covers: &Covers) -> bool {
-    let is_http = |destination: &DestinationSettings| matches!(destination.vendor, VendorSettings::Http(_));
+    let is_http = |destination: &DestinationSettings| destination.capabilities().any_recipient;
     settings
         .destination(&covers.destination)
         .map_or_else(|| settings.destinations.iter().any(is_http), is_http)

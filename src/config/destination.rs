@@ -1,22 +1,31 @@
 //! `[[destination]]`: where messages go. What every destination has, and what each type adds.
 
-use std::path::PathBuf;
+use std::any::Any;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
-use toml::de::DeValue;
+use toml::de::{DeTable, DeValue};
 
 use super::http::HttpSettings;
-use super::reader::Section;
+use super::reader::{Notes, Section};
 use super::secret::{Secret, Secrets};
 use super::values::{Rate, duration, path, rate, safe_url, text, unless_empty, url, whole, yes_or_no};
+use super::{BizPpurioSettings, Capabilities};
+use crate::adapter::contract::Adapter;
+use crate::adapter::registry;
 
 /// `[[destination]]`
 #[derive(Clone, PartialEq, Debug)]
 pub struct DestinationSettings {
     /// Unique.
     pub name: String,
-    /// Its type, and what that needs.
+    /// The value of `type`.
+    pub type_name: &'static str,
+    /// The settings of the types `bizppurio` and `http`. Other types have unused `http` defaults here.
     pub vendor: VendorSettings,
+    /// The settings of a type that has no variant in [`VendorSettings`].
+    other_vendor: Option<Arc<dyn Adapter>>,
     /// `https://`, or `http://` to this machine.
     pub url: String,
     /// Longest time of a whole request.
@@ -47,6 +56,19 @@ pub enum VendorSettings {
     Http(HttpSettings),
 }
 
+impl VendorSettings {
+    fn of(adapter: &dyn Any) -> Option<Self> {
+        let http = || adapter.downcast_ref().cloned().map(Self::Http);
+        adapter.downcast_ref().cloned().map(Self::BizPpurio).or_else(http)
+    }
+
+    fn unused() -> Self {
+        let (notes, empty) = (Notes::default(), DeTable::new());
+        let secrets = Secrets { read: false, beside: Path::new("") };
+        Self::Http(HttpSettings::read(&Section::root(&notes, &empty), secrets))
+    }
+}
+
 impl DestinationSettings {
     /// None if its type is not known: then nobody can say which keys it has. `above` are the destinations before it.
     pub(super) fn read(
@@ -55,15 +77,15 @@ impl DestinationSettings {
         secrets: Secrets<'_>,
         above: &[Self],
     ) -> Option<Self> {
-        let kind = section.required(
-            "type",
-            "\"bizppurio\"",
-            text("\"bizppurio\" or \"http\"", |text| {
-                ["bizppurio", "http"].contains(&text).then(|| text.to_owned())
-            }),
-        );
-        // With an unknown type, the keys that all types share are still checked, against the wider limits.
-        let is_http = kind != "bizppurio";
+        let names = registry::names();
+        // With an unknown type, the keys that all types share are still checked, against the widest limits.
+        let kind =
+            section.required("type", "\"bizppurio\"", text(&names, |name| registry::find(name).map(Some)));
+        let adapter = kind.map(|kind| (kind.read)(&section, secrets));
+        let vendor = adapter.as_deref().and_then(|adapter| VendorSettings::of(adapter));
+        if kind.is_none() {
+            section.allow_any_key();
+        }
         let insecure_http = section.get("insecure_http", "false", yes_or_no);
         let address = |value: &DeValue<'_>| {
             safe_url(insecure_http)(value).map(|_| value.as_str().unwrap_or_default().to_owned())
@@ -78,28 +100,26 @@ impl DestinationSettings {
                 "\"gateway\"",
                 text("1 to 40 characters from a-z, 0-9, _ and -", name),
             ),
-            url: match is_http {
-                true if kind.is_empty() => section.optional("url", "", address).unwrap_or_default(),
-                true => section.required("url", "\"https://api.example.com/send\"", address),
-                false => section.get("url", "'https://api.bizppurio.com'", address),
+            url: match kind.map(|kind| kind.default_url) {
+                None => section.optional("url", "", address).unwrap_or_default(),
+                Some(None) => section.required("url", "\"https://api.example.com/send\"", address),
+                Some(Some(default)) => section.get("url", default, address),
             },
             timeout,
             connect_timeout: connect_timeout.unwrap_or((timeout / 3).min(Duration::from_secs(5))),
             threads: threads_here.unwrap_or(threads) as usize,
-            rate: section.get("rate", if is_http { "''" } else { "'20/s'" }, unless_empty(rate)),
+            rate: section.get("rate", kind.map_or("''", |kind| kind.default_rate), unless_empty(rate)),
             close_after_unknown: section.get("close_after_unknown", "10", whole(0, 1_000_000)),
-            // BizPpurio closes idle connections after 4 s. A request on a closing one has an unknown outcome.
-            keep_alive: section.get("keep_alive", "'1s'", duration("0s", if is_http { "1m" } else { "4s" })),
+            keep_alive: section.get(
+                "keep_alive",
+                "'1s'",
+                duration("0s", kind.map_or("1m", |kind| kind.keep_alive_max)),
+            ),
             ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
             proxy: section.get("proxy", "''", unless_empty(proxy)),
-            vendor: match is_http {
-                true if kind.is_empty() => {
-                    section.allow_any_key();
-                    return None;
-                }
-                true => VendorSettings::Http(HttpSettings::read(&section, secrets)),
-                false => VendorSettings::BizPpurio(BizPpurioSettings::read(&section, secrets)),
-            },
+            other_vendor: adapter.filter(|_| vendor.is_none()),
+            vendor: vendor.unwrap_or_else(VendorSettings::unused),
+            type_name: kind?.name,
         };
         if section.are_sound(&["timeout", "connect_timeout"]) && destination.connect_timeout > timeout {
             section.problem(
@@ -113,8 +133,10 @@ impl DestinationSettings {
                 format!("is {:?}, which another destination already uses", destination.name),
             );
         }
-        let account = destination.polled_account();
-        if account.is_some() && above.iter().any(|other| other.polled_account() == account) {
+        if destination.capabilities().polling_consumes
+            && destination.polls_for(&destination)
+            && above.iter().any(|other| other.polls_for(&destination))
+        {
             let what = "conflicts with another destination that polls this account's delivery reports. Each report is returned \
                         only once, so set reports = \"off\" here";
             section.problem("reports", what);
@@ -135,17 +157,24 @@ impl DestinationSettings {
 
     /// Whether this destination fetches the delivery reports of the account that `other` sends with.
     pub(crate) fn polls_for(&self, other: &Self) -> bool {
-        matches!(&other.vendor, VendorSettings::BizPpurio(vendor) if self.polled_account() == Some((&other.url, &vendor.account)))
+        self.capabilities().poll_reports.is_some() && self.account() == other.account()
     }
 
-    /// Where it asks for reports.
-    fn polled_account(&self) -> Option<(&str, &str)> {
-        match &self.vendor {
-            VendorSettings::BizPpurio(vendor) if matches!(vendor.reports, Reports::Poll(_)) => {
-                Some((&self.url, &vendor.account))
-            }
-            _ => None,
+    /// Names the vendor account. Contains no secret.
+    pub(crate) fn account(&self) -> String {
+        format!("{} {} {}", self.type_name, self.url.trim_end_matches('/'), self.adapter().account())
+    }
+
+    pub(crate) fn adapter(&self) -> &dyn Adapter {
+        match (&self.other_vendor, &self.vendor) {
+            (Some(settings), _) => settings.as_ref(),
+            (None, VendorSettings::BizPpurio(settings)) => settings,
+            (None, VendorSettings::Http(settings)) => settings,
         }
+    }
+
+    pub(crate) fn capabilities(&self) -> Capabilities {
+        self.adapter().capabilities()
     }
 }
 
@@ -162,19 +191,6 @@ pub(super) fn proxy(value: &DeValue<'_>) -> Result<String, String> {
     }
 }
 
-/// `type = "bizppurio"`
-#[derive(Clone, PartialEq, Debug)]
-pub struct BizPpurioSettings {
-    /// The account's id.
-    pub account: String,
-    /// Its password.
-    pub password: Secret,
-    /// The sender's number, as registered with the vendor.
-    pub from: String,
-    /// How delivery reports come back.
-    pub reports: Reports,
-}
-
 /// How delivery reports come back.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Reports {
@@ -186,28 +202,8 @@ pub enum Reports {
     Webhook(Secret),
 }
 
-impl BizPpurioSettings {
-    fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
-        // The login is `account:password`.
-        let account = text("an account of at most 20 letters and digits", |text| {
-            let fits = text.len() <= 20 && text.bytes().all(|byte| byte.is_ascii_graphic() && byte != b':');
-            (fits && !text.is_empty()).then(|| text.to_owned())
-        });
-        let digits = text("a registered sender number, digits only, in quotes", |text| {
-            let fits = (1..=16).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
-            fits.then(|| text.to_owned())
-        });
-        Self {
-            account: section.required("account", "\"branch01\"", account),
-            password: section.required("password", "\"credential:bizppurio\"", secrets.get(|_| Ok(()))),
-            from: section.required("from", "\"0212345678\"", digits),
-            reports: Reports::read(section, secrets),
-        }
-    }
-}
-
 impl Reports {
-    fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
+    pub(crate) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
         if section.is_off("reports") {
             return Self::Off;
         }

@@ -66,7 +66,7 @@ pub struct LookUpSettings {
 }
 
 impl HttpSettings {
-    pub(super) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
+    pub(crate) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
         let content_type = section.get("content_type", "'application/json'", |value| {
             text("a media type like \"application/json\"", |text| {
                 (text.contains('/') && HeaderValue::from_str(text).is_ok()).then(|| text.to_owned())

@@ -1,13 +1,14 @@
 //! Settings as meant: complete and checked. Every key, its default and what it takes stand in `sections.rs`,
 //! `destination.rs` and `http.rs`; `reader.rs` finds the mistakes.
 
+mod capabilities;
 mod destination;
 mod http;
-mod reader;
-mod secret;
+pub(crate) mod reader;
+pub(crate) mod secret;
 mod sections;
 pub mod template;
-mod values;
+pub(crate) mod values;
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -16,7 +17,8 @@ use std::str::FromStr;
 use jiff::tz::TimeZone;
 use toml::de::DeTable;
 
-pub use self::destination::{BizPpurioSettings, DestinationSettings, Reports, VendorSettings};
+pub(crate) use self::capabilities::{Capabilities, FollowUp, Idempotency, NeutralChannels};
+pub use self::destination::{DestinationSettings, Reports, VendorSettings};
 pub use self::http::{HttpSettings, LookUpSettings, Match};
 pub use self::reader::{Key, Problem};
 use self::reader::{Notes, Section};
@@ -28,6 +30,8 @@ pub use self::sections::{
 };
 use self::values::whole;
 pub use self::values::{Rate, parse_duration};
+pub use crate::adapter::bizppurio::settings::BizPpurioSettings;
+use crate::adapter::registry;
 
 /// Where the settings are, unless somebody says otherwise.
 pub const DEFAULT_PATH: &str = "/etc/onceward/onceward.toml";
@@ -207,7 +211,10 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
 
 /// Every key with its default: what `docs/settings.md` has to list.
 pub fn keys() -> Vec<Key> {
-    let text = "[[destination]]\ntype = 'bizppurio'\n[[destination]]\ntype = 'http'\nlookup = {}\n[[route]]\n[[source]]\n";
+    let destinations = registry::TYPES
+        .iter()
+        .map(|one| format!("[[destination]]\ntype = '{}'\n{}\n", one.name, one.optional_tables));
+    let text = &(destinations.collect::<String>() + "[[route]]\n[[source]]\n");
     let document = DeTable::parse(text).expect("TOML");
     let notes = Notes::new(text);
     all(Section::root(&notes, document.get_ref()), Secrets { read: false, beside: Path::new("") });

@@ -30,7 +30,7 @@ pub struct Key {
 
 /// What is noted while the settings are read.
 #[derive(Default)]
-pub(super) struct Notes {
+pub(crate) struct Notes {
     problems: RefCell<Vec<Problem>>,
     keys: RefCell<Vec<Key>>,
     syntax_error_lines: RefCell<BTreeSet<usize>>,
@@ -39,7 +39,7 @@ pub(super) struct Notes {
 }
 
 impl Notes {
-    pub(super) fn new(text: &str) -> Self {
+    pub(crate) fn new(text: &str) -> Self {
         let header_lines = (1..)
             .zip(text.lines())
             .filter(|(_, line)| line.trim_start().starts_with('['))
@@ -52,13 +52,13 @@ impl Notes {
         }
     }
 
-    pub(super) fn problem(&self, at: usize, place: String, what: impl Into<String>) {
+    pub(crate) fn problem(&self, at: usize, place: String, what: impl Into<String>) {
         let line = self.line_at(at);
         self.problems.borrow_mut().push(Problem { line, place, what: what.into() });
     }
 
     /// Notes the first syntax error of a line. The rest of the file is still checked.
-    pub(super) fn syntax_error(&self, at: usize, message: &str) {
+    pub(crate) fn syntax_error(&self, at: usize, message: &str) {
         if self.syntax_error_lines.borrow_mut().insert(self.line_at(at)) {
             self.problem(at, String::new(), format!("is not valid TOML: {message}"));
         }
@@ -69,7 +69,7 @@ impl Notes {
     }
 
     /// All problems in the order of their lines, and all keys.
-    pub(super) fn into_parts(self) -> (Vec<Problem>, Vec<Key>) {
+    pub(crate) fn into_parts(self) -> (Vec<Problem>, Vec<Key>) {
         let mut problems = self.problems.into_inner();
         // On a line with a syntax error, and below a section header with one, the parser has only guessed.
         let broken = self.syntax_error_lines.into_inner();
@@ -84,7 +84,7 @@ impl Notes {
 }
 
 /// A table of the settings. When it is dropped, the keys that nobody has asked for are reported.
-pub(super) struct Section<'a> {
+pub(crate) struct Section<'a> {
     notes: &'a Notes,
     /// `[relay]`, and `quick.` for a table inside of it.
     name: String,
@@ -98,7 +98,7 @@ pub(super) struct Section<'a> {
 
 impl<'a> Section<'a> {
     /// The whole file.
-    pub(super) fn root(notes: &'a Notes, table: &'a DeTable<'a>) -> Self {
+    pub(crate) fn root(notes: &'a Notes, table: &'a DeTable<'a>) -> Self {
         Self::new(notes, String::new(), String::new(), 0, Some(table))
     }
 
@@ -123,7 +123,7 @@ impl<'a> Section<'a> {
     }
 
     /// The value of a key or its default. After a mistake the default stands in, so that the reading can go on.
-    pub(super) fn get<T>(
+    pub(crate) fn get<T>(
         &self,
         key: &'static str,
         default: &'static str,
@@ -134,7 +134,7 @@ impl<'a> Section<'a> {
     }
 
     /// The value of a key, where its default depends on other things. `default` is for the documentation.
-    pub(super) fn optional<T>(
+    pub(crate) fn optional<T>(
         &self,
         key: &'static str,
         default: &str,
@@ -152,7 +152,7 @@ impl<'a> Section<'a> {
     }
 
     /// The value of a key that has to be there.
-    pub(super) fn required<T: Default>(
+    pub(crate) fn required<T: Default>(
         &self,
         key: &'static str,
         example: &str,
@@ -165,7 +165,7 @@ impl<'a> Section<'a> {
     }
 
     /// A table inside of this one. Where it is missing, all its keys have their defaults.
-    pub(super) fn table(&self, key: &'static str) -> Self {
+    pub(crate) fn table(&self, key: &'static str) -> Self {
         let (name, inside) = match self.name.as_str() {
             "" => (format!("[{key}]"), String::new()),
             "[class]" => (format!("[class.{key}]"), String::new()),
@@ -183,7 +183,7 @@ impl<'a> Section<'a> {
     }
 
     /// All `[[key]]`.
-    pub(super) fn tables(&self, key: &'static str) -> Vec<Self> {
+    pub(crate) fn tables(&self, key: &'static str) -> Vec<Self> {
         let name = format!("[[{key}]]");
         let Some((value, at)) = self.value(key) else { return Vec::new() };
         let entries = value.as_array().into_iter().flat_map(|entries| entries.iter());
@@ -198,7 +198,7 @@ impl<'a> Section<'a> {
     }
 
     /// All keys with their values, where names are free.
-    pub(super) fn entries(&self) -> Vec<(&'a str, &'a DeValue<'a>)> {
+    pub(crate) fn entries(&self) -> Vec<(&'a str, &'a DeValue<'a>)> {
         self.allow_any_key();
         let name = self.inside.trim_end_matches('.').to_owned();
         self.notes.keys.borrow_mut().push(Key { section: self.name.clone(), name, default: "{}".into() });
@@ -207,29 +207,29 @@ impl<'a> Section<'a> {
     }
 
     /// Reports no unknown keys here.
-    pub(super) fn allow_any_key(&self) {
+    pub(crate) fn allow_any_key(&self) {
         self.takes_any_key.set(true);
     }
 
     /// Whether the file has this key.
-    pub(super) fn has(&self, key: &str) -> bool {
+    pub(crate) fn has(&self, key: &str) -> bool {
         self.table.is_some_and(|table| table.contains_key(key))
     }
 
     /// Whether a key that takes a table says "off" instead.
-    pub(super) fn is_off(&self, key: &'static str) -> bool {
+    pub(crate) fn is_off(&self, key: &'static str) -> bool {
         self.value(key).is_some_and(|(value, _)| value.as_str() == Some("off"))
     }
 
     /// Whether nothing is wrong with these keys, so that their values can be compared with each other.
-    pub(super) fn are_sound(&self, keys: &[&str]) -> bool {
+    pub(crate) fn are_sound(&self, keys: &[&str]) -> bool {
         let problems = self.notes.problems.borrow();
         let is_about = |problem: &Problem| keys.iter().any(|key| problem.place.starts_with(&self.place(key)));
         !problems[self.problems_before..].iter().any(is_about)
     }
 
     /// Notes a mistake in a key, or in the section if it does not have the key.
-    pub(super) fn problem(&self, key: &str, what: impl Into<String>) {
+    pub(crate) fn problem(&self, key: &str, what: impl Into<String>) {
         let at = self
             .table
             .and_then(|table| table.get_key_value(key))
@@ -238,7 +238,7 @@ impl<'a> Section<'a> {
     }
 
     /// Notes a missing key, unless the key may be on a line with a syntax error.
-    pub(super) fn missing(&self, key: &str, what: impl Into<String>) {
+    pub(crate) fn missing(&self, key: &str, what: impl Into<String>) {
         if self.notes.syntax_error_lines.borrow().range(self.notes.line_at(self.at)..).next().is_none() {
             self.problem(key, what);
         }
@@ -274,14 +274,14 @@ impl Drop for Section<'_> {
 }
 
 /// The known word that is nearest to a mistyped one, if any is near.
-pub(super) fn nearest<'w>(word: &str, known: impl IntoIterator<Item = &'w str>) -> Option<&'w str> {
+pub(crate) fn nearest<'w>(word: &str, known: impl IntoIterator<Item = &'w str>) -> Option<&'w str> {
     let word = word.to_lowercase();
     let edits = |known: &&str| strsim::osa_distance(&word, &known.to_lowercase());
     known.into_iter().min_by_key(edits).filter(|near| edits(near) <= (word.len() / 3).max(1))
 }
 
 /// What came and what was expected.
-pub(super) fn wrong(value: &DeValue<'_>, expected: &str) -> String {
+pub(crate) fn wrong(value: &DeValue<'_>, expected: &str) -> String {
     let came = match value {
         DeValue::String(text) if text.len() <= 60 => format!("{text:?}"),
         DeValue::Integer(number) => number.to_string(),

@@ -39,11 +39,11 @@ impl fmt::Debug for Secret {
 
 /// How secrets are read while the settings are.
 #[derive(Clone, Copy)]
-pub(super) struct Secrets<'a> {
+pub(crate) struct Secrets<'a> {
     /// If not, only the form of the references is checked, and every secret is empty.
-    pub(super) read: bool,
+    pub(crate) read: bool,
     /// The folder of the settings file: relative paths begin there.
-    pub(super) beside: &'a Path,
+    pub(crate) beside: &'a Path,
 }
 
 const PLACES: &str =
@@ -51,7 +51,7 @@ const PLACES: &str =
 
 impl Secrets<'_> {
     /// A secret that `check` accepts. Errors never repeat what stands in the file, since that may be the secret itself.
-    pub(super) fn get(
+    pub(crate) fn get(
         self,
         check: impl Fn(&str) -> Result<(), String>,
     ) -> impl Fn(&DeValue<'_>) -> Result<Secret, String> {
@@ -94,7 +94,7 @@ impl Secrets<'_> {
 }
 
 /// Kind and name of a reference.
-pub(super) fn place(text: &str) -> Option<(&str, &str)> {
+pub(crate) fn place(text: &str) -> Option<(&str, &str)> {
     text.split_once(':')
         .filter(|(kind, name)| ["credential", "file", "env"].contains(kind) && !name.is_empty())
 }

@@ -49,7 +49,7 @@ impl std::fmt::Display for Rate {
 }
 
 /// A text that `parse` understands.
-pub(super) fn text<T>(
+pub(crate) fn text<T>(
     expected: &str,
     parse: impl Fn(&str) -> Option<T>,
 ) -> impl Fn(&DeValue<'_>) -> Result<T, String> {
@@ -57,14 +57,14 @@ pub(super) fn text<T>(
 }
 
 /// `""` means that it is not set.
-pub(super) fn unless_empty<T>(
+pub(crate) fn unless_empty<T>(
     read: impl Fn(&DeValue<'_>) -> Result<T, String>,
 ) -> impl Fn(&DeValue<'_>) -> Result<Option<T>, String> {
     move |value| if value.as_str() == Some("") { Ok(None) } else { read(value).map(Some) }
 }
 
 /// A list of such values.
-pub(super) fn list<T>(
+pub(crate) fn list<T>(
     read: impl Fn(&DeValue<'_>) -> Result<T, String>,
 ) -> impl Fn(&DeValue<'_>) -> Result<Vec<T>, String> {
     move |value| {
@@ -79,7 +79,7 @@ pub(super) fn list<T>(
     }
 }
 
-pub(super) fn whole(first: i64, last: i64) -> impl Fn(&DeValue<'_>) -> Result<u32, String> {
+pub(crate) fn whole(first: i64, last: i64) -> impl Fn(&DeValue<'_>) -> Result<u32, String> {
     move |value| {
         let number = integer(value).filter(|number| (first..=last).contains(number));
         let number = number.and_then(|number| u32::try_from(number).ok());
@@ -87,17 +87,17 @@ pub(super) fn whole(first: i64, last: i64) -> impl Fn(&DeValue<'_>) -> Result<u3
     }
 }
 
-pub(super) fn integer(value: &DeValue<'_>) -> Option<i64> {
+pub(crate) fn integer(value: &DeValue<'_>) -> Option<i64> {
     let number = value.as_integer()?;
     i64::from_str_radix(number.as_str(), number.radix()).ok()
 }
 
-pub(super) fn yes_or_no(value: &DeValue<'_>) -> Result<bool, String> {
+pub(crate) fn yes_or_no(value: &DeValue<'_>) -> Result<bool, String> {
     value.as_bool().ok_or_else(|| wrong(value, "true or false, without quotes"))
 }
 
 /// A duration within these bounds.
-pub(super) fn duration(first: &str, last: &str) -> impl Fn(&DeValue<'_>) -> Result<Duration, String> {
+pub(crate) fn duration(first: &str, last: &str) -> impl Fn(&DeValue<'_>) -> Result<Duration, String> {
     move |value| {
         let given = value.as_str().and_then(parse_duration);
         let within =
@@ -109,7 +109,7 @@ pub(super) fn duration(first: &str, last: &str) -> impl Fn(&DeValue<'_>) -> Resu
 }
 
 /// A size in bytes: `64MiB`, `2GiB`, or `0`.
-pub(super) fn size(value: &DeValue<'_>) -> Result<u64, String> {
+pub(crate) fn size(value: &DeValue<'_>) -> Result<u64, String> {
     let parse = |text: &str| {
         let units = [("KiB", 10), ("MiB", 20), ("GiB", 30), ("TiB", 40)];
         let (number, shift) = units
@@ -122,16 +122,16 @@ pub(super) fn size(value: &DeValue<'_>) -> Result<u64, String> {
     text("a size like \"64MiB\" or \"2GiB\", or \"0\"", parse)(value)
 }
 
-pub(super) fn rate(value: &DeValue<'_>) -> Result<Rate, String> {
+pub(crate) fn rate(value: &DeValue<'_>) -> Result<Rate, String> {
     text("a rate like \"20/s\", \"100/m\" or \"1/h\", at most 10000", Rate::parse)(value)
 }
 
-pub(super) fn time_of_day(value: &DeValue<'_>) -> Result<Time, String> {
+pub(crate) fn time_of_day(value: &DeValue<'_>) -> Result<Time, String> {
     text("a time of day like \"08:00\"", crate::text::time::time_of_day)(value)
 }
 
 /// An IANA time zone.
-pub(super) fn zone(value: &DeValue<'_>) -> Result<TimeZone, String> {
+pub(crate) fn zone(value: &DeValue<'_>) -> Result<TimeZone, String> {
     let name = value.as_str().unwrap_or_default();
     // "Etc/Unknown" is a name that stands for no zone.
     if let Some(zone) = TimeZone::get(name).ok().filter(|zone| !name.is_empty() && !zone.is_unknown()) {
@@ -147,12 +147,12 @@ pub(super) fn zone(value: &DeValue<'_>) -> Result<TimeZone, String> {
 }
 
 /// A path; a relative one is beside the settings file.
-pub(super) fn path(beside: &Path) -> impl Fn(&DeValue<'_>) -> Result<PathBuf, String> {
+pub(crate) fn path(beside: &Path) -> impl Fn(&DeValue<'_>) -> Result<PathBuf, String> {
     move |value| text("a path", |path| (!path.is_empty()).then(|| beside.join(path)))(value)
 }
 
 /// An address on the web. Errors do not repeat it: it may hold a password.
-pub(super) fn url(text: &str) -> Result<Uri, String> {
+pub(crate) fn url(text: &str) -> Result<Uri, String> {
     let uri = text.parse::<Uri>().ok();
     let uri = uri.filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
     let uri = uri.ok_or("is not a URL like \"https://api.example.com/send\"")?;
@@ -167,7 +167,7 @@ pub(super) fn url(text: &str) -> Result<Uri, String> {
 }
 
 /// The same, and plain http only to this machine or where it is allowed.
-pub(super) fn safe_url(insecure_http: bool) -> impl Fn(&DeValue<'_>) -> Result<Uri, String> {
+pub(crate) fn safe_url(insecure_http: bool) -> impl Fn(&DeValue<'_>) -> Result<Uri, String> {
     move |value| {
         let uri = url(value.as_str().unwrap_or_default())?;
         let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);

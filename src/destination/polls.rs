@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::Destination;
 use crate::adapter::NoReports;
-use crate::config::{DestinationSettings, Reports, VendorSettings};
+use crate::config::DestinationSettings;
 
 /// Longest pause after reports could not be fetched.
 const FETCH_PAUSE_MAX: Duration = Duration::from_secs(600);
@@ -34,15 +34,8 @@ struct Fetching {
 
 impl Polls {
     pub(super) fn new(settings: &DestinationSettings, now: Instant) -> Self {
-        let (every, believed_after) = match &settings.vendor {
-            VendorSettings::BizPpurio(vendor) => match vendor.reports {
-                Reports::Poll(every) => (Some(every), None),
-                Reports::Off | Reports::Webhook(_) => (None, None),
-            },
-            VendorSettings::Http(vendor) => {
-                (None, vendor.lookup.as_ref().map(|lookup| lookup.never_received_after))
-            }
-        };
+        let can = settings.capabilities();
+        let (every, believed_after) = (can.poll_reports, can.never_received_after);
         let reports = every.map(|every| Fetching { every, pause: every, next: Some(now), trouble: None });
         Self { reports, believed_after, looking_up: false, never_received: Vec::new() }
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use ring::digest::{SHA256, digest};
 
 use crate::clock;
-use crate::config::{DestinationSettings, VendorSettings};
+use crate::config::{DestinationSettings, Idempotency};
 
 /// For adapters that deduplicate and have no `idempotency_window` setting.
 const DEFAULT_WINDOW: Duration = Duration::from_secs(300);
@@ -47,17 +47,12 @@ pub(crate) enum NoRetry {
 
 impl Receiver {
     pub(crate) fn new(settings: &DestinationSettings, boot_id: &str) -> Self {
-        let body;
-        let mut account = vec![settings.url.as_str()];
-        let (mut window, mut request) = (DEFAULT_WINDOW, String::new());
-        if let VendorSettings::Http(http) = &settings.vendor {
-            account.extend(http.headers.iter().flat_map(|(name, value)| [name.as_str(), value.reveal()]));
-            window = http.idempotency_window;
-            // The body may carry credentials, too.
-            body = format!("{:?}", http.body);
-            account.push(&body);
-            request = format!("{} {window:?}", http.idempotency_header);
-        }
+        let identity = settings.adapter().identity();
+        let account: Vec<&str> = [&settings.url].into_iter().chain(&identity).map(String::as_str).collect();
+        let (window, request) = match settings.capabilities().idempotency {
+            Some(Idempotency { header, window }) => (window, format!("{header} {window:?}")),
+            None => (DEFAULT_WINDOW, String::new()),
+        };
         let scope = hash(&[&[boot_id, &settings.name, &request], &account[..]].concat());
         Self { account: hash(&account) as u32, scope, window }
     }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::channel;
 use super::consent::OptOut;
-use crate::config::{DestinationSettings, Settings, VendorSettings};
+use crate::config::{DestinationSettings, Settings};
 use crate::recipient::{Recipient, RecipientError, Region, strict};
 
 /// What a recipient is, as far as validity depends on it.
@@ -55,7 +55,7 @@ pub(crate) enum Defect {
 /// The first defect of an opt-out.
 pub(crate) fn defect(kind: RecipientKind, scope: &OptOut, settings: &Settings) -> Option<Defect> {
     let covered = || settings.destinations.iter().filter(|one| scope.covers_destination(&one.name));
-    let is_http = |one: &DestinationSettings| matches!(one.vendor, VendorSettings::Http(_));
+    let is_http = |one: &DestinationSettings| one.capabilities().any_recipient;
     let (has_http, names_destination) = (covered().any(is_http), !scope.destination.trim().is_empty());
     match kind {
         RecipientKind::Unreadable => Some(Defect::Unreadable),

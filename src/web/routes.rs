@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::ask::{json, refused, typed};
+use crate::adapter::contract::WebhookRequest;
 use crate::ingest;
 use crate::lifecycle::Status as State;
 use crate::operator::messages::batch::Changed;
@@ -47,8 +48,11 @@ pub fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -> Answe
         ("POST", ["v1", "messages", id, action @ ("hold" | "release" | "cancel" | "settle")]) => {
             change(operator, id, action, body, who)
         }
-        ("POST", ["v1", "reports", destination, secret]) => {
-            operator.take_reports(destination, secret, body).map(|()| Answer::text(200, "ok\n"))
+        (_, ["v1", "reports", destination, path @ ..]) => {
+            let (query, headers, now_ms) = (head.query(), head.headers(), crate::clock::wall_ms());
+            operator
+                .take_webhook(destination, &WebhookRequest { method, path, query, headers, body, now_ms })
+                .map(|()| Answer::text(200, "ok\n"))
         }
         ("POST", ["v1", "destinations", name, action @ ("pause" | "resume" | "probe")]) => {
             let destination = Some((*name).to_owned());

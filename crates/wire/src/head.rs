@@ -52,6 +52,11 @@ impl Head {
         self.parameters().find(|(found, _)| found == name).map(|(_, value)| value)
     }
 
+    /// All headers, as names and values.
+    pub fn headers(&self) -> &[(String, String)] {
+        &self.headers
+    }
+
     /// A header's value; upper and lower case are the same in its name.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers

@@ -14,6 +14,8 @@ pub(super) const ANSWER_BYTES_MAX: u64 = 4 * 1024 * 1024;
 /// Results in one list, and in one confirm, by the document.
 const BATCH_MAX: usize = 1_000;
 
+impl crate::adapter::contract::Queries for BizPpurio {}
+
 impl ReportSource for BizPpurio {
     fn account(&self) -> String {
         format!("{} {}", self.message_url, self.settings.account)

@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 
 use super::change::can_go;
 use crate::clock;
-use crate::config::VendorSettings;
 use crate::inbox::{self, Record};
 use crate::lifecycle::Status;
 use crate::message::MessageId;
@@ -97,11 +96,9 @@ impl Telling<'_> {
     /// What may become of an ERROR without a person: that depends on what the vendor can tell.
     fn who_settles_it(&self) -> &'static str {
         let destination = self.operator.settings.destination(self.record.message.destination.as_str());
-        match destination.map(|known| &known.vendor) {
-            Some(VendorSettings::Http(http)) if http.lookup.is_some() => {
-                "The agent repeats a lookup at the vendor until the outcome is known."
-            }
-            Some(VendorSettings::BizPpurio(_)) => {
+        match destination.map(|known| known.capabilities()) {
+            Some(can) if can.lookup => "The agent repeats a lookup at the vendor until the outcome is known.",
+            Some(can) if can.has_reports() => {
                 "It will not be retried automatically. A delivery report may still settle it."
             }
             _ => "It will not be retried automatically.",

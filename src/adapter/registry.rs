@@ -1,0 +1,22 @@
+//! The destination types. A new adapter is a folder beside this file and one line in [`TYPES`].
+
+use super::contract::AdapterType;
+
+/// In the order in which the documentation lists them.
+#[rustfmt::skip]
+pub(crate) const TYPES: &[&AdapterType] = &[
+    &super::bizppurio::TYPE,
+    &super::http::TYPE,
+];
+
+/// The adapter for `type = NAME`.
+pub(crate) fn find(name: &str) -> Option<&'static AdapterType> {
+    TYPES.iter().copied().find(|known| known.name == name)
+}
+
+/// All names, for error messages: `"a", "b" or "c"`.
+pub(crate) fn names() -> String {
+    let mut names: Vec<String> = TYPES.iter().map(|known| format!("{:?}", known.name)).collect();
+    let last = names.pop().unwrap_or_default();
+    format!("{} or {last}", names.join(", "))
+}

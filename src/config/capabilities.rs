@@ -1,0 +1,60 @@
+//! What a destination can do with its current settings. Code outside the adapters asks this instead of the destination's type.
+
+use std::time::Duration;
+
+/// The default is a destination that only sends, to phone numbers.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Capabilities {
+    /// The channels for vendor-neutral payloads. None: the payload is passed on without being interpreted.
+    pub neutral: Option<NeutralChannels>,
+    /// Recipients and channels are free-form, such as email addresses.
+    pub any_recipient: bool,
+    /// Interval at which the account's reports are polled.
+    pub poll_reports: Option<Duration>,
+    /// Polling removes reports at the vendor, so an account can have only one poller.
+    pub polling_consumes: bool,
+    /// Reports can be requested by the vendor's ids.
+    pub follow_up: Option<FollowUp>,
+    /// Reports arrive by webhook.
+    pub webhook: bool,
+    /// Messages with an unknown outcome can be looked up.
+    pub lookup: bool,
+    /// How long a lookup rule has to say "never received" before the message is retried. None: it is never retried.
+    pub never_received_after: Option<Duration>,
+    /// The vendor tells the account's balance.
+    pub balance: bool,
+    /// Interval at which the vendor's opt-out list is polled.
+    pub poll_opt_outs: Option<Duration>,
+    /// A probe authenticates, so its success shows that the credentials are valid.
+    pub probe_logs_in: bool,
+    pub idempotency: Option<Idempotency>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct NeutralChannels {
+    /// SMS and LMS.
+    pub text: bool,
+    pub alimtalk: bool,
+}
+
+/// When to ask for the report of an accepted message. The interval grows with the age of the message.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct FollowUp {
+    /// Delay before the first request, and the shortest interval.
+    pub after: Duration,
+    /// Maximum number of messages per call.
+    pub batch: u32,
+}
+
+/// How the receiver deduplicates requests, if its adapter says that it does.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Idempotency {
+    pub header: String,
+    pub window: Duration,
+}
+
+impl Capabilities {
+    pub fn has_reports(&self) -> bool {
+        self.webhook || self.poll_reports.is_some() || self.follow_up.is_some()
+    }
+}
