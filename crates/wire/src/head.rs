@@ -23,6 +23,7 @@ pub struct Head {
     /// Whether the client wants to use the connection again.
     pub keep_alive: bool,
     pub(crate) expects_continue: bool,
+    pub(crate) chunked: bool,
     pub(crate) bytes: usize,
 }
 
@@ -76,7 +77,7 @@ impl Head {
             Ok(httparse::Status::Partial) => return Ok(None),
             Err(_) => return refuse(400, "This is not an HTTP/1.1 request."),
         };
-        let value = |bytes| String::from_utf8_lossy(bytes).trim().to_owned();
+        let value = |bytes| String::from_utf8_lossy(bytes).trim_ascii().to_owned();
         let mut head = Self {
             method: request.method.unwrap_or_default().to_owned(),
             target: request.path.unwrap_or_default().to_owned(),
@@ -84,10 +85,16 @@ impl Head {
             bytes: length,
             ..Self::default()
         };
-        if head.header("transfer-encoding").is_some() {
-            return refuse(411, "A request body requires a Content-Length header.");
+        if let Some(encoding) = head.header("transfer-encoding") {
+            if head.header("content-length").is_some() || request.version != Some(1) {
+                return refuse(400, "Transfer-Encoding requires HTTP/1.1 and excludes Content-Length.");
+            }
+            if !encoding.eq_ignore_ascii_case("chunked") {
+                return refuse(400, "The only supported Transfer-Encoding is chunked.");
+            }
+            head.chunked = true;
         }
-        for once in ["content-length", "host"] {
+        for once in ["content-length", "host", "transfer-encoding"] {
             if head.headers.iter().filter(|(name, _)| name.eq_ignore_ascii_case(once)).count() > 1 {
                 return refuse(400, &format!("The header {once} appears more than once."));
             }
@@ -100,7 +107,7 @@ impl Head {
             };
         }
         if head.body_bytes > BODY_BYTES_MAX {
-            return refuse(413, &format!("The request body exceeds the limit of {BODY_BYTES_MAX} bytes."));
+            return Err(body_too_large());
         }
         let connection = head.header("connection").unwrap_or_default().to_ascii_lowercase();
         let says = |word| connection.split(',').any(|part| part.trim() == word);
@@ -108,4 +115,8 @@ impl Head {
         head.expects_continue = head.header("expect").is_some_and(|e| e.eq_ignore_ascii_case("100-continue"));
         Ok(Some(head))
     }
+}
+
+pub(crate) fn body_too_large() -> Answer {
+    Answer::text(413, format!("The request body exceeds the limit of {BODY_BYTES_MAX} bytes.\n"))
 }

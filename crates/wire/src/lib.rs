@@ -19,9 +19,10 @@
 //! }
 //! ```
 //!
-//! Everything is bounded in size and time. Bodies need a `Content-Length`; a chunked one gets a 411.
+//! Everything is bounded in size and time. A request body has a `Content-Length` or is chunked.
 
 mod answer;
+mod chunked;
 mod client;
 mod head;
 
@@ -33,6 +34,8 @@ use std::time::{Duration, Instant};
 pub use answer::Answer;
 pub use client::post;
 pub use head::{BODY_BYTES_MAX, HEAD_BYTES_MAX, Head};
+
+const CONTINUE: &[u8] = b"HTTP/1.1 100 Continue\r\n\r\n";
 
 /// What a connection runs over: TCP, a unix socket, or bytes in a test.
 pub trait Socket: Read + Write {
@@ -101,7 +104,8 @@ impl<S: Socket> Connection<S> {
         }
     }
 
-    /// Waits for the next request and reads its head, so that it can be refused before its body is read.
+    /// Waits for the next request and reads its head, so that it can be refused before its body is read. A chunked body is read
+    /// here as well, because its length is not known otherwise.
     pub fn head(&mut self) -> Result<Head, NoRequest> {
         if self.used > self.filled {
             return Err(NoRequest::Gone); // nobody read the last body, so the next request cannot be found
@@ -114,9 +118,12 @@ impl<S: Socket> Connection<S> {
         loop {
             // An earlier body may have made the buffer larger than a head may be.
             let readable = self.filled.min(HEAD_BYTES_MAX);
-            if let Some(head) = Head::parse(&self.buffer[..readable]).map_err(NoRequest::Bad)? {
+            if let Some(mut head) = Head::parse(&self.buffer[..readable]).map_err(NoRequest::Bad)? {
                 self.used = head.bytes + head.body_bytes;
                 self.without_body = head.method == "HEAD";
+                if head.chunked {
+                    head.body_bytes = self.read_chunks(&head)?;
+                }
                 return Ok(head);
             }
             if self.filled >= HEAD_BYTES_MAX {
@@ -130,7 +137,7 @@ impl<S: Socket> Connection<S> {
     pub fn body(&mut self, head: &Head) -> io::Result<&[u8]> {
         let end = head.bytes + head.body_bytes;
         if self.filled < end && head.expects_continue {
-            self.socket.write_all(b"HTTP/1.1 100 Continue\r\n\r\n")?;
+            self.socket.write_all(CONTINUE)?;
         }
         while self.filled < end {
             self.read_more()?;

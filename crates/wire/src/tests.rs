@@ -62,7 +62,10 @@ fn what_could_be_read_in_two_ways_is_refused() {
         ("GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n", 400),
         ("POST / HTTP/1.1\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n", 400),
         ("POST / HTTP/1.1\r\nContent-Length: +1\r\n\r\n", 400),
-        ("POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", 411),
+        ("POST / HTTP/1.1\r\nTransfer-Encoding: gzip, chunked\r\n\r\n", 400),
+        ("POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\nContent-Length: 5\r\n\r\n", 400),
+        ("POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\nTransfer-Encoding: chunked\r\n\r\n", 400),
+        ("POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", 400),
         ("POST / HTTP/1.1\r\nContent-Length: 1048577\r\n\r\n", 413),
         (long.as_str(), 431),
     ] {
@@ -83,5 +86,53 @@ fn an_answer_has_one_line_for_each_header_and_no_body_after_head() {
         let received = String::from_utf8(connection.socket.received).unwrap();
         assert!(received.starts_with("HTTP/1.1 200 OK\r\n") && received.ends_with(ends), "{received}");
         assert!(received.contains("\r\nX: a  Set-Cookie: b\r\n"), "{received}");
+    }
+}
+
+const CHUNKED: &str = "POST / HTTP/1.1\r\nTransfer-Encoding: Chunked\r\nExpect: 100-continue\r\n\r\n";
+
+#[test]
+fn a_chunked_body_is_decoded_and_the_next_request_is_found() {
+    let sends =
+        format!("{CHUNKED}2;a=b\r\nhe\r\n0A\r\nllo\r\nworld\r\n0\r\nX: y\r\n\r\nGET /b HTTP/1.1\r\n\r\n");
+    for piece in [1, 2, 7, 60, 1000] {
+        let mut connection = connection(&sends, piece);
+        let head = connection.head().unwrap();
+        assert_eq!(connection.body(&head).unwrap(), b"hello\r\nworld");
+        assert_eq!((head.body_bytes, head.header("X")), (12, None));
+        assert_eq!(connection.head().unwrap().path(), "/b");
+    }
+}
+
+#[test]
+fn an_unfinished_chunked_body_is_no_request() {
+    let body = "2\r\nok\r\n0\r\n\r\n";
+    for end in 0..body.len() {
+        let mut connection = connection(&format!("{CHUNKED}{}", &body[..end]), 1);
+        assert!(matches!(connection.head(), Err(NoRequest::Gone)), "{end}");
+        assert_eq!(connection.socket.received, CONTINUE);
+    }
+}
+
+#[test]
+fn malformed_and_oversized_chunks_are_refused() {
+    for (body, status) in [
+        ("\r\n", 400),
+        ("+2\r\nok\r\n", 400),
+        ("0x2\r\nok\r\n", 400),
+        (" 2\r\nok\r\n", 400),
+        ("2\nok\r\n", 400),
+        ("2;a\rb\r\nok\r\n", 400),
+        ("2\r\nokay\r\n", 400),
+        ("0\r\nGET /a:b HTTP/1.1\r\n\r\n", 400),
+        ("10000000000000000\r\n", 400),
+        (&"0".repeat(2_000), 400),
+        ("1\r\na\r\n100000\r\n", 413),
+        (&format!("0\r\n{}", format!("X: {}\r\n", "x".repeat(1_000)).repeat(2_100)), 413),
+    ] {
+        match connection(&format!("{CHUNKED}{body}"), usize::MAX).head() {
+            Err(NoRequest::Bad(answer)) => assert_eq!(answer.status, status, "{body:.40}"),
+            other => panic!("{body:.40}: {other:?}"),
+        }
     }
 }
