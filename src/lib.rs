@@ -43,6 +43,7 @@ pub mod json;
 pub mod kill;
 pub mod lock;
 mod maintenance;
+mod standard_webhooks;
 mod systemd;
 mod text;
 pub mod user;
