@@ -108,6 +108,14 @@ groups:
           summary: "{{ $labels.instance }}: the alert {{ $labels.hook }} is failing"
           description: "The alerts are in the log. To see the cause, run on that host: onceward status"
 
+      - alert: OncewardEventWebhookFailing
+        expr: onceward_event_webhook_ok == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: result events do not reach the application"
+          description: "Sending continues. To see the cause, run on that host: onceward status"
+
       - alert: OncewardThreadFailing
         expr: onceward_thread_ok == 0
         labels: {severity: warning}

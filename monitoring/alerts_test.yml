@@ -57,6 +57,7 @@ tests:
       - {series: 'onceward_messages_finished_total{instance="few", destination="d", outcome="sent"}', values: 0x900}
       - {series: 'onceward_destination_reports_ok{instance="a", destination="d"}', values: 0x900}
       - {series: 'onceward_disk_free_bytes{instance="full"}', values: 1000x900}
+      - {series: 'onceward_event_webhook_ok{instance="a"}', values: 0x900}
       - {series: 'onceward_clock_trusted{instance="clock"}', values: 0x900}
     alert_rule_test:
       - alertname: OncewardDelayed
@@ -82,4 +83,5 @@ tests:
           - {labels: '{alertname="OncewardRejections", instance="refused"}', value: 1}
           - {labels: '{alertname="OncewardReportsStopped", instance="a"}', value: 1}
           - {labels: '{alertname="OncewardDiskLow", instance="full"}', value: 1}
+          - {labels: '{alertname="OncewardEventWebhookFailing", instance="a"}', value: 1}
           - {labels: '{alertname="OncewardClockWrong", instance="clock"}', value: 1}

@@ -15,7 +15,8 @@ use crate::config::Settings;
 use crate::db::migrate::OUTBOX;
 use crate::db::{self, DbError, Use};
 use crate::dispatcher::{Dispatcher, Event, Rules, ToDispatcher, Workers};
-use crate::inbox::{Inbox, Witness};
+use crate::event_webhook::{Endpoint, EventWebhook};
+use crate::inbox::{self, Inbox, Witness};
 use crate::lock::{Lock, LockError};
 use crate::maintenance::{Maintenance, OwnFiles};
 use crate::outbox::opt_outs::OptOutList;
@@ -36,6 +37,7 @@ pub struct Agent {
     relays_run: Sender<()>,
     /// None in a command that sends nothing.
     alerts: Option<Alerts>,
+    event_webhook: Option<EventWebhook>,
     /// Given back last.
     _lock: Lock,
 }
@@ -99,6 +101,7 @@ impl Agent {
             Rules { policy: policy.clone(), opt_outs: opt_outs.clone(), retry: settings.retry.clone() };
         let (dispatcher, to_dispatcher) =
             Dispatcher::start(inbox, settings, rules, to_workers, sends, wakers.clone())?;
+        let event_webhook = if sends { start_event_webhook(settings, &to_dispatcher)? } else { None };
         let mut workers = Vec::new();
         for (at, destination) in settings.destinations.iter().enumerate().filter(|_| sends) {
             let reports = Arc::new(Fetcher::new(&destination.name));
@@ -133,7 +136,17 @@ impl Agent {
             .then(|| Alerts::start(settings, &to_dispatcher))
             .transpose()
             .map_err(StartError::Settings)?;
-        Ok(Self { to_dispatcher, dispatcher, workers, relays, maintenance, relays_run, alerts, _lock: lock })
+        Ok(Self {
+            to_dispatcher,
+            dispatcher,
+            workers,
+            relays,
+            maintenance,
+            relays_run,
+            alerts,
+            event_webhook,
+            _lock: lock,
+        })
     }
 
     /// The way to the dispatcher.
@@ -157,9 +170,23 @@ impl Agent {
         let _ = self.relays.join();
         let _ = self.maintenance.join();
         drop(self.alerts);
+        if let Some(webhook) = self.event_webhook {
+            webhook.stop();
+        }
+        self.to_dispatcher.feed.close();
         self.to_dispatcher.send(Event::End);
         let _ = self.dispatcher.join();
     }
+}
+
+fn start_event_webhook(
+    settings: &Settings,
+    dispatcher: &ToDispatcher,
+) -> Result<Option<EventWebhook>, StartError> {
+    let Some(webhook) = &settings.events.webhook else { return Ok(None) };
+    let endpoint = Endpoint::new(webhook).map_err(|why| StartError::Settings(format!("[events]: {why}")))?;
+    let inbox = Inbox::open_reader(&inbox::path(&settings.agent.state_dir))?;
+    Ok(Some(EventWebhook::start(endpoint, inbox, dispatcher.clone())?))
 }
 
 /// Migrates both of our files, or neither if one of them is too new.

@@ -23,11 +23,19 @@ pub(crate) enum Thread {
     Alert,
     Api,
     Maintenance,
+    Events,
 }
 
 impl Thread {
-    pub(crate) const ALL: [Self; 6] =
-        [Self::Dispatcher, Self::Relay, Self::Worker, Self::Alert, Self::Api, Self::Maintenance];
+    pub(crate) const ALL: [Self; 7] = [
+        Self::Dispatcher,
+        Self::Relay,
+        Self::Worker,
+        Self::Alert,
+        Self::Api,
+        Self::Maintenance,
+        Self::Events,
+    ];
 
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -37,6 +45,7 @@ impl Thread {
             Self::Alert => "alert",
             Self::Api => "api",
             Self::Maintenance => "maintenance",
+            Self::Events => "events",
         }
     }
 }

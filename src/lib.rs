@@ -30,6 +30,7 @@ pub use adapter as vendor;
 pub mod agent;
 pub mod alert;
 pub mod config;
+mod event_webhook;
 pub mod operator;
 
 pub mod cli;

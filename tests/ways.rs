@@ -44,6 +44,8 @@ show | {"message":"nothing"} | show --json nothing | GET /v1/messages/nothing | 
 status | {} | status --json | GET /v1/status | /?lang=en
 status | {"destination":"gateway","by_age":true} | status --json gateway --by-age | GET /v1/status?destination=gateway&by_age
 status | {"destination":"nothing"} | status --json nothing | GET /v1/status?destination=nothing
+events | {"limit":3} |  | GET /v1/events?limit=3
+events | {"after":"nothing"} | events --after nothing | GET /v1/events?after=nothing
 metrics | {} | metrics | GET /metrics
 sources | {} | source list --json | 
 opt_outs | {} | suppress list --json | 

@@ -8,7 +8,7 @@ use super::memory::Lasting;
 use crate::clock;
 use crate::config::Settings;
 use crate::disk;
-use crate::inbox;
+use crate::inbox::{self, EventWebhookStatus};
 use crate::message::DestinationName;
 use crate::reason::{self, Reason, ReasonCode};
 
@@ -43,6 +43,9 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
     }
     for rows in inbox::opt_outs::defective_rows(inbox, settings)? {
         add(rows.headline(), rows.to_string(), AT_ONCE);
+    }
+    if let Some(problem) = EventWebhookStatus::read(inbox, settings)?.and_then(|status| status.problem) {
+        add(EventWebhookStatus::HEADLINE.into(), problem, A_WHILE);
     }
     for source in inbox::sources(inbox)? {
         let name = source.name;

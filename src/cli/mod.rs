@@ -7,6 +7,7 @@ mod check;
 mod data;
 mod demo;
 mod enqueue;
+mod events;
 mod filter;
 mod flow;
 mod ids;
@@ -40,7 +41,7 @@ use crate::operator::{Kind, Metrics, OpenPage, Pause, Refusal, Resume};
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Set up", &["init", "check", "run", "demo"]),
     ("Messages", &["enqueue", "queue", "show", "hold", "release", "cancel", "settle"]),
-    ("Flow", &["status", "pause", "resume", "drain", "page"]),
+    ("Flow", &["status", "pause", "resume", "drain", "events", "page"]),
     ("Data", &["backup", "restore", "adopt", "migrate", "source", "suppress"]),
 ];
 
@@ -75,6 +76,8 @@ enum Command {
     Queue(messages::QueueArgs),
     /// Show a message's status, history and available actions
     Show(messages::ShowArgs),
+    /// Print status and delivery changes
+    Events(events::Args),
     /// Put queued messages on hold
     Hold(messages::ChangeArgs),
     /// Release messages that are HELD or PARKED
@@ -176,6 +179,7 @@ impl Command {
             Self::Enqueue(args) => enqueue::run(path, args),
             Self::Queue(args) => messages::queue(&context()?, args),
             Self::Show(args) => messages::show(&context()?, &args),
+            Self::Events(args) => events::run(&context()?, &args),
             Self::Hold(args) => messages::hold(&context()?, args),
             Self::Release(args) => messages::release(&context()?, args),
             Self::Cancel(args) => messages::cancel(&context()?, args),

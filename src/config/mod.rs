@@ -3,6 +3,7 @@
 
 mod capabilities;
 mod destination;
+mod events;
 mod http;
 pub(crate) mod reader;
 pub(crate) mod secret;
@@ -19,6 +20,8 @@ use toml::de::DeTable;
 
 pub(crate) use self::capabilities::{Capabilities, FollowUp, Idempotency, NeutralChannels};
 pub use self::destination::{DestinationSettings, Reports, VendorSettings};
+pub use self::events::EventSettings;
+pub(crate) use self::events::EventWebhookSettings;
 pub use self::http::{HttpSettings, LookUpSettings, Match};
 pub use self::reader::{Key, Problem};
 use self::reader::{Notes, Section};
@@ -59,6 +62,8 @@ pub struct Settings {
     pub listen: ListenSettings,
     /// `[alert]`
     pub alert: AlertSettings,
+    /// `[events]`
+    pub events: EventSettings,
     /// `[retention]`
     pub retention: RetentionSettings,
     /// Whether the secrets were read. Without them nothing can be sent.
@@ -204,6 +209,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         advertising: WindowSettings::read(root.table("class").table("ADVERTISING")),
         listen: ListenSettings::read(root.table("listen"), secrets),
         alert: AlertSettings::read(root.table("alert"), secrets),
+        events: EventSettings::read(root.table("events"), secrets),
         retention: RetentionSettings::read(root.table("retention")),
         with_secrets: secrets.read,
     }

@@ -17,6 +17,7 @@ pub(crate) const INBOX: Store = Store {
     migrations: Migrations(&[
         include_str!("migrations/inbox/0002_doubt.sql"),
         include_str!("migrations/inbox/0003_opt_outs.sql"),
+        include_str!("migrations/inbox/0004_events.sql"),
     ]),
 };
 

@@ -8,6 +8,7 @@ use crossbeam_channel::Sender;
 #[cfg(debug_assertions)]
 use crossbeam_channel::TryRecvError;
 
+use super::feed_signal::FeedSignal;
 use super::opt_outs::OptOutSync;
 use crate::adapter::NoReports;
 use crate::db;
@@ -102,13 +103,20 @@ pub enum WriteError {
 pub struct ToDispatcher {
     pub(super) events: Sender<Event>,
     pub(crate) health: Health,
+    pub(crate) feed: Arc<FeedSignal>,
     pub(crate) opt_outs: Arc<OptOutSync>,
     trouble: Arc<Mutex<Option<String>>>,
 }
 
 impl ToDispatcher {
     pub(super) fn new(events: Sender<Event>, opt_outs: OptOutSync) -> Self {
-        Self { events, opt_outs: Arc::new(opt_outs), health: Health::default(), trouble: Arc::default() }
+        Self {
+            events,
+            opt_outs: Arc::new(opt_outs),
+            health: Health::default(),
+            feed: Arc::default(),
+            trouble: Arc::default(),
+        }
     }
 
     /// Why `inbox.db` cannot be written now.

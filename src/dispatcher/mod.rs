@@ -7,6 +7,7 @@
 
 mod epoch;
 mod events;
+mod feed_signal;
 mod opt_outs;
 mod outcome;
 mod plan;
@@ -30,6 +31,7 @@ use crate::db::{self, DbError};
 use crate::destination::{Destination, Permit};
 use crate::disk;
 use crate::health::Thread;
+use crate::inbox::events::EventRetention;
 use crate::inbox::{self, DestinationState, Inbox};
 use crate::message::{Message, MessageId, Sending};
 use crate::outbox::opt_outs::OptOutList;
@@ -90,6 +92,7 @@ pub struct Dispatcher {
     shared: Vec<SourcePermission>,
     rules: Rules,
     retention: RetentionSettings,
+    event_retention: EventRetention,
     state_dir: PathBuf,
     /// False in a command that runs without workers.
     sends: bool,
@@ -145,6 +148,7 @@ impl Dispatcher {
             workers,
             rules,
             retention: settings.retention.clone(),
+            event_retention: EventRetention::new(settings),
             state_dir: settings.agent.state_dir.clone(),
             sends,
             wakers,
@@ -269,6 +273,7 @@ impl Dispatcher {
         if housekeeping && now.trusted {
             turn.expire(EXPIRED_MAX)?;
             planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
+            planner.attempt("delete old events", |turn| turn.expire_events(self.event_retention))?;
         }
         if housekeeping && last.is_some_and(|last| has_jumped(last, (mono, now))) {
             turn.forget_waits()?;
@@ -309,6 +314,7 @@ impl Dispatcher {
         self.shared = plan.shared;
         if plan.status_changed {
             self.wakers.wake_all();
+            self.handle.feed.notify();
         }
         for event in arrived {
             if let Event::Write(work) = event {
@@ -391,6 +397,9 @@ fn clean_up(inbox: &mut Inbox, settings: &Settings, now_ms: i64, policy: &Policy
     let names: Vec<&str> =
         settings.destinations.iter().map(|destination| destination.name.as_str()).collect();
     let turn = inbox.begin(now_ms, &policy.day(now_ms))?;
+    if settings.events.webhook.is_some() {
+        turn.subscribe_webhook()?;
+    }
     let lost = turn.recover()?;
     let scope = |destination| idempotency::Receiver::new(destination, clock::boot_id()).scope;
     let scopes: Vec<i64> = settings.destinations.iter().map(scope).collect();

@@ -62,14 +62,12 @@ impl Turn<'_> {
             destination: None,
         };
         let by = By { who: "lookup".into(), did: "LOOKUP", note: Some(format!("code {code}")) };
-        if !self.change(&change, &by)? {
-            return Ok(false);
-        }
+        // Before the status, whose event includes them.
         self.prepare_cached(
-            "UPDATE inbox SET vendor_code = ?2, vendor_ref = coalesce(?3, vendor_ref) WHERE id = ?1",
+            "UPDATE inbox SET vendor_code = ?2, vendor_ref = coalesce(?3, vendor_ref) WHERE id = ?1 AND status = 'ERROR'",
         )?
         .execute(params![id, code, vendor_ref])?;
-        Ok(true)
+        self.change(&change, &by)
     }
 
     /// At the start: remembers since which change a destination has led to this account.

@@ -14,6 +14,7 @@ mod destinations;
 mod doubt;
 mod epoch;
 mod erasure;
+pub(crate) mod events;
 mod identity;
 mod keys;
 pub mod ledger;
@@ -46,6 +47,7 @@ pub use self::counters::taken_over;
 pub use self::destinations::DestinationState;
 pub(crate) use self::doubt::is_in_doubt;
 pub(crate) use self::erasure::Erasure;
+pub use self::events::EventWebhookStatus;
 pub use self::identity::{
     Witness, agent_id, mark_as_copy, needs_adopt, new_agent_id, path, set_agent_id, witness_dir,
 };

@@ -42,6 +42,7 @@ pub use self::maintenance::purge::{Purge, Purged};
 pub use self::messages::change::{Action, Change};
 pub use self::messages::enqueue::Enqueue;
 use self::messages::enqueue::PreviewEnqueue;
+pub(crate) use self::messages::events::ReadEvents;
 pub use self::messages::queue::Queue;
 pub use self::messages::settle::{Fate, Settle};
 pub use self::messages::show::Show;
@@ -109,7 +110,7 @@ macro_rules! requests {
 }
 requests! {
     GetStatus Queue Show Change Settle Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
-    Enqueue ListSources AddSource RemoveSource Adopt Ledger Check TryAlerts Metrics OpenPage Purge
+    Enqueue ListSources AddSource RemoveSource Adopt Ledger Check TryAlerts Metrics OpenPage Purge ReadEvents
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     #[cfg(feature = "postgres")] Reassign
     #[cfg(feature = "postgres")] ImportKeys

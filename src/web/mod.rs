@@ -5,6 +5,7 @@
 //! every wait are bounded, so that slow or hostile clients cost nothing but their own connection.
 
 mod ask;
+mod events;
 mod guard;
 mod page;
 mod routes;

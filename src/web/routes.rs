@@ -38,6 +38,7 @@ pub fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -> Answe
             let destination = head.parameter("destination").map(Into::into);
             Ok(typed(operator, &GetStatus { destination, by_age: head.parameter("by_age").is_some() }, who))
         }
+        ("GET", ["v1", "events"]) => super::events::answer(operator, head, who),
         ("GET", ["v1", "messages"]) => queue(operator, head).map(|request| typed(operator, &request, who)),
         ("POST", ["v1", "messages"]) => enqueue(operator, body, who),
         ("GET", ["v1", "messages", id]) => {

@@ -116,6 +116,7 @@ impl Request for Check {
                 verdicts.add(Grade::Warning, &format!("alert {}", hook.name), failure);
             }
         }
+        super::event_webhook::check(&mut verdicts, settings, &reader)?;
         if inbox::Erasure::read(&reader)?.needs_rebuild() {
             verdicts.add(
                 Grade::Warning,

@@ -145,6 +145,15 @@ impl Figures {
         let hooks = alert::hook_health(settings, &reader)?;
         let ok = hooks.iter().map(|hook| (vec![("hook", hook.name.into())], flag(hook.failure.is_none())));
         gauge("alert_hook_ok", "0 if alerts cannot be delivered to this hook.", ok.collect());
+        let webhook = |value: &dyn Fn(&inbox::EventWebhookStatus) -> f64| {
+            overview.event_webhook.iter().map(value).map(plain).collect()
+        };
+        let ok = webhook(&|status| flag(status.problem.is_none()));
+        gauge("event_webhook_ok", "0 if the event webhook fails or is more than 5 minutes behind.", ok);
+        let pending = webhook(&|status| status.pending as f64);
+        gauge("event_webhook_pending", "Events that the webhook has not acknowledged.", pending);
+        let lag = webhook(&|status| age(status.oldest_ms));
+        gauge("event_webhook_lag_seconds", "Age of the oldest pending event; 0 if there is none.", lag);
         gauge("database_size_bytes", "Size of the database file.", files(""));
         gauge("wal_size_bytes", "Size of the database's write-ahead log.", files("-wal"));
         gauge(

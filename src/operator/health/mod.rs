@@ -3,6 +3,7 @@
 pub(crate) mod alerts;
 pub(crate) mod check;
 pub(crate) mod count;
+mod event_webhook;
 pub(crate) mod ledger;
 pub(crate) mod metrics;
 pub(crate) mod status;

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::count::Count;
 use crate::alert::{HookHealth, hook_health};
 use crate::clock;
-use crate::inbox::{self, Load};
+use crate::inbox::{self, EventWebhookStatus, Load};
 use crate::operator::destinations::obstacle::Obstacles;
 use crate::operator::destinations::status::{AGES_S, DestinationStatus};
 use crate::operator::sources::status::{COUNTED, SourceStatus, sources};
@@ -63,6 +63,9 @@ pub struct Overview {
     pub destinations: Vec<DestinationStatus>,
     /// Each outbox.
     pub sources: Vec<SourceStatus>,
+    /// The state of `[events] webhook`, if it is set.
+    #[serde(default)]
+    pub event_webhook: Option<EventWebhookStatus>,
 }
 
 const DAY_MS: i64 = 86_400_000;
@@ -134,11 +137,13 @@ impl Request for GetStatus {
             waiting_for_clock: for_clock,
             total,
             more: sources.iter().any(is_cut),
+            event_webhook: EventWebhookStatus::read(&reader, settings)?,
             destinations,
             sources,
         };
         (overview.text, overview.remarks) = tell(&overview, &stops, &obstacles, now_ms);
         overview.remarks.extend(hook_health(settings, &reader)?.iter().filter_map(HookHealth::remark));
+        overview.remarks.extend(overview.event_webhook.as_ref().and_then(EventWebhookStatus::remark));
         overview.remarks.splice(
             ..0,
             failures.iter().map(|failure| format!("{}: {}.", failure.headline(), failure.cause)),

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::clock;
 use crate::inbox::Erasure;
+use crate::inbox::events::EventRetention;
 use crate::maintenance::OwnFiles;
 use crate::operator::{Operator, Refusal, Request};
 
@@ -46,6 +47,8 @@ impl Request for Purge {
             purged.wiped += aged.wiped;
             purged.forgotten += aged.forgotten;
             if !aged.more {
+                let retention = EventRetention::new(&operator.settings);
+                while operator.write(move |turn| turn.expire_events(retention))? {}
                 return erase(operator).map(|()| purged).map_err(|refusal| {
                     let text = format!("old texts are deleted, but not yet erased from the files: {}. Run `onceward purge` again", refusal.text);
                     Refusal { text, ..refusal }

@@ -3,6 +3,7 @@
 pub(crate) mod batch;
 pub(crate) mod change;
 pub(crate) mod enqueue;
+pub(crate) mod events;
 #[cfg(feature = "postgres")]
 mod fetch;
 pub(crate) mod lines;

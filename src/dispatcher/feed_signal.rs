@@ -1,0 +1,68 @@
+//! Wakes the readers of the event feed after a commit. While nobody waits, it costs the dispatcher one uncontended lock.
+
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+/// Readers look again after this, because the rare delivery report for an unfinished message is committed without a signal.
+const WAIT_MAX: Duration = Duration::from_secs(1);
+/// Half of the connections that each listener of the API accepts.
+const LONG_POLLS_MAX: usize = 16;
+
+#[derive(Default)]
+pub(crate) struct FeedSignal {
+    state: Mutex<State>,
+    changed: Condvar,
+    /// Cloned by each long poll.
+    long_polls: Arc<()>,
+}
+
+#[derive(Default)]
+struct State {
+    version: u64,
+    waiters: usize,
+    is_closed: bool,
+}
+
+impl FeedSignal {
+    /// Call this before reading the feed, and pass the result to [`Self::wait`], so that no commit in between is missed.
+    pub(crate) fn version(&self) -> u64 {
+        self.lock().version
+    }
+
+    /// Waits until there may be new events, for at most `timeout`. Returns false once the agent has stopped.
+    pub(crate) fn wait(&self, version: u64, timeout: Duration) -> bool {
+        let mut state = self.lock();
+        state.waiters += 1;
+        let (mut state, _) = self
+            .changed
+            .wait_timeout_while(state, timeout.min(WAIT_MAX), |state| {
+                state.version == version && !state.is_closed
+            })
+            .unwrap_or_else(PoisonError::into_inner);
+        state.waiters -= 1;
+        !state.is_closed
+    }
+
+    /// Reserves one of the slots for long polls until the result is dropped.
+    pub(crate) fn reserve_long_poll(&self) -> Option<Arc<()>> {
+        let _state = self.lock();
+        (Arc::strong_count(&self.long_polls) <= LONG_POLLS_MAX).then(|| self.long_polls.clone())
+    }
+
+    pub(super) fn notify(&self) {
+        let mut state = self.lock();
+        state.version += 1;
+        if state.waiters > 0 {
+            self.changed.notify_all();
+        }
+    }
+
+    pub(crate) fn close(&self) {
+        self.lock().is_closed = true;
+        self.changed.notify_all();
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
