@@ -131,6 +131,14 @@ groups:
           summary: "{{ $labels.instance }}: only {{ $value | humanize1024 }}B of disk space is free"
           description: "Sending stops below 64 MiB."
 
+      - alert: OncewardBackupOld
+        expr: onceward_last_backup_age_seconds > 48 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the last backup is {{ $value | humanizeDuration }} old"
+          description: "To see the cause, run on that host: journalctl -u onceward-backup"
+
       - alert: OncewardClockWrong
         expr: onceward_clock_trusted == 0
         for: 15m

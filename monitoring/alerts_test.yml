@@ -59,6 +59,7 @@ tests:
       - {series: 'onceward_disk_free_bytes{instance="full"}', values: 1000x900}
       - {series: 'onceward_event_webhook_ok{instance="a"}', values: 0x900}
       - {series: 'onceward_clock_trusted{instance="clock"}', values: 0x900}
+      - {series: 'onceward_last_backup_age_seconds{instance="a"}', values: 200000x900}
     alert_rule_test:
       - alertname: OncewardDelayed
         eval_time: 40m
@@ -85,3 +86,4 @@ tests:
           - {labels: '{alertname="OncewardDiskLow", instance="full"}', value: 1}
           - {labels: '{alertname="OncewardEventWebhookFailing", instance="a"}', value: 1}
           - {labels: '{alertname="OncewardClockWrong", instance="clock"}', value: 1}
+          - {labels: '{alertname="OncewardBackupOld", instance="a"}', value: 1}

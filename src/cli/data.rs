@@ -1,12 +1,13 @@
 //! `backup`, `restore`, `adopt`, `migrate`, `source` and `purge`.
 
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
 use super::flow::source_row;
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::config::Settings;
-use crate::operator::maintenance::backup;
+use crate::operator::maintenance::{backup, rotation};
 use crate::operator::text::words;
 use crate::operator::{
     AddSource, Adopt, Kind, ListSources, Migrate, MigrationScript, Purge, Refusal, RemoveSource,
@@ -89,7 +90,18 @@ fn agent_row(one: &SharingAgent) -> Vec<String> {
     ]
 }
 
-/// Arguments of `backup` and `restore`.
+/// Arguments of `backup`.
+#[derive(clap::Args)]
+#[command(after_help = "Example:\n  onceward backup --keep 7 /var/backups/onceward")]
+pub struct BackupArgs {
+    /// Backup directory; it must be new or empty, except with --keep
+    folder: PathBuf,
+    /// Create a dated backup inside the directory, and keep only the newest N of them
+    #[arg(long, value_name = "N")]
+    keep: Option<NonZeroUsize>,
+}
+
+/// Arguments of `restore`.
 #[derive(clap::Args)]
 pub struct FolderArgs {
     /// Backup directory
@@ -97,10 +109,25 @@ pub struct FolderArgs {
 }
 
 /// Copies both databases. Not through the agent: root may save to any place.
-pub fn backup(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
+pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     let (settings, _) = Settings::load_despite_mistakes(settings)?;
-    backup::backup(&settings.agent.state_dir, &settings.agent.timezone, &args.folder)?;
-    outln!("Backed up both databases to {}.", args.folder.display());
+    let (state_dir, zone) = (&settings.agent.state_dir, &settings.agent.timezone);
+    let Some(keep) = args.keep else {
+        backup::backup(state_dir, zone, &args.folder)?;
+        outln!("Backed up both databases to {}.", args.folder.display());
+        return Ok(());
+    };
+    let rotated = rotation::rotate(state_dir, zone, &args.folder, keep)?;
+    outln!("Backed up both databases to {}.", rotated.created.display());
+    for folder in &rotated.deleted {
+        outln!("Deleted the older backup {}.", folder.display());
+    }
+    if rotated.unmanaged > 0 {
+        let backups = words::count(rotated.unmanaged as u32, "backup was", "backups were");
+        outln!(
+            "{backups} changed, made on another server or made before a restore, and will not be deleted automatically."
+        );
+    }
     Ok(())
 }
 

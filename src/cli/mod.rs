@@ -97,7 +97,7 @@ enum Command {
     /// Print a one-time login link for the web page
     Page(OpenPage),
     /// Back up both databases; the agent can keep running
-    Backup(data::FolderArgs),
+    Backup(data::BackupArgs),
     /// Restore both databases from a backup; stop the agent first
     Restore(data::FolderArgs),
     /// Resume after a restore or copy, holding messages that may have been sent

@@ -6,6 +6,7 @@ mod support;
 #[path = "../support_http/mod.rs"]
 mod support_http;
 
+mod backups;
 mod certificates;
 mod counters;
 mod namespace;

@@ -19,6 +19,7 @@ use crate::inbox::counters::{self, OTHER};
 use crate::lifecycle::Status as State;
 use crate::operator::destinations::obstacle::Obstacles;
 use crate::operator::destinations::status::DestinationStatus;
+use crate::operator::maintenance::last_backup;
 use crate::operator::sources::status::SourceStatus;
 use crate::operator::{GetStatus, Operator, Refusal, Request};
 use crate::outbox::{self, sqlite};
@@ -161,6 +162,9 @@ impl Figures {
             "Free disk space in the state directory.",
             free.map(plain).into_iter().collect(),
         );
+        let backup_age = last_backup::age_ms(state_dir).map(|ms| plain(ms as f64 / 1_000.0));
+        let help = "Time since the last backup completed; absent if there has been none.";
+        gauge("last_backup_age_seconds", help, backup_age.into_iter().collect());
         // Only a running agent has watched the clock for long enough.
         let trusted = vec![plain(flag(operator.dispatcher.is_none() || clock::now().trusted))];
         gauge(

@@ -1,6 +1,7 @@
 //! Requests about the agent as a whole: status, metrics and checks.
 
 pub(crate) mod alerts;
+mod backup;
 pub(crate) mod check;
 pub(crate) mod count;
 mod event_webhook;

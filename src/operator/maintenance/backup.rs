@@ -9,6 +9,7 @@ use jiff::tz::TimeZone;
 use rusqlite::Connection;
 
 use super::init::{cannot, make_folder, put_in_place, remove};
+use super::last_backup;
 use crate::clock;
 use crate::db::migrate::{INBOX, OUTBOX, Store};
 use crate::db::{self, DbError, Use};
@@ -20,13 +21,22 @@ use crate::outbox::{sqlite, suppress};
 
 /// Copies both databases into a new folder, at any time.
 pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
+    copy_both(state_dir, zone, folder)?;
+    last_backup::record(state_dir);
+    Ok(())
+}
+
+pub(super) fn copy_both(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
     for Database { path, store, .. } in databases(state_dir) {
         store.open(&path, Use::Reading)?;
     }
     make_folder(folder, 0o700)?;
     let mut files = std::fs::read_dir(folder).map_err(|error| cannot(folder, &error))?;
     if files.next().is_some() {
-        let text = format!("{} is not empty. A backup overwrites nothing", folder.display());
+        let text = format!(
+            "{} is not empty. Name a new directory, or add --keep N for dated backups inside it",
+            folder.display()
+        );
         return Err(Refusal::new(Kind::CannotCreate, text));
     }
     // The outbox first: what had left it by then is in the inbox that is copied after it.

@@ -2,5 +2,7 @@
 
 pub(crate) mod backup;
 pub(crate) mod init;
+pub(crate) mod last_backup;
 pub(crate) mod migrate;
 pub(crate) mod purge;
+pub(crate) mod rotation;

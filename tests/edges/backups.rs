@@ -1,0 +1,103 @@
+//! `backup --keep`, and the age of the last backup.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use crate::support::World;
+
+fn command(world: &World, parent: &Path, keep: &str) -> Command {
+    let mut command = world.program(&["backup", "--keep", keep]);
+    command.arg(parent);
+    command
+}
+
+fn entries(parent: &Path) -> Vec<PathBuf> {
+    let mut paths: Vec<PathBuf> =
+        fs::read_dir(parent).into_iter().flatten().map(|entry| entry.expect("an entry").path()).collect();
+    paths.sort();
+    paths
+}
+
+/// Returns the new backup.
+fn backup(world: &World, parent: &Path, keep: &str) -> PathBuf {
+    world.skip(Duration::from_secs(1));
+    let before = entries(parent);
+    let output = command(world, parent, keep).output().expect("it runs");
+    assert!(output.status.success(), "{output:?}");
+    entries(parent).into_iter().find(|path| !before.contains(path)).expect("a new backup")
+}
+
+#[test]
+fn the_newest_backups_are_kept_whatever_the_clock_says_and_can_be_restored() {
+    let world = World::new();
+    let parent = world.path("backups");
+    world.set_clock_off(1_000 * 86_400_000);
+    backup(&world, &parent, "2");
+    world.set_clock_off(0);
+    let id = world.insert("key");
+    let newest = [backup(&world, &parent, "2"), backup(&world, &parent, "2")];
+    assert_eq!(entries(&parent), newest);
+    fs::remove_file(world.database("outbox")).expect("removed");
+    assert_eq!(world.command(&["restore", &newest[1].to_string_lossy()]).code, 0);
+    assert_eq!(world.told(&id), "PENDING");
+}
+
+#[test]
+fn only_its_own_unchanged_backups_are_deleted() -> std::io::Result<()> {
+    let world = World::new();
+    let parent = world.path("backups");
+    let new = || backup(&world, &parent, "9");
+    backup(&World::new(), &parent, "1");
+    assert_eq!(world.command(&["backup", &parent.join("2020-01-01_000000").to_string_lossy()]).code, 0);
+    fs::rename(new(), parent.join("before-upgrade"))?;
+    fs::write(new().join("notes.txt"), "mine")?;
+    fs::write(new().join("inbox.db"), "truncated")?;
+    fs::write(new().join("backup.json"), "{")?;
+    let linked = new();
+    fs::rename(&linked, world.path("moved"))?;
+    std::os::unix::fs::symlink(world.path("moved"), linked)?;
+    let files = |folders: &[PathBuf]| folders.iter().map(|folder| entries(folder)).collect::<Vec<_>>();
+    let others = entries(&parent);
+    let before = files(&others);
+
+    let own = new();
+    backup(&world, &parent, "1");
+    assert!(!own.exists());
+    assert_eq!((others.len(), files(&others)), (7, before));
+    Ok(())
+}
+
+#[test]
+fn a_backup_that_fails_deletes_nothing_and_does_not_count_as_recent() -> std::io::Result<()> {
+    let world = World::new();
+    let parent = world.path("backups");
+    let verdict = || {
+        let check: serde_json::Value =
+            serde_json::from_str(&world.command(&["check", "--json"]).out).expect("JSON");
+        let mut verdicts = check["verdicts"].as_array().into_iter().flatten();
+        verdicts.find(|one| one["what"] == "backup").expect("a verdict")["verdict"].clone()
+    };
+    let age_days = || {
+        let metrics = world.command(&["metrics"]).out;
+        let seconds = metrics.lines().find_map(|line| line.strip_prefix("onceward_last_backup_age_seconds "));
+        seconds.map(|seconds| seconds.parse::<f64>().expect("a number") as u32 / 86_400)
+    };
+    assert_eq!((verdict(), age_days()), ("warning".into(), None));
+    let first = backup(&world, &parent, "1");
+    world.skip(Duration::from_secs(3 * 86_400));
+    assert_eq!(command(&world, &parent, "0").output()?.status.code(), Some(64));
+    assert_eq!(
+        command(&world, &parent, "1").env("ONCEWARD_KILL_AT", "backup-before-publish").status()?.code(),
+        None
+    );
+    assert_eq!((entries(&first).len(), verdict(), age_days()), (3, "warning".into(), Some(3)));
+
+    let second = backup(&world, &parent, "1");
+    assert_eq!((verdict(), age_days()), ("ok".into(), Some(0)));
+    fs::write(world.database("outbox"), "damaged")?;
+    assert!(!command(&world, &parent, "1").output()?.status.success());
+    assert_eq!(entries(&parent), [second]);
+    Ok(())
+}
