@@ -198,6 +198,9 @@ CREATE TABLE inbox (
   delivery      TEXT,                         -- DELIVERED or UNDELIVERED, from delivery reports
   change        INTEGER,                      -- sequence number of the last change to write back to the outbox
   updated_at_ms INTEGER NOT NULL,
+  rendered_payload TEXT,                      -- what is sent, if it differs from payload; redacted with it
+  rendered_class   TEXT,                      -- the class that applies, if the content makes it stricter than class
+  message_type     TEXT,                      -- SMS, LMS, ALIMTALK, ...; NULL until the message is rendered
   UNIQUE (source, dedup_key),
   CONSTRAINT status_is_known CHECK (status IN ('PENDING', 'SENDING', 'SENT', 'FAILED', 'ERROR', 'HELD', 'PARKED', 'SKIPPED', 'EXPIRED', 'CANCELLED'))
 ) STRICT;
@@ -428,7 +431,7 @@ INSERT INTO opt_out_cursor VALUES (0, 0);
 
 -- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '4');
+INSERT INTO meta (key, value) VALUES ('schema', '5');
 
 -- Views for interactive use, with local times, masked recipients and no payloads. `onceward show` has more detail.
 

@@ -13,11 +13,12 @@ use std::time::{Duration, Instant};
 use rusqlite::Connection;
 
 pub use self::intake::Intake;
+use self::intake::Judged;
 use self::sharing::{Join, SharedState};
 use crate::clock;
 use crate::disk;
 use crate::dispatcher::{ToDispatcher, WriteError};
-use crate::inbox::{self, Arrival, StatusChange, Turn};
+use crate::inbox::{self, StatusChange, Turn};
 use crate::kill;
 use crate::message::MessageId;
 use crate::outbox::waker::Waker;
@@ -289,7 +290,7 @@ impl Relay {
             .opt_outs_of(&rows)
             .map_err(|error| ReasonCode::OptOuts.with(format_args!("inbox.db: {error}")))?;
         let places: Vec<Place> = rows.iter().map(|row| row.place).collect();
-        let arrivals: Vec<Arrival> = rows
+        let arrivals: Vec<Judged> = rows
             .into_iter()
             .zip(opt_outs)
             .map(|(row, opt_outs)| self.context.intake.judge(row, &opt_outs, &self.context.dispatcher.health))
@@ -298,12 +299,15 @@ impl Relay {
         let confirmed = self.sharing.as_ref().map(|sharing| sharing.confirmed.clone());
         let ids = self.write(move |turn| {
             let Some(confirmed) = &confirmed else {
-                return arrivals.iter().map(|arrival| turn.take_over(&source, arrival)).collect();
+                return arrivals
+                    .iter()
+                    .map(|new| turn.take_over_rendered(&source, &new.arrival, new.rendered.as_ref()))
+                    .collect();
             };
             turn.confirm(confirmed)?;
             arrivals
                 .iter()
-                .map(|arrival| turn.take_over_shared(&source, arrival))
+                .map(|new| turn.take_over_shared_rendered(&source, &new.arrival, new.rendered.as_ref()))
                 .collect::<rusqlite::Result<Vec<_>>>()
         })?;
         if let Some(sharing) = &mut self.sharing {

@@ -103,7 +103,7 @@ impl Worker {
                 ReasonCode::OptOuts.with(format_args!("cannot read the opt-out list: {error}")),
             )
         })?;
-        if let Some(reason) = consent::judge(&opt_outs, message) {
+        if let Some(reason) = consent::judge_at(self.policy.settings(), &opt_outs, message) {
             return Err(not_sent(NotSentKind::NotAllowed, reason));
         }
         let now = clock::now();

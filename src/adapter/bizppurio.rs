@@ -7,6 +7,7 @@ pub mod codes;
 mod content;
 pub(crate) mod decode;
 pub(crate) mod encode;
+mod neutral;
 pub mod report_codes;
 pub mod reports;
 pub(crate) mod results;

@@ -11,6 +11,7 @@ use super::{NoReports, Unfit, Vendor};
 use crate::config::reader::Section;
 use crate::config::secret::Secrets;
 use crate::config::{Capabilities, DestinationSettings};
+use crate::content::Limits;
 use crate::message::Message;
 use crate::reports::{
     AwaitedReport, Balance, LookedUp, LookupQuery, OptOutScope, Resemblance, VendorOptOut, VendorReport,
@@ -49,6 +50,11 @@ pub(crate) trait Adapter: SameSettings + Debug + Send + Sync {
 
     /// Whether the message could ever be sent. Needs no secret.
     fn check(&self, destination: &DestinationSettings, message: &Message) -> Result<Fit, Unfit>;
+
+    /// The limits by which a neutral text becomes an SMS or an LMS. None if the vendor has no LMS.
+    fn text_limits(&self) -> Option<Limits> {
+        Some(Limits::COMMON)
+    }
 
     /// Builds the client. Opens no connection.
     fn build(

@@ -6,19 +6,20 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
-use serde_json::value::RawValue;
 
 use super::input::{Input, unreadable};
+use super::payload::PayloadArgs;
 use super::print::{errln, outln};
 use super::reach::Context;
 use crate::clock::{self, Now};
 use crate::ingest;
 use crate::lifecycle::Status;
-use crate::operator::messages::enqueue::{NewMessage, PreviewEnqueue, Put};
+use crate::message::Class;
+use crate::operator::messages::enqueue::{NewMessage, Preview, PreviewEnqueue, Put};
 use crate::operator::text::moment::future;
 use crate::operator::{Enqueue, Kind, Refusal, Show};
 use crate::policy::Policy;
-use crate::policy::fingerprint;
+use crate::policy::{fingerprint, route};
 use crate::text::{limits, lines::Lines};
 
 /// Maximum messages per request.
@@ -37,7 +38,9 @@ Running the command again is safe: messages are deduplicated by key.
 
 Examples:
   onceward enqueue --key ORDER_READY:1842 --kind ORDER_READY --to 01012345678 \\
-      --payload '{\"type\":\"sms\",\"content\":{\"sms\":{\"message\":\"Your order is ready.\"}}}'
+      --text 'Your order is ready.'
+  onceward enqueue --key ORDER_READY:1843 --kind ORDER_READY --to 01012345678 \\
+      --template order_ready --var name=Kim --var no=1843 --dry-run
   onceward enqueue messages.jsonl --wait
 
 Each line of a file is a JSON object with the outbox columns: dedup_key, kind, recipient, payload, and optionally class, \
@@ -47,7 +50,7 @@ pub struct Args {
     #[arg(conflicts_with = "key")]
     file: Option<PathBuf>,
     /// Deduplication key that identifies the event, such as ORDER_READY:1842
-    #[arg(long, requires_all = ["kind", "to", "payload"])]
+    #[arg(long, requires_all = ["kind", "to", "content"])]
     key: Option<String>,
     /// Message kind, used for routing, such as ORDER_READY
     #[arg(long, requires = "key")]
@@ -55,9 +58,8 @@ pub struct Args {
     /// Recipient
     #[arg(long, value_name = "NUMBER", requires = "key")]
     to: Option<String>,
-    /// Message content in the destination's JSON format
-    #[arg(long, value_name = "JSON", requires = "key")]
-    payload: Option<String>,
+    #[command(flatten)]
+    payload: PayloadArgs,
     /// TRANSACTIONAL (the default), or ADVERTISING, which is restricted to the advertising hours
     #[arg(long, requires = "key")]
     class: Option<String>,
@@ -85,8 +87,8 @@ pub struct Args {
     /// Print the result for each message as JSON lines
     #[arg(long)]
     json: bool,
-    /// Check the file and print the summary without queueing anything
-    #[arg(long, conflicts_with_all = ["key", "wait", "json"])]
+    /// Validate, and show the final text with its type and size, without queueing anything
+    #[arg(long, conflicts_with_all = ["wait", "json"])]
     dry_run: bool,
 }
 
@@ -134,7 +136,7 @@ impl Tally {
 pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     let input = args.file.as_deref().map(Input::open);
     let context = &Context::load(settings)?;
-    let (wait, json) = (args.wait, args.json);
+    let (wait, json, dry_run) = (args.wait, args.json, args.dry_run);
     let mut tally = Tally {
         keeps_ids: wait || input.is_none(),
         previewed: args.dry_run.then(HashMap::new),
@@ -151,16 +153,18 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
         result?;
     } else if args.key.is_some() {
         let message = from_flags(context, args)?;
-        let due = message.not_before_ms.map(|ms| due(context, &message, ms));
+        let due = message.not_before_ms.filter(|_| !dry_run).map(|ms| due(context, &message, ms));
         put(context, vec![(0, message)], json, &mut tally)?;
-        if !json {
+        if dry_run {
+            errln!("Dry run: nothing was queued. {}.", tally.summary());
+        } else if !json {
             tally.ids.iter().for_each(|id| outln!("{id}"));
         }
         if let (1, Some(due)) = (tally.new, due) {
             errln!("{due}");
         }
     } else {
-        let text = "specify --key, --kind, --to and --payload for one message, or a file for many";
+        let text = "specify --key, --kind, --to and one of --text, --template and --payload for one message, or a file for many";
         return Err(Refusal::new(Kind::Usage, text));
     }
     if tally.bad > 0 {
@@ -175,11 +179,8 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
 fn from_flags(context: &Context, args: Args) -> Result<NewMessage, Refusal> {
     let zone = &context.settings.agent.timezone;
     let time = |text: Option<String>| text.map(|text| future(&text, zone)).transpose();
-    let payload = RawValue::from_string(args.payload.unwrap_or_default()).map_err(|error| {
-        let example = r#"{"type":"sms","content":{"sms":{"message":"Your order is ready."}}}"#;
-        let text = format!("is not JSON ({error}). An SMS looks like this: {example}");
-        Refusal::in_field(Kind::BadData, "payload", text)
-    })?;
+    check_can_render(context, &args)?;
+    let payload = args.payload.to_json()?;
     Ok(NewMessage {
         dedup_key: args.key.unwrap_or_default(),
         kind: args.kind.unwrap_or_default(),
@@ -195,11 +196,35 @@ fn from_flags(context: &Context, args: Args) -> Result<NewMessage, Refusal> {
     })
 }
 
+/// An HTTP destination that has not opted in would receive the placeholders instead of the text.
+fn check_can_render(context: &Context, args: &Args) -> Result<(), Refusal> {
+    let settings = &context.settings;
+    let routed = || route::destination(&settings.routes, args.kind.as_deref()?);
+    match args.dest.as_deref().or_else(routed).and_then(|name| settings.destination(name)) {
+        Some(destination)
+            if args.payload.needs_rendering() && destination.capabilities().neutral.is_none() =>
+        {
+            let text = format!(
+                "--template and --var need payload = \"neutral\" in the destination {}",
+                destination.name
+            );
+            Err(Refusal::new(Kind::BadData, text))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn print_preview(key: &str, preview: &Preview) {
+    outln!("{key}: {} through {}", preview.class, preview.destination);
+    preview.texts.iter().for_each(|text| outln!("{text}"));
+}
+
 /// When a message will be sent, with the zone: it may not be that of whoever reads this.
 fn due(context: &Context, message: &NewMessage, ms: i64) -> String {
     let settings = &context.settings;
     let at = clock::local(ms, &settings.agent.timezone);
-    let is_advertising = message.class.as_deref() == Some("ADVERTISING");
+    let is_advertising = (message.accept(settings, clock::wall_ms()))
+        .is_ok_and(|accepted| accepted.outgoing.class == Class::Advertising);
     let hours = if is_advertising && !Policy::new(settings).advertises(Now::sure(ms)) {
         ", or when the advertising hours next begin"
     } else {
@@ -262,10 +287,17 @@ fn put(
     let is_dry_run = tally.previewed.is_some();
     let done =
         if is_dry_run { context.ask(&PreviewEnqueue(request.clone())) } else { context.ask(&request) }?;
+    let mut previews = done.previews.into_iter();
     for ((line, message), put) in numbers.into_iter().zip(&request.messages).zip(done.messages) {
         let line = Some(line).filter(|line| *line > 0);
         if json {
             outln!("{}", serde_json::to_string(&put).unwrap_or_default());
+        }
+        // In a file, a vendor-specific payload is already its own preview.
+        if let Some(preview) =
+            previews.next().flatten().filter(|preview| preview.is_neutral || line.is_none())
+        {
+            print_preview(&message.dedup_key, &preview);
         }
         match tally.correct_preview(message, put) {
             Put::New { message_id, remarks } => {

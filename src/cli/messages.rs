@@ -121,6 +121,7 @@ pub fn show(context: &Context, args: &ShowArgs) -> Result<(), Refusal> {
     }
     outln!();
     print::facts(&facts(&story, zone));
+    story.details.texts.iter().for_each(|text| outln!("\n{text}"));
     if !story.attempts.is_empty() {
         outln!();
         let rows = story.attempts.iter().map(|attempt| {
@@ -179,6 +180,8 @@ fn facts(story: &Story, zone: &TimeZone) -> Vec<(&'static str, Option<String>)> 
         ("vendor's code", details.vendor_code.clone()),
         ("vendor's id", details.vendor_ref.clone()),
         ("trace", details.traceparent.clone()),
+        ("type", details.message_type.clone()),
+        ("input", details.input.clone()),
         ("size", Some(details.sizes.join(", ")).filter(|sizes| !sizes.is_empty())),
         ("payload", details.payload.clone().or_else(hidden)),
     ]

@@ -18,6 +18,7 @@ mod logging;
 mod manual;
 mod messages;
 mod opt_outs;
+mod payload;
 mod print;
 pub mod reach;
 mod run;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use toml::de::{DeTable, DeValue};
 
+use super::content::ContentSettings;
 use super::http::HttpSettings;
 use super::reader::{Notes, Section};
 use super::secret::{Secret, Secrets};
@@ -26,6 +27,7 @@ pub struct DestinationSettings {
     pub vendor: VendorSettings,
     /// The settings of a type that has no variant in [`VendorSettings`].
     other_vendor: Option<Arc<dyn Adapter>>,
+    pub(crate) content: ContentSettings,
     /// `https://`, or `http://` to this machine.
     pub url: String,
     /// Longest time of a whole request.
@@ -117,6 +119,10 @@ impl DestinationSettings {
             ),
             ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
             proxy: section.get("proxy", "''", unless_empty(proxy)),
+            content: ContentSettings::read(
+                &section,
+                adapter.as_ref().is_none_or(|adapter| adapter.capabilities().neutral.is_some()),
+            ),
             other_vendor: adapter.filter(|_| vendor.is_none()),
             vendor: vendor.unwrap_or_else(VendorSettings::unused),
             type_name: kind?.name,

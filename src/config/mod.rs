@@ -2,6 +2,7 @@
 //! `destination.rs` and `http.rs`; `reader.rs` finds the mistakes.
 
 mod capabilities;
+mod content;
 mod destination;
 mod events;
 mod http;
@@ -54,6 +55,8 @@ pub struct Settings {
     pub destinations: Vec<DestinationSettings>,
     /// `[[route]]`
     pub routes: Vec<Route>,
+    /// `[[template]]`
+    pub(crate) templates: Vec<crate::content::Template>,
     /// `[[source]]`
     pub sources: Vec<SourceSettings>,
     /// `[class.ADVERTISING]`
@@ -133,6 +136,11 @@ impl Settings {
         }
     }
 
+    /// The destination of this name, if it reads neutral payloads.
+    pub(crate) fn neutral_destination(&self, name: &str) -> Option<&DestinationSettings> {
+        self.destination(name).filter(|destination| destination.capabilities().neutral.is_some())
+    }
+
     /// The destination of this name.
     pub fn destination(&self, name: &str) -> Option<&DestinationSettings> {
         self.destinations.iter().find(|destination| destination.name == name)
@@ -205,6 +213,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         retry: RetrySettings::read(root.table("retry")),
         destinations,
         routes,
+        templates: content::templates(&root),
         sources,
         advertising: WindowSettings::read(root.table("class").table("ADVERTISING")),
         listen: ListenSettings::read(root.table("listen"), secrets),
@@ -220,7 +229,7 @@ pub fn keys() -> Vec<Key> {
     let destinations = registry::TYPES
         .iter()
         .map(|one| format!("[[destination]]\ntype = '{}'\n{}\n", one.name, one.optional_tables));
-    let text = &(destinations.collect::<String>() + "[[route]]\n[[source]]\n");
+    let text = &(destinations.collect::<String>() + "[[route]]\n[[source]]\n[[template]]\nalimtalk = {}\n");
     let document = DeTable::parse(text).expect("TOML");
     let notes = Notes::new(text);
     all(Section::root(&notes, document.get_ref()), Secrets { read: false, beside: Path::new("") });

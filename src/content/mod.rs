@@ -1,19 +1,27 @@
 //! What a message says, independent of any vendor: the neutral payload, templates and the marks of advertising.
 //!
 //! Everything here is a pure function. Errors name fields and sizes, never a text or a phone number.
-#![allow(dead_code, unused_imports)] // until the adapters use it
 
+pub(crate) mod advertising;
 mod fields;
+mod native;
 mod neutral;
 mod number;
+mod preview;
+mod rendered;
 mod sms;
-mod variables;
+mod template;
+pub(crate) mod variables;
 
 use std::fmt::Display;
 
-pub(crate) use self::neutral::{Alimtalk, Button, Neutral, is_neutral};
+pub(crate) use self::native::Native;
+pub(crate) use self::neutral::{Alimtalk, Button, Neutral, channels, is_neutral, region};
 pub(crate) use self::number::Number;
+pub use self::preview::FinalText;
+pub(crate) use self::rendered::{MessageType, Rendered};
 pub(crate) use self::sms::{Limits, Sms, SmsType};
+pub(crate) use self::template::{Expanded, Template, expand};
 use crate::reason::ReasonCode;
 
 /// Why content cannot be sent.

@@ -4,13 +4,14 @@ use serde::Serialize;
 
 use super::fields::Fields;
 use super::variables::{self, Variables};
-use super::{ContentError, Limits, Number, Sms, check_size};
+use super::{ContentError, Limits, Number, Sms, SmsType, check_size};
 use crate::message::Message;
+use crate::reason::{Reason, ReasonCode};
 use crate::recipient::Region;
 use crate::text::normalize;
 
 /// Kakao's limits, which apply at every vendor.
-pub(super) const ALIMTALK_CHARS_MAX: usize = 1_300;
+const ALIMTALK_CHARS_MAX: usize = 1_300;
 const BUTTONS_MAX: usize = 5;
 const BUTTON_NAME_CHARS_MAX: usize = 28;
 
@@ -53,6 +54,18 @@ pub(crate) fn is_neutral(payload: &str) -> bool {
     neutral_fields(payload).is_some()
 }
 
+/// The channels of a rendered neutral payload, by the names that opt-outs use.
+pub(crate) fn channels(message: &Message) -> Option<Vec<&'static str>> {
+    let content = Neutral::of(message).ok()??;
+    Some(content.alimtalk.map(|_| "at").into_iter().chain(content.text.map(|_| "sms")).collect())
+}
+
+/// The region in which the adapter reads the recipient, if a rendered payload names one.
+pub(crate) fn region(payload: &str) -> Option<Region> {
+    let mut fields = payload.contains("\"region\"").then(|| neutral_fields(payload))??;
+    fields.text("region").ok()??.parse().ok()
+}
+
 pub(super) fn neutral_fields(payload: &str) -> Option<Fields<'_>> {
     let fields = Fields::parse("payload".to_owned(), payload).ok()?;
     let has_any = |keys: &[&str]| keys.iter().any(|key| fields.has(key));
@@ -84,6 +97,20 @@ impl Neutral {
     /// The text as an SMS or LMS. `None` for an Alimtalk without a fallback.
     pub(crate) fn sms(&self, to: &Number, limits: &Limits) -> Result<Option<Sms>, ContentError> {
         self.text.as_deref().map(|text| Sms::new(text, self.subject.as_deref(), to, limits)).transpose()
+    }
+
+    /// The type that [`Neutral::sms`] chooses. A text that it refuses counts as an LMS only if it is too long.
+    pub(super) fn sms_type(&self, to: &Number, limits: &Limits) -> Option<SmsType> {
+        match self.sms(to, limits) {
+            Ok(sms) => sms.map(|sms| sms.kind),
+            Err(error) => (Reason::parse(&error.reason).code == ReasonCode::TooLong).then_some(SmsType::Lms),
+        }
+    }
+
+    /// The subject and the text of each channel.
+    pub(super) fn texts(&self) -> impl Iterator<Item = &str> {
+        let alimtalk = self.alimtalk.iter().map(|alimtalk| &alimtalk.text);
+        self.subject.iter().chain(&self.text).chain(alimtalk).map(String::as_str)
     }
 
     pub(super) fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {

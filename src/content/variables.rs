@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::fields::Fields;
 use super::{ContentError, check_size, quoted_name};
+use crate::reason::ReasonCode;
 use crate::text::normalize;
 
 /// Far above any channel's limit. Bounds the memory of a text that repeats a long value many times.
@@ -61,10 +62,10 @@ pub(super) fn fill(mut text: &str, variables: &Variables) -> Result<String, Cont
     let mut filled = String::with_capacity(text.len());
     while let Some(Placeholder { before, name, after }) = first_placeholder(text)? {
         let value = variables.get(&name).ok_or_else(|| {
-            ContentError::missing(format_args!(
-                "the payload has no value for the variable {}",
-                quoted_name(&name)
-            ))
+            ContentError::new(
+                ReasonCode::MissingVariable,
+                format_args!("the payload has no value for the variable {}", quoted_name(&name)),
+            )
         })?;
         filled.extend([before, value]);
         check_size("the text with its variables", filled.len(), "bytes or more", FILLED_BYTES_MAX)?;

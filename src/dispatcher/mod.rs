@@ -11,6 +11,7 @@ mod feed_signal;
 mod opt_outs;
 mod outcome;
 mod plan;
+mod render;
 mod trouble;
 
 use std::path::PathBuf;

@@ -196,10 +196,11 @@ impl Planner<'_> {
                 return self.turn.stop_retries(id, Status::Pending, Some(&cause.to_string())).map(|()| None);
             }
         };
+        let Some(waiting) = self.ensure_rendered(waiting)? else { return Ok(None) };
         let is_timed_by_arrival =
             !self.now.trusted && self.epoch.vouches_for(&waiting, self.turn.taken_at_ms(id)?, self.now.ms);
         let opt_outs = opt_outs::of_recipient(self.turn, &waiting.message, self.region)?;
-        if let Some(reason) = consent::judge(&opt_outs, &waiting.message) {
+        if let Some(reason) = consent::judge_at(self.rules.policy.settings(), &opt_outs, &waiting.message) {
             return self.end(id, Status::Skipped, &reason).map(|()| None);
         }
         match self.judge(&waiting.message, destination, is_timed_by_arrival) {

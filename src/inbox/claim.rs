@@ -3,8 +3,10 @@
 use rusqlite::{Connection, OptionalExtension, params};
 
 use super::damage::damaged_column;
+use super::rendered::{self, RENDERED};
 use super::{MESSAGE, Turn, message};
 use crate::clock::us;
+use crate::content::MessageType;
 use crate::db::migrate::INBOX;
 use crate::db::{Lossy, NamedRow};
 use crate::lifecycle::Status;
@@ -30,8 +32,10 @@ pub struct Waiting {
     pub id: i64,
     /// How often it was tried.
     pub attempts: u32,
-    /// The message.
+    /// The message as its destination gets it.
     pub message: Message,
+    /// `None` if it has not been rendered yet.
+    pub(crate) message_type: Option<MessageType>,
     /// Where it came from.
     pub source: String,
 }
@@ -74,15 +78,17 @@ impl Turn<'_> {
     fn due_where(&self, and: &str, params: impl rusqlite::Params) -> rusqlite::Result<Vec<Waiting>> {
         let rows: Vec<(Waiting, Option<String>)> = self
             .prepare_cached(&format!(
-                "SELECT {MESSAGE}, id, attempts, source FROM inbox
+                "SELECT {MESSAGE}, {RENDERED}, id, attempts, source FROM inbox
               WHERE destination = ?1 AND status = 'PENDING' AND behind = 0 AND due_ms <= ?2 {and}
                 AND urgency IN ({URGENCIES})
               ORDER BY urgency, due_ms LIMIT ?3"
             ))?
             .query_map(params, |row| {
                 let named = NamedRow::new(row)?;
+                let rendered = rendered::read(&named)?;
                 let waiting = Waiting {
-                    message: message(&named)?,
+                    message: rendered::apply(rendered.as_ref(), message(&named)?),
+                    message_type: rendered.map(|rendered| rendered.message_type),
                     id: named.get("id")?,
                     attempts: named.lossy("attempts")?,
                     source: named.lossy("source")?,

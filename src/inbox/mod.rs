@@ -25,6 +25,7 @@ pub(crate) mod opt_outs;
 mod overview;
 mod people;
 mod record;
+mod rendered;
 mod reports;
 mod retention;
 mod sharing;

@@ -3,7 +3,8 @@
 use rusqlite::{Connection, OptionalExtension, Row};
 use serde::{Deserialize, Serialize};
 
-use super::{MESSAGE, message};
+use super::{MESSAGE, message, rendered};
+use crate::content::{MessageType, Rendered};
 use crate::db::{Lossy, NamedRow, from_row};
 use crate::lifecycle::Status;
 use crate::message::{Message, MessageId};
@@ -16,8 +17,9 @@ pub struct Record {
     pub id: i64,
     /// Where it came from.
     pub source: String,
-    /// What it says.
+    /// The message as its producer wrote it.
     pub message: Message,
+    pub(crate) rendered: Option<Rendered>,
     /// How it stands.
     pub status: Status,
     /// An earlier message of its `ordering_key` is not finished.
@@ -44,11 +46,23 @@ pub struct Record {
     pub wiped: bool,
 }
 
+impl Record {
+    /// The message as its destination gets it.
+    pub(crate) fn outgoing(&self) -> Message {
+        rendered::apply(self.rendered.as_ref(), self.message.clone())
+    }
+
+    pub(crate) fn message_type(&self) -> Option<MessageType> {
+        self.rendered.as_ref().map(|rendered| rendered.message_type)
+    }
+}
+
 /// These messages, in this order. What is gone meanwhile is left out.
 pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>> {
+    let rendered = rendered::columns(inbox)?;
     let mut statement = inbox.prepare_cached(&format!(
         "SELECT {MESSAGE}, id, source, status, behind & 1 AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
-                vendor_ref, delivery, fingerprint IS NOT NULL AS wiped,
+                vendor_ref, delivery, fingerprint IS NOT NULL AS wiped, {rendered},
                 (SELECT max(started_at_ms) FROM attempt WHERE message = inbox.id) AS asked_at_ms FROM inbox WHERE id = ?1"
     ))?;
     let mut found = Vec::with_capacity(ids.len());
@@ -62,7 +76,7 @@ fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
     let row = &NamedRow::new(row)?;
     from_row!(row => Record {
         message: message(row)?, id, source, status, behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
-        vendor_ref, delivery, wiped, asked_at_ms
+        vendor_ref, delivery, wiped, asked_at_ms, rendered: rendered::read(row)?
     })
 }
 

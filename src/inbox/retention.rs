@@ -12,6 +12,7 @@ use super::list::SOURCES;
 use super::{Turn, note, set_note};
 use crate::clock::{self, ms};
 use crate::config::RetentionSettings;
+use crate::content::Native;
 use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::policy::fingerprint;
@@ -123,20 +124,24 @@ impl Turn<'_> {
 
     /// Puts a fingerprint in the place of recipient and payload. Its outbox hears of it, and does the same.
     fn wipe(&self, id: i64) -> rusqlite::Result<bool> {
-        let fingerprint: Option<String> = self
+        let kept = self
             .prepare_cached(
                 "SELECT kind, recipient, payload FROM inbox WHERE id = ?1 AND fingerprint IS NULL",
             )?
             .query_row([id], |row| {
                 let text = |column: &str| row.lossy::<String>(column);
-                Ok(fingerprint::of_parts(&text("kind")?, &text("recipient")?, &text("payload")?))
+                let payload = text("payload")?;
+                // Rows of earlier releases have no stored type, and it cannot be derived later.
+                let message_type = Native::parse(&payload).message_type();
+                Ok((fingerprint::of_parts(&text("kind")?, &text("recipient")?, &payload), message_type))
             })
             .optional()?;
-        let Some(fingerprint) = fingerprint else { return Ok(false) };
+        let Some((fingerprint, message_type)) = kept else { return Ok(false) };
         self.prepare_cached(
-            "UPDATE inbox SET recipient = '', payload = '', fingerprint = ?2, change = ?3 WHERE id = ?1",
+            "UPDATE inbox SET recipient = '', payload = '', rendered_payload = NULL, fingerprint = ?2, change = ?3,
+                              message_type = coalesce(message_type, ?4) WHERE id = ?1",
         )?
-        .execute(params![id, fingerprint, self.next_change()])?;
+        .execute(params![id, fingerprint, self.next_change(), message_type.as_str()])?;
         Ok(true)
     }
 

@@ -5,6 +5,7 @@ use rusqlite::{Connection, params};
 
 use super::claim::URGENCIES;
 use super::{Arrival, InitialStatus, Turn};
+use crate::content::Rendered;
 use crate::lifecycle::Status;
 use crate::message::MessageId;
 use crate::reason::ReasonCode;
@@ -78,7 +79,16 @@ impl Turn<'_> {
     /// Takes a message over, which stays behind until [`Turn::confirm`]. It is the first of its ordering_key, whatever is on hold here,
     /// unless it was fetched to be put on hold itself.
     pub fn take_over_shared(&self, source: &str, arrival: &Arrival) -> rusqlite::Result<MessageId> {
-        let id = self.take_over(source, arrival)?;
+        self.take_over_shared_rendered(source, arrival, None)
+    }
+
+    pub(crate) fn take_over_shared_rendered(
+        &self,
+        source: &str,
+        arrival: &Arrival,
+        rendered: Option<&Rendered>,
+    ) -> rusqlite::Result<MessageId> {
+        let id = self.take_over_rendered(source, arrival, rendered)?;
         let is_first = !matches!(arrival.initial, InitialStatus::Hold(_));
         self.prepare_cached("UPDATE inbox SET behind = iif(?2, 2, behind | 2) WHERE message_id = ?1")?
             .execute(params![id, is_first])?;

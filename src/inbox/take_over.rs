@@ -4,6 +4,7 @@ use rusqlite::{OptionalExtension, params};
 
 use super::Turn;
 use crate::clock::wall_ms;
+use crate::content::Rendered;
 use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::message::{Class, Message, MessageId};
@@ -65,9 +66,19 @@ struct Known {
 impl Turn<'_> {
     /// Takes a message over, and tells under which id it is known from now on. Doing it twice is safe.
     pub fn take_over(&self, source: &str, arrival: &Arrival) -> rusqlite::Result<MessageId> {
+        self.take_over_rendered(source, arrival, None)
+    }
+
+    /// Like [`Turn::take_over`]. Without `rendered`, the message is rendered when it is released or claimed.
+    pub(crate) fn take_over_rendered(
+        &self,
+        source: &str,
+        arrival: &Arrival,
+        rendered: Option<&Rendered>,
+    ) -> rusqlite::Result<MessageId> {
         let Arrival { message, initial } = arrival;
         self.restore_key(source, &message.message_id, &message.dedup_key)?;
-        if self.insert(source, message, initial)? {
+        if self.insert(source, message, initial, rendered)? {
             if let InitialStatus::Hold(_) | InitialStatus::Ended(..) = initial {
                 self.heed_kept_reports(self.last_insert_rowid())?;
             }
@@ -76,7 +87,7 @@ impl Turn<'_> {
         let Some(known) = self.known(source, &message.dedup_key)? else {
             // Its message id belongs to another message: it gets one of its own.
             let message = Message { message_id: new_message_id(), ..message.clone() };
-            self.insert(source, &message, initial)?;
+            self.insert(source, &message, initial, rendered)?;
             return Ok(message.message_id);
         };
         let content = fingerprint::of(message);
@@ -95,7 +106,7 @@ impl Turn<'_> {
         let other = Message { message_id: new_message_id(), dedup_key, ..message.clone() };
         let initial =
             if let InitialStatus::Ended(..) = initial { initial } else { &InitialStatus::Hold(reason) };
-        self.insert(source, &other, initial)?;
+        self.insert(source, &other, initial, rendered)?;
         Ok(other.message_id)
     }
 
@@ -108,16 +119,25 @@ impl Turn<'_> {
     }
 
     /// False if its dedup_key or message id is known.
-    fn insert(&self, source: &str, message: &Message, initial: &InitialStatus) -> rusqlite::Result<bool> {
+    fn insert(
+        &self,
+        source: &str,
+        message: &Message,
+        initial: &InitialStatus,
+        rendered: Option<&Rendered>,
+    ) -> rusqlite::Result<bool> {
         let status = initial.status();
         let change = (*initial != InitialStatus::Wait).then(|| self.next_change());
-        let urgency = 2 * i64::from(message.priority) + i64::from(message.class == Class::Advertising);
+        let class = rendered.map_or(message.class, |rendered| rendered.class);
+        let urgency = 2 * i64::from(message.priority) + i64::from(class == Class::Advertising);
         let inserted = self
             .prepare_cached(
                 "INSERT INTO inbox (message_id, source, dedup_key, kind, class, destination, recipient, payload, ordering_key,
                                     priority, urgency, not_before_ms, due_ms, expires_at_ms, traceparent, created_at_ms,
-                                    taken_at_ms, status, reason, change, updated_at_ms, fingerprint)
-                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?17, ?21)
+                                    taken_at_ms, status, reason, change, updated_at_ms, fingerprint,
+                                    rendered_payload, rendered_class, message_type)
+                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?17, ?21,
+                         ?22, nullif(?23, ?5), ?24)
                  ON CONFLICT DO NOTHING",
             )?
             .execute(params![
@@ -142,6 +162,9 @@ impl Turn<'_> {
                 initial.reason(),
                 change,
                 fingerprint::of_wiped(&message.recipient, &message.payload),
+                rendered.and_then(|rendered| rendered.payload.as_deref()),
+                class.as_str(),
+                rendered.map(|rendered| rendered.message_type.as_str()),
             ])?;
         if inserted == 1 {
             self.count_enqueued()?;

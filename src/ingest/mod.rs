@@ -4,6 +4,7 @@
 pub(crate) mod json;
 pub(crate) mod list;
 pub(crate) mod new_message;
+pub(crate) mod render;
 pub(crate) mod route;
 pub(crate) mod row;
 pub(crate) mod table;

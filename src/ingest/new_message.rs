@@ -4,14 +4,15 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::route;
 use super::validate::{self, FieldError};
-use crate::adapter::fitness;
+use super::{render, route};
+use crate::adapter::{Unfit, fitness};
 use crate::config::Settings;
 use crate::message::{DestinationName, Message, MessageId};
 use crate::policy::number;
 use crate::reason::{Reason, ReasonCode};
-use crate::{clock, json};
+use crate::recipient::Region;
+use crate::{clock, content, json};
 
 /// A message as programs write it: the columns of `outbox`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -51,6 +52,8 @@ pub struct NewMessage {
 /// A message that its destination can send.
 pub(crate) struct Accepted {
     pub(crate) message: Message,
+    /// The routed and rendered message.
+    pub(crate) outgoing: Message,
     /// Warnings for the writer.
     pub(crate) remarks: Vec<String>,
 }
@@ -105,17 +108,22 @@ impl NewMessage {
             }
             _ => {}
         }
-        let fit = fitness::check(settings, &message).map_err(|unfit| {
+        let refusal = |unfit: Unfit| {
             let Reason { code, detail } = Reason::parse(&unfit.reason);
             match code {
                 ReasonCode::InvalidRecipient => bad("recipient", number::without_label(detail).to_owned()),
                 // The field's name is printed before the detail, so it is not repeated.
                 _ => bad("payload", detail.strip_prefix("payload ").unwrap_or(detail).to_owned()),
             }
-        })?;
+        };
+        let outgoing = render::render(settings, &message).map_err(refusal)?.apply(message.clone());
+        let fit = fitness::check(settings, &outgoing).map_err(refusal)?;
+        // A Korean vendor's spelling would mean another number in another region.
+        let region = content::region(&outgoing.payload).unwrap_or(settings.agent.region);
+        let may_respell = region == Region::KOREA || !render::is_neutral(settings, &message);
         message.destination = given; // routes may change until it is taken over
-        message.recipient = fit.recipient.unwrap_or(message.recipient);
+        message.recipient = fit.recipient.filter(|_| may_respell).unwrap_or(message.recipient);
         let odd = fit.sizes.iter().filter(|size| size.outside_ksx1001 > 0).map(ToString::to_string);
-        Ok(Accepted { message, remarks: odd.collect() })
+        Ok(Accepted { message, outgoing, remarks: odd.collect() })
     }
 }

@@ -4,9 +4,10 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::{channel, number};
+use crate::config::Settings;
+use crate::content::{self, Native};
 use crate::message::{Class, Message};
 use crate::reason::ReasonCode;
 use crate::recipient::{self, Region};
@@ -62,19 +63,55 @@ impl OptOuts {
 
 /// The keys under which opt-outs of the message's recipient are indexed.
 pub(crate) fn keys(message: &Message, region: Region) -> Vec<String> {
-    recipient::keys_in_country(&message.recipient, region, number::country(&message.payload).as_deref())
+    let mut keys =
+        recipient::keys_in_country(&message.recipient, region, number::country(&message.payload).as_deref());
+    if let Some(other) = content::region(&message.payload).filter(|other| *other != region) {
+        keys.extend(recipient::keys(&message.recipient, other));
+    }
+    keys
 }
 
-/// The reason to skip a message, if one of its recipient's opt-outs covers it.
-pub(crate) fn judge(opt_outs: &[OptOut], message: &Message) -> Option<String> {
-    opt_outs.iter().find(|opt_out| opt_out.covers(message)).map(OptOut::reason)
+/// The reason to skip a rendered message, if one of its recipient's opt-outs covers it.
+pub(crate) fn judge_at(settings: &Settings, opt_outs: &[OptOut], message: &Message) -> Option<String> {
+    if opt_outs.is_empty() {
+        return None;
+    }
+    match settings.neutral_destination(message.destination.as_str()) {
+        Some(_) => first_reason(opt_outs, message, &channels(message)),
+        None => judge(opt_outs, message),
+    }
+}
+
+/// For a payload that is passed on untouched. A field named `text` does not make it an SMS.
+fn judge(opt_outs: &[OptOut], message: &Message) -> Option<String> {
+    first_reason(opt_outs, message, &native_channels(message))
+}
+
+fn first_reason(opt_outs: &[OptOut], message: &Message, channels: &[String]) -> Option<String> {
+    opt_outs.iter().find(|opt_out| opt_out.covers(message, channels)).map(OptOut::reason)
+}
+
+/// The main channel of a rendered message, then its fallbacks. Empty if the payload does not tell.
+pub(crate) fn channels(message: &Message) -> Vec<String> {
+    match content::channels(message) {
+        Some(channels) => channels.into_iter().map(str::to_owned).collect(),
+        None => native_channels(message),
+    }
+}
+
+fn native_channels(message: &Message) -> Vec<String> {
+    Native::parse(&message.payload).channels().map(str::to_owned).collect()
 }
 
 impl OptOut {
-    fn covers(&self, message: &Message) -> bool {
+    fn covers(&self, message: &Message, channels: &[String]) -> bool {
         self.covers_destination(message.destination.as_str())
             && Class::parse(&self.class).is_none_or(|class| class == message.class)
-            && (channel::normalize(&self.channel).is_empty() || self.covers_channel(&message.payload))
+            && (self.covers_all_channels() || self.covers_channel(channels))
+    }
+
+    pub(crate) fn covers_all_channels(&self) -> bool {
+        channel::normalize(&self.channel).is_empty()
     }
 
     pub(crate) fn covers_destination(&self, name: &str) -> bool {
@@ -90,11 +127,8 @@ impl OptOut {
     }
 
     /// Fallback channels count too. A payload that names no channel is covered.
-    fn covers_channel(&self, payload: &str) -> bool {
-        let payload: Value = serde_json::from_str(payload).unwrap_or(Value::Null);
-        let places = ["/type", "/resend/first", "/resend/second"];
-        let mut channels = places.iter().filter_map(|place| payload.pointer(place)?.as_str()).peekable();
-        channels.peek().is_none() || channels.any(|name| channel::covers(&self.channel, name))
+    fn covers_channel(&self, channels: &[String]) -> bool {
+        channels.is_empty() || channels.iter().any(|name| channel::covers(&self.channel, name))
     }
 
     fn reason(&self) -> String {

@@ -27,6 +27,7 @@ pub struct Policy {
     timezone: TimeZone,
     advertising: Window,
     environment: Environment,
+    settings: Settings,
 }
 
 /// Who asks. Advertising is claimed a little shorter than it may be sent.
@@ -69,10 +70,16 @@ impl Policy {
     pub fn new(settings: &Settings) -> Self {
         let agent = &settings.agent;
         Self {
+            settings: settings.clone(),
             timezone: agent.timezone.clone(),
             advertising: Window::new(agent.timezone.clone(), settings.advertising.clone()),
             environment: Environment::in_region(&agent.environment, &agent.allowed_recipients, agent.region),
         }
+    }
+
+    /// For rendering, and for rules that depend on the destination.
+    pub(crate) fn settings(&self) -> &Settings {
+        &self.settings
     }
 
     /// The local day of a time, `YYYY-MM-DD`.

@@ -81,6 +81,12 @@ codes! {
     MissingField = "MISSING_FIELD",
     /// The payload does not fit the vendor's format or the body template.
     InvalidPayload = "INVALID_PAYLOAD",
+    /// The payload names a template that is not in the settings.
+    NoTemplate = "NO_TEMPLATE",
+    /// The payload has no value for a placeholder.
+    MissingVariable = "MISSING_VARIABLE",
+    /// The marks that advertising requires by law could not be added.
+    AdvertisingMarks = "ADVERTISING_MARKS",
 
     // Requests to the vendor
     /// Name resolution or the connection failed.

@@ -43,6 +43,7 @@ const TYPES: [(Channel, &[&str]); 4] = [
 
 /// Encodes, or says why the vendor would never take it.
 pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, Unfit> {
+    let message = &*super::neutral::to_native(settings, message)?;
     let refkey = message.message_id.as_str();
     if refkey.len() > REFKEY_BYTES_MAX {
         return Err(too_long("message id", refkey.len(), "bytes", REFKEY_BYTES_MAX));

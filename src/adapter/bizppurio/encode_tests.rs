@@ -9,6 +9,7 @@ const ID: &str = "ow-0123456789a0123456789abcdef";
 
 fn encode_as(id: &str, recipient: &str, payload: &str) -> Result<Value, String> {
     let settings = BizPpurioSettings {
+        kakao_channel: None,
         account: "branch01".into(),
         password: Secret::new("x".into()),
         from: "02-1234-5678".into(),

@@ -11,10 +11,11 @@ use crate::adapter::contract::{Adapter, AdapterType, Posted, Queries, WebhookErr
 use crate::adapter::fitness::Fit;
 use crate::config::reader::Section;
 use crate::config::secret::Secrets;
-use crate::config::values::text;
+use crate::config::values::{text, unless_empty};
 use crate::config::{
     Capabilities, DestinationSettings, FollowUp, NeutralChannels, Reports, SAMPLE_PASSWORD_FILE, Secret,
 };
+use crate::content::Limits;
 use crate::message::Message;
 use crate::policy::number;
 use crate::recipient;
@@ -46,6 +47,8 @@ pub struct BizPpurioSettings {
     pub password: Secret,
     /// The sender's number, as registered with the vendor.
     pub from: String,
+    /// The sender key of the Kakao channel, for neutral Alimtalk payloads.
+    pub kakao_channel: Option<String>,
     /// How delivery reports come back.
     pub reports: Reports,
 }
@@ -61,10 +64,14 @@ impl BizPpurioSettings {
             let fits = (1..=16).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
             fits.then(|| text.to_owned())
         });
+        let sender_key = text("a Kakao sender key of at most 40 characters", |text| {
+            (text.len() <= 40 && text.bytes().all(|byte| byte.is_ascii_graphic())).then(|| text.to_owned())
+        });
         Self {
             account: section.required("account", "\"branch01\"", account),
             password: section.required("password", "\"credential:bizppurio\"", secrets.get(|_| Ok(()))),
             from: section.required("from", "\"0212345678\"", digits),
+            kakao_channel: section.get("kakao_channel", "''", unless_empty(sender_key)),
             reports: Reports::read(section, secrets),
         }
     }
@@ -91,7 +98,12 @@ impl Adapter for BizPpurioSettings {
         self.account.clone()
     }
 
+    fn text_limits(&self) -> Option<Limits> {
+        Some(super::neutral::LIMITS)
+    }
+
     fn check(&self, _: &DestinationSettings, message: &Message) -> Result<Fit, Unfit> {
+        let message = &*super::neutral::to_native(self, message)?;
         super::check(self, message)?;
         let payload: Value = serde_json::from_str(&message.payload).unwrap_or(Value::Null);
         let country = payload.get("country").and_then(Value::as_str);

@@ -3,7 +3,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::inbox::{self, By, Move, Record};
+use crate::config::Settings;
+use crate::inbox::{self, By, Move, Record, Turn};
+use crate::ingest::render;
 use crate::lifecycle::Status;
 use crate::operator::text::words;
 use crate::operator::{Filter, Kind, Operator, Refusal};
@@ -109,12 +111,13 @@ impl Changes<'_> {
             done.changed += moves.len() as u32;
             return Ok(());
         }
-        let by = self.by.clone();
+        let (by, settings) = (self.by.clone(), self.operator.settings.clone());
         let (changed, stopped, late) = self.operator.write(move |turn| {
             let (mut late, mut stopped) = (Vec::new(), 0);
             for one in &moves {
                 let was_in_doubt = turn.doubt(one.id)?.is_some();
                 if turn.change(one, &by)? {
+                    render_again(turn, one, &settings)?;
                     continue;
                 }
                 let why = if was_in_doubt && turn.doubt(one.id)?.is_none() {
@@ -140,6 +143,14 @@ impl Changes<'_> {
         }
         Ok(())
     }
+}
+
+/// A message that returns to the queue gets the current template and marks. If that fails, the claim parks it.
+fn render_again(turn: &Turn<'_>, change: &Move, settings: &Settings) -> rusqlite::Result<()> {
+    if change.to != Status::Pending || change.from == Status::Pending {
+        return Ok(());
+    }
+    turn.store_rendered(change.id, &render::predict(settings, &mut turn.input(change.id)?))
 }
 
 impl Changed {

@@ -5,11 +5,14 @@ use serde::{Deserialize, Serialize};
 use super::batch::{Changed, Changes};
 use super::queue::nothing_matches;
 use super::report_check::ReportCheck;
-use crate::adapter::fitness;
+use crate::adapter::{Unfit, fitness};
 use crate::clock;
+use crate::config::Settings;
+use crate::content::Template;
 use crate::inbox::{self, By, Move, Record};
-use crate::ingest::route;
+use crate::ingest::{render, route};
 use crate::lifecycle::Status;
+use crate::message::Message;
 use crate::operator::text::words;
 use crate::operator::{Filter, Kind, Operator, Queue, Refusal, Request};
 use crate::policy::number;
@@ -208,18 +211,34 @@ pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, St
         }
         new = Some(message.destination.to_string());
     }
-    match fitness::check(settings, &message) {
-        Ok(_) => Ok(new),
-        Err(unfit) => {
-            let reason = Reason::parse(&unfit.reason);
-            let why = match reason.code {
-                ReasonCode::InvalidRecipient => {
-                    format!("the number {}", number::without_label(reason.detail))
-                }
-                _ => reason.detail.to_owned(),
-            };
-            Err(format!("{why}. Cancel it and insert a corrected message with a new key"))
+    check_content(record, &message, settings).map(|()| new).map_err(|unfit| advice(record, &unfit))
+}
+
+/// Checks what would be sent. `input` has the destination that the message would go to.
+fn check_content(record: &Record, input: &Message, settings: &Settings) -> Result<(), Unfit> {
+    if record.status == Status::Pending && record.rendered.is_some() {
+        return fitness::check(settings, &record.outgoing()).map(drop);
+    }
+    let is_rerouted_template = record.rendered.is_none()
+        && input.destination != record.message.destination
+        && Template::named_in(&input.payload, &settings.templates).is_some();
+    if is_rerouted_template || render::was_neutral(input, record.message_type()) {
+        render::require_neutral(settings, input)?;
+    }
+    render::checked(settings, input).map(drop)
+}
+
+fn advice(record: &Record, unfit: &Unfit) -> String {
+    const REPLACE: &str = "it and insert a corrected message with a new key";
+    let Reason { code, detail } = Reason::parse(&unfit.reason);
+    match code {
+        ReasonCode::InvalidRecipient => {
+            format!("the number {}. Cancel {REPLACE}", number::without_label(detail))
         }
+        _ if crate::content::is_neutral(&record.message.payload) => {
+            format!("{detail}. Correct the settings and restart the agent, or cancel {REPLACE}")
+        }
+        _ => format!("{detail}. Cancel {REPLACE}"),
     }
 }
 

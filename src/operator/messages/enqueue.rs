@@ -2,10 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::config::Settings;
+use crate::content::FinalText;
 use crate::db::migrate::{INBOX, OUTBOX};
 use crate::db::{self, DbError, Use};
 use crate::ingest::new_message::Accepted;
 pub use crate::ingest::new_message::NewMessage;
+use crate::ingest::render;
 use crate::ingest::validate::FieldError;
 use crate::message::Message;
 use crate::operator::{Operator, Refusal, Request};
@@ -25,6 +28,29 @@ pub struct Enqueue {
 pub struct Enqueued {
     /// One for each message.
     pub messages: Vec<Put>,
+    /// In a dry run, one for each message. `None` if the message is invalid.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) previews: Vec<Option<Preview>>,
+}
+
+/// What would be sent for a message.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Preview {
+    pub destination: String,
+    pub class: String,
+    pub is_neutral: bool,
+    pub texts: Vec<FinalText>,
+}
+
+impl Preview {
+    pub(crate) fn of(outgoing: &Message, settings: &Settings) -> Self {
+        Self {
+            destination: outgoing.destination.to_string(),
+            class: outgoing.class.as_str().to_owned(),
+            is_neutral: render::is_neutral(settings, outgoing),
+            texts: render::final_texts(settings, outgoing),
+        }
+    }
 }
 
 /// What became of one message.
@@ -120,6 +146,9 @@ impl Enqueue {
                 }
             },
         };
-        Ok(Enqueued { messages: checked.into_iter().map(told).collect() })
+        let previews = (checked.iter().filter(|_| dry_run))
+            .map(|checked| Some(Preview::of(&checked.as_ref().ok()?.outgoing, settings)))
+            .collect();
+        Ok(Enqueued { previews, messages: checked.into_iter().map(told).collect() })
     }
 }

@@ -141,10 +141,8 @@ impl Request for Queue {
         let mut records = inbox::records(&snapshot, &found.ids)?;
         // What was given to another agent has left its name here.
         records.retain(|record| !others.iter().any(|id| record.message.message_id.as_str().starts_with(id)));
-        page.messages.extend(with_opt_outs(
-            operator,
-            records.iter().map(|record| (Summary::from(record), &record.message)),
-        ));
+        let outgoing: Vec<Message> = records.iter().map(Record::outgoing).collect();
+        page.messages.extend(with_opt_outs(operator, records.iter().map(Summary::from).zip(&outgoing)));
         if !others.is_empty() {
             page.messages.sort_by_key(|message| Reverse(message.created_at_ms));
         }
@@ -244,7 +242,7 @@ impl From<&Record> for Summary {
             due_ms: (record.status == Status::Pending).then_some(record.due_ms),
             asked_at_ms: record.asked_at_ms,
             updated_at_ms: record.updated_at_ms,
-            ..Self::in_outbox(&record.message, &record.source)
+            ..Self::in_outbox(&record.outgoing(), &record.source)
         }
     }
 }

@@ -7,7 +7,10 @@ use super::queue::{Summary, with_opt_outs};
 use super::story::{Choice, Telling};
 use crate::adapter::fitness;
 use crate::clock;
+pub use crate::content::FinalText;
+use crate::content::Rendered;
 use crate::inbox::{self, Attempt, AuditEntry, By, KeptReport};
+use crate::ingest::render;
 use crate::lifecycle::Status;
 use crate::message::Message;
 use crate::operator::destinations::obstacle::Obstacles;
@@ -80,6 +83,13 @@ pub struct Details {
     pub recipient: Option<String>,
     /// What is sent, as JSON text; only with `reveal`.
     pub payload: Option<String>,
+    /// The payload as the application wrote it, if rendering changed it; only with `reveal`.
+    pub input: Option<String>,
+    /// Such as SMS, LMS or ALIMTALK.
+    pub message_type: Option<String>,
+    /// What the customer reads on each channel; only with `reveal`.
+    #[serde(default)]
+    pub texts: Vec<FinalText>,
 }
 
 impl Request for Show {
@@ -91,8 +101,11 @@ impl Request for Show {
         let reader = operator.read()?;
         let summary = |summary, message: &Message| with_opt_outs(operator, [(summary, message)]).remove(0);
         let mut story = match operator.find(&reader, &self.message, self.source.as_deref())? {
-            Found::Taken(record) => {
-                let message = &record.message;
+            Found::Taken(mut record) => {
+                if record.rendered.is_none() && !record.status.is_finished() {
+                    record.rendered = Some(render::predict(&operator.settings, &mut record.message.clone()));
+                }
+                let message = &record.outgoing();
                 let telling = Telling { operator, obstacles: &obstacles, reader: &reader, record: &record };
                 let (happened, mut next) = telling.sentences()?;
                 if let Some(other) = inbox::other_content(&reader, &record)? {
@@ -118,7 +131,7 @@ impl Request for Show {
                             true => inbox::first_in_line(&reader, &record)?.map(|(id, _)| id.to_string()),
                             false => None,
                         },
-                        ..Details::new(message, self.reveal, operator)
+                        ..Details::new(&record.message, record.rendered.as_ref(), self.reveal, operator)
                     },
                     attempts: inbox::attempts(&reader, record.id)?,
                     reports: inbox::reports(&reader, &message.message_id)?,
@@ -142,7 +155,7 @@ impl Request for Show {
                     true => Choice::to_stop(&message.message_id),
                     false => Vec::new(),
                 },
-                details: Details::new(&message, self.reveal, operator),
+                details: Details::predicted(message.clone(), self.reveal, operator),
                 ..Story::of(summary(Summary::in_outbox(&message, &source), &message))
             },
             Found::Elsewhere(record, agent) => {
@@ -162,7 +175,7 @@ impl Request for Show {
                     details: Details {
                         taken_at_ms: Some(record.taken_at_ms),
                         wiped: record.wiped,
-                        ..Details::new(&record.message, self.reveal, operator)
+                        ..Details::new(&record.message, None, self.reveal, operator)
                     },
                     ..Story::of(Summary { agent: Some(agent), ..Summary::from(&record) })
                 }
@@ -219,7 +232,13 @@ impl Story {
 }
 
 impl Details {
-    fn new(message: &Message, reveal: bool, operator: &Operator) -> Self {
+    fn predicted(mut input: Message, reveal: bool, operator: &Operator) -> Self {
+        let rendered = render::predict(&operator.settings, &mut input);
+        Self::new(&input, Some(&rendered), reveal, operator)
+    }
+
+    fn new(input: &Message, rendered: Option<&Rendered>, reveal: bool, operator: &Operator) -> Self {
+        let message = &rendered.map_or_else(|| input.clone(), |rendered| rendered.apply(input.clone()));
         let fit = fitness::check(&operator.settings, message);
         Self {
             ordering_key: message.ordering_key.clone(),
@@ -230,6 +249,13 @@ impl Details {
             sizes: fit.unwrap_or_default().sizes.iter().map(ToString::to_string).collect(),
             recipient: reveal.then(|| message.recipient.clone()),
             payload: reveal.then(|| message.payload.clone()),
+            input: (reveal && input.payload != message.payload).then(|| input.payload.clone()),
+            message_type: rendered.map(|rendered| rendered.message_type.as_str().to_owned()),
+            texts: if reveal && rendered.is_some() {
+                render::final_texts(&operator.settings, message)
+            } else {
+                Vec::new()
+            },
             ..Self::default()
         }
     }

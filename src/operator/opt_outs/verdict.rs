@@ -1,8 +1,9 @@
 //! Predicts which queued messages an opt-out will stop, for `show`, `queue` and the page.
 
 use super::in_outbox;
+use crate::content::MessageType;
 use crate::db::Use;
-use crate::ingest::route;
+use crate::ingest::render;
 use crate::message::Message;
 use crate::operator::Operator;
 use crate::outbox::suppress::search::Matches;
@@ -22,8 +23,11 @@ pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool>
     };
     let is_covered = |message: &Message| {
         let mut routed = message.clone();
-        route::assign(&mut routed, &operator.settings.routes);
-        consent::judge(&matches.scopes(&consent::keys(message, region)), &routed).is_some()
+        // Rendering a rendered message changes neither its class nor its channels.
+        let rendered = render::predict(&operator.settings, &mut routed);
+        let mut scopes = matches.scopes(&consent::keys(message, region));
+        scopes.retain(|scope| rendered.message_type != MessageType::Invalid || scope.covers_all_channels());
+        consent::judge_at(&operator.settings, &scopes, &rendered.apply(routed)).is_some()
     };
     messages.iter().copied().map(is_covered).collect()
 }

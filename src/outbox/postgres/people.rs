@@ -367,6 +367,7 @@ fn shared_row(
         vendor_code: None,
         vendor_ref: None,
         delivery: did_not_arrive.then(|| "UNDELIVERED".into()),
+        rendered: None,
         wiped: message.recipient.is_empty(),
         message,
     };

@@ -1,0 +1,64 @@
+//! What can be told about a payload that is passed on untouched. Channels are named as in BizPpurio's format, which gateways often share.
+
+use serde_json::Value;
+
+use super::{MessageType, advertising};
+
+/// A vendor-specific payload.
+pub(crate) struct Native(pub(super) Value);
+
+impl Native {
+    /// Skips parsing if the payload can have neither a channel nor a mark.
+    pub(crate) fn parse(payload: &str) -> Self {
+        let is_relevant = ["\"type\"", "\"resend\"", "\\u"].iter().any(|hint| payload.contains(hint))
+            || advertising::may_be_marked(payload);
+        Self(if is_relevant {
+            serde_json::from_str(payload).unwrap_or_else(|_| payload.into())
+        } else {
+            Value::Null
+        })
+    }
+
+    /// The main channel, then its fallbacks.
+    pub(crate) fn channels(&self) -> impl Iterator<Item = &str> {
+        let resend = &self.0["resend"];
+        [&self.0["type"], &resend["first"], &resend["second"]].into_iter().filter_map(Value::as_str)
+    }
+
+    pub(crate) fn message_type(&self) -> MessageType {
+        match self.0["type"].as_str().map_or(MessageType::Other, MessageType::of_channel) {
+            MessageType::Brand | MessageType::Alimtalk if !self.has_bizppurio_shape() => MessageType::Other,
+            known => known,
+        }
+    }
+
+    /// Whether any channel is a brand message, an RCS message with the advertising header, or a marked text.
+    pub(crate) fn is_advertising(&self) -> bool {
+        let is_advertising_channel = |channel: &str| match MessageType::of_channel(channel) {
+            MessageType::Brand => true,
+            MessageType::Rcs => self.part(channel)["header"] == "1" || self.part(channel)["header"] == 1,
+            _ => false,
+        };
+        (self.has_bizppurio_shape() && self.channels().any(is_advertising_channel))
+            || has_marked_text(&self.0)
+    }
+
+    /// The body of one channel.
+    pub(super) fn part(&self, channel: &str) -> &Value {
+        self.0["content"].get(channel).unwrap_or(&self.0["recontent"][channel])
+    }
+
+    /// In other formats, a `type` such as `up` or `ai` means something else.
+    fn has_bizppurio_shape(&self) -> bool {
+        self.0["type"].as_str().is_some_and(|channel| self.0["content"][channel].is_object())
+    }
+}
+
+fn has_marked_text(value: &Value) -> bool {
+    match value {
+        Value::String(text) => advertising::is_marked(text),
+        Value::Array(items) => items.iter().any(has_marked_text),
+        Value::Object(fields) => fields.values().any(has_marked_text),
+        _ => false,
+    }
+}
