@@ -22,7 +22,7 @@ unshare --map-root-user --uts sh -c 'echo "온빛안경 성수점" >/proc/sys/ke
 until "$program" status >/dev/null 2>&1 && [ -S socket ]; do sleep 0.2; done
 
 put() { # KIND KEY NUMBER
-  printf '{"dedup_key":"%s:%s","kind":"%s","recipient":"%s","payload":{"type":"sms","content":{"sms":{"message":"주문하신 안경이 준비되었습니다."}}}}\n' "$1" "$2" "$1" "$3"
+  printf '{"dedup_key":"%s:%s","kind":"%s","recipient":"%s","payload":{"text":"주문하신 안경이 준비되었습니다."}}\n' "$1" "$2" "$1" "$3"
 }
 {
   for n in $(seq 100 139); do put ORDER_SHIPPED "$n" "0102841$((7000 + n))"; done

@@ -21,7 +21,7 @@ def place_order(item, phone):
         text = f"Thank you! Your order {order} ({item}) is on its way."
         db.execute(
             "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES (?, 'ORDER', ?, ?)",
-            (f"ORDER:{order}", phone, json.dumps({"type": "sms", "content": {"sms": {"message": text}}})),
+            (f"ORDER:{order}", phone, json.dumps({"text": text})),
         )
 
 

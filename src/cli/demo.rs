@@ -119,7 +119,7 @@ fn send(operator: &Operator) -> Result<Vec<(usize, String, Status)>, Refusal> {
     let opt_out = AddOptOuts { recipients: vec!["010-0000-5678".into()], ..AddOptOuts::default() };
     opt_out.answer(operator, who)?;
     let message = |(at, (_, recipient, _)): (usize, &(&str, &str, Status))| {
-        let payload = r#"{"type":"sms","content":{"sms":{"message":"Hello from the demo"}}}"#;
+        let payload = r#"{"text":"Hello from the demo"}"#;
         lines::read(&format!(
             r#"{{"dedup_key":"DEMO:{at}","kind":"DEMO","recipient":"{recipient}","payload":{payload}}}"#
         ))

@@ -18,7 +18,7 @@ impl Number {
         let number = recipient::for_sending(text, region)
             .and_then(|e164| Some(Self { national_at: 1 + recipient::calling_code(&e164)?.len(), e164 }));
         number.ok_or_else(|| {
-            let detail = format!("the recipient is not a phone number of region {region}; write other numbers with + and the country code");
+            let detail = format!("recipient: is not a phone number of region {region}; write other numbers with + and the country code");
             ContentError::new(ReasonCode::InvalidRecipient, detail)
         })
     }

@@ -55,7 +55,7 @@ fn book(tx: &Transaction<'_>, event: &Event) -> rusqlite::Result<i64> {
         |row| row.get(0),
     )?;
     let text = format!("You have {points} points now.");
-    let payload = json!({"type": "sms", "content": {"sms": {"message": text}}});
+    let payload = json!({"text": text});
     Outbox::enqueue(tx, &Message::new(format!("POINTS:{}", event.id), "POINTS", &event.phone, payload))?;
     Ok(points)
 }
