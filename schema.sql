@@ -201,6 +201,7 @@ CREATE TABLE inbox (
   rendered_payload TEXT,                      -- what is sent, if it differs from payload; redacted with it
   rendered_class   TEXT,                      -- the class that applies, if the content makes it stricter than class
   message_type     TEXT,                      -- SMS, LMS, ALIMTALK, ...; NULL until the message is rendered
+  limit_state   TEXT,                         -- COUNTED against [limits], or HELD by one, which a release overrides
   UNIQUE (source, dedup_key),
   CONSTRAINT status_is_known CHECK (status IN ('PENDING', 'SENDING', 'SENT', 'FAILED', 'ERROR', 'HELD', 'PARKED', 'SKIPPED', 'EXPIRED', 'CANCELLED'))
 ) STRICT;
@@ -352,6 +353,18 @@ CREATE TABLE audit (
 ) STRICT;
 CREATE INDEX audit_target ON audit (target);
 
+-- Messages that count against [limits]. Times are by a clock that never jumps: see src/inbox/limits/steady.rs.
+CREATE TABLE admission (
+  seq           INTEGER PRIMARY KEY,
+  at_ms         INTEGER NOT NULL,
+  recipient     INTEGER NOT NULL,             -- keyed hash of the normalised recipient
+  recipient_seq INTEGER NOT NULL,             -- numbers the messages to this recipient
+  content       INTEGER NOT NULL,             -- keyed hash of the recipient and the rendered payload
+  due_ms        INTEGER NOT NULL              -- the scheduled time, or at_ms
+) STRICT;
+CREATE INDEX admission_recipient ON admission (recipient, recipient_seq);
+CREATE INDEX admission_content ON admission (content, due_ms);
+
 -- Logins for the web page: single-use links from `onceward page`, and browser sessions.
 CREATE TABLE page_login (
   digest   TEXT PRIMARY KEY,                  -- hash of the link code or session cookie; cannot be used to log in
@@ -431,7 +444,7 @@ INSERT INTO opt_out_cursor VALUES (0, 0);
 
 -- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '5');
+INSERT INTO meta (key, value) VALUES ('schema', '6');
 
 -- Views for interactive use, with local times, masked recipients and no payloads. `onceward show` has more detail.
 

@@ -53,7 +53,7 @@ pub(super) fn apply(
 }
 
 /// Says what was done. What was named and not changed decides the exit code.
-fn report(changed: Changed) -> Result<(), Refusal> {
+pub(super) fn report(changed: Changed) -> Result<(), Refusal> {
     outln!("{}", changed.text);
     for refused in &changed.refused {
         errln!("{}: {}", refused.message, refused.why);

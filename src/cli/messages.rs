@@ -10,7 +10,9 @@ use crate::clock;
 use crate::operator::messages::queue::{Page, Summary};
 use crate::operator::messages::show::Story;
 use crate::operator::text::words;
-use crate::operator::{Action, Change, Fate, Filter, Kind, Queue, Refusal, Settle, Show};
+use crate::operator::{
+    Action, Change, ChangeOverLimit, Fate, Filter, Kind, Limit, Queue, Refusal, Settle, Show,
+};
 use crate::reason::{self, ReasonCode};
 
 /// On a terminal a list shows so much of a key. Its end tells most: there is the number of the order.
@@ -212,6 +214,9 @@ pub struct ChangeArgs {
 /// Arguments of `release`.
 #[derive(clap::Args)]
 pub struct ReleaseArgs {
+    /// Apply to all messages that this limit has held
+    #[arg(long, value_name = "LIMIT", conflicts_with_all = ["all", "messages", "source", "Filters"])]
+    over_limit: Option<Limit>,
     /// Ignore the scheduled time and send as soon as possible; also applies to PENDING messages
     #[arg(long)]
     now: bool,
@@ -225,6 +230,9 @@ pub struct ReleaseArgs {
 /// Arguments of `cancel`.
 #[derive(clap::Args)]
 pub struct CancelArgs {
+    /// Apply to all messages that this limit has held
+    #[arg(long, value_name = "LIMIT", conflicts_with_all = ["all", "messages", "source", "Filters"])]
+    over_limit: Option<Limit>,
     /// Confirm that --all without a filter cancels every unsent message
     #[arg(long, requires = "all")]
     yes: bool,
@@ -239,12 +247,29 @@ pub fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
 
 /// Releases messages.
 pub fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
-    change(context, if args.now { Action::ReleaseNow } else { Action::Release }, args.change, args.yes)
+    let action = if args.now { Action::ReleaseNow } else { Action::Release };
+    match args.over_limit {
+        Some(limit) => change_over_limit(context, action, limit, args.change),
+        None => change(context, action, args.change, args.yes),
+    }
 }
 
 /// Cancels messages.
 pub fn cancel(context: &Context, args: CancelArgs) -> Result<(), Refusal> {
-    change(context, Action::Cancel, args.change, args.yes)
+    match args.over_limit {
+        Some(limit) => change_over_limit(context, Action::Cancel, limit, args.change),
+        None => change(context, Action::Cancel, args.change, args.yes),
+    }
+}
+
+fn change_over_limit(
+    context: &Context,
+    action: Action,
+    limit: Limit,
+    args: ChangeArgs,
+) -> Result<(), Refusal> {
+    let request = ChangeOverLimit { limit, action, dry_run: args.dry_run, note: args.note };
+    ids::report(context.ask(&request)?)
 }
 
 fn change(context: &Context, action: Action, args: ChangeArgs, is_sure: bool) -> Result<(), Refusal> {

@@ -6,6 +6,7 @@ mod content;
 mod destination;
 mod events;
 mod http;
+mod limits;
 pub(crate) mod reader;
 pub(crate) mod secret;
 mod sections;
@@ -24,6 +25,7 @@ pub use self::destination::{DestinationSettings, Reports, VendorSettings};
 pub use self::events::EventSettings;
 pub(crate) use self::events::EventWebhookSettings;
 pub use self::http::{HttpSettings, LookUpSettings, Match};
+pub use self::limits::LimitSettings;
 pub use self::reader::{Key, Problem};
 use self::reader::{Notes, Section};
 pub use self::secret::Secret;
@@ -51,6 +53,8 @@ pub struct Settings {
     pub relay: RelaySettings,
     /// `[retry]`
     pub retry: RetrySettings,
+    /// `[limits]`
+    pub limits: LimitSettings,
     /// `[[destination]]`
     pub destinations: Vec<DestinationSettings>,
     /// `[[route]]`
@@ -211,6 +215,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         agent: AgentSettings::read(root.table("agent"), secrets),
         relay: RelaySettings::read(root.table("relay")),
         retry: RetrySettings::read(root.table("retry")),
+        limits: LimitSettings::read(root.table("limits")),
         destinations,
         routes,
         templates: content::templates(&root),

@@ -19,6 +19,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0003_opt_outs.sql"),
         include_str!("migrations/inbox/0004_events.sql"),
         include_str!("migrations/inbox/0005_rendered.sql"),
+        include_str!("migrations/inbox/0006_limits.sql"),
     ]),
 };
 

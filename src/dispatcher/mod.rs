@@ -27,12 +27,13 @@ use self::plan::{Claim, Plan, Planner};
 use self::trouble::{Trouble, UncertainCommit};
 use crate::adapter::Vendor;
 use crate::clock::{self, Now};
-use crate::config::{RetentionSettings, RetrySettings, Settings};
+use crate::config::{LimitSettings, RetentionSettings, RetrySettings, Settings};
 use crate::db::{self, DbError};
 use crate::destination::{Destination, Permit};
 use crate::disk;
 use crate::health::Thread;
 use crate::inbox::events::EventRetention;
+use crate::inbox::limits::{Limiter, Reading};
 use crate::inbox::{self, DestinationState, Inbox};
 use crate::message::{Message, MessageId, Sending};
 use crate::outbox::opt_outs::OptOutList;
@@ -94,6 +95,7 @@ pub struct Dispatcher {
     rules: Rules,
     retention: RetentionSettings,
     event_retention: EventRetention,
+    limits: LimitSettings,
     state_dir: PathBuf,
     /// False in a command that runs without workers.
     sends: bool,
@@ -150,6 +152,7 @@ impl Dispatcher {
             rules,
             retention: settings.retention.clone(),
             event_retention: EventRetention::new(settings),
+            limits: settings.limits,
             state_dir: settings.agent.state_dir.clone(),
             sends,
             wakers,
@@ -253,12 +256,14 @@ impl Dispatcher {
             }
         }
         let epoch = Epoch::advance(self.epoch.as_ref(), &turn, now, read_at)?;
+        let reading = Reading { boot_id: clock::boot_id(), uptime_ms: clock::uptime_ms(read_at), wall: now };
         let planner = Planner {
             turn: &turn,
             rules: &self.rules,
             workers: &self.workers,
             health: &self.handle.health,
             epoch: &epoch,
+            limiter: Limiter::new(&turn, &self.limits, reading),
             region: self.handle.opt_outs.region,
             now,
             mono,
@@ -270,6 +275,9 @@ impl Dispatcher {
         if housekeeping {
             turn.check_can_record()?;
             turn.stop_overdue_retries(clock::uptime_ms(mono), EXPIRED_MAX)?;
+        }
+        if housekeeping && let Some(limiter) = &planner.limiter {
+            planner.attempt("delete old counts of [limits]", |_| limiter.expire())?;
         }
         if housekeeping && now.trusted {
             turn.expire(EXPIRED_MAX)?;
@@ -406,6 +414,9 @@ fn clean_up(inbox: &mut Inbox, settings: &Settings, now_ms: i64, policy: &Policy
     let scopes: Vec<i64> = settings.destinations.iter().map(scope).collect();
     turn.stop_retries_outside(settings.with_secrets.then_some(&scopes))?;
     turn.forget_waits()?;
+    if settings.limits.longest_window().is_none() {
+        turn.forget_admissions()?;
+    }
     turn.park_removed(&names)?;
     let closed = turn.closed()?;
     let shared: Vec<(&str, &str)> =

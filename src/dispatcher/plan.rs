@@ -9,6 +9,7 @@ use crate::clock::{self, Now};
 use crate::db;
 use crate::destination::{Destination, Permit, State};
 use crate::health::{Health, Thread};
+use crate::inbox::limits::Limiter;
 use crate::inbox::{DestinationState, Turn, Waiting, opt_outs};
 use crate::lifecycle::Status;
 use crate::message::{LogPosition, Message, MessageId, Outcome};
@@ -59,6 +60,7 @@ pub(super) struct Planner<'a> {
     pub(super) workers: &'a [Workers],
     pub(super) health: &'a Health,
     pub(super) epoch: &'a Epoch,
+    pub(super) limiter: Option<Limiter<'a>>,
     pub(super) region: Region,
     pub(super) now: Now,
     pub(super) mono: Instant,
@@ -205,6 +207,11 @@ impl Planner<'_> {
         }
         match self.judge(&waiting.message, destination, is_timed_by_arrival) {
             Verdict::Go(deadline_ms) => {
+                if let Some(limiter) = &self.limiter
+                    && !limiter.admit(&waiting, self.region)?
+                {
+                    return Ok(None);
+                }
                 let deadline = deadline_ms
                     .filter(|_| is_timed_by_arrival)
                     .map(|ms| self.mono + Duration::from_millis(ms.abs_diff(self.now.ms)));

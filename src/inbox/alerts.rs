@@ -37,7 +37,8 @@ pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewT
             "SELECT status, destination, reason, count(*) AS count
                FROM inbox INDEXED BY inbox_alert
               WHERE {IN_TROUBLE} AND change > ?1 AND change <= ?2 AND fingerprint IS NULL
-                AND NOT EXISTS (SELECT 1 FROM audit WHERE target = message_id AND at_ms = updated_at_ms AND did <> 'LOOKUP')
+                AND (reason GLOB 'LIMIT_*' -- a limit can hold a message in the turn that releases it
+                     OR NOT EXISTS (SELECT 1 FROM audit WHERE target = message_id AND at_ms = updated_at_ms AND did <> 'LOOKUP'))
               GROUP BY status, destination, reason"
         ))?;
     let mut rows = statement.query([after, last])?;

@@ -18,6 +18,7 @@ pub(crate) mod events;
 mod identity;
 mod keys;
 pub mod ledger;
+pub(crate) mod limits;
 mod list;
 mod logins;
 mod lookups;

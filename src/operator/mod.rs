@@ -43,6 +43,7 @@ pub use self::messages::change::{Action, Change};
 pub use self::messages::enqueue::Enqueue;
 use self::messages::enqueue::PreviewEnqueue;
 pub(crate) use self::messages::events::ReadEvents;
+pub(crate) use self::messages::over_limit::{ChangeOverLimit, Limit};
 pub use self::messages::queue::Queue;
 pub use self::messages::settle::{Fate, Settle};
 pub use self::messages::show::Show;
@@ -110,7 +111,7 @@ macro_rules! requests {
 }
 requests! {
     GetStatus Queue Show Change Settle Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
-    Enqueue ListSources AddSource RemoveSource Adopt Ledger Check TryAlerts Metrics OpenPage Purge ReadEvents
+    Enqueue ListSources AddSource RemoveSource Adopt Ledger Check TryAlerts Metrics OpenPage Purge ReadEvents ChangeOverLimit
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     #[cfg(feature = "postgres")] Reassign
     #[cfg(feature = "postgres")] ImportKeys

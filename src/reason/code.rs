@@ -57,6 +57,12 @@ codes! {
     Clock = "CLOCK",
     /// Recent messages of the same kind had unknown outcomes.
     KindWaits = "KIND_WAITS",
+    /// The recipient was recently sent the same content.
+    LimitSameText = "LIMIT_SAME_TEXT",
+    /// The recipient's quota of messages is used up.
+    LimitPerRecipient = "LIMIT_PER_RECIPIENT",
+    /// The server's quota of messages is used up.
+    LimitTotal = "LIMIT_TOTAL",
     /// No route matches the message's kind.
     NoRoute = "NO_ROUTE",
     /// The destination is not in the settings.

@@ -7,6 +7,7 @@
 mod ask;
 mod events;
 mod guard;
+mod limits;
 mod page;
 mod routes;
 

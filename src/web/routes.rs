@@ -55,6 +55,12 @@ pub fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -> Answe
                 .take_webhook(destination, &WebhookRequest { method, path, query, headers, body, now_ms })
                 .map(|()| Answer::text(200, "ok\n"))
         }
+        ("POST", ["v1", "limits", name, "release"]) => {
+            super::limits::change(operator, name, Action::Release, body, who)
+        }
+        ("POST", ["v1", "limits", name, "cancel"]) => {
+            super::limits::change(operator, name, Action::Cancel, body, who)
+        }
         ("POST", ["v1", "destinations", name, action @ ("pause" | "resume" | "probe")]) => {
             let destination = Some((*name).to_owned());
             fields(body).map(|Fields { note, .. }| match *action {
@@ -144,7 +150,7 @@ struct Fields {
     fate: Option<Fate>,
 }
 
-fn fields<T: DeserializeOwned + Default>(body: &[u8]) -> Result<T, Refusal> {
+pub(super) fn fields<T: DeserializeOwned + Default>(body: &[u8]) -> Result<T, Refusal> {
     if body.trim_ascii().is_empty() {
         return Ok(T::default());
     }

@@ -10,6 +10,7 @@ mod damage;
 mod doubt;
 mod drain;
 mod keys;
+mod limits;
 mod readers;
 mod reports;
 mod retention;

@@ -154,6 +154,16 @@ fn render_again(turn: &Turn<'_>, change: &Move, settings: &Settings) -> rusqlite
 }
 
 impl Changed {
+    /// Adds the result of another batch of named messages.
+    pub(super) fn add(&mut self, batch: Self) {
+        self.changed += batch.changed;
+        self.left += batch.left;
+        self.retries_stopped += batch.retries_stopped;
+        self.may_repeat += batch.may_repeat;
+        self.refused.extend(batch.refused);
+        self.refused.truncate(REFUSED_MAX);
+    }
+
     fn refuse(&mut self, name: &str, unknown: bool, why: String) {
         self.left += 1;
         if self.refused.len() < REFUSED_MAX {

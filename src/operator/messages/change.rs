@@ -122,6 +122,25 @@ impl Request for Change {
                 ));
             }
         };
+        self.summarize(&mut changed);
+        Ok(changed)
+    }
+}
+
+/// Those that the agent has not taken over yet, from outboxes of its own. Counted up to a thousand.
+fn count_in_outboxes(filter: &Filter, operator: &Operator, who: &str) -> Result<u32, Refusal> {
+    if !filter.states.contains(&Status::Pending) {
+        return Ok(0);
+    }
+    let filter = Filter { states: vec![Status::Pending], ..filter.clone() };
+    let page = Queue { filter, after: None, limit: 1_000 }.answer(operator, who)?;
+    let is_shared = |name: &str| operator.settings.sources.iter().any(|shared| shared.name == name);
+    Ok(page.messages.iter().filter(|one| one.in_outbox && !is_shared(&one.source)).count() as u32)
+}
+
+impl Change {
+    /// Puts the counts into words.
+    pub(super) fn summarize(&self, changed: &mut Changed) {
         match (self.action, self.dry_run) {
             (Action::Hold, false) => changed.say("is on hold", "are on hold"),
             (Action::Release, false) => changed.say("is released", "are released"),
@@ -140,22 +159,8 @@ impl Request for Change {
                 words::count(changed.may_repeat, "of them may have", "of them may have")
             );
         }
-        Ok(changed)
     }
-}
 
-/// Those that the agent has not taken over yet, from outboxes of its own. Counted up to a thousand.
-fn count_in_outboxes(filter: &Filter, operator: &Operator, who: &str) -> Result<u32, Refusal> {
-    if !filter.states.contains(&Status::Pending) {
-        return Ok(0);
-    }
-    let filter = Filter { states: vec![Status::Pending], ..filter.clone() };
-    let page = Queue { filter, after: None, limit: 1_000 }.answer(operator, who)?;
-    let is_shared = |name: &str| operator.settings.sources.iter().any(|shared| shared.name == name);
-    Ok(page.messages.iter().filter(|one| one.in_outbox && !is_shared(&one.source)).count() as u32)
-}
-
-impl Change {
     fn stops(&self) -> bool {
         matches!(self.action, Action::Hold | Action::Cancel)
     }

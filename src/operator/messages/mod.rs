@@ -8,6 +8,7 @@ pub(crate) mod events;
 mod fetch;
 pub(crate) mod lines;
 pub(crate) mod named;
+pub(crate) mod over_limit;
 pub(crate) mod queue;
 mod report_check;
 pub(crate) mod settle;
