@@ -6,12 +6,8 @@
 //! Assumptions: a receiver remembers a key for the window and no longer, counted from the request that it accepted, and a request
 //! arrives when it begins. (In practice the receiver's memory must exceed the window by the request timeout.)
 
-use std::collections::{HashMap, VecDeque};
-use std::hash::BuildHasherDefault;
-
 use onceward::lifecycle::Status::{self, *};
 
-use crate::search::Quick;
 use Mistake::*;
 use Promise::*;
 
@@ -343,25 +339,9 @@ impl Protocol {
         }
     }
 
-    /// Breadth-first search. Returns the number of worlds, or the shortest trace to one that violates the invariant.
     fn check(&self, invariant: impl Fn(World) -> bool) -> Result<usize, String> {
-        let mut origins = HashMap::<World, (&str, Option<World>), BuildHasherDefault<Quick>>::default();
-        let mut queue = VecDeque::from(initial_worlds().map(|step| (step, None)));
-        while let Some(((action, world), previous)) = queue.pop_front() {
-            if origins.contains_key(&world) {
-                continue;
-            }
-            origins.insert(world, (action, previous));
-            if !invariant(world) {
-                let backwards = std::iter::successors(Some(world), |world| origins[world].1);
-                let mut trace: Vec<&str> = backwards.map(|world| origins[&world].0).collect();
-                trace.reverse();
-                return Err(trace.join("\n  "));
-            }
-            let steps = self.steps(world).into_iter().chain(world.environment_steps());
-            queue.extend(steps.map(|step| (step, Some(world))));
-        }
-        Ok(origins.len())
+        let steps = |world| self.steps(world).into_iter().chain(world.environment_steps()).collect();
+        crate::search::explore(initial_worlds(), steps, invariant)
     }
 }
 

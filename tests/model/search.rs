@@ -1,8 +1,8 @@
 //! Looks at every world that can be reached, and asks whether the promises hold in it.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::fmt;
-use std::hash::{BuildHasherDefault, Hasher};
+use std::hash::{BuildHasherDefault, Hash, Hasher};
 
 use onceward::lifecycle::Status;
 
@@ -136,6 +136,30 @@ fn has_message_of(row: Row, World { inbox, .. }: &World) -> bool {
         Event::Ours => inbox.message.is_some(),
         Event::Another => inbox.has_another,
     }
+}
+
+/// Breadth-first search. Returns the number of worlds, or the shortest trace to one that violates the invariant.
+pub fn explore<W: Copy + Eq + Hash>(
+    initial: impl IntoIterator<Item = (&'static str, W)>,
+    steps: impl Fn(W) -> Vec<(&'static str, W)>,
+    invariant: impl Fn(W) -> bool,
+) -> Result<usize, String> {
+    let mut origins = HashMap::<W, (&str, Option<W>), BuildHasherDefault<Quick>>::default();
+    let mut queue = VecDeque::from_iter(initial.into_iter().map(|step| (step, None)));
+    while let Some(((action, world), previous)) = queue.pop_front() {
+        if origins.contains_key(&world) {
+            continue;
+        }
+        origins.insert(world, (action, previous));
+        if !invariant(world) {
+            let backwards = std::iter::successors(Some(world), |world| origins[world].1);
+            let mut trace: Vec<&str> = backwards.map(|world| origins[&world].0).collect();
+            trace.reverse();
+            return Err(trace.join("\n  "));
+        }
+        queue.extend(steps(world).into_iter().map(|step| (step, Some(world))));
+    }
+    Ok(origins.len())
 }
 
 /// In a debug build, the standard hasher would take most of the time.
