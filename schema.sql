@@ -93,9 +93,57 @@ BEGIN
   SELECT RAISE(ABORT, 'onceward: the agent has this message already; use onceward cancel, or wait for its final status');
 END;
 
+-- Requests to cancel or reschedule a message, inserted in the transaction that changes the event:
+--   INSERT INTO outbox_request (dedup_key, action, not_before_ms) VALUES (?, 'reschedule', ?);
+CREATE TABLE outbox_request (
+  id             INTEGER PRIMARY KEY,         -- requests for one key are applied in this order
+  dedup_key      TEXT NOT NULL,
+  action         TEXT NOT NULL,               -- cancel or reschedule
+  not_before_ms  INTEGER,                     -- the new send time; NULL for cancel
+  -- Columns written by a trigger and by the agent.
+  request_id     TEXT,                        -- random, so that a request in a restored file is recognised
+  message_id     TEXT,                        -- the message that had this key when the request was made
+  result         TEXT,                        -- NULL, then APPLIED, TOO_LATE, REFUSED or UNKNOWN_KEY
+  reason         TEXT,
+  answered_at_ms INTEGER
+);
+CREATE INDEX outbox_request_new ON outbox_request (id) WHERE result IS NULL;
+CREATE INDEX outbox_request_key ON outbox_request (dedup_key) WHERE result IS NULL;
+CREATE TRIGGER outbox_request_insert BEFORE INSERT ON outbox_request
+BEGIN
+  SELECT CASE
+    WHEN typeof(NEW.dedup_key) <> 'text' OR length(NEW.dedup_key) NOT BETWEEN 1 AND 200
+      THEN RAISE(ABORT, 'onceward: dedup_key must be text of 1 to 200 characters')
+    WHEN NEW.action IS NOT 'cancel' AND NEW.action IS NOT 'reschedule'
+      THEN RAISE(ABORT, 'onceward: action must be cancel or reschedule')
+    WHEN NEW.action = 'cancel' AND NEW.not_before_ms IS NOT NULL
+      THEN RAISE(ABORT, 'onceward: cancel takes no not_before_ms')
+    WHEN NEW.action = 'reschedule' AND (typeof(NEW.not_before_ms) <> 'integer' OR NEW.not_before_ms NOT BETWEEN 1000000000000 AND 9999999999999)
+      THEN RAISE(ABORT, 'onceward: reschedule needs not_before_ms in whole milliseconds since 1970 (13 digits)')
+    WHEN coalesce(NEW.request_id, NEW.result, NEW.answered_at_ms) IS NOT NULL OR EXISTS (SELECT 1 FROM outbox_request WHERE id = NEW.id)
+      THEN RAISE(ABORT, 'onceward: leave id, request_id, result and answered_at_ms NULL')
+  END;
+END;
+-- Not a column default, because ORMs insert NULL and schema dumps turn expressions into constants.
+CREATE TRIGGER outbox_request_id AFTER INSERT ON outbox_request
+BEGIN
+  UPDATE outbox_request SET request_id = lower(hex(randomblob(16))), message_id = (SELECT message_id FROM outbox WHERE dedup_key = NEW.dedup_key)
+   WHERE id = NEW.id;
+END;
+CREATE TRIGGER outbox_request_update BEFORE UPDATE OF dedup_key, action, not_before_ms ON outbox_request
+BEGIN
+  SELECT RAISE(ABORT, 'onceward: a request cannot be changed; insert another one');
+END;
+-- A test database has no agent, and can be emptied.
+CREATE TRIGGER outbox_request_delete BEFORE DELETE ON outbox_request
+WHEN OLD.result IS NULL AND EXISTS (SELECT 1 FROM outbox_meta WHERE key = 'served_by')
+BEGIN
+  SELECT RAISE(ABORT, 'onceward: the agent may have applied this request already; wait for its result');
+END;
+
 -- Keys: schema (format version), name (source name), served_by (agent id), told (cursor of the last status change written back).
 CREATE TABLE outbox_meta (key TEXT PRIMARY KEY NOT NULL, value) WITHOUT ROWID;
-INSERT INTO outbox_meta (key, value) VALUES ('schema', 3), ('told', 0);
+INSERT INTO outbox_meta (key, value) VALUES ('schema', 4), ('told', 0);
 
 -- part: opt-outs
 -- The opt-out list, in outbox.db only. Messages that match a row are SKIPPED. An empty destination, channel or class matches all.
@@ -182,6 +230,7 @@ CREATE TABLE inbox (
   ordering_key  TEXT,
   behind        INTEGER NOT NULL DEFAULT 0,   -- bit mask. 1: blocked by an earlier message with the same ordering_key
                                               -- 2: blocked until the shared outbox confirms that this agent may send it
+                                              -- 4: blocked until the requests in its outbox have been read
   priority      INTEGER NOT NULL,
   urgency       INTEGER NOT NULL,             -- sort key: 2 * priority, plus 1 for advertising
   not_before_ms INTEGER NOT NULL,             -- earliest send time requested by the application
@@ -365,6 +414,19 @@ CREATE TABLE admission (
 CREATE INDEX admission_recipient ON admission (recipient, recipient_seq);
 CREATE INDEX admission_content ON admission (content, due_ms);
 
+-- The answers to rows of `outbox_request`. After a crash, or in a restored file, a request gets its answer again and is not reapplied.
+CREATE TABLE request (
+  id         INTEGER PRIMARY KEY,
+  at_ms      INTEGER NOT NULL,
+  source     TEXT NOT NULL,
+  request_id TEXT NOT NULL,
+  message_id TEXT NOT NULL,                   -- empty if the key was unknown
+  result     TEXT NOT NULL,
+  reason     TEXT,
+  UNIQUE (source, request_id)
+) STRICT;
+CREATE INDEX request_message ON request (message_id);
+
 -- Logins for the web page: single-use links from `onceward page`, and browser sessions.
 CREATE TABLE page_login (
   digest   TEXT PRIMARY KEY,                  -- hash of the link code or session cookie; cannot be used to log in
@@ -444,7 +506,7 @@ INSERT INTO opt_out_cursor VALUES (0, 0);
 
 -- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '6');
+INSERT INTO meta (key, value) VALUES ('schema', '7');
 
 -- Views for interactive use, with local times, masked recipients and no payloads. `onceward show` has more detail.
 
@@ -462,6 +524,7 @@ SELECT inbox.message_id, inbox.source, inbox.dedup_key, inbox.kind, inbox.destin
        datetime(inbox.due_ms / 1000, 'unixepoch', 'localtime') AS due,
        CASE WHEN inbox.status = 'SENDING' THEN 'the vendor''s answer'
             WHEN inbox.behind & 1 THEN 'an earlier message of its ordering_key'
+            WHEN inbox.behind = 4 THEN 'its outbox, which may have a request to cancel it'
             WHEN inbox.behind THEN 'its outbox, which several agents share'
             WHEN (SELECT paused_at_ms FROM destination WHERE name = 'ALL') THEN 'onceward resume'
             WHEN to_it.paused_at_ms THEN 'onceward resume ' || to_it.name

@@ -127,11 +127,15 @@ impl Agent {
             enough: settings.destinations.iter().map(|one| (one.name.clone(), one.soon())).collect(),
         };
         let relays = Relays::new(settings, context, wakers)?;
+        let (gate, outbox_files) = (to_dispatcher.requests.clone(), relays.files());
         let (relays_run, stop_relays) = bounded(0);
         let (maintenance, stop) = (Maintenance::new(files, to_dispatcher.clone())?, stop_relays.clone());
         let maintenance = spawn("maintenance", move || maintenance.run(&stop))?;
         let relays = spawn("relays", move || relays.run(&stop_relays))?;
-        let dispatcher = spawn("dispatcher", || dispatcher.run())?;
+        let dispatcher = spawn("dispatcher", move || {
+            gate.wait_for_first_reports(&outbox_files);
+            dispatcher.run();
+        })?;
         let alerts = sends
             .then(|| Alerts::start(settings, &to_dispatcher))
             .transpose()

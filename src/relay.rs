@@ -4,6 +4,7 @@
 //! written in the outbox itself. `sharing.rs` has what is added where several agents share an outbox.
 
 mod intake;
+mod requests;
 mod sharing;
 
 use std::path::PathBuf;
@@ -86,6 +87,7 @@ impl Relay {
         inbox: Connection,
         context: Arc<RelayContext>,
     ) -> Self {
+        context.dispatcher.requests.register(&source.name, waker.clone());
         let sharing = outbox::is_shared(&source.path.to_string_lossy()).then(SharedState::default);
         Self {
             source,
@@ -141,7 +143,7 @@ impl Relay {
         if !stopping && self.has_enough()? {
             return Ok(Some(REFILL));
         }
-        let look = self.outbox.look().map_err(|error| error.source_reason())?;
+        let look = self.look_and_answer()?;
         self.restore_keys()?;
         if self.source.name == outbox::OWN {
             // The commit that woke this relay may be an opt-out. A failure is reported when a message depends on the index.
@@ -165,6 +167,7 @@ impl Relay {
         let changes = self
             .changes(look.last_change)
             .map_err(|error| ReasonCode::InboxFailed.with(format_args!("inbox.db: {error}")))?;
+        self.write_send_times(&changes)?;
         let taken = std::mem::take(&mut self.taken);
         self.changes_wait_since = None;
         self.up_to_date = None;
@@ -278,6 +281,7 @@ impl Relay {
                 .outbox
                 .delete_old_except(before_ms, &is_retained)
                 .map_err(|error| error.source_reason())?;
+            let more = self.request_table(|table| table.delete_answered(before_ms))? || more;
             self.next_delete = now + if more { RETRY } else { DELETE_EVERY };
         }
         Ok(())
@@ -289,6 +293,7 @@ impl Relay {
         let opt_outs = self
             .opt_outs_of(&rows)
             .map_err(|error| ReasonCode::OptOuts.with(format_args!("inbox.db: {error}")))?;
+        let requests = self.requests_for(&rows)?;
         let places: Vec<Place> = rows.iter().map(|row| row.place).collect();
         let arrivals: Vec<Judged> = rows
             .into_iter()
@@ -298,17 +303,19 @@ impl Relay {
         let source = self.source.name.clone();
         let confirmed = self.sharing.as_ref().map(|sharing| sharing.confirmed.clone());
         let ids = self.write(move |turn| {
-            let Some(confirmed) = &confirmed else {
-                return arrivals
+            turn.with_requests(&source, &requests, || {
+                let Some(confirmed) = &confirmed else {
+                    return arrivals
+                        .iter()
+                        .map(|new| turn.take_over_rendered(&source, &new.arrival, new.rendered.as_ref()))
+                        .collect();
+                };
+                turn.confirm(confirmed)?;
+                arrivals
                     .iter()
-                    .map(|new| turn.take_over_rendered(&source, &new.arrival, new.rendered.as_ref()))
-                    .collect();
-            };
-            turn.confirm(confirmed)?;
-            arrivals
-                .iter()
-                .map(|new| turn.take_over_shared_rendered(&source, &new.arrival, new.rendered.as_ref()))
-                .collect::<rusqlite::Result<Vec<_>>>()
+                    .map(|new| turn.take_over_shared_rendered(&source, &new.arrival, new.rendered.as_ref()))
+                    .collect::<rusqlite::Result<Vec<_>>>()
+            })
         })?;
         if let Some(sharing) = &mut self.sharing {
             sharing.confirmed.clear();

@@ -63,6 +63,13 @@ impl Relays {
         }
     }
 
+    /// The names of the outbox files to serve. If the table cannot be read, [`Self::run`] reports that.
+    pub(super) fn files(&self) -> Vec<String> {
+        let (sources, _) = self.read().unwrap_or_default();
+        let files = sources.into_iter().filter(|source| !outbox::is_shared(&source.path.to_string_lossy()));
+        files.map(|source| source.name).collect()
+    }
+
     /// Starts and stops relays, until they are those of the table.
     fn follow(&mut self) -> Result<(), StartError> {
         let (listed, agent) = self

@@ -20,6 +20,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0004_events.sql"),
         include_str!("migrations/inbox/0005_rendered.sql"),
         include_str!("migrations/inbox/0006_limits.sql"),
+        include_str!("migrations/inbox/0007_requests.sql"),
     ]),
 };
 
@@ -28,7 +29,11 @@ pub(crate) const OUTBOX: Store = Store {
     meta_table: "outbox_meta",
     // Frameworks recreate tables from a schema dump without their rows, and 0.1.0 served such files.
     unmarked_version: Some(1),
-    migrations: Migrations(&[include_str!("migrations/outbox/0002_conflict_index.sql"), SUPPRESS_LOG]),
+    migrations: Migrations(&[
+        include_str!("migrations/outbox/0002_conflict_index.sql"),
+        SUPPRESS_LOG,
+        include_str!("migrations/outbox/0004_requests.sql"),
+    ]),
 };
 
 /// Applies only to `outbox.db`, because applications' files have no opt-outs. Running it again repairs the triggers.

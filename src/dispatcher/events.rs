@@ -10,6 +10,7 @@ use crossbeam_channel::TryRecvError;
 
 use super::feed_signal::FeedSignal;
 use super::opt_outs::OptOutSync;
+use super::request_gate::RequestGate;
 use crate::adapter::NoReports;
 use crate::db;
 use crate::health::Health;
@@ -105,6 +106,7 @@ pub struct ToDispatcher {
     pub(crate) health: Health,
     pub(crate) feed: Arc<FeedSignal>,
     pub(crate) opt_outs: Arc<OptOutSync>,
+    pub(crate) requests: RequestGate,
     trouble: Arc<Mutex<Option<String>>>,
 }
 
@@ -114,6 +116,7 @@ impl ToDispatcher {
             events,
             opt_outs: Arc::new(opt_outs),
             health: Health::default(),
+            requests: RequestGate::default(),
             feed: Arc::default(),
             trouble: Arc::default(),
         }

@@ -12,6 +12,7 @@ mod opt_outs;
 mod outcome;
 mod plan;
 mod render;
+mod request_gate;
 mod trouble;
 
 use std::path::PathBuf;
@@ -24,6 +25,7 @@ use self::epoch::Epoch;
 pub use self::events::{Event, FinishedRequest, SourcePermission, ToDispatcher, Write, WriteError};
 use self::opt_outs::OptOutSync;
 use self::plan::{Claim, Plan, Planner};
+pub(crate) use self::request_gate::RequestProgress;
 use self::trouble::{Trouble, UncertainCommit};
 use crate::adapter::Vendor;
 use crate::clock::{self, Now};
@@ -262,6 +264,7 @@ impl Dispatcher {
             rules: &self.rules,
             workers: &self.workers,
             health: &self.handle.health,
+            requests: &self.handle.requests,
             epoch: &epoch,
             limiter: Limiter::new(&turn, &self.limits, reading),
             region: self.handle.opt_outs.region,
@@ -410,6 +413,7 @@ fn clean_up(inbox: &mut Inbox, settings: &Settings, now_ms: i64, policy: &Policy
         turn.subscribe_webhook()?;
     }
     let lost = turn.recover()?;
+    turn.unblock(None)?;
     let scope = |destination| idempotency::Receiver::new(destination, clock::boot_id()).scope;
     let scopes: Vec<i64> = settings.destinations.iter().map(scope).collect();
     turn.stop_retries_outside(settings.with_secrets.then_some(&scopes))?;

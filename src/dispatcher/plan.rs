@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::epoch::Epoch;
 use super::outcome::{Unknown, next_status, within_window};
+use super::request_gate::RequestGate;
 use super::{Event, FinishedRequest, Job, Rules, SourcePermission, Workers};
 use crate::clock::{self, Now};
 use crate::db;
@@ -59,6 +60,7 @@ pub(super) struct Planner<'a> {
     pub(super) rules: &'a Rules,
     pub(super) workers: &'a [Workers],
     pub(super) health: &'a Health,
+    pub(super) requests: &'a RequestGate,
     pub(super) epoch: &'a Epoch,
     pub(super) limiter: Option<Limiter<'a>>,
     pub(super) region: Region,
@@ -191,6 +193,9 @@ impl Planner<'_> {
             let reason =
                 ReasonCode::Outbox.with(format_args!("the outbox of {} is not responding", waiting.source));
             return self.turn.postpone(id, self.now.ms + NOT_OURS_MS, &reason).map(|()| None);
+        }
+        if !self.requests.admits(self.turn, &waiting)? {
+            return Ok(None);
         }
         let window_end = match self.retry_window(id, destination)?.transpose() {
             Ok(left) => left.map(|left| self.mono + left),

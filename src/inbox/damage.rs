@@ -64,7 +64,7 @@ impl Turn<'_> {
         for (column, condition) in [
             ("due_ms", after_year_9999.as_str()),
             ("behind", "behind < 0"),
-            ("behind", "behind > 3"),
+            ("behind", "behind > 4"),
             ("urgency", "behind = 0 AND urgency < 0"),
             ("urgency", "behind = 0 AND urgency > 19"),
         ] {

@@ -5,6 +5,10 @@ use crate::db::Lossy;
 
 const KEY: &str = "clock epoch";
 
+pub(crate) fn last_row(inbox: &rusqlite::Connection) -> rusqlite::Result<i64> {
+    inbox.query_row("SELECT coalesce(max(id), 0) FROM inbox", [], |row| row.get(0))
+}
+
 impl Inbox {
     /// An unreadable note counts as none: the clock then has to earn trust again.
     pub(crate) fn clock_epoch(&self) -> Option<String> {
@@ -18,7 +22,7 @@ impl Turn<'_> {
     }
 
     pub(crate) fn last_row(&self) -> rusqlite::Result<i64> {
-        self.query_row("SELECT coalesce(max(id), 0) FROM inbox", [], |row| row.get(0))
+        last_row(self)
     }
 
     pub(crate) fn taken_at_ms(&self, id: i64) -> rusqlite::Result<i64> {

@@ -28,6 +28,7 @@ mod people;
 mod record;
 mod rendered;
 mod reports;
+pub(crate) mod requests;
 mod retention;
 mod sharing;
 mod sources;
@@ -48,6 +49,7 @@ pub use self::claim::{NextStatus, Waiting, next_due_ms};
 pub use self::counters::taken_over;
 pub use self::destinations::DestinationState;
 pub(crate) use self::doubt::is_in_doubt;
+pub(crate) use self::epoch::last_row;
 pub(crate) use self::erasure::Erasure;
 pub use self::events::EventWebhookStatus;
 pub use self::identity::{
@@ -289,7 +291,7 @@ impl Turn<'_> {
             return self.stop_retries(id, from, reason).map(|()| false);
         }
         let moved = self
-            .prepare_cached("UPDATE inbox SET status = ?3, reason = ?4, change = ?5, updated_at_ms = ?6 WHERE id = ?1 AND status = ?2")?
+            .prepare_cached("UPDATE inbox SET status = ?3, reason = ?4, change = ?5, updated_at_ms = ?6, behind = behind & ~4 WHERE id = ?1 AND status = ?2")?
             .execute(params![id, from, to, reason, self.next_change(), self.now_ms])?;
         if moved == 1 && (from.is_finished() || to.is_finished()) {
             self.remove_doubt(id)?;

@@ -158,6 +158,7 @@ impl Turn<'_> {
         self.prepare_cached("DELETE FROM attempt WHERE message = ?1")?.execute([id])?;
         self.prepare_cached("DELETE FROM report WHERE message_id = ?1")?.execute([&message_id])?;
         self.prepare_cached("DELETE FROM audit WHERE target = ?1")?.execute([&message_id])?;
+        self.prepare_cached("DELETE FROM request WHERE message_id = ?1")?.execute([&message_id])?;
         Ok(true)
     }
 
@@ -169,7 +170,7 @@ impl Turn<'_> {
         ] {
             self.prepare_cached(sql)?.execute([change])?;
         }
-        for (table, message) in [("report", "message_id"), ("audit", "target")] {
+        for (table, message) in [("report", "message_id"), ("audit", "target"), ("request", "message_id")] {
             self.prepare_cached(&format!(
                 "DELETE FROM {table} WHERE id IN (
                    SELECT id FROM (SELECT id, at_ms, {message} AS message FROM {table} ORDER BY id LIMIT {ROWS}) AS old

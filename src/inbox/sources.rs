@@ -17,6 +17,7 @@ impl Turn<'_> {
 
     /// Takes an outbox from the list; false if it was not there. What the agent has taken over from it stays.
     pub fn remove_source(&self, name: &str) -> rusqlite::Result<bool> {
+        self.unblock(Some(name))?;
         Ok(self.execute("DELETE FROM source WHERE name = ?1", [name])? == 1)
     }
 

@@ -4,6 +4,7 @@
 pub mod opt_outs;
 #[cfg(feature = "postgres")]
 pub mod postgres;
+pub(crate) mod requests;
 pub mod sqlite;
 pub mod suppress;
 pub mod waker;
@@ -141,6 +142,11 @@ pub trait Outbox: Send {
         _is_retained: &dyn Fn(&str) -> bool,
     ) -> Result<bool, DbError> {
         self.delete_old(before_ms)
+    }
+    /// Its requests to cancel and reschedule, if it supports them.
+    #[doc(hidden)]
+    fn requests(&mut self) -> Option<&mut dyn requests::RequestTable> {
+        None
     }
     /// Nothing to do for now: closes what should not stay open, and waits until a program commits, somebody wakes it, or the
     /// time is over.

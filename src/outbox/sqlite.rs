@@ -6,15 +6,18 @@
 pub mod adopt;
 mod key;
 pub mod put;
+mod requests;
 pub mod waiting;
 mod watch;
 
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension, Row as SqlRow, TransactionBehavior, params};
 
 use self::watch::Watch;
+use super::requests::RequestTable;
 use super::waker::Waker;
 use super::{Look, OWN, Outbox, Place, Row, Source, Taken, Wanted};
 use crate::clock::wall_ms;
@@ -43,6 +46,8 @@ pub struct SqliteOutbox {
     watch: Watch,
     /// Old rows are looked for after this one.
     cleaned_to: i64,
+    /// The ids of the last requests that this agent made durable.
+    synced_requests: HashSet<String>,
 }
 
 impl SqliteOutbox {
@@ -57,6 +62,7 @@ impl SqliteOutbox {
             place: None,
             watch,
             cleaned_to: 0,
+            synced_requests: HashSet::new(),
         }
     }
 
@@ -178,6 +184,10 @@ impl Outbox for SqliteOutbox {
         })?;
         self.cleaned_to = next.unwrap_or(0);
         Ok(next.is_some())
+    }
+
+    fn requests(&mut self) -> Option<&mut dyn RequestTable> {
+        Some(self)
     }
 
     fn wait(&mut self, longest: Duration) {

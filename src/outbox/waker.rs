@@ -46,8 +46,13 @@ impl Waker {
     /// Wakes the thread now, or as soon as it waits. Costs nothing if it was woken since the last [`Waker::reset`].
     pub fn wake(&self) {
         if !self.0.woken.swap(true, Ordering::SeqCst) {
-            let _ = rustix::io::write(&self.0.fd, &1u64.to_ne_bytes());
+            self.interrupt();
         }
+    }
+
+    /// Ends the current or next wait, without announcing a change of status.
+    pub(crate) fn interrupt(&self) {
+        let _ = rustix::io::write(&self.0.fd, &1u64.to_ne_bytes());
     }
 
     /// Whether it was woken since the last [`Waker::reset`].

@@ -148,6 +148,18 @@ codes! {
     /// An operator paused the destination.
     Paused = "PAUSED",
 
+    // Cancelling and rescheduling
+    /// The application cancelled the message.
+    Withdrawn = "WITHDRAWN",
+    /// A request to cancel or reschedule came after the message was, or may have been, passed to the vendor.
+    AlreadyStarted = "ALREADY_STARTED",
+    /// A message that ended without being sent cannot be rescheduled.
+    AlreadyEnded = "ALREADY_ENDED",
+    /// A message cannot be rescheduled to or past `expires_at_ms`.
+    PastDeadline = "PAST_DEADLINE",
+    /// A request named a key that no message had.
+    UnknownKey = "UNKNOWN_KEY",
+
     // Lookups and delivery reports
     /// A lookup at the vendor settled the outcome.
     Lookup = "LOOKUP",

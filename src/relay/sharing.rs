@@ -8,7 +8,7 @@ use crate::clock;
 use crate::dispatcher::{Event, SourcePermission};
 use crate::inbox;
 use crate::message::MessageId;
-use crate::outbox::{Compared, Permission, Taken};
+use crate::outbox::{Compared, Look, Permission, Taken};
 use crate::reason::ReasonCode;
 
 /// The dispatcher hears this often that it may go on.
@@ -90,6 +90,15 @@ impl Relay {
         }
         self.confirm()?; // if that has failed before
         Ok(Join::Go)
+    }
+
+    /// Whether this agent and the outbox agree on which messages it owns. Always true of a file.
+    pub(super) fn has_joined(&self, look: &Look) -> bool {
+        let is_permitted = |permission: &Permission| {
+            permission.until.is_some() && permission.held.is_none() && !permission.is_new
+        };
+        look.permission.as_ref().is_none_or(is_permitted)
+            && self.sharing.as_ref().is_none_or(|state| state.joined.is_some())
     }
 
     fn set_joined(&mut self, joined: Option<(Instant, u32)>) {

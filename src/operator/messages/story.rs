@@ -200,6 +200,12 @@ impl Telling<'_> {
                 "It is blocked by {first}, an earlier message with the same ordering_key, which is {status}."
             ));
         }
+        if inbox::requests::is_blocked(reader, record.id)? {
+            let outbox = words::outbox(&record.source);
+            return Ok(format!(
+                "It is due, but waits until {outbox} can be checked for requests to cancel or reschedule it. See `onceward status`."
+            ));
+        }
         let state = obstacles.of(record.message.destination.as_str());
         if let (false, Some(why)) = (state.sends(), state.text) {
             return Ok(why);

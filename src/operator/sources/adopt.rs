@@ -87,6 +87,7 @@ fn take(operator: &Operator, source: &Source, agent: &str) -> Result<bool, Refus
     loop {
         let rows = adopt::rows_after(&source.path, after, BATCH)?;
         let Some((last, _)) = rows.last() else { break };
+        let times = adopt::send_times(&source.path, after, last.place.id())?;
         after = last.place.id();
         let arrivals: Vec<Arrival> = rows
             .into_iter()
@@ -98,7 +99,8 @@ fn take(operator: &Operator, source: &Source, agent: &str) -> Result<bool, Refus
             .collect();
         let name = source.name.clone();
         operator.write(move |turn| {
-            arrivals.iter().try_for_each(|arrival| turn.take_over(&name, arrival).map(drop))
+            arrivals.iter().try_for_each(|arrival| turn.take_over(&name, arrival).map(drop))?;
+            times.iter().try_for_each(|row| turn.adopt_send_time(&name, row))
         })?;
     }
     let _ = kill::point("adopt-before-last-step");

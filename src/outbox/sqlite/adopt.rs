@@ -6,8 +6,9 @@ use rusqlite::params;
 
 use super::{MESSAGE, bind, meta, read};
 use crate::db::migrate::OUTBOX;
-use crate::db::{DbError, Use};
+use crate::db::{DbError, Lossy, Use, from_row};
 use crate::inbox::InitialStatus;
+use crate::inbox::requests::Revision;
 use crate::lifecycle::Status;
 use crate::outbox::{Place, Row, Source};
 use crate::reason::damage;
@@ -47,6 +48,20 @@ let initial = match Status::parse(&row.get::<_, String>("status")?) {
             .collect()
     };
     rows().map_err(|error| DbError::new(path, error))
+}
+
+/// The send times of the ingested, unfinished rows in a range of ids. They may have been rescheduled since the inbox was backed up.
+pub(crate) fn send_times(path: &Path, after: i64, last: i64) -> Result<Vec<Revision>, DbError> {
+    let outbox = OUTBOX.open(path, Use::Application)?;
+    let times = || -> rusqlite::Result<_> {
+        outbox
+            .prepare("SELECT dedup_key, message_id, not_before_ms, updated_at_ms FROM outbox WHERE id > ?1 AND id <= ?2 AND status = 'PUBLISHED'")?
+            .query_map([after, last], |row| {
+                from_row!(row => Revision { dedup_key, message_id, not_before_ms, cancel_reason: None, updated_at_ms })
+            })?
+            .collect()
+    };
+    times().map_err(|error| DbError::new(path, error))
 }
 
 /// From now on the file belongs to this agent, and no other one claims anything there.

@@ -1,0 +1,177 @@
+//! Applications' requests to cancel or reschedule a message. Each is applied once, in the commit that stores its answer.
+//! `tests/model/requests.rs` checks the protocol.
+
+mod actions;
+mod blocked;
+mod revision;
+
+use std::ops::Range;
+
+use rusqlite::{OptionalExtension, params};
+
+pub(crate) use self::blocked::is_blocked;
+pub(crate) use self::revision::{Revision, revision};
+use super::{By, Turn};
+use crate::reason::ReasonCode;
+
+/// The times that a message can be moved to: milliseconds with 13 digits.
+pub(crate) const VALID_TIMES: Range<i64> = 1_000_000_000_000..10_000_000_000_000;
+/// The action in the audit log.
+pub(crate) const RESCHEDULE: &str = "RESCHEDULE";
+
+/// An unanswered row of `outbox_request`.
+#[derive(Clone, Debug)]
+pub struct OutboxRequest {
+    pub(crate) row: i64,
+    pub(crate) request_id: String,
+    pub(crate) dedup_key: String,
+    /// `None` if the row is invalid.
+    pub(crate) action: Option<RequestedAction>,
+    /// The outbox has a row for this request that is not PUBLISHED yet.
+    pub(crate) awaits_ingestion: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum RequestedAction {
+    Cancel,
+    Reschedule { not_before_ms: i64 },
+}
+
+impl RequestedAction {
+    pub(crate) fn parse(action: &str, not_before_ms: Option<i64>) -> Option<Self> {
+        match (action, not_before_ms) {
+            ("cancel", _) => Some(Self::Cancel),
+            ("reschedule", Some(ms)) if VALID_TIMES.contains(&ms) => {
+                Some(Self::Reschedule { not_before_ms: ms })
+            }
+            _ => None,
+        }
+    }
+}
+
+/// The result of a request, with the reason unless it was applied.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Decision {
+    Applied,
+    /// The message was, or may have been, passed to the vendor.
+    TooLate(String),
+    Refused(String),
+    UnknownKey(String),
+}
+
+impl Decision {
+    pub(crate) fn from_columns(result: &str, reason: Option<String>) -> Self {
+        let reason = reason.unwrap_or_default();
+        match result {
+            "APPLIED" => Self::Applied,
+            "TOO_LATE" => Self::TooLate(reason),
+            "UNKNOWN_KEY" => Self::UnknownKey(reason),
+            _ => Self::Refused(reason),
+        }
+    }
+
+    pub(crate) fn result(&self) -> &'static str {
+        match self {
+            Self::Applied => "APPLIED",
+            Self::TooLate(_) => "TOO_LATE",
+            Self::Refused(_) => "REFUSED",
+            Self::UnknownKey(_) => "UNKNOWN_KEY",
+        }
+    }
+
+    pub(crate) fn reason(&self) -> Option<&str> {
+        match self {
+            Self::Applied => None,
+            Self::TooLate(reason) | Self::Refused(reason) | Self::UnknownKey(reason) => Some(reason),
+        }
+    }
+}
+
+/// A request with its stored decision.
+#[derive(Clone, Debug)]
+pub struct Answer {
+    pub(crate) request: OutboxRequest,
+    pub(crate) decision: Decision,
+}
+
+impl Turn<'_> {
+    /// Applies requests in order. One whose message is still in the outbox gets no answer yet.
+    pub(crate) fn apply_requests(
+        &self,
+        source: &str,
+        requests: &[OutboxRequest],
+    ) -> rusqlite::Result<Vec<Answer>> {
+        let mut answers = Vec::new();
+        for request in requests {
+            let decision = match self.stored_decision(source, request)? {
+                None => self.decide(source, request)?,
+                stored => stored,
+            };
+            answers.extend(decision.map(|decision| Answer { request: request.clone(), decision }));
+        }
+        Ok(answers)
+    }
+
+    /// Runs `ingest` and applies the requests for its rows, so that no claim comes between the two.
+    pub(crate) fn with_requests<T>(
+        &self,
+        source: &str,
+        requests: &[OutboxRequest],
+        ingest: impl FnOnce() -> rusqlite::Result<T>,
+    ) -> rusqlite::Result<T> {
+        if requests.is_empty() {
+            return ingest();
+        }
+        // A request that was made before its key was inserted must not reach the new message.
+        let earlier = self.apply_requests(source, requests)?;
+        let last_old_row = self.last_row()?;
+        let ingested = ingest()?;
+        for Answer { request, .. } in earlier {
+            // A conflict can arrive in a later batch than the first row of its key.
+            if request.awaits_ingestion && request.action == Some(RequestedAction::Cancel) {
+                let mut arrived = self.messages_of_key(source, &request.dedup_key)?;
+                arrived.retain(|record| record.id > last_old_row);
+                self.cancel_all(&arrived, &by_application(source, "CANCEL"))?;
+            }
+        }
+        self.apply_requests(source, requests)?;
+        Ok(ingested)
+    }
+
+    fn stored_decision(&self, source: &str, request: &OutboxRequest) -> rusqlite::Result<Option<Decision>> {
+        self.prepare_cached("SELECT result, reason FROM request WHERE source = ?1 AND request_id = ?2")?
+            .query_row([source, &request.request_id], |row| {
+                Ok(Decision::from_columns(&row.get::<_, String>("result")?, row.get("reason")?))
+            })
+            .optional()
+    }
+
+    fn decide(&self, source: &str, request: &OutboxRequest) -> rusqlite::Result<Option<Decision>> {
+        let messages = self.messages_of_key(source, &request.dedup_key)?;
+        let original = messages.iter().find(|record| record.message.dedup_key == request.dedup_key);
+        let decision = match (request.action, original) {
+            (None, _) => Decision::Refused(
+                ReasonCode::Damaged
+                    .with("action must be cancel, or reschedule with not_before_ms in milliseconds"),
+            ),
+            (_, None) if request.awaits_ingestion => return Ok(None),
+            (_, None) => Decision::UnknownKey(ReasonCode::UnknownKey.with("no message had this dedup_key")),
+            (Some(RequestedAction::Cancel), Some(_)) => {
+                self.cancel_all(&messages, &by_application(source, "CANCEL"))?
+            }
+            (Some(RequestedAction::Reschedule { not_before_ms }), Some(record)) => {
+                self.reschedule(record, not_before_ms, &by_application(source, RESCHEDULE))?
+            }
+        };
+        let message_id = original.map_or("", |record| record.message.message_id.as_str());
+        self.prepare_cached(
+            "INSERT INTO request (at_ms, source, request_id, message_id, result, reason) VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
+        )?
+        .execute(params![self.now_ms, source, request.request_id, message_id, decision.result(), decision.reason()])?;
+        Ok(Some(decision))
+    }
+}
+
+fn by_application(source: &str, did: &'static str) -> By {
+    By { who: format!("application ({source})"), did, note: None }
+}

@@ -1,0 +1,111 @@
+//! What a request does and answers while nothing fails.
+
+use crate::support::wait;
+use crate::{HOUR, Shop, cancel};
+
+#[test]
+fn each_request_gets_a_true_answer_in_commit_order() {
+    let shop = Shop::new();
+    let _agent = shop.world.start();
+    shop.commit(&[&shop.book("sent", 0), &shop.book("a", 1), &shop.book("later", 1), &shop.book("a#2", 9)]);
+    shop.wait_for("sent", "SENT");
+    let cases = [
+        (cancel("sent"), "TOO_LATE"),
+        (shop.reschedule("sent", 2), "TOO_LATE"),
+        (cancel("nothing"), "UNKNOWN_KEY"),
+        (cancel("a"), "APPLIED"),
+        (cancel("a"), "APPLIED"),
+        (shop.reschedule("a", 2), "REFUSED"),
+        (shop.reschedule("later", 0), "APPLIED"),
+        (shop.reschedule("later", 5), "APPLIED"),
+        (shop.reschedule("later", 24), "REFUSED"),
+        (shop.reschedule("a#2", 2), "APPLIED"),
+    ];
+    shop.commit(&cases.each_ref().map(|(sql, _)| sql.as_str()));
+    assert_eq!(shop.results(), cases.map(|(_, result)| result).join(" "));
+    let rows =
+        shop.query("SELECT status, not_before_ms FROM outbox WHERE dedup_key IN ('a', 'later') ORDER BY id");
+    assert_eq!(rows, format!("CANCELLED|{}\nPUBLISHED|{}", shop.hour(1), shop.hour(5)));
+    shop.world.skip(3 * HOUR);
+    shop.wait_for("a#2", "SENT");
+    assert_eq!(shop.sent(), 2);
+    shop.world.skip(3 * HOUR);
+    shop.wait_for("later", "SENT");
+}
+
+#[test]
+fn a_request_covers_earlier_rows_that_are_not_ingested_and_no_later_ones() {
+    let shop = Shop::new();
+    let _agent = shop.world.start();
+    // More than one batch, so that conflicts arrive after the first rows of their keys.
+    let keys = (0..300).map(|nth| nth.to_string());
+    let many: Vec<_> = keys
+        .flat_map(|key| [shop.book(&key, 0), shop.book(&key, 0).replace("'K'", "'OTHER'"), cancel(&key)])
+        .collect();
+    shop.commit(&[
+        &many.join(";"),
+        &shop.book("moved", 0),
+        &shop.reschedule("moved", 1),
+        &cancel("new"),
+        &shop.book("new", 0),
+    ]);
+    assert_eq!(shop.results(), "APPLIED ".repeat(301) + "UNKNOWN_KEY");
+    shop.wait_for("new", "SENT");
+    assert_eq!(
+        (shop.sent(), shop.world.count("CANCELLED"), shop.due_ms("moved")),
+        (1, 600, Some(shop.hour(1)))
+    );
+}
+
+#[test]
+fn an_unknown_outcome_is_never_called_cancelled() {
+    let shop = Shop::new();
+    shop.commit(&[&shop.book("a", 0)]);
+    shop.world.dies_at("worker-after-request");
+    shop.commit(&[&cancel("a"), &shop.reschedule("a", 1)]);
+    let _agent = shop.world.start();
+    assert_eq!(shop.results(), "TOO_LATE TOO_LATE");
+    shop.wait_for("a", "ERROR");
+}
+
+#[test]
+fn invalid_and_changed_requests_fail_in_the_applications_transaction() {
+    let shop = Shop::new();
+    shop.commit(&[&cancel("a")]);
+    let insert = |values| {
+        format!("INSERT OR IGNORE INTO outbox_request (dedup_key, action, not_before_ms) VALUES ({values})")
+    };
+    for sql in [
+        insert("NULL, 'cancel', NULL"),
+        insert("'a', 'delete', NULL"),
+        insert("'a', 'cancel', 1798761600000"),
+        insert("'a', 'reschedule', NULL"),
+        insert("'a', 'reschedule', 1798761600"),
+        insert("'a', 'reschedule', '2027-01-01'"),
+        "INSERT INTO outbox_request (dedup_key, action, result) VALUES ('a', 'cancel', '')".into(),
+        "UPDATE outbox_request SET dedup_key = 'b'".into(),
+        "DELETE FROM outbox_request".into(),
+    ] {
+        assert!(
+            shop.open().execute(&sql, []).expect_err(&sql).to_string().starts_with("onceward: "),
+            "{sql}"
+        );
+    }
+}
+
+#[test]
+fn old_answers_are_deleted() {
+    let shop = Shop::new();
+    shop.commit(&[&cancel("old"), &cancel("new")]);
+    let agent = shop.world.start();
+    shop.results();
+    agent.stop();
+    shop.commit(&["UPDATE outbox_request SET answered_at_ms = 1 WHERE id = 1"]);
+    shop.world
+        .open("inbox")
+        .execute("UPDATE request SET at_ms = iif(id = 1, 1, at_ms + 60000)", [])
+        .expect("aged");
+    let _agent = shop.world.start();
+    wait("the outbox forgets", || shop.query("SELECT dedup_key FROM outbox_request") == "new");
+    wait("the inbox forgets", || shop.world.ask("inbox", "SELECT min(id) FROM request") == Some(2));
+}
