@@ -2,8 +2,7 @@
 -- inbox. Timestamps are Unix time in milliseconds. The outbox works with SQLite 3.26 or later, in any journal mode.
 
 -- part: outbox
--- These tables are in outbox.db or in an application's database. To send a message, insert a row in the transaction that records
--- the event:
+-- Onceward's tables for applications. To send a message, insert a row in the transaction that records the event:
 --   INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES (...) ON CONFLICT (dedup_key) DO NOTHING;
 
 CREATE TABLE outbox (

@@ -84,6 +84,7 @@ import_opt_outs | {"recipients":["01012345678"]} | suppress add 01012345678 |
 remove_opt_outs | {"recipients":["010-1234-5678"]} | suppress remove 010-1234-5678 | 
 add_source | {"name":"shop","path":"FOLDER/nothing.db"} | source add shop FOLDER/nothing.db
 add_source | {"name":"shop","path":"FOLDER/shop.db"} | source add shop FOLDER/shop.db
+add_source | {"name":"shop","path":"FOLDER/shop.db","table":"sms"} | source add shop FOLDER/shop.db --table sms
 remove_source | {"name":"shop"} | source remove shop | 
 adopt | {} | adopt | 
 purge | {} | purge | 

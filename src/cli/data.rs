@@ -10,7 +10,7 @@ use crate::config::Settings;
 use crate::operator::maintenance::{backup, rotation};
 use crate::operator::text::words;
 use crate::operator::{
-    AddSource, Adopt, Kind, ListSources, Migrate, MigrationScript, Purge, Refusal, RemoveSource,
+    AddSourceTable, Adopt, Kind, ListSources, Migrate, MigrationScript, Purge, Refusal, RemoveSource,
 };
 #[cfg(feature = "postgres")]
 use crate::operator::{ImportKeys, Reassign};
@@ -27,6 +27,9 @@ pub enum Source {
         name: String,
         /// The application's database
         file: PathBuf,
+        /// Name of the outbox table, and prefix of Onceward's other tables [default: outbox]
+        #[arg(long, value_name = "NAME")]
+        table: Option<String>,
     },
     /// List the outboxes
     List {
@@ -47,11 +50,11 @@ pub enum Source {
 /// Runs `source`.
 pub fn source(context: &Context, what: Source) -> Result<(), Refusal> {
     match what {
-        Source::Add { name, file } => {
+        Source::Add { name, file, table } => {
             // The agent has another working directory.
             let path = std::path::absolute(&file)
                 .map_err(|error| Refusal::new(Kind::Usage, format!("{}: {error}", file.display())))?;
-            outln!("{}", context.ask(&AddSource { name, path })?);
+            outln!("{}", context.ask(&AddSourceTable { name, path, table })?);
         }
         Source::Remove(request) => outln!("{}", context.ask(&request)?),
         #[cfg(feature = "postgres")]

@@ -23,6 +23,7 @@ mod print;
 pub mod reach;
 mod run;
 mod sandbox;
+mod schema;
 mod sql;
 
 use std::path::{Path, PathBuf};
@@ -118,11 +119,7 @@ enum Command {
     /// Print metrics for Prometheus
     Metrics,
     /// Print the SQL schema of both databases
-    Schema {
-        /// Print the schema of a shared PostgreSQL outbox instead
-        #[arg(long)]
-        postgres: bool,
-    },
+    Schema(schema::Args),
     /// Run a simulated vendor for testing; no message is delivered
     Sandbox(sandbox::Args),
     /// Print the manual page of the program or of a command
@@ -202,10 +199,8 @@ impl Command {
                 print::document(&context()?.ask(&Metrics {})?);
                 Ok(())
             }
-            Self::Schema { postgres } => {
-                let (files, shared) =
-                    (include_str!("../../schema.sql"), include_str!("../../schema.postgres.sql"));
-                print::document(if postgres { shared } else { files });
+            Self::Schema(args) => {
+                schema::run(args);
                 Ok(())
             }
             Self::Sandbox(args) => sandbox::run(args),

@@ -5,6 +5,7 @@
 
 use std::path::Path;
 
+use onceward_client::TableName;
 use rusqlite::{Connection, OptionalExtension, TransactionBehavior};
 
 use super::{DbError, Use};
@@ -100,7 +101,13 @@ impl Store {
 
     /// The database's format version. Fails if this program does not support it.
     pub(crate) fn version(&self, connection: &Connection) -> rusqlite::Result<u32> {
-        let sql = format!("SELECT CAST(value AS TEXT) FROM {} WHERE key = 'schema'", self.meta_table);
+        self.version_of(connection, &TableName::default())
+    }
+
+    /// The same for an outbox that may have another name.
+    pub(crate) fn version_of(&self, connection: &Connection, table: &TableName) -> rusqlite::Result<u32> {
+        let sql =
+            format!("SELECT CAST(value AS TEXT) FROM {} WHERE key = 'schema'", table.rename(self.meta_table));
         let stored: Option<Option<String>> =
             connection.prepare_cached(&sql)?.query_row([], |row| row.get(0)).optional()?;
         match (stored, self.unmarked_version) {

@@ -50,6 +50,7 @@ pub use self::messages::show::Show;
 pub(crate) use self::opt_outs::ImportOptOuts;
 pub use self::opt_outs::{AddOptOuts, ListOptOuts, RemoveOptOuts};
 pub use self::refusal::{Kind, Refusal};
+pub(crate) use self::sources::AddSourceTable;
 pub use self::sources::adopt::{Adopt, Adopted};
 #[cfg(feature = "postgres")]
 pub(crate) use self::sources::import_keys::ImportKeys;
@@ -111,7 +112,7 @@ macro_rules! requests {
 }
 requests! {
     GetStatus Queue Show Change Settle Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
-    Enqueue ListSources AddSource RemoveSource Adopt Ledger Check TryAlerts Metrics OpenPage Purge ReadEvents ChangeOverLimit
+    Enqueue ListSources AddSourceTable RemoveSource Adopt Ledger Check TryAlerts Metrics OpenPage Purge ReadEvents ChangeOverLimit
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     #[cfg(feature = "postgres")] Reassign
     #[cfg(feature = "postgres")] ImportKeys

@@ -4,6 +4,8 @@
 //! copies a backup over it. Its journal mode stays as the application has it.
 
 pub mod adopt;
+mod file;
+pub(crate) mod install;
 mod key;
 pub mod put;
 mod requests;
@@ -16,12 +18,13 @@ use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension, Row as SqlRow, TransactionBehavior, params};
 
+pub(crate) use self::file::OutboxFile;
+pub use self::install::install;
 use self::watch::Watch;
 use super::requests::RequestTable;
 use super::waker::Waker;
 use super::{Look, OWN, Outbox, Place, Row, Source, Taken, Wanted};
 use crate::clock::wall_ms;
-use crate::db::migrate::OUTBOX;
 use crate::db::{self, DbError, FilePlace, Lossy, Use};
 use crate::inbox::{InitialStatus, StatusChange};
 use crate::ingest::row::{Key, ParsedRow, RawRow};
@@ -33,12 +36,15 @@ const MESSAGE: &str =
     "dedup_key, kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms,
                        expires_at_ms, traceparent, created_at_ms";
 
+const BIND: &str =
+    "INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('name', ?1), ('served_by', ?2), ('told', 0)";
+
 /// One file.
 pub struct SqliteOutbox {
     source: Source,
     /// The agent that this outbox belongs to.
     agent: String,
-    connection: Option<Connection>,
+    connection: Option<OutboxFile>,
     /// Of `outbox.db`: its log may have a hole from before it was opened. See [`db::begin_new_log`].
     has_old_log: bool,
     /// Of `outbox.db`, which must not be replaced under the agent. Applications do so with their files.
@@ -71,23 +77,23 @@ impl SqliteOutbox {
     }
 
     /// Runs `work` on the open file, and gives its errors the file's name.
-    fn with<T>(&mut self, work: impl FnOnce(&mut Connection) -> rusqlite::Result<T>) -> Result<T, DbError> {
+    fn with<T>(&mut self, work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>) -> Result<T, DbError> {
         let path = &self.source.path;
         if self.connection.is_none() {
             let in_place = self.place.as_ref().map_or(Ok(()), FilePlace::check);
             in_place.map_err(|why| DbError::unusable(path, why))?;
             let purpose = if self.is_own() { Use::Own } else { Use::Application };
-            let connection = OUTBOX.open(path, purpose)?;
+            let connection = OutboxFile::open(path, purpose)?;
             check_owner(&connection, &self.source, &self.agent)?;
-            keep_log_short(&connection).map_err(|error| DbError::new(path, error))?;
+            keep_log_short(connection.connection()).map_err(|error| DbError::new(path, error))?;
             self.place = self.is_own().then(|| FilePlace::of(path));
             self.connection = Some(connection);
             self.has_old_log = self.is_own();
         }
-        let connection = self.connection.as_mut().expect("just opened");
+        let connection = self.connection.as_ref().expect("just opened");
         if self.has_old_log {
             // While a program reads in it, it goes on: taking over what is there is more urgent than waiting.
-            self.has_old_log = db::try_truncate_wal(connection).is_err();
+            self.has_old_log = db::try_truncate_wal(connection.connection()).is_err();
         }
         let done = work(connection);
         done.map_err(|error| {
@@ -134,7 +140,7 @@ impl Outbox for SqliteOutbox {
             if meta(&tx, "served_by")? != Some(agent) {
                 return Err(db::other("another agent has just adopted this outbox"));
             }
-            OUTBOX.version(&tx)?;
+            tx.version()?;
             mark_published(&tx, taken)?;
             write_changes(&tx, changes)?;
             let rows = if most > 0 { claim(&tx, most)? } else { Vec::new() };
@@ -198,7 +204,7 @@ impl Outbox for SqliteOutbox {
     }
 }
 
-fn meta(connection: &Connection, key: &str) -> rusqlite::Result<Option<String>> {
+fn meta(connection: &OutboxFile, key: &str) -> rusqlite::Result<Option<String>> {
     connection
         .prepare_cached("SELECT value FROM outbox_meta WHERE key = ?1")?
         .query_row([key], |row| row.get(0))
@@ -212,7 +218,7 @@ fn keep_log_short(connection: &Connection) -> rusqlite::Result<()> {
 }
 
 /// Fails if the file was added under another name, or serves another agent.
-fn check_owner(connection: &Connection, source: &Source, agent: &str) -> Result<(), DbError> {
+fn check_owner(connection: &OutboxFile, source: &Source, agent: &str) -> Result<(), DbError> {
     let (name, served_by) = meta(connection, "name")
         .and_then(|name| Ok((name, meta(connection, "served_by")?)))
         .map_err(|error| DbError::new(&source.path, error))?;
@@ -235,11 +241,7 @@ fn check_owner(connection: &Connection, source: &Source, agent: &str) -> Result<
 
 /// Writes under which name, and for which agent, this file is served. `told` begins anew: this agent's numbers are its own.
 pub fn bind(connection: &Connection, name: &str, agent: &str) -> rusqlite::Result<()> {
-    connection.execute(
-        "INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('name', ?1), ('served_by', ?2), ('told', 0)",
-        [name, agent],
-    )?;
-    Ok(())
+    connection.execute(BIND, [name, agent]).map(drop)
 }
 
 /// Commits something that changes nothing.
@@ -249,7 +251,7 @@ pub fn prove(connection: &Connection) -> rusqlite::Result<()> {
 
 /// Tells rows what became of their messages. A row that the agent has not taken over yet may be another event under a key
 /// that was used before (the application put an old copy of its file back, say): it hears nothing, and is taken over first.
-fn write_changes(tx: &Connection, changes: &[StatusChange]) -> rusqlite::Result<()> {
+fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> rusqlite::Result<()> {
     let Some(last) = changes.last() else { return Ok(()) };
     let mut update =
         tx.prepare_cached("UPDATE outbox SET status = ?2, reason = ?3, updated_at_ms = ?4 WHERE id = ?1")?;
@@ -268,7 +270,7 @@ fn write_changes(tx: &Connection, changes: &[StatusChange]) -> rusqlite::Result<
     Ok(())
 }
 
-fn mark_published(tx: &Connection, taken: &[Taken]) -> rusqlite::Result<()> {
+fn mark_published(tx: &OutboxFile, taken: &[Taken]) -> rusqlite::Result<()> {
     let now_ms = wall_ms();
     for Taken { place, message_id } in taken {
         match place {
@@ -287,7 +289,7 @@ fn mark_published(tx: &Connection, taken: &[Taken]) -> rusqlite::Result<()> {
 }
 
 /// Claims new rows, and those that were claimed before and never marked.
-fn claim(tx: &Connection, most: u32) -> rusqlite::Result<Vec<Row>> {
+fn claim(tx: &OutboxFile, most: u32) -> rusqlite::Result<Vec<Row>> {
     let mut rows: Vec<Row> = tx
         .prepare_cached(&format!(
             "UPDATE outbox SET status = 'PUBLISHING' WHERE id IN (
@@ -345,42 +347,9 @@ fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
     Ok(Row { place, message, initial: damage.map(InitialStatus::Park) })
 }
 
-/// Makes the outbox tables in an application's file, and changes nothing else in it. Tells which agent the file belongs to: a
-/// new one belongs to this.
-pub fn install(path: &Path, name: &str, agent: &str) -> Result<String, DbError> {
-    let mut connection = db::open(path, Use::Application)?;
-    let mut install = || {
-        let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        let is_there: bool = tx.query_row(
-            "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'outbox_meta')",
-            [],
-            |row| row.get(0),
-        )?;
-        if !is_there {
-            tx.execute_batch(db::schema("outbox"))?;
-        }
-        OUTBOX.version(&tx).inspect_err(|_| db::skip_checkpoint_on_close(&tx))?;
-        if meta(&tx, "served_by")?.is_none() {
-            bind(&tx, name, agent)?;
-        }
-        let belongs_to = (meta(&tx, "name")?, meta(&tx, "served_by")?);
-        tx.commit()?;
-        Ok(belongs_to)
-    };
-    match install().map_err(|error| DbError::new(path, error))? {
-        (Some(known), _) if known != name => Err(DbError::unusable(
-            path,
-            format!(
-                "was previously added as the source {known:?}. Use that name again, because keys are deduplicated per source"
-            ),
-        )),
-        (_, served_by) => Ok(served_by.unwrap_or_default()),
-    }
-}
-
 /// The format version of an outbox file.
 pub(crate) fn format_version(path: &Path) -> Result<u32, DbError> {
-    OUTBOX.check(&db::open(path, Use::Application)?, path)
+    OutboxFile::open(path, Use::Application)?.version().map_err(|error| DbError::new(path, error))
 }
 
 /// Where `outbox.db` lies.

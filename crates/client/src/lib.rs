@@ -2,6 +2,8 @@
 
 mod once;
 mod outbox;
+mod table;
 
 pub use once::{OnceError, once};
 pub use outbox::{Class, Enqueued, Message, Outbox};
+pub use table::{InvalidTableName, TableName};

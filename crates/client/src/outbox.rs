@@ -3,8 +3,10 @@
 use std::fmt;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use rusqlite::{Connection, Transaction, TransactionBehavior, params};
+use rusqlite::{Connection, Transaction, TransactionBehavior, ffi, params};
 use serde_json::Value;
+
+use crate::table::{TableName, prepare};
 
 /// The outbox in an application's own database.
 pub struct Outbox;
@@ -13,13 +15,23 @@ impl Outbox {
     /// Makes the outbox tables if they are missing, and changes nothing else. The agent serves them after
     /// `onceward source add NAME FILE`.
     pub fn install(connection: &mut Connection) -> rusqlite::Result<()> {
+        let table = TableName::find(connection)?.unwrap_or_default();
+        Self::install_as(connection, &table)
+    }
+
+    /// Like [`Self::install`], for an application that has a table of its own called `outbox`. The other functions and the agent
+    /// find the name in the database. Fails if the database has an outbox under another name.
+    pub fn install_as(connection: &mut Connection, table: &TableName) -> rusqlite::Result<()> {
         let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        // (`table_exists` asks what this connection remembers. Another program may have made the tables just now.)
-        let tables = "SELECT count(*) FROM sqlite_schema WHERE name = 'outbox_meta'";
-        if tx.query_row(tables, [], |row| row.get::<_, i64>(0))? == 0 {
-            let outbox =
-                include_str!("../schema.sql").split("-- part: ").find(|part| part.starts_with("outbox\n"));
-            tx.execute_batch(&format!("-- {}", outbox.unwrap_or_default()))?;
+        // A query reloads the cached schema, which another program may have changed.
+        tx.prepare("SELECT 1 FROM sqlite_master")?.exists([])?;
+        match TableName::find(&tx)? {
+            None => tx.execute_batch(&table.schema())?,
+            Some(found) if found == *table => {}
+            Some(found) => {
+                let text = format!("onceward: this database already has an outbox in the table {found}");
+                return Err(rusqlite::Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_ERROR), Some(text)));
+            }
         }
         tx.commit()
     }
@@ -30,8 +42,7 @@ impl Outbox {
     /// With `synchronous = NORMAL` in WAL mode, a power cut can undo the last commits, with their messages. Use FULL if that
     /// matters.
     pub fn enqueue(tx: &Transaction<'_>, message: &Message) -> rusqlite::Result<Enqueued> {
-        let added = tx
-            .prepare_cached(
+        let added = prepare(tx,
                 "INSERT INTO outbox (dedup_key, kind, recipient, payload, class, destination, ordering_key, priority,
                                      not_before_ms, expires_at_ms, traceparent)
                  VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11) ON CONFLICT (dedup_key) DO NOTHING",
@@ -52,7 +63,7 @@ impl Outbox {
                 message.expires_at.map(milliseconds),
                 message.traceparent,
             ])?;
-        tx.prepare_cached("SELECT message_id, kind, recipient, payload FROM outbox WHERE dedup_key = ?1")?
+        prepare(tx, "SELECT message_id, kind, recipient, payload FROM outbox WHERE dedup_key = ?1")?
             .query_row([&message.dedup_key], |row| {
                 let message_id = row.get(0)?;
                 let (kind, recipient, payload): (String, String, String) =

@@ -129,7 +129,11 @@ impl Target {
         let name = &self.name;
         let (previous, latest) = match &self.location {
             Location::File(path) => {
-                (OUTBOX.migrate(&mut OUTBOX.open(path, Use::Application)?, path)?, OUTBOX.migrations.latest())
+                let (version, latest) = (sqlite::format_version(path)?, OUTBOX.migrations.latest());
+                if version < latest {
+                    OUTBOX.migrate(&mut OUTBOX.open(path, Use::Application)?, path)?;
+                }
+                (version, latest)
             }
             #[cfg(feature = "postgres")]
             Location::Postgres => {

@@ -9,6 +9,7 @@ pub(crate) mod status;
 
 use std::path::{Path, PathBuf};
 
+use onceward_client::TableName;
 use serde::{Deserialize, Serialize};
 
 use self::status::SourceStatus;
@@ -18,7 +19,8 @@ use crate::db::DbError;
 use crate::inbox::{self, By};
 #[cfg(feature = "postgres")]
 use crate::outbox::postgres::Server;
-use crate::outbox::{self, OWN, sqlite};
+use crate::outbox::sqlite::install::{Installed, install_as};
+use crate::outbox::{self, OWN};
 
 /// Makes the outbox tables in an application's file, and serves them.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -28,6 +30,16 @@ pub struct AddSource {
     pub name: String,
     /// The application's file, with its whole path.
     pub path: PathBuf,
+}
+
+/// [`AddSource`] with the optional name of the outbox table.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct AddSourceTable {
+    pub(crate) name: String,
+    pub(crate) path: PathBuf,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) table: Option<String>,
 }
 
 /// Serves an outbox no more. Its file stays as it is, and what was taken over from it is still sent.
@@ -50,8 +62,21 @@ impl Request for AddSource {
     type Answer = String;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
+        let Self { name, path } = self.clone();
+        AddSourceTable { name, path, table: None }.answer(operator, who)
+    }
+}
+
+impl Request for AddSourceTable {
+    const NAME: &'static str = AddSource::NAME;
+    const ACTS: bool = true;
+    type Answer = String;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let name = &self.name;
         check_name(name)?;
+        let table = self.table.as_deref().map(str::parse::<TableName>).transpose();
+        let table = table.map_err(|error| Refusal::new(Kind::Usage, error.to_string()))?;
         let path = self.real_path(&operator.settings.agent.state_dir)?;
         let reader = operator.read()?;
         for other in inbox::sources(&reader)? {
@@ -64,7 +89,8 @@ impl Request for AddSource {
             }
         }
         let agent = inbox::agent_id(&reader)?;
-        let owner = sqlite::install(Path::new(&path), name, &agent).map_err(with_advice)?;
+        let Installed { owner, table } =
+            install_as(Path::new(&path), name, &agent, table).map_err(with_advice)?;
         let by = By { who: who.to_owned(), did: "ADD_SOURCE", note: None };
         let Self { name, .. } = self.clone();
         let file = path.clone();
@@ -73,7 +99,11 @@ impl Request for AddSource {
             turn.audit(&by, &name, None, Some(&file))
         })?;
         Ok(if owner == agent {
-            format!("Applications can now insert messages into the outbox table in {path}.")
+            format!(
+                "Applications can now insert messages into the {table} table in {path}.\n\
+                 The agent also writes to this file. Set a busy timeout and start transactions with BEGIN IMMEDIATE, or one that reads \
+                 before it writes can fail with \"database is locked\"."
+            )
         } else {
             format!(
                 "{path} belongs to another agent ({owner}). Run `onceward adopt` to transfer it to this agent and put its \
@@ -83,7 +113,7 @@ impl Request for AddSource {
     }
 }
 
-impl AddSource {
+impl AddSourceTable {
     fn real_path(&self, state_dir: &Path) -> Result<String, Refusal> {
         let shown = self.path.display();
         let path = self.path.canonicalize().map_err(|error| match error.kind() {

@@ -4,8 +4,7 @@ use std::path::Path;
 
 use rusqlite::params;
 
-use super::{MESSAGE, bind, meta, read};
-use crate::db::migrate::OUTBOX;
+use super::{BIND, MESSAGE, OutboxFile, meta, read};
 use crate::db::{DbError, Lossy, Use, from_row};
 use crate::inbox::InitialStatus;
 use crate::inbox::requests::Revision;
@@ -18,7 +17,7 @@ pub const MAY_BE_SENT: &str = "ADOPTED: another agent, or this one before a rest
 
 /// The agent that a file belongs to, if it belongs to one.
 pub fn served_by(source: &Source) -> Result<Option<String>, DbError> {
-    let outbox = OUTBOX.open(&source.path, Use::Application)?;
+    let outbox = OutboxFile::open(&source.path, Use::Application)?;
     let found = meta(&outbox, "name").and_then(|name| Ok((name, meta(&outbox, "served_by")?)));
     match found.map_err(|error| DbError::new(&source.path, error))? {
         (Some(name), _) if name != source.name => {
@@ -30,7 +29,7 @@ pub fn served_by(source: &Source) -> Result<Option<String>, DbError> {
 
 /// The next rows after that one, each with the state in which it begins here: as the outbox knows it, or HELD.
 pub fn rows_after(path: &Path, id: i64, most: u32) -> Result<Vec<(Row, InitialStatus)>, DbError> {
-    let outbox = OUTBOX.open(path, Use::Application)?;
+    let outbox = OutboxFile::open(path, Use::Application)?;
     let rows = || -> rusqlite::Result<_> {
         outbox
             .prepare(&format!(
@@ -52,7 +51,7 @@ let initial = match Status::parse(&row.get::<_, String>("status")?) {
 
 /// The send times of the ingested, unfinished rows in a range of ids. They may have been rescheduled since the inbox was backed up.
 pub(crate) fn send_times(path: &Path, after: i64, last: i64) -> Result<Vec<Revision>, DbError> {
-    let outbox = OUTBOX.open(path, Use::Application)?;
+    let outbox = OutboxFile::open(path, Use::Application)?;
     let times = || -> rusqlite::Result<_> {
         outbox
             .prepare("SELECT dedup_key, message_id, not_before_ms, updated_at_ms FROM outbox WHERE id > ?1 AND id <= ?2 AND status = 'PUBLISHED'")?
@@ -66,6 +65,6 @@ pub(crate) fn send_times(path: &Path, after: i64, last: i64) -> Result<Vec<Revis
 
 /// From now on the file belongs to this agent, and no other one claims anything there.
 pub fn take(source: &Source, agent: &str) -> Result<(), DbError> {
-    let outbox = OUTBOX.open(&source.path, Use::Application)?;
-    bind(&outbox, &source.name, agent).map_err(|error| DbError::new(&source.path, error))
+    let outbox = OutboxFile::open(&source.path, Use::Application)?;
+    outbox.execute(BIND, [&source.name, agent]).map(drop).map_err(|error| DbError::new(&source.path, error))
 }

@@ -1,9 +1,9 @@
 //! Keys that are not UTF-8 text, such as CP949 bytes from an old application. The inbox stores them in a reversible text form, so that
 //! the same bytes are always the same event, and the row can be found again for its status.
 
-use rusqlite::Connection;
 use rusqlite::types::{ToSqlOutput, ValueRef};
 
+use super::OutboxFile;
 use crate::inbox::BINARY_KEY_PREFIX;
 use crate::message::MessageId;
 use crate::policy::fingerprint::hex;
@@ -22,7 +22,7 @@ fn original_bytes(key: &str) -> Option<Vec<u8>> {
 }
 
 /// The outbox rows that stand for a message and that the agent has taken over.
-pub(super) fn rows_of(outbox: &Connection, key: &str, message_id: &MessageId) -> rusqlite::Result<Vec<i64>> {
+pub(super) fn rows_of(outbox: &OutboxFile, key: &str, message_id: &MessageId) -> rusqlite::Result<Vec<i64>> {
     // A message that was set aside for its other content is known as KEY#FINGERPRINT.
     let without_fingerprint = key.rsplit_once('#').map(|(key, _)| key);
     let bytes = original_bytes(key);

@@ -1,9 +1,9 @@
 //! The table `outbox_request` in SQLite.
 
-use rusqlite::{Connection, Row, TransactionBehavior, params};
+use rusqlite::{Row, TransactionBehavior, params};
 
 use super::put::force_sync_on_commit;
-use super::{SqliteOutbox, key, meta};
+use super::{OutboxFile, SqliteOutbox, key, meta};
 use crate::clock::wall_ms;
 use crate::db::{self, DbError, Lossy};
 use crate::inbox::requests::{Answer, OutboxRequest, RequestedAction, Revision};
@@ -30,7 +30,7 @@ impl RequestTable for SqliteOutbox {
         }
         // As with a claim: no power cut may undo the application's transaction after the agent has acted on it.
         let requests = self.in_synced_transaction(|tx| {
-            force_sync_on_commit(tx)?;
+            force_sync_on_commit(tx.connection())?;
             let requests = select(tx, selection)?;
             if requests.iter().all(|request| !request.request_id.is_empty()) {
                 return Ok(requests);
@@ -69,7 +69,7 @@ impl RequestTable for SqliteOutbox {
 impl SqliteOutbox {
     fn in_synced_transaction<T>(
         &mut self,
-        work: impl FnOnce(&Connection) -> rusqlite::Result<T>,
+        work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>,
     ) -> Result<T, DbError> {
         let (is_own, agent) = (self.is_own(), self.agent.clone());
         self.with(|file| {
@@ -88,18 +88,18 @@ impl SqliteOutbox {
 }
 
 /// An unmigrated file may have an unrelated table of this name.
-fn has_table(file: &Connection) -> rusqlite::Result<bool> {
+fn has_table(file: &OutboxFile) -> rusqlite::Result<bool> {
     file.prepare_cached("SELECT 1 FROM pragma_table_info('outbox_request') WHERE name = 'answered_at_ms'")?
         .exists([])
 }
 
-fn has_unanswered(file: &Connection) -> rusqlite::Result<bool> {
+fn has_unanswered(file: &OutboxFile) -> rusqlite::Result<bool> {
     file.prepare_cached("SELECT answered_at_ms FROM outbox_request WHERE result IS NULL")
         .and_then(|mut statement| statement.exists([]))
         .or_else(|error| if db::is_busy(&error) || has_table(file)? { Err(error) } else { Ok(false) })
 }
 
-fn select(file: &Connection, selection: Selection<'_>) -> rusqlite::Result<Vec<OutboxRequest>> {
+fn select(file: &OutboxFile, selection: Selection<'_>) -> rusqlite::Result<Vec<OutboxRequest>> {
     if !has_unanswered(file)? {
         return Ok(Vec::new());
     }
@@ -128,7 +128,7 @@ fn read(row: &Row<'_>) -> rusqlite::Result<OutboxRequest> {
     })
 }
 
-fn revise(tx: &Connection, revision: &Revision) -> rusqlite::Result<()> {
+fn revise(tx: &OutboxFile, revision: &Revision) -> rusqlite::Result<()> {
     let Revision { dedup_key, message_id, not_before_ms, cancel_reason, updated_at_ms } = revision;
     let outdated: Vec<(i64, String)> = tx
         .prepare_cached(

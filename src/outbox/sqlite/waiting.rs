@@ -3,11 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
+use rusqlite::params_from_iter;
 use rusqlite::types::Value;
-use rusqlite::{Connection, params_from_iter};
 
-use super::{MESSAGE, key, read};
-use crate::db::migrate::OUTBOX;
+use super::{MESSAGE, OutboxFile, key, read};
 use crate::db::{self, DbError, Lossy, Use};
 use crate::inbox::Filter;
 use crate::outbox::{Place, Row};
@@ -25,7 +24,7 @@ pub fn count(
     is_taken: impl Fn(&str) -> rusqlite::Result<bool>,
 ) -> Result<(u32, Option<i64>), DbError> {
     look(path, PATIENCE, |outbox| {
-        let outbox = outbox.unchecked_transaction()?;
+        let outbox = outbox.snapshot()?;
         let mut count: u32 = outbox.query_row(
             "SELECT count(*) FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING'",
             [],
@@ -79,11 +78,11 @@ fn find(path: &Path, and: &str, values: Vec<Value>) -> Result<Vec<Row>, DbError>
 fn look<T>(
     path: &Path,
     patience: Duration,
-    work: impl FnOnce(&Connection) -> rusqlite::Result<T>,
+    work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>,
 ) -> Result<T, DbError> {
     // Whoever opens a file whose program has died in a transaction must be able to take that back.
-    let outbox = OUTBOX.open(path, Use::Application)?;
-    let done = outbox.busy_timeout(patience).and_then(|()| work(&outbox));
+    let outbox = OutboxFile::open(path, Use::Application)?;
+    let done = outbox.connection().busy_timeout(patience).and_then(|()| work(&outbox));
     done.map_err(|error| DbError::new(path, error))
 }
 
@@ -99,7 +98,7 @@ pub struct OutboxPage {
 pub fn page(path: &Path, after: i64, most: u32) -> Result<OutboxPage, DbError> {
     // A proof can wait for a program that commits all the time.
     look(path, db::BUSY_TIMEOUT, |outbox| {
-        let snapshot = outbox.unchecked_transaction()?;
+        let snapshot = outbox.snapshot()?;
         let last_change =
             snapshot.query_row("SELECT value FROM outbox_meta WHERE key = 'told'", [], |row| row.get(0))?;
         let rows = snapshot
