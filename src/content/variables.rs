@@ -15,7 +15,9 @@ pub(crate) type Variables = BTreeMap<String, String>;
 
 /// Reads the field `variables`. A number keeps its spelling, so `12.50` does not become `12.5`.
 pub(super) fn read(parent: &mut Fields<'_>) -> Result<Option<Variables>, ContentError> {
-    let Some(fields) = parent.object("variables")? else { return Ok(None) };
+    // `"variables": null` means that the values are missing, not that the placeholders are literal text.
+    let is_named = parent.has("variables");
+    let Some(fields) = parent.object("variables")? else { return Ok(is_named.then(Variables::new)) };
     let entry = |(key, json): (&str, &str)| {
         let name = key.strip_prefix("#{").and_then(|rest| rest.strip_suffix('}')).unwrap_or(key);
         let is_number = json.starts_with(|first: char| first.is_ascii_digit() || first == '-');

@@ -39,6 +39,7 @@ fn payloads_are_filled_once_or_refused() {
         (r##"{"text":"#{a}"}"##, "#{a}"),
         (r##"{"text":"#{\u1100\u1161}","variables":{"가":1}}"##, "1"),
         (r##"{"text":"#{a}","variables":[]}"##, "MISSING_VARIABLE"),
+        (r##"{"text":"#{a}","variables":null}"##, "MISSING_VARIABLE"),
         (r##"{"text":"#{a","variables":{"a":1}}"##, "INVALID_PAYLOAD"),
         (r#"{"template":"t","variables":{"a":1,"b":null}}"#, "MISSING_VARIABLE"),
         (r#"{"template":"t","variables":{"a":1,"b":["01000000001"]}}"#, "INVALID_PAYLOAD"),
