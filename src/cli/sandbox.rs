@@ -26,6 +26,9 @@ pub struct Args {
     /// Post delivery reports to this URL [default: keep them for polling]
     #[arg(long, value_name = "URL")]
     webhook: Option<String>,
+    /// Authenticate the webhooks of Solapi and NHN Cloud with this secret
+    #[arg(long, value_name = "SECRET", requires = "webhook")]
+    webhook_secret: Option<String>,
 }
 
 /// Runs until it is interrupted.
@@ -40,6 +43,7 @@ pub fn run(args: Args) -> Result<(), Refusal> {
     let options = Options { listen: args.listen, faults, login, webhook: args.webhook, ..Options::default() };
     let sandbox =
         Sandbox::start(options).map_err(|error| Refusal::unavailable(format!("{}: {error}", args.listen)))?;
+    sandbox.set_webhook_secret(&args.webhook_secret.unwrap_or_default());
     outln!("Sandbox vendor on http://{}. No message is delivered.", sandbox.address());
     outln!("Received requests: http://{}/sandbox/arrivals", sandbox.address());
     loop {

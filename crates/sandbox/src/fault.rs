@@ -18,6 +18,8 @@ pub struct Fault {
     every: Option<u64>,
     chance: Option<f64>,
     pub(crate) action: Action,
+    /// Replaces the code of [`Action::Code`] at vendors other than BizPpurio.
+    pub(crate) vendor_code: Option<i32>,
     pub(crate) delay: Duration,
     pub(crate) retry_after: Option<String>,
     accepted: Option<bool>,
@@ -97,6 +99,10 @@ impl Fault {
 
             ("status", _) => self.act(Action::Status(number(value)?))?,
             ("code", _) => self.act(Action::Code(number(value)?))?,
+            ("vendor_code", _) => {
+                self.vendor_code = Some(number(value)?);
+                self.act(Action::Code(value.parse().unwrap_or(9000)))?;
+            }
             ("hang", "") => self.act(Action::Hang(None))?,
             ("hang", _) => self.act(Action::Hang(Some(duration(value)?)))?,
             ("close", _) => self.act(Action::Close(when(value)?))?,

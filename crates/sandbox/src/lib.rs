@@ -1,7 +1,8 @@
 //! A stand-in for the vendor: a real HTTP server that accepts messages and sends them to nobody.
 //!
-//! It speaks BizPpurio's API and a generic one, breaks in the ways that vendors break ([`Fault`]), and counts what
-//! arrived for each message id ([`Ledger`]). So it knows whether anything was sent twice. All is kept in memory.
+//! It speaks the APIs of BizPpurio, Solapi, NHN Cloud and Twilio, and a generic one. It breaks in the ways that vendors break
+//! ([`Fault`]), and counts what arrived for each message id ([`Ledger`]). So it knows whether anything was sent twice.
+//! All is kept in memory.
 //!
 //! ```
 //! use onceward_sandbox::{Options, Sandbox};
@@ -20,8 +21,10 @@ mod ledger;
 mod listener;
 mod message;
 mod options;
+mod protocol;
 mod reports;
 mod vendor;
+mod webhook;
 
 use std::io;
 use std::net::SocketAddr;
@@ -30,6 +33,7 @@ use std::sync::Arc;
 pub use fault::{Fault, FaultError};
 pub use ledger::{Counts, Ledger, Totals};
 pub use options::Options;
+pub use protocol::Request;
 
 use listener::Listener;
 use vendor::Vendor;
@@ -76,6 +80,26 @@ impl Sandbox {
     /// Replaces all faults.
     pub fn set_faults(&self, faults: Vec<Fault>) {
         self.vendor.faults.set(faults);
+    }
+
+    /// Sets the balance at Solapi, NHN Cloud and Twilio. Messages are free, but are refused while it is 0.
+    pub fn set_balance(&self, balance: u32) {
+        self.vendor.account.state().balance = balance;
+    }
+
+    /// Replaces the opt-outs at Solapi, NHN Cloud and Twilio. Numbers are written as the vendor takes them.
+    pub fn set_opt_outs(&self, numbers: &[&str]) {
+        self.vendor.account.set_opt_outs(numbers.iter().copied());
+    }
+
+    /// Sets the secret that authenticates the webhooks of Solapi and NHN Cloud.
+    pub fn set_webhook_secret(&self, secret: &str) {
+        self.vendor.account.state().webhook_secret = secret.to_owned();
+    }
+
+    /// The last request for this message that Solapi, NHN Cloud or Twilio accepted.
+    pub fn last_request(&self, id: &str) -> Option<Request> {
+        self.vendor.account.last_request(id)
     }
 
     /// Plays a dead vendor: ends idle connections and refuses new ones. With `false` it is back, on the same port.

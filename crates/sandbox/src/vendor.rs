@@ -9,6 +9,7 @@ use crate::fault::{Action, Fault, Faults};
 use crate::ledger::Ledger;
 use crate::message::Message;
 use crate::options::Options;
+use crate::protocol::{self, Account, Call, Protocol, Request};
 use crate::reports::Reports;
 use crate::{bizppurio, generic};
 
@@ -16,12 +17,18 @@ const WELCOME: &str = "\
 This is the Onceward sandbox, a mock vendor. It delivers no real messages.
 
   POST /v1/token, /v3/message ...   emulates the BizPpurio API
+  /messages/v4/ ...                 emulates the Solapi API
+  /sms/v3.0/, /alimtalk/v2.3/ ...   emulates the NHN Cloud APIs
+  /2010-04-01/Accounts/ ...         emulates the Twilio API
   POST anywhere else                accepts any JSON as a message; GET /messages/ID returns whether it was accepted
   GET  /sandbox/arrivals            lists the received messages
   PUT  /sandbox/faults              replaces the faults, one per line:  status=500,every=10
+  PUT  /sandbox/balance             sets the balance; at 0, Solapi, NHN Cloud and Twilio refuse messages
+  PUT  /sandbox/opt-outs            replaces their opt-outs, one number per line
 ";
 
 pub(crate) struct Vendor {
+    pub account: Account,
     pub ledger: Ledger,
     pub faults: Faults,
     pub reports: Reports,
@@ -30,18 +37,35 @@ pub(crate) struct Vendor {
 
 impl Vendor {
     pub fn new(options: Options) -> io::Result<Self> {
+        let account = Account::new(&options)?;
         let faults = Faults::default();
         faults.set(options.faults);
         let reports = Reports::new(options.report_delay, options.webhook)?;
-        Ok(Self { ledger: Ledger::default(), faults, reports, login: options.login })
+        Ok(Self { account, ledger: Ledger::default(), faults, reports, login: options.login })
     }
 
     /// The answer, and the fault that says how it is to be delivered.
     pub fn answer(&self, head: &Head, body: &[u8]) -> (Answer, Fault) {
         match head.method.as_str() {
+            _ if let Some(protocol) = protocol::of(head.path()) => self.call(protocol, head, body),
             "POST" => self.post(head, body),
             method => (self.look(method, head.path(), body), Fault::default()),
         }
+    }
+
+    fn call(&self, protocol: &'static dyn Protocol, head: &Head, body: &[u8]) -> (Answer, Fault) {
+        let call = Call { protocol, account: &self.account, ledger: &self.ledger, faults: &self.faults };
+        let (mut answer, fault) = match head.method.as_str() {
+            "POST" => call.submit(Request { head: head.clone(), body: body.to_vec() }),
+            _ => call.query(head),
+        };
+        if let Action::Status(status) = fault.action {
+            answer = page(status);
+        }
+        if let Some(seconds) = &fault.retry_after {
+            answer = answer.header("Retry-After", seconds);
+        }
+        (answer, fault)
     }
 
     fn look(&self, method: &str, path: &str, body: &[u8]) -> Answer {
@@ -62,6 +86,17 @@ impl Vendor {
                     }
                     Err(error) => Answer::text(422, format!("{error}\n")),
                 }
+            }
+            ("PUT", "/sandbox/balance") => match String::from_utf8_lossy(body).trim().parse() {
+                Ok(balance) => {
+                    self.account.state().balance = balance;
+                    Answer::text(200, "ok\n")
+                }
+                Err(_) => Answer::text(422, "expected a whole number\n"),
+            },
+            ("PUT", "/sandbox/opt-outs") => {
+                self.account.set_opt_outs(String::from_utf8_lossy(body).split_whitespace());
+                Answer::text(200, "ok\n")
             }
             ("GET", path) if let Some(id) = path.strip_prefix("/messages/") => {
                 generic::look_up(self.ledger.counts(id).accepted > 0)
