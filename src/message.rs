@@ -256,6 +256,8 @@ pub struct Sending {
     pub(crate) is_timed_by_arrival: bool,
     /// The state of the opt-out list against which the dispatcher checked the message.
     pub(crate) cleared_at: Option<LogPosition>,
+    /// The message's deadline or the end of its sending hours, for vendors that can limit the time in their queue.
+    pub(crate) deliver_before: Option<std::time::Instant>,
     report: Option<Box<dyn FnOnce(Finished) + Send>>,
 }
 
@@ -278,13 +280,19 @@ pub(crate) struct LogPosition {
 impl Sending {
     /// For the dispatcher alone, after its commit.
     pub(crate) fn committed(message_id: MessageId, report: impl FnOnce(Finished) + Send + 'static) -> Self {
-        Self { message_id, is_timed_by_arrival: false, cleared_at: None, report: Some(Box::new(report)) }
+        Self {
+            message_id,
+            is_timed_by_arrival: false,
+            cleared_at: None,
+            deliver_before: None,
+            report: Some(Box::new(report)),
+        }
     }
     /// For adapters' tests.
     #[doc(hidden)]
     #[cfg(debug_assertions)]
     pub fn for_tests(message_id: MessageId) -> Self {
-        Self { message_id, is_timed_by_arrival: false, cleared_at: None, report: None }
+        Self { message_id, is_timed_by_arrival: false, cleared_at: None, deliver_before: None, report: None }
     }
     /// The message that may be sent.
     pub fn message_id(&self) -> &MessageId {

@@ -72,7 +72,7 @@ impl Worker {
         }
     }
 
-    fn send(&self, sending: Sending, message: &Message, begin_before: Option<Instant>) {
+    fn send(&self, mut sending: Sending, message: &Message, begin_before: Option<Instant>) {
         let _ = kill::point("worker-before-request");
         // The check may wait for the opt-out index, so the clock is read after it.
         let checked = self.final_check(&sending, message);
@@ -86,6 +86,8 @@ impl Worker {
                         |ms: i64| Duration::from_millis(u64::try_from(ms - started_at_ms).unwrap_or(0));
                     let by_rules = begin_before_ms.map(|ms| clock::mono() + left(ms));
                     prepared.begin_before = by_rules.into_iter().chain(begin_before).min();
+                    let by_arrival = begin_before.filter(|_| message.expires_at_ms.is_some());
+                    sending.deliver_before = by_rules.or(by_arrival);
                     self.vendor.send(&sending, message, &prepared)
                 }
             },

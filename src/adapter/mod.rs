@@ -6,9 +6,13 @@ pub mod client;
 pub(crate) mod contract;
 pub mod fitness;
 pub mod http;
+mod nhn;
 pub(crate) mod pace;
 pub(crate) mod registry;
+mod rest;
+mod solapi;
 pub mod token;
+mod twilio;
 
 use std::sync::Arc;
 use std::time::Instant;

@@ -6,6 +6,9 @@ use super::contract::AdapterType;
 #[rustfmt::skip]
 pub(crate) const TYPES: &[&AdapterType] = &[
     &super::bizppurio::TYPE,
+    &super::solapi::TYPE,
+    &super::nhn::TYPE,
+    &super::twilio::TYPE,
     &super::http::TYPE,
 ];
 

@@ -25,7 +25,10 @@ impl Post {
     }
 
     fn succeeds(&self, agent: &Agent) -> bool {
-        let request = self.headers.iter().fold(agent.post(&self.url), |request, (name, value)| request.header(*name, value));
+        let request = self
+            .headers
+            .iter()
+            .fold(agent.post(&self.url), |request, (name, value)| request.header(*name, value));
         let answer = match self.chunked {
             true => request.send(SendBody::from_reader(&mut self.body.as_bytes())),
             false => request.send(&self.body),

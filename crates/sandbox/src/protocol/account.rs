@@ -112,7 +112,9 @@ impl Account {
     }
 
     pub fn accepts_login(&self, user: &str, secret: &str) -> bool {
-        self.login.as_ref().is_none_or(|(right_user, right_secret)| user == right_user && secret == right_secret)
+        self.login
+            .as_ref()
+            .is_none_or(|(right_user, right_secret)| user == right_user && secret == right_secret)
     }
 
     pub fn set_opt_outs<'a>(&self, numbers: impl Iterator<Item = &'a str>) {
@@ -124,7 +126,13 @@ impl Account {
         self.state().opt_outs.iter().any(|entry| entry.number == number)
     }
 
-    pub fn add(&self, protocol: &'static str, request: Request, message: Message, fault: &Fault) -> Arc<Record> {
+    pub fn add(
+        &self,
+        protocol: &'static str,
+        request: Request,
+        message: Message,
+        fault: &Fault,
+    ) -> Arc<Record> {
         let result = match fault.report {
             ReportPlan::None => Delivery::Open,
             ReportPlan::Fallback => Delivery::ByFallback,
@@ -137,7 +145,8 @@ impl Account {
         let finished = created.checked_add(self.report_delay).unwrap_or(Timestamp::MAX);
         let mut state = self.state();
         state.serial += 1;
-        let record = Arc::new(Record { protocol, serial: state.serial, message, request, created, finished, result });
+        let record =
+            Arc::new(Record { protocol, serial: state.serial, message, request, created, finished, result });
         state.records.truncate(RECORDS_MAX - 1);
         state.records.push_front(record.clone());
         record
@@ -145,11 +154,20 @@ impl Account {
 
     /// A protocol's messages that match, newest first.
     pub fn search(&self, protocol: &str, matches: impl Fn(&Record) -> bool) -> Vec<Arc<Record>> {
-        self.state().records.iter().filter(|record| record.protocol == protocol && matches(record)).cloned().collect()
+        self.state()
+            .records
+            .iter()
+            .filter(|record| record.protocol == protocol && matches(record))
+            .cloned()
+            .collect()
     }
 
     pub fn last_request(&self, id: &str) -> Option<Request> {
-        self.state().records.iter().find(|record| record.message.id == id).map(|record| record.request.clone())
+        self.state()
+            .records
+            .iter()
+            .find(|record| record.message.id == id)
+            .map(|record| record.request.clone())
     }
 
     pub fn post(&self, post: Post, plan: ReportPlan) {

@@ -95,7 +95,8 @@ impl Call<'_> {
         let id = message.id.clone();
         message.arrived = self.ledger.arrive(&id);
         let fault = self.faults.find(request.head.path(), Some(&message));
-        let result = if fault.accepts() { self.accept(request, message, &fault) } else { Err(Refusal::Server) };
+        let result =
+            if fault.accepts() { self.accept(request, message, &fault) } else { Err(Refusal::Server) };
         let is_accepted = result.is_ok();
         let result = Refusal::of(&fault).map_or(result, Err);
         let says_no = match fault.action {

@@ -47,8 +47,12 @@ impl Protocol for Nhn {
         let is_abroad = !matches!(text(&to["countryCode"]), "" | "82");
         let has_content = match (self, endpoint(&request.head)) {
             (Self::Sms, "sender/sms" | "sender/ad-sms") => is_abroad || fits(body, 90),
-            (Self::Sms, "sender/mms" | "sender/ad-mms") => !is_abroad && fits(body, 2000) && fits(&fields["title"], 40),
-            (Self::Alimtalk, "raw-messages") => fields["templateCode"].is_string() && to["content"].is_string(),
+            (Self::Sms, "sender/mms" | "sender/ad-mms") => {
+                !is_abroad && fits(body, 2000) && fits(&fields["title"], 40)
+            }
+            (Self::Alimtalk, "raw-messages") => {
+                fields["templateCode"].is_string() && to["content"].is_string()
+            }
             _ => false,
         };
         let has_sender = fields[self.pick("sendNo", "senderKey")].is_string();
@@ -82,7 +86,9 @@ impl Protocol for Nhn {
     fn query(&self, head: &Head, account: &Account) -> Option<Answer> {
         let body = match (self, endpoint(head)) {
             (_, "message-results") => self.results(head, account),
-            (Self::Sms, "sender/sms" | "sender/mms") | (Self::Alimtalk, "messages") => self.messages(head, account),
+            (Self::Sms, "sender/sms" | "sender/mms") | (Self::Alimtalk, "messages") => {
+                self.messages(head, account)
+            }
             (Self::Sms, "blockservice/recipients") => {
                 Some(json!({"body": {"data": page(head, &account.state().opt_outs, opt_out_row)}}))
             }
@@ -114,7 +120,9 @@ impl Nhn {
     fn receipt(self, serial: u64, code: i32) -> Value {
         let (id, results) = (serial.to_string(), json!([{"recipientSeq": 1, "resultCode": code}]));
         match self {
-            Self::Sms => json!({"body": {"data": {"requestId": id, "statusCode": "2", "sendResultList": results}}}),
+            Self::Sms => {
+                json!({"body": {"data": {"requestId": id, "statusCode": "2", "sendResultList": results}}})
+            }
             Self::Alimtalk => json!({"message": {"requestId": id, "sendResults": results}}),
         }
     }
@@ -127,13 +135,21 @@ impl Nhn {
             KOREA.to_timestamp(DateTime::strptime(format, &*text).ok()?).ok()
         };
         let (start, end) = (time("start")?, time("end")?);
-        (start <= end && end.duration_since(start) <= SignedDuration::from_hours(24 * days_max)).then_some(start..=end)
+        (start <= end && end.duration_since(start) <= SignedDuration::from_hours(24 * days_max))
+            .then_some(start..=end)
     }
 
     fn results(self, head: &Head, account: &Account) -> Option<Value> {
         let period = self.period(head, "UpdateDate", self.pick(1, 30))?;
-        let is_updated = |record: &Record| period.contains(&record.finished) && record.delivery() != Delivery::Open;
-        let rows = page(head, &account.search(self.name(), is_updated), |record| self.row(record));
+        let is_updated =
+            |record: &Record| period.contains(&record.finished) && record.delivery() != Delivery::Open;
+        let rows = page(head, &account.search(self.name(), is_updated), |record| {
+            let mut row = self.row(record);
+            if row["resendStatus"] == "RSC05" {
+                row["resendResultCode"] = Self::Sms.code(Delivery::NoSuchNumber).into();
+            }
+            row
+        });
         Some(match self {
             Self::Sms => json!({"body": {"data": rows}}),
             Self::Alimtalk => json!({"messages": rows}),
@@ -144,7 +160,9 @@ impl Nhn {
         let period = self.period(head, "CreateDate", 30)?;
         let (key, list) = (head.parameter("senderGroupingKey"), endpoint(head));
         let records = account.search(self.name(), |Record { message, created, .. }| {
-            key.as_ref().is_none_or(|key| *key == message.id) && message.kind == list && period.contains(created)
+            key.as_ref().is_none_or(|key| *key == message.id)
+                && message.kind == list
+                && period.contains(created)
         });
         let rows = page(head, &records, |record| {
             let mut row = self.row(record);

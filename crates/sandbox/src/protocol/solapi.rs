@@ -20,7 +20,9 @@ impl Protocol for Solapi {
     }
 
     fn is_authorized(&self, head: &Head, account: &Account) -> bool {
-        let Some(header) = head.header("Authorization").and_then(|header| header.strip_prefix("HMAC-SHA256 ")) else {
+        let Some(header) =
+            head.header("Authorization").and_then(|header| header.strip_prefix("HMAC-SHA256 "))
+        else {
             return false;
         };
         let Some((key, secret)) = &account.login else { return true };
@@ -34,12 +36,18 @@ impl Protocol for Solapi {
         field("apiKey") == key
             && field("signature") == hex::encode(signature)
             && (12..=64).contains(&field("salt").len())
-            && field("date").parse().is_ok_and(|date| Timestamp::now().duration_since(date).abs() < CLOCK_SKEW_MAX)
+            && field("date")
+                .parse()
+                .is_ok_and(|date| Timestamp::now().duration_since(date).abs() < CLOCK_SKEW_MAX)
     }
 
     fn read(&self, request: &Request) -> Message {
         let message = &request.fields()["messages"][0];
-        Message { id: text(&message["customFields"]["ow"]).into(), recipient: text(&message["to"]).into(), ..Message::default() }
+        Message {
+            id: text(&message["customFields"]["ow"]).into(),
+            recipient: text(&message["to"]).into(),
+            ..Message::default()
+        }
     }
 
     fn validate(&self, request: &Request, account: &Account) -> Result<(), Refusal> {
@@ -53,20 +61,29 @@ impl Protocol for Solapi {
             _ => false,
         };
         let has_numbers = is_digits(text(&message["to"])) && is_digits(text(&message["from"]));
-        require(request.head.path() == "/messages/v4/send-many/detail" && has_content && has_numbers, Refusal::Invalid)?;
-        require(!(text(body).starts_with("(광고)") && account.has_opted_out(text(&message["to"]))), Refusal::OptOut)
+        require(
+            request.head.path() == "/messages/v4/send-many/detail" && has_content && has_numbers,
+            Refusal::Invalid,
+        )?;
+        require(
+            !(text(body).starts_with("(광고)") && account.has_opted_out(text(&message["to"]))),
+            Refusal::OptOut,
+        )
     }
 
     fn accepted(&self, record: &Record) -> Answer {
         let mut body = json!({"failedMessageList": [], "groupInfo": group(0)});
         if record.request.fields()["showMessageList"] == true {
-            body["messageList"] = json!([{"messageId": id(record), "statusCode": "2000", "statusMessage": "accepted"}]);
+            body["messageList"] =
+                json!([{"messageId": id(record), "statusCode": "2000", "statusMessage": "accepted"}]);
         }
         Answer::json(200, body.to_string())
     }
 
     fn refused(&self, refusal: &Refusal) -> Answer {
-        let error = |status, code| Answer::json(status, json!({"errorCode": code, "errorMessage": "refused"}).to_string());
+        let error = |status, code| {
+            Answer::json(status, json!({"errorCode": code, "errorMessage": "refused"}).to_string())
+        };
         let code = match refusal {
             Refusal::Login => return error(403, "SignatureDoesNotMatch"),
             Refusal::Rate => return error(429, "TooManyRequests"),
@@ -86,9 +103,12 @@ impl Protocol for Solapi {
     fn query(&self, head: &Head, account: &Account) -> Option<Answer> {
         let body = match head.path() {
             "/cash/v1/balance" => json!({"balance": account.state().balance, "point": 0}),
-            "/iam/v1/black" => page(head, "blackList", &account.state().opt_outs, |entry| {
-                json!({"type": "DENIAL", "recipientNumber": entry.number, "dateCreated": entry.since.to_string()})
-            }),
+            "/iam/v1/black" => page(
+                head,
+                "blackList",
+                &account.state().opt_outs,
+                |entry| json!({"type": "DENIAL", "recipientNumber": entry.number, "dateCreated": entry.since.to_string()}),
+            ),
             "/messages/v4/list" | "/messages/v4/list-old" => {
                 let records = account.search(self.name(), filter(head));
                 page(head, "messageList", &records, |record| (id(record), row(record, record.delivery())))
@@ -100,7 +120,8 @@ impl Protocol for Solapi {
 
     fn webhook(&self, record: &Record, account: &Account) -> Option<Post> {
         let mut post = Post::json(account.webhook.as_ref()?, &json!([{"data": row(record, record.result)}]));
-        let hash = digest::digest(&digest::SHA1_FOR_LEGACY_USE_ONLY, account.state().webhook_secret.as_bytes());
+        let hash =
+            digest::digest(&digest::SHA1_FOR_LEGACY_USE_ONLY, account.state().webhook_secret.as_bytes());
         post.headers.push(("X-Solapi-Secret", hex::encode(hash)));
         Some(post)
     }

@@ -21,7 +21,9 @@ impl Protocol for Twilio {
     }
 
     fn is_authorized(&self, head: &Head, account: &Account) -> bool {
-        login(head).is_some_and(|(sid, token)| head.path().split('/').nth(3) == Some(&sid) && account.accepts_login(&sid, &token))
+        login(head).is_some_and(|(sid, token)| {
+            head.path().split('/').nth(3) == Some(&sid) && account.accepts_login(&sid, &token)
+        })
     }
 
     /// A request without a callback has no message id, so the ledger counts it under its recipient and text.
@@ -30,14 +32,21 @@ impl Protocol for Twilio {
         let (_, query) = text(&fields["StatusCallback"]).split_once('?').unwrap_or_default();
         let id = Head::form(query.as_bytes()).find(|(name, _)| name == "id").map(|(_, id)| id.into_owned());
         let recipient = text(&fields["To"]).to_owned();
-        Message { id: id.unwrap_or_else(|| format!("{recipient} {}", text(&fields["Body"]))), recipient, ..Message::default() }
+        Message {
+            id: id.unwrap_or_else(|| format!("{recipient} {}", text(&fields["Body"]))),
+            recipient,
+            ..Message::default()
+        }
     }
 
     fn validate(&self, request: &Request, account: &Account) -> Result<(), Refusal> {
         let fields = request.fields();
         require(endpoint(&request.head) == "Messages.json", Refusal::Code(20404))?;
         require(text(&fields["To"]).strip_prefix('+').is_some_and(is_digits), Refusal::Invalid)?;
-        require(fields["From"].is_string() || fields["MessagingServiceSid"].is_string(), Refusal::Code(21603))?;
+        require(
+            fields["From"].is_string() || fields["MessagingServiceSid"].is_string(),
+            Refusal::Code(21603),
+        )?;
         require((1..=1600).contains(&text(&fields["Body"]).encode_utf16().count()), Refusal::Code(21617))?;
         require(!account.has_opted_out(text(&fields["To"])), Refusal::OptOut)
     }
@@ -62,7 +71,9 @@ impl Protocol for Twilio {
 
     fn query(&self, head: &Head, account: &Account) -> Option<Answer> {
         let body = match endpoint(head) {
-            "Balance.json" => json!({"balance": format!("{}.00", account.state().balance), "currency": "USD"}),
+            "Balance.json" => {
+                json!({"balance": format!("{}.00", account.state().balance), "currency": "USD"})
+            }
             "Messages.json" => self.list(head, account),
             other => {
                 let serial = other.strip_prefix("Messages/SM")?.strip_suffix(".json")?.parse().ok();
@@ -109,7 +120,12 @@ impl Twilio {
         let records = account.search(self.name(), |record| passes(head, "To", &record.message.recipient));
         let page = number(head, "Page", 0);
         let mut pages = records.chunks(number(head, "PageSize", 50).clamp(1, 1000)).skip(page);
-        let rows: Value = pages.next().unwrap_or_default().iter().map(|record| resource(record, record.delivery())).collect();
+        let rows: Value = pages
+            .next()
+            .unwrap_or_default()
+            .iter()
+            .map(|record| resource(record, record.delivery()))
+            .collect();
         let next = pages.next().map(|_| {
             let mut query = form_urlencoded::Serializer::new(String::new());
             query.extend_pairs(head.parameters().filter(|(name, _)| name != "Page"));
@@ -121,7 +137,8 @@ impl Twilio {
 
 /// The account SID and the token.
 fn login(head: &Head) -> Option<(String, String)> {
-    let text = String::from_utf8(BASE64.decode(head.header("Authorization")?.strip_prefix("Basic ")?).ok()?).ok()?;
+    let text =
+        String::from_utf8(BASE64.decode(head.header("Authorization")?.strip_prefix("Basic ")?).ok()?).ok()?;
     text.split_once(':').map(|(sid, token)| (sid.to_owned(), token.to_owned()))
 }
 
@@ -133,7 +150,8 @@ fn endpoint(head: &Head) -> &str {
 fn is_loopback(url: &str) -> bool {
     let uri: ureq::http::Uri = url.parse().unwrap_or_default();
     let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
-    uri.scheme_str() == Some("http") && (host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback()))
+    uri.scheme_str() == Some("http")
+        && (host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback()))
 }
 
 fn sid(record: &Record) -> String {

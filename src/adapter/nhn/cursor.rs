@@ -1,0 +1,51 @@
+//! The position in NHN's results, which are listed by the time of their last update and never acknowledged.
+
+use serde::{Deserialize, Serialize};
+
+const HOUR_MS: i64 = 3_600_000;
+/// Each period reaches this far into the previous one, for rows that appear late or move between pages.
+const OVERLAP_MS: i64 = 120_000;
+/// NHN allows a day.
+const PERIOD_MAX_MS: i64 = 23 * HOUR_MS;
+/// NHN refuses to search further back than 90 days.
+const HISTORY_MS: i64 = 89 * 24 * HOUR_MS;
+
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
+pub(super) struct Cursor {
+    pub start_ms: i64,
+    pub end_ms: i64,
+    /// From 1. The period stays the same until its last page has been read.
+    pub page: u32,
+    /// The part of the period before this time was already past at the vendor.
+    complete_until_ms: i64,
+}
+
+impl Cursor {
+    /// The next page to request.
+    pub fn resume(stored: Option<&str>, now_ms: i64) -> Self {
+        let start_ms = match stored.and_then(|stored| serde_json::from_str::<Self>(stored).ok()) {
+            Some(cursor) if cursor.page > 1 && cursor.start_ms >= now_ms - HISTORY_MS => return cursor,
+            Some(cursor) => cursor.start_ms.clamp(now_ms - HISTORY_MS, now_ms - OVERLAP_MS),
+            None => now_ms - HOUR_MS,
+        };
+        let end_ms = now_ms.min(start_ms + PERIOD_MAX_MS);
+        Self { start_ms, end_ms, page: 1, complete_until_ms: end_ms }
+    }
+
+    /// Keeps a clock that runs fast from skipping results.
+    pub fn note_vendor_time(&mut self, vendor_now_ms: i64) {
+        self.complete_until_ms = self.complete_until_ms.min(vendor_now_ms);
+    }
+
+    /// Moves past the page that was read. True if the next one is due at once.
+    pub fn advance(&mut self, page_was_full: bool) -> bool {
+        if page_was_full {
+            self.page += 1;
+            return true;
+        }
+        let is_catching_up = self.complete_until_ms - self.start_ms == PERIOD_MAX_MS;
+        self.start_ms = self.complete_until_ms - OVERLAP_MS;
+        self.page = 1;
+        is_catching_up
+    }
+}
