@@ -1,26 +1,47 @@
 //! Any receiver of a POST. The settings say what it gets, and what its answers mean; any other answer is *unknown*.
 
+mod auth;
+mod encode;
+mod headers;
+mod lookup;
+mod matching;
+mod oauth2;
 mod registration;
 mod rules;
+mod settings;
+pub mod template;
+mod webhook;
 
-pub(crate) use self::registration::TYPE;
+use std::borrow::Cow;
 
 use percent_encoding::utf8_percent_encode;
 
-use super::client::{Client, ClientSettings, Exchange};
-use super::{Prepared, Unfit, Vendor};
-use crate::config::template::{ENCODED, Escaping};
-use crate::config::{DestinationSettings, HttpSettings};
-use crate::json;
-use crate::message::{Message, MessageId, Reply, Sending};
+use self::auth::{Request, Scheme};
+pub use self::lookup::LookUpSettings;
+pub use self::matching::Match;
+use self::oauth2::Session;
+pub(crate) use self::registration::TYPE;
+pub use self::settings::HttpSettings;
+use self::template::ENCODED;
+use super::client::{Client, ClientSettings, Exchange, NO_REQUEST};
+use super::{Prepared, Unfit, Vendor, not_sent};
+use crate::clock;
+use crate::config::{DestinationSettings, Secret};
+use crate::message::{Message, MessageId, NotSentKind, Outcome, Reply, Sending};
 use crate::reason::ReasonCode;
+use crate::recipient::Region;
 use crate::reports::LookedUp;
+
+type Header<'a> = (&'a str, Cow<'a, str>);
 
 /// One `type = "http"` destination; shared by its threads.
 pub struct Http {
     client: Client,
     url: String,
+    region: Region,
     settings: HttpSettings,
+    /// Only with OAuth2.
+    session: Option<Session>,
 }
 
 impl Http {
@@ -30,73 +51,111 @@ impl Http {
         settings: &HttpSettings,
         client: &ClientSettings,
     ) -> Result<Self, String> {
-        Ok(Self { client: Client::new(client)?, url: destination.url.clone(), settings: settings.clone() })
+        Ok(Self {
+            client: Client::new(client)?,
+            url: destination.url.clone(),
+            region: destination.region,
+            settings: settings.clone(),
+            session: settings.auth.iter().find_map(Scheme::as_oauth2).map(Session::new),
+        })
     }
 
-    fn headers(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.settings.headers.iter().map(|(name, value)| (name.as_str(), value.reveal()))
+    fn token(&self) -> Option<Secret> {
+        self.session.as_ref()?.tokens.at_hand()
+    }
+
+    /// The configured headers and those of `auth`.
+    fn headers(&self, request: &Request<'_>) -> Result<Vec<Header<'_>>, Outcome> {
+        let configured = self.settings.headers.iter();
+        let mut headers: Vec<Header<'_>> =
+            configured.map(|(name, value)| (name.as_str(), value.reveal().into())).collect();
+        for scheme in &self.settings.auth {
+            let added = scheme.headers(request, clock::wall_ms()).ok_or_else(|| match scheme {
+                Scheme::OAuth2(_) => oauth2::token_lost(),
+                _ => {
+                    let reason =
+                        ReasonCode::Misconfigured.with("cannot sign the request; check `auth` and `url`");
+                    not_sent(NotSentKind::Denied, None, reason)
+                }
+            })?;
+            headers.extend(added.into_iter().map(|(name, value)| (name, value.into())));
+        }
+        Ok(headers)
     }
 }
 
-/// Encodes a message, or says why it could never be sent.
-pub(super) fn prepare(settings: &HttpSettings, message: &Message) -> Result<Prepared, Unfit> {
-    let body = match &settings.body {
-        Some(template) => template.render(message).map_err(Unfit::payload)?,
-        None => {
-            if Escaping::of(&settings.content_type) == Escaping::Json {
-                serde_json::from_str::<serde::de::IgnoredAny>(&message.payload).map_err(|error| {
-                    Unfit::new(
-                        ReasonCode::InvalidJson
-                            .with(format_args!("payload is not JSON: {}", json::place(&error))),
-                    )
-                })?;
-            }
-            message.payload.clone().into_bytes()
-        }
-    };
-    let id = message.message_id.as_str();
-    if id.len() > settings.reference_bytes_max {
-        let (bytes, most) = (id.len(), settings.reference_bytes_max);
-        return Err(Unfit::new(
-            ReasonCode::TooLong.with(format_args!("message id has {bytes} bytes, {most} are allowed")),
-        ));
-    }
-    let own = [&settings.reference_header, &settings.idempotency_header];
-    let mut headers: Vec<(String, String)> =
-        own.into_iter().filter(|name| !name.is_empty()).map(|name| (name.clone(), id.to_owned())).collect();
-    headers.dedup_by(|one, other| one.0.eq_ignore_ascii_case(&other.0)); // both settings may name one header
-    if let Some(context) = message.trace_context() {
-        headers.push(("traceparent".to_owned(), context.to_owned()));
-    }
-    Ok(Prepared { body, headers, begin_before: None })
+fn borrowed<'a>(headers: &'a [Header<'_>]) -> Vec<(&'a str, &'a str)> {
+    headers.iter().map(|(name, value)| (*name, value.as_ref())).collect()
 }
 
 impl Vendor for Http {
     fn prepare(&self, message: &Message) -> Result<Prepared, Unfit> {
-        prepare(&self.settings, message)
+        encode::prepare(&self.settings, self.region, message)
+    }
+
+    fn ready(&self) -> Result<(), Box<Reply>> {
+        self.session.as_ref().map_or(Ok(()), |session| session.renew(&self.client))
+    }
+
+    fn is_ready(&self) -> bool {
+        self.session.as_ref().is_none_or(|session| session.tokens.is_fresh())
     }
 
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         super::must_be_claimed(sending, message);
-        let mut headers: Vec<(&str, &str)> = vec![("Content-Type", &self.settings.content_type)];
-        headers.extend(self.headers());
-        headers.extend(prepared.headers.iter().map(|(name, value)| (name.as_str(), value.as_str())));
+        let (id, token) = (message.message_id.as_str(), self.token());
+        let request =
+            Request { method: "POST", url: &self.url, id, body: &prepared.body, token: token.as_ref() };
+        let credentials = match self.headers(&request) {
+            Ok(headers) => headers,
+            Err(outcome) => return Reply::without_answer(outcome),
+        };
+        let mut headers = borrowed(&credentials);
+        headers.push(("Content-Type", &self.settings.content_type));
+        for (name, value) in &prepared.headers {
+            // A signature has set `webhook-id` already.
+            if !credentials.iter().any(|(set, _)| set.eq_ignore_ascii_case(name)) {
+                headers.push((name, value));
+            }
+        }
         let (exchange, timing) =
             self.client.post_before(prepared.begin_before, &self.url, &headers, &prepared.body);
-        super::reply(exchange, timing, |answer| rules::read(&self.settings, answer))
+        super::reply(exchange, timing, |answer| {
+            let outcome = rules::read(&self.settings, answer);
+            match (&self.session, &token) {
+                (Some(session), Some(token)) => session.review(token, answer.status, outcome),
+                _ => outcome,
+            }
+        })
     }
 
     fn look_up(&self, message_id: &MessageId) -> Option<LookedUp> {
         let lookup = self.settings.lookup.as_ref()?;
-        let id = utf8_percent_encode(message_id.as_str(), ENCODED).to_string();
-        let url = lookup.url.replace("{message_id}", &id);
-        let (exchange, _) = self.client.get_once(&url, &self.headers().collect::<Vec<_>>());
-        let Exchange::Answered(answer) = exchange else { return None };
-        rules::read_look_up(lookup, self.settings.vendor_ref.as_deref(), &answer)
+        self.ready().ok()?;
+        let encoded_id = utf8_percent_encode(message_id.as_str(), ENCODED).to_string();
+        let url = &lookup.url.replace("{message_id}", &encoded_id);
+        // A receiver that deduplicates by `webhook-id` must not take the lookup for the message.
+        let id = &format!("lookup-{}-{encoded_id}", clock::wall_ms());
+        let token = self.token();
+        let headers =
+            self.headers(&Request { method: "GET", url, id, body: b"", token: token.as_ref() }).ok()?;
+        let (Exchange::Answered(answer), _) = self.client.get_once(url, &borrowed(&headers)) else {
+            return None;
+        };
+        if let (Some(session), Some(token), 401) = (&self.session, &token, answer.status) {
+            session.tokens.forget(token);
+        }
+        lookup.judge(self.settings.vendor_ref.as_deref(), &answer)
     }
 
     fn probe(&self) -> Result<String, String> {
-        self.client.connect_only(&self.url)
+        let connected = self.client.connect_only(&self.url)?;
+        match self.ready().map_err(|reply| reply.outcome) {
+            Ok(()) if self.session.is_none() => Ok(connected),
+            Ok(()) => Ok(format!("{}; login accepted", connected.trim_end_matches(NO_REQUEST))),
+            Err(Outcome::NotSent { reason, .. }) => Err(reason),
+            Err(_) => Err(ReasonCode::AccessDenied.with("login failed")),
+        }
     }
 
     fn deduplicates(&self) -> bool {

@@ -8,13 +8,14 @@ use std::time::Duration;
 use toml::de::{DeTable, DeValue};
 
 use super::content::ContentSettings;
-use super::http::HttpSettings;
 use super::reader::{Notes, Section};
 use super::secret::{Secret, Secrets};
 use super::values::{Rate, duration, path, rate, safe_url, text, unless_empty, url, whole, yes_or_no};
 use super::{BizPpurioSettings, Capabilities};
 use crate::adapter::contract::Adapter;
+use crate::adapter::http::HttpSettings;
 use crate::adapter::registry;
+use crate::recipient::Region;
 
 /// `[[destination]]`
 #[derive(Clone, PartialEq, Debug)]
@@ -30,6 +31,8 @@ pub struct DestinationSettings {
     pub(crate) content: ContentSettings,
     /// `https://`, or `http://` to this machine.
     pub url: String,
+    /// `[agent] region`
+    pub(crate) region: Region,
     /// Longest time of a whole request.
     pub timeout: Duration,
     /// Longest time until it is connected.
@@ -76,6 +79,7 @@ impl DestinationSettings {
     pub(super) fn read(
         section: Section<'_>,
         threads: u32,
+        region: Region,
         secrets: Secrets<'_>,
         above: &[Self],
     ) -> Option<Self> {
@@ -107,6 +111,7 @@ impl DestinationSettings {
                 Some(None) => section.required("url", "\"https://api.example.com/send\"", address),
                 Some(Some(default)) => section.get("url", default, address),
             },
+            region,
             timeout,
             connect_timeout: connect_timeout.unwrap_or((timeout / 3).min(Duration::from_secs(5))),
             threads: threads_here.unwrap_or(threads) as usize,
@@ -209,22 +214,24 @@ pub enum Reports {
 }
 
 impl Reports {
+    /// Checks a `webhook_secret`.
+    pub(crate) fn fits_in_url(secret: &str) -> Result<(), String> {
+        let usable = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+        match (16..=200).contains(&secret.len()) && secret.bytes().all(usable) {
+            true => Ok(()),
+            false => {
+                Err("is not valid in the webhook URL, expected 16 to 200 letters, digits, - and _".into())
+            }
+        }
+    }
+
     pub(crate) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
         if section.is_off("reports") {
             return Self::Off;
         }
         let reports = section.table("reports");
         let poll = reports.optional("poll", "'30s'", duration("1s", "1h"));
-        let fits = |secret: &str| {
-            let usable = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
-            match (16..=200).contains(&secret.len()) && secret.bytes().all(usable) {
-                true => Ok(()),
-                false => {
-                    Err("is not valid in the webhook URL, expected 16 to 200 letters, digits, - and _".into())
-                }
-            }
-        };
-        let secret = reports.optional("webhook_secret", "", secrets.get(fits));
+        let secret = reports.optional("webhook_secret", "", secrets.get(Self::fits_in_url));
         if poll.is_some() && secret.is_some() {
             section.problem("reports", "has both poll and webhook_secret, expected one of them");
         }

@@ -1,16 +1,14 @@
 //! Settings as meant: complete and checked. Every key, its default and what it takes stand in `sections.rs`,
-//! `destination.rs` and `http.rs`; `reader.rs` finds the mistakes.
+//! `destination.rs` and the adapters; `reader.rs` finds the mistakes.
 
 mod capabilities;
 mod content;
 mod destination;
 mod events;
-mod http;
 mod limits;
 pub(crate) mod reader;
 pub(crate) mod secret;
 mod sections;
-pub mod template;
 pub(crate) mod values;
 
 use std::io::ErrorKind;
@@ -24,7 +22,6 @@ pub(crate) use self::capabilities::{Capabilities, FollowUp, Idempotency, Neutral
 pub use self::destination::{DestinationSettings, Reports, VendorSettings};
 pub use self::events::EventSettings;
 pub(crate) use self::events::EventWebhookSettings;
-pub use self::http::{HttpSettings, LookUpSettings, Match};
 pub use self::limits::LimitSettings;
 pub use self::reader::{Key, Problem};
 use self::reader::{Notes, Section};
@@ -37,6 +34,7 @@ pub use self::sections::{
 use self::values::whole;
 pub use self::values::{Rate, parse_duration};
 pub use crate::adapter::bizppurio::settings::BizPpurioSettings;
+pub use crate::adapter::http::{HttpSettings, LookUpSettings, Match, template};
 use crate::adapter::registry;
 
 /// Where the settings are, unless somebody says otherwise.
@@ -190,6 +188,7 @@ fn read_text(text: &str, secrets: Secrets<'_>) -> (Settings, Vec<Problem>) {
 }
 
 fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
+    let agent = AgentSettings::read(root.table("agent"), secrets);
     let threads = root.table("worker").get("threads", "5", whole(1, 256));
     let sections = root.tables("destination");
     if sections.is_empty() && !root.has("destination") {
@@ -198,7 +197,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     let mut destinations: Vec<DestinationSettings> = Vec::new();
     let mut names = Vec::new();
     for section in sections {
-        let read = DestinationSettings::read(section, threads, secrets, &destinations);
+        let read = DestinationSettings::read(section, threads, agent.region, secrets, &destinations);
         names.push(read.as_ref().map_or(String::new(), |destination| destination.name.clone()));
         destinations.extend(read);
     }
@@ -212,7 +211,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     }
     Settings {
         file: PathBuf::new(),
-        agent: AgentSettings::read(root.table("agent"), secrets),
+        agent,
         relay: RelaySettings::read(root.table("relay")),
         retry: RetrySettings::read(root.table("retry")),
         limits: LimitSettings::read(root.table("limits")),

@@ -174,12 +174,35 @@ impl<'a> Section<'a> {
         let (table, at) = match self.value(key) {
             None => (None, self.at),
             Some((DeValue::Table(table), at)) => (Some(table), at),
+            // Not repeated, because it may be a credential, as in `auth = "Bearer ..."`.
+            Some((DeValue::String(_), at)) => {
+                self.problem(key, "is a string, expected a table");
+                (None, at)
+            }
             Some((other, at)) => {
                 self.problem(key, wrong(other, "a table"));
                 (None, at)
             }
         };
         Self::new(self.notes, name, inside, at, table)
+    }
+
+    /// The tables of a key that is written as an array. None if it is written in another way.
+    pub(crate) fn inner_tables(&self, key: &'static str) -> Option<Vec<Self>> {
+        let (mut tables, inside) = (Vec::new(), format!("{}{key}.", self.inside));
+        for entry in self.value(key)?.0.as_array()?.iter() {
+            match entry.get_ref().as_table() {
+                None => self.problem(key, format!("has an entry that {}", wrong(entry.get_ref(), "a table"))),
+                table => tables.push(Self::new(
+                    self.notes,
+                    self.name.clone(),
+                    inside.clone(),
+                    entry.span().start,
+                    table,
+                )),
+            }
+        }
+        Some(tables)
     }
 
     /// All `[[key]]`.
@@ -252,7 +275,10 @@ impl<'a> Section<'a> {
     }
 
     fn value(&self, key: &'static str) -> Option<(&'a DeValue<'a>, usize)> {
-        self.known.borrow_mut().push(key);
+        let mut known = self.known.borrow_mut();
+        if !known.contains(&key) {
+            known.push(key);
+        }
         self.table?.get(key).map(|value| (value.get_ref(), value.span().start))
     }
 }

@@ -153,7 +153,7 @@ fn f16_sigterm_lets_requests_end_and_begins_no_more() {
 #[test]
 fn kills_at_any_moment_lose_nothing_and_send_nothing_twice() {
     let kills: u64 = std::env::var("ONCEWARD_KILLS").ok().and_then(|text| text.parse().ok()).unwrap_or(10);
-    let world = World::with("[retry]\nquick = { times = 20, every = '20ms' }");
+    let world = World::with("not_sent = { status = [403] }\n[retry]\nquick = { times = 20, every = '20ms' }");
     world.faults(&[
         "chance=0.02,reset",
         "chance=0.02,cut=body",

@@ -77,7 +77,7 @@ fn nothing_is_lost_and_nothing_is_sent_twice_whatever_happens() {
 
 fn round(mut dice: Rng) {
     let begun = Instant::now();
-    let world = World::with("timeout = '1s'\nthreads = 8");
+    let world = World::with("timeout = '1s'\nthreads = 8\nnot_sent = { status = [403, 429] }");
     let databases = databases(&world);
     world.faults(&[REFUSED, FAULTS].concat());
     let kills = scope(|scope| {

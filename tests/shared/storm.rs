@@ -12,7 +12,7 @@ use crate::{agents, the_vendor_agrees};
 
 const FAULTS: &[&str] = &[
     "chance=0.002,status=500",
-    "chance=0.01,status=403",
+    "chance=0.01,status=307",
     "chance=0.002,reset",
     "chance=0.002,cut=body",
     "chance=0.01,close=idle",

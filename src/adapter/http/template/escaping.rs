@@ -1,0 +1,142 @@
+//! Escapes inserted values, so that nothing in a message can change the structure of a body.
+//!
+//! In JSON, each inserted value is marked, and a walk over the result sees where it is: inside quotes a text is escaped, outside of
+//! them it gets its own quotes. So `"{{ recipient }}"` and `{{ recipient }}` are both right.
+
+use minijinja::value::{Value, ValueKind};
+use minijinja::{Error, ErrorKind, HtmlEscape, Output};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+/// Marks around inserted pieces while rendering. Control characters cannot be part of JSON, so data never
+/// contains them once escaped, and a template that contains one is refused.
+const TEXT: char = '\u{1}';
+const STRUCTURE: char = '\u{2}';
+const SCALAR: char = '\u{3}';
+const END: char = '\u{4}';
+pub(super) const MARKS: [char; 4] = [TEXT, STRUCTURE, SCALAR, END];
+
+/// What is encoded in a form or an address. Some servers do not decode what needs no encoding.
+pub const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+/// How inserted values are escaped, decided by the content type.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Escaping {
+    /// Inside quotes as JSON text; objects and lists as JSON.
+    Json,
+    /// Percent-encoded (`application/x-www-form-urlencoded`).
+    Form,
+    /// `&amp;` and the like (XML and HTML).
+    Markup,
+    /// Not at all.
+    Plain,
+}
+
+impl Escaping {
+    /// By the media type, parameters ignored.
+    pub fn of(content_type: &str) -> Self {
+        let media = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+        match media.as_str() {
+            "application/json" | "text/json" => Escaping::Json,
+            "application/x-www-form-urlencoded" => Escaping::Form,
+            _ if media.ends_with("+json") => Escaping::Json,
+            _ if media.ends_with("xml") || media.ends_with("html") => Escaping::Markup,
+            _ => Escaping::Plain,
+        }
+    }
+}
+
+/// Writes one inserted value.
+pub(super) fn insert(output: &mut Output, value: &Value, escaping: Escaping) -> Result<(), Error> {
+    if value.is_undefined() {
+        return Err(Error::from(ErrorKind::UndefinedError));
+    }
+    // What `tojson` made, and blocks captured with `set`: escaped and marked already.
+    if value.is_safe()
+        && let Some(text) = value.as_str()
+    {
+        return write(output, text);
+    }
+    if escaping == Escaping::Json {
+        return write(output, &marked(value)?);
+    }
+    let text = match value.kind() {
+        ValueKind::String | ValueKind::Number | ValueKind::Bool => value.to_string(),
+        _ => return Err(Error::from(ErrorKind::BadSerialization)),
+    };
+    match escaping {
+        Escaping::Form => write(output, &utf8_percent_encode(&text, ENCODED).to_string()),
+        Escaping::Markup => write(output, &HtmlEscape(&text).to_string()),
+        Escaping::Json | Escaping::Plain => write(output, &text),
+    }
+}
+
+fn write(output: &mut Output, text: &str) -> Result<(), Error> {
+    output.write_str(text).map_err(|_| Error::from(ErrorKind::WriteFailure))
+}
+
+/// The `tojson` filter: a whole JSON value, quotes included.
+pub(super) fn to_json(value: &Value, escaping: Escaping) -> Result<Value, Error> {
+    if value.is_undefined() {
+        return Err(Error::from(ErrorKind::UndefinedError));
+    }
+    let json = serde_json::to_string(value).map_err(|_| Error::from(ErrorKind::BadSerialization))?;
+    Ok(match escaping {
+        Escaping::Json => Value::from_safe_string(format!("{STRUCTURE}{json}{END}")),
+        // Elsewhere JSON is text like any other and still has to be escaped.
+        _ => Value::from(json),
+    })
+}
+
+fn marked(value: &Value) -> Result<String, Error> {
+    // Escaped text that was captured with `set` and then joined with other text, so that it would be escaped twice;
+    // or data with such characters, which no receiver can mean.
+    if value.as_str().is_some_and(|text| text.contains(MARKS)) {
+        return Err(Error::from(ErrorKind::BadSerialization));
+    }
+    let json = serde_json::to_string(value).map_err(|_| Error::from(ErrorKind::BadSerialization))?;
+    Ok(match value.kind() {
+        ValueKind::String => format!("{TEXT}{}{END}", &json[1..json.len() - 1]),
+        ValueKind::Number | ValueKind::Bool => format!("{SCALAR}{json}{END}"),
+        _ => format!("{STRUCTURE}{json}{END}"),
+    })
+}
+
+/// Takes the marks out and makes sure that each piece stands where it cannot break out.
+pub(super) fn walk(rendered: &str) -> Result<String, &'static str> {
+    let mut body = String::with_capacity(rendered.len() + 16);
+    let mut inside_quotes = false;
+    let mut piece = None;
+    let mut escaped = false;
+    for character in rendered.chars() {
+        match (character, piece) {
+            (TEXT | STRUCTURE | SCALAR, _) if piece.is_some() || escaped => {
+                return Err("has a value right after a backslash or inside another value");
+            }
+            (STRUCTURE, _) if inside_quotes => return Err("has an object, a list or null inside quotes"),
+            (TEXT | STRUCTURE | SCALAR, _) => {
+                piece = Some(character);
+                if character == TEXT && !inside_quotes {
+                    body.push('"');
+                }
+            }
+            (END, _) => {
+                if piece.take() == Some(TEXT) && !inside_quotes {
+                    body.push('"');
+                }
+            }
+            // Pieces are whole by themselves; only the template's own characters open and close quotes.
+            (_, Some(_)) => body.push(character),
+            (_, None) => {
+                body.push(character);
+                if escaped {
+                    escaped = false;
+                } else if character == '\\' {
+                    escaped = inside_quotes;
+                } else if character == '"' {
+                    inside_quotes = !inside_quotes;
+                }
+            }
+        }
+    }
+    Ok(body)
+}
