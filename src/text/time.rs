@@ -26,6 +26,9 @@ pub enum Towards {
 /// Parses a point in time. Without a zone of its own, it is in the zone of `now`.
 pub(crate) fn parse(text: &str, towards: Towards, now: &ZonedDateTime) -> Result<Timestamp, TimeError> {
     let text = normalize::for_parsing(text);
+    if looks_like_a_range(&text) {
+        return Err(TimeError::Range);
+    }
     if let Ok(exact) = text.parse().or_else(|_| text.parse::<ZonedDateTime>().map(|zoned| zoned.timestamp()))
     {
         return Ok(exact);
@@ -62,6 +65,20 @@ fn on_calendar(text: &str, towards: Towards, now: &ZonedDateTime) -> Result<Time
         Towards::Future if today < now.timestamp() => at(now.date().checked_add(1.day())?, time),
         _ => Ok(today),
     }
+}
+
+/// ISO 8601 reads `2026-12-01 09:00-10:00` as a time in Hawaii. Programs write an offset with a `T` or with seconds, a range ends after
+/// it begins, and no zone is more than 12 hours behind UTC.
+fn looks_like_a_range(text: &str) -> bool {
+    let Some(found) =
+        captures!(r"[0-9]([ Tt])([0-9]{2}):?([0-9]{2})?(:[0-9]{2})?-([0-9]{2}):?([0-9]{2})?$", text)
+    else {
+        return false;
+    };
+    let minutes = |hour, minute| 60 * number::<i32>(&found, hour) + number::<i32>(&found, minute);
+    let (start, end) = (minutes(2, 3), minutes(5, 6));
+    let is_informal = &found[1] == " " && found.get(4).is_none();
+    end > 12 * 60 || is_informal && start < end
 }
 
 /// A negative offset needs a space or `UTC` before it, because `09:00-10:00` is a range.

@@ -10,6 +10,8 @@ pub(crate) enum TimeError {
     AmbiguousDate,
     #[error("is ambiguous. Use the 24-hour clock, as in 15:00")]
     AmbiguousHour,
+    #[error("looks like a range. Give one time, or write a UTC offset as in 2026-12-01T09:00-10:00")]
+    Range,
     #[error("needs a time of day, as in 'tomorrow 09:00'")]
     MissingTime,
     #[error("has a weekday that does not match its date")]
