@@ -41,9 +41,11 @@ pub(crate) const OUTBOX: Store = Store {
 pub(crate) const SUPPRESS_LOG: &str = include_str!("migrations/outbox/0003_suppress_log.sql");
 
 /// The shared outbox. The relay must keep working with every version. Agents since 0.2.0 stop at a version that they do not know, so
-/// each further migration begins with `PERFORM onceward.require_agents('RELEASE')`.
-pub(crate) const POSTGRES: Migrations =
-    Migrations(&[include_str!("migrations/postgres/0002_schema_version.sql")]);
+/// each migration of a later release begins with `PERFORM onceward.require_agents('RELEASE')`.
+pub(crate) const POSTGRES: Migrations = Migrations(&[
+    include_str!("migrations/postgres/0002_schema_version.sql"),
+    include_str!("migrations/postgres/0003_requests.sql"),
+]);
 
 /// The SQL that leads to version 2, 3 and so on.
 pub(crate) struct Migrations(&'static [&'static str]);

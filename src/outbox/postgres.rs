@@ -13,10 +13,11 @@ pub(crate) mod keys;
 pub(crate) mod migrate;
 mod opt_outs;
 pub mod people;
+mod requests;
 mod server;
 
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tokio_postgres::Row as SqlRow;
@@ -25,6 +26,7 @@ use tokio_postgres::types::Type;
 use self::compare::{Comparing, Joined};
 use self::opt_outs::LastRow;
 pub use self::server::Server;
+use super::requests::RequestTable;
 use super::waker::Waker;
 use super::{Compared, Look, Outbox, Permission, Place, Row, Taken, Wanted};
 use crate::clock;
@@ -91,6 +93,9 @@ pub struct PostgresOutbox {
     cleaned_to: i64,
     /// The server's clock shows about the same as this agent's. If not, it claims nothing.
     has_right_clock: bool,
+    /// Whether `onceward.outbox_request` is known to exist.
+    has_requests: bool,
+    next_unowned_requests: Instant,
 }
 
 /// How an agent is called there. Two names for one database, by mistake, are two agents: else each message would go twice.
@@ -119,6 +124,8 @@ impl PostgresOutbox {
             untold: Vec::new(),
             cleaned_to: 0,
             has_right_clock: true,
+            has_requests: false,
+            next_unowned_requests: clock::mono(),
         }
     }
 }
@@ -242,6 +249,7 @@ impl Outbox for PostgresOutbox {
         let joined = self.server.run(async |client| comparing.run(client).await)?;
         self.run = runs.last().cloned().unwrap_or_default();
         self.doubts &= !last;
+        self.has_requests = false; // a restored database may be from before the migration
         match joined {
             Joined::Compared(compared) => Ok(Some(compared)),
             Joined::IsCopy => Ok(None),
@@ -298,6 +306,10 @@ impl Outbox for PostgresOutbox {
         })?;
         self.cleaned_to = next.unwrap_or(0);
         Ok(next.is_some() || keys > 0)
+    }
+
+    fn requests(&mut self) -> Option<&mut dyn RequestTable> {
+        Some(self)
     }
 
     fn wait(&mut self, longest: Duration) {

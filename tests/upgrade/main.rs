@@ -28,4 +28,4 @@ mod too_new;
 const INBOX_VERSION: u32 = 7;
 const OUTBOX_VERSION: u32 = 4;
 #[cfg(feature = "postgres")]
-const POSTGRES_VERSION: u32 = 2;
+const POSTGRES_VERSION: u32 = 3;

@@ -96,6 +96,9 @@ impl Comparing<'_> {
         }
         self.join(client).await?;
         let all_known = self.last && client.query_typed_one("SELECT onceward.all_known()", &[]).await?.get(0);
+        if all_known {
+            super::requests::reopen(client, self.mine).await?;
+        }
         let compared = self.put_back(client, !was_given_up, all_known).await?;
         client.batch_execute("COMMIT").await?;
         Ok(Joined::Compared(compared))

@@ -1,0 +1,207 @@
+//! The table `onceward.outbox_request`. The agent that owns a message applies its requests. Any agent handles the others, with
+//! `onceward.handle_unowned_requests`.
+
+use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::{Client, Error, Row};
+
+use super::{BEGIN, POLL, PostgresOutbox, Server};
+use crate::clock;
+use crate::db::DbError;
+use crate::inbox::Record;
+use crate::inbox::requests::{Answer, Decision, OutboxRequest, RequestedAction, Revision};
+use crate::outbox::requests::{RequestTable, Selection};
+
+/// The unanswered requests for the messages of the agent `$1`. `LIMIT 1` forces one index lookup per request, whatever the statistics.
+const OWN: &str = "
+    FROM onceward.outbox_request AS request
+    CROSS JOIN LATERAL (SELECT status, claimed_by, message_id FROM onceward.outbox WHERE dedup_key = request.dedup_key LIMIT 1) AS row
+   WHERE result IS NULL AND claimed_by = $1";
+
+impl RequestTable for PostgresOutbox {
+    fn unanswered(&mut self, selection: Selection<'_>) -> Result<Vec<OutboxRequest>, DbError> {
+        let any = "SELECT id FROM onceward.outbox_request WHERE result IS NULL ORDER BY id LIMIT 1";
+        if !self.has_request_table()?
+            || self.server.run(async |client| client.query_typed_opt(any, &[]).await)?.is_none()
+        {
+            return Ok(Vec::new());
+        }
+        match selection {
+            Selection::Keys(keys) => self.select_own("$2", (&keys, Type::TEXT_ARRAY)),
+            Selection::Oldest(limit) => {
+                self.handle_unowned()?;
+                let keys = format!("ARRAY(SELECT dedup_key {OWN} ORDER BY id LIMIT $2)");
+                self.select_own(&keys, (&i64::from(limit), Type::INT8))
+            }
+        }
+    }
+
+    fn write_back(&mut self, answers: &[Answer], revisions: &[Revision]) -> Result<usize, DbError> {
+        let keys = answers.iter().map(|answer| &answer.request.dedup_key);
+        let keys: Vec<&String> = keys.chain(revisions.iter().map(|revision| &revision.dedup_key)).collect();
+        let agent = &self.agent;
+        self.server.run(async |client| {
+            client.batch_execute(BEGIN).await?;
+            // A request stays unanswered while an application locks its message's row, or if that row was reassigned.
+            let lock = "SELECT dedup_key FROM onceward.outbox WHERE dedup_key = ANY ($2) AND claimed_by = $1 FOR UPDATE SKIP LOCKED";
+            let rows = client.query_typed(lock, &[(agent, Type::TEXT), (&keys, Type::TEXT_ARRAY)]).await?;
+            let ours: Vec<String> = rows.iter().map(|row| row.get("dedup_key")).collect();
+            let revisions: Vec<_> = revisions.iter().filter(|revision| ours.contains(&revision.dedup_key)).collect();
+            let answers: Vec<_> = answers.iter().filter(|answer| ours.contains(&answer.request.dedup_key)).collect();
+            revise(client, &revisions).await?;
+            write_answers(client, &answers).await?;
+            client.batch_execute("COMMIT").await?;
+            Ok(answers.len())
+        })
+    }
+
+    fn delete_answered(&mut self, before_ms: i64) -> Result<bool, DbError> {
+        let delete = "DELETE FROM onceward.outbox_request WHERE id IN (
+                        SELECT id FROM onceward.outbox_request
+                         WHERE id IN (SELECT id FROM onceward.outbox_request ORDER BY id LIMIT 500) AND answered_at_ms < $1
+                           FOR UPDATE SKIP LOCKED)";
+        Ok(self.has_request_table()? && self.server.commit(delete, (&before_ms, Type::INT8))? > 0)
+    }
+}
+
+type Parameter<'a> = (&'a (dyn ToSql + Sync), Type);
+
+impl PostgresOutbox {
+    /// Asks each time until the table exists: a request can follow the migration at once.
+    fn has_request_table(&mut self) -> Result<bool, DbError> {
+        self.has_requests = self.has_requests || self.server.run(has_table)?;
+        Ok(self.has_requests)
+    }
+
+    /// Leaves time between batches, because an agent claims no new messages while it ingests rows to cancel.
+    fn handle_unowned(&mut self) -> Result<(), DbError> {
+        if self.has_right_clock && self.next_unowned_requests <= clock::mono() {
+            self.server.commit("SELECT onceward.handle_unowned_requests($1)", (&self.agent, Type::TEXT))?;
+            self.next_unowned_requests = clock::mono() + POLL;
+        }
+        Ok(())
+    }
+
+    /// `keys` is an array expression that uses `$2`.
+    fn select_own(&mut self, keys: &str, parameter: Parameter<'_>) -> Result<Vec<OutboxRequest>, DbError> {
+        let sql = format!(
+            "SELECT id, coalesce(request_id, id::text) AS request_id, dedup_key, action, not_before_ms,
+                    (status = 'PUBLISHING' AND row.message_id = request.message_id) IS TRUE AS awaits_ingestion
+             {OWN} AND dedup_key = ANY ({keys}) ORDER BY id"
+        );
+        let rows = self.server.ask(&sql, &[(&self.agent, Type::TEXT), parameter])?;
+        rows.iter().map(read).collect::<Result<_, _>>().map_err(|error| self.server.error(error.to_string()))
+    }
+}
+
+impl Server {
+    /// Inserts a request as an application would, and returns its row. `None` if the outbox needs a migration.
+    pub(crate) fn request_reschedule(
+        &mut self,
+        key: &str,
+        not_before_ms: i64,
+    ) -> Result<Option<i64>, DbError> {
+        self.run(async |client| {
+            if !has_table(client).await? {
+                return Ok(None);
+            }
+            client.batch_execute(BEGIN).await?;
+            let insert = "INSERT INTO onceward.outbox_request (dedup_key, action, not_before_ms) VALUES ($1, 'reschedule', $2) RETURNING id";
+            let row = client.query_typed_one(insert, &[(&key, Type::TEXT), (&not_before_ms, Type::INT8)]).await?;
+            client.batch_execute("COMMIT").await?;
+            row.try_get("id")
+        })
+    }
+
+    /// `None` until an agent has answered.
+    pub(crate) fn decision(&mut self, request: i64) -> Result<Option<Decision>, DbError> {
+        let sql = "SELECT result, reason FROM onceward.outbox_request WHERE id = $1 AND result IS NOT NULL";
+        let rows = self.ask(sql, &[(&request, Type::INT8)])?;
+        Ok(rows.first().map(|row| Decision::from_columns(row.get("result"), row.get("reason"))))
+    }
+
+    fn commit(&mut self, sql: &str, parameter: Parameter<'_>) -> Result<u64, DbError> {
+        self.run(async |client| {
+            client.batch_execute(BEGIN).await?;
+            let count = client.execute_typed(sql, &[parameter]).await?;
+            client.batch_execute("COMMIT").await?;
+            Ok(count)
+        })
+    }
+}
+
+/// Before an agent reclaims waiting messages whose rows are free or lost. Another agent may have answered their requests from the
+/// database alone, so those have to be applied in this agent's inbox too.
+pub(super) async fn reopen(client: &Client, mine: &[Record]) -> Result<(), Error> {
+    let keys: Vec<&String> =
+        mine.iter().filter(|one| !one.status.is_finished()).map(|one| &one.message.dedup_key).collect();
+    if keys.is_empty() || !has_table(client).await? {
+        return Ok(());
+    }
+    let reopen = "
+        UPDATE onceward.outbox_request AS request SET result = NULL, reason = NULL, answered_at_ms = NULL
+         WHERE dedup_key = ANY ($1) AND (SELECT claimed_by FROM onceward.outbox WHERE dedup_key = request.dedup_key) IS NULL
+           AND (id = (SELECT max(id) FROM onceward.outbox_request WHERE dedup_key = request.dedup_key AND result = 'APPLIED')
+                OR result = 'UNKNOWN_KEY' AND to_timestamp(answered_at_ms / 1000.0) > (SELECT since FROM onceward.server)
+                   AND NOT EXISTS (SELECT FROM onceward.outbox WHERE dedup_key = request.dedup_key))";
+    client.execute_typed(reopen, &[(&keys, Type::TEXT_ARRAY)]).await.map(drop)
+}
+
+async fn has_table(client: &Client) -> Result<bool, Error> {
+    client
+        .query_typed_one("SELECT pg_catalog.to_regclass('onceward.outbox_request') IS NOT NULL", &[])
+        .await?
+        .try_get(0)
+}
+
+fn read(row: &Row) -> Result<OutboxRequest, Error> {
+    Ok(OutboxRequest {
+        row: row.try_get("id")?,
+        request_id: row.try_get("request_id")?,
+        dedup_key: row.try_get("dedup_key")?,
+        action: RequestedAction::parse(row.try_get("action")?, row.try_get("not_before_ms")?),
+        awaits_ingestion: row.try_get("awaits_ingestion")?,
+    })
+}
+
+async fn revise(client: &Client, revisions: &[&Revision]) -> Result<(), Error> {
+    let keys: Vec<_> = revisions.iter().map(|one| &one.dedup_key).collect();
+    let times: Vec<_> = revisions.iter().map(|one| one.not_before_ms).collect();
+    let reasons: Vec<_> = revisions.iter().map(|one| &one.cancel_reason).collect();
+    // In every format version, a trigger refuses to change the time of a claimed row. No reader sees the status in between.
+    let unlock =
+        "UPDATE onceward.outbox SET status = 'PENDING' WHERE dedup_key = ANY ($1) AND status = 'PUBLISHED'";
+    client.execute_typed(unlock, &[(&keys, Type::TEXT_ARRAY)]).await?;
+    let write = "
+        UPDATE onceward.outbox AS row SET status = CASE WHEN cancel_reason IS NULL THEN 'PUBLISHED' ELSE 'CANCELLED' END,
+               reason = coalesce(cancel_reason, reason), not_before_ms = coalesce(new.not_before_ms, row.not_before_ms)
+          FROM unnest($1, $2, $3) AS new (dedup_key, not_before_ms, cancel_reason)
+         WHERE row.dedup_key = new.dedup_key AND status = 'PENDING'";
+    client
+        .execute_typed(
+            write,
+            &[(&keys, Type::TEXT_ARRAY), (&times, Type::INT8_ARRAY), (&reasons, Type::TEXT_ARRAY)],
+        )
+        .await
+        .map(drop)
+}
+
+async fn write_answers(client: &Client, answers: &[&Answer]) -> Result<(), Error> {
+    if answers.is_empty() {
+        return Ok(()); // the table may not exist
+    }
+    let rows: Vec<_> = answers.iter().map(|one| one.request.row).collect();
+    let ids: Vec<_> = answers.iter().map(|one| &one.request.request_id).collect();
+    let results: Vec<_> = answers.iter().map(|one| one.decision.result()).collect();
+    let reasons: Vec<_> = answers.iter().map(|one| one.decision.reason()).collect();
+    let write = "
+        UPDATE onceward.outbox_request AS request SET result = new.result, reason = new.reason, answered_at_ms = onceward.now_ms()
+          FROM unnest($1, $2, $3, $4) AS new (id, request_id, result, reason)
+         WHERE request.id = new.id AND (request.request_id = new.request_id) IS NOT FALSE";
+    let values: [Parameter<'_>; 4] = [
+        (&rows, Type::INT8_ARRAY),
+        (&ids, Type::TEXT_ARRAY),
+        (&results, Type::TEXT_ARRAY),
+        (&reasons, Type::TEXT_ARRAY),
+    ];
+    client.execute_typed(write, &values).await.map(drop)
+}
