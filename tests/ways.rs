@@ -58,6 +58,10 @@ change | {"action":"hold","messages":["waits"]} | hold waits | POST /v1/messages
 change | {"action":"hold","messages":["sent"]} | hold sent | POST /v1/messages/sent/hold | /hold?id=sent
 change | {"action":"hold","messages":["nothing"]} | hold nothing | POST /v1/messages/nothing/hold | /hold?id=nothing
 change | {"action":"release","messages":["waits"]} | release waits | POST /v1/messages/waits/release | /release?id=waits
+reschedule | {"message":"waits","not_before_ms":4102412400000} | reschedule waits --at 2100-01-01 | POST /v1/messages/waits/reschedule {"not_before_ms":4102412400000} | /reschedule?id=waits at=2100-01-01T00:00
+reschedule | {"message":"held","not_before_ms":4102412400000} | reschedule held --at 2100-01-01 | POST /v1/messages/held/reschedule {"at":"2100-01-01"} | /reschedule?id=held at=2100-01-01T00:00
+reschedule | {"message":"unknown","not_before_ms":4102412400000} | reschedule unknown --at 2100-01-01 | POST /v1/messages/unknown/reschedule {"not_before_ms":4102412400000} | /reschedule?id=unknown at=2100-01-01T00:00
+reschedule | {"message":"nothing","not_before_ms":4102412400000} | reschedule nothing --at 2100-01-01 | POST /v1/messages/nothing/reschedule {"not_before_ms":4102412400000} | /reschedule?id=nothing at=2100-01-01T00:00
 change | {"action":"release","messages":["later"]} | release later | POST /v1/messages/later/release | /release?id=later
 change | {"action":"release_now","messages":["later"]} | release --now later | POST /v1/messages/later/release {"now":true} | /now?id=later
 change | {"action":"release","messages":["unknown"]} | release unknown | POST /v1/messages/unknown/release | /release?id=unknown
@@ -328,7 +332,7 @@ fn page_shows(html: &str, name: &str, answer: &Value) -> bool {
                 .iter()
                 .map(|one| one["message_id"].as_str().unwrap_or_default().replace('-', "%2D")))
         }
-        "show" => ["hold", "cancel", "release", "settle"].iter().all(|action| {
+        "show" => ["hold", "cancel", "reschedule", "release", "settle"].iter().all(|action| {
             let is_offered = html.replace("/now?", "/release?").contains(&format!("=\"/{action}"));
             is_offered == list("you_can").iter().any(|choice| choice["action"] == *action)
         }),

@@ -287,11 +287,11 @@ fn put(
     let is_dry_run = tally.previewed.is_some();
     let done =
         if is_dry_run { context.ask(&PreviewEnqueue(request.clone())) } else { context.ask(&request) }?;
-    let mut previews = done.previews.into_iter();
-    for ((line, message), put) in numbers.into_iter().zip(&request.messages).zip(done.messages) {
+    let mut previews = done.previews.iter().cloned();
+    for ((line, message), put) in numbers.into_iter().zip(&request.messages).zip(done.messages.clone()) {
         let line = Some(line).filter(|line| *line > 0);
         if json {
-            outln!("{}", serde_json::to_string(&put).unwrap_or_default());
+            outln!("{}", serde_json::to_string(&done.with_status(&put)).unwrap_or_default());
         }
         // In a file, a vendor-specific payload is already its own preview.
         if let Some(preview) =
@@ -308,6 +308,12 @@ fn put(
             }
             Put::Same { message_id } => {
                 tally.same += 1;
+                let status = done.known.get(&message_id).copied();
+                // Repeats are normal in a file, so only those that will never be sent are named.
+                let is_lost = status.is_some_and(|status| status.is_finished() && status != Status::Sent);
+                if !json && (line.is_none() || is_lost) {
+                    errln!("{}", already_known(message, &message_id, status));
+                }
                 tally.ids.extend(tally.keeps_ids.then_some(message_id));
             }
             Put::OtherContent { .. } if is_dry_run => {
@@ -369,4 +375,18 @@ fn wait_for(context: &Context, ids: &[String]) -> Result<(), Refusal> {
         }
     }
     if all_sent { Ok(()) } else { Err(Refusal::new(Kind::No, "")) }
+}
+
+fn already_known(message: &NewMessage, id: &str, status: Option<Status>) -> String {
+    let advice = match status {
+        Some(Status::Pending) if message.not_before_ms.is_some() => {
+            format!(" To move it, run `onceward reschedule {id} --at TIME`.")
+        }
+        Some(Status::Cancelled | Status::Expired | Status::Skipped | Status::Failed) => {
+            " To send it, use a new key.".into()
+        }
+        _ => String::new(),
+    };
+    let status = status.map(|status| format!(", and its message is {status}")).unwrap_or_default();
+    format!("The key {:?} is already known{status}. Nothing was changed.{advice}", message.dedup_key)
 }

@@ -21,6 +21,7 @@ mod opt_outs;
 mod payload;
 mod print;
 pub mod reach;
+mod reschedule;
 mod run;
 mod sandbox;
 mod schema;
@@ -42,7 +43,7 @@ use crate::operator::{Kind, Metrics, OpenPage, Pause, Refusal, Resume};
 /// What most people need, in the order in which they need it. The other commands are in the long help.
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Set up", &["init", "check", "run", "demo"]),
-    ("Messages", &["enqueue", "queue", "show", "hold", "release", "cancel", "settle"]),
+    ("Messages", &["enqueue", "queue", "show", "hold", "release", "cancel", "reschedule", "settle"]),
     ("Flow", &["status", "pause", "resume", "drain", "events", "page"]),
     ("Data", &["backup", "restore", "adopt", "migrate", "source", "suppress"]),
 ];
@@ -86,6 +87,8 @@ enum Command {
     Release(messages::ReleaseArgs),
     /// Cancel messages that have not been sent
     Cancel(messages::CancelArgs),
+    /// Change the send time of a waiting message
+    Reschedule(reschedule::Args),
     /// Record the outcome of ERROR messages, after checking with the vendor
     Settle(messages::SettleArgs),
     /// Show the sending status, the backlog and what needs attention
@@ -181,6 +184,7 @@ impl Command {
             Self::Hold(args) => messages::hold(&context()?, args),
             Self::Release(args) => messages::release(&context()?, args),
             Self::Cancel(args) => messages::cancel(&context()?, args),
+            Self::Reschedule(args) => reschedule::run(&context()?, args),
             Self::Settle(args) => messages::settle(&context()?, args),
             Self::Status(args) => flow::status(&context()?, &args),
             Self::Pause(request) => flow::change(&context()?, &request),

@@ -45,6 +45,7 @@ use self::messages::enqueue::PreviewEnqueue;
 pub(crate) use self::messages::events::ReadEvents;
 pub(crate) use self::messages::over_limit::{ChangeOverLimit, Limit};
 pub use self::messages::queue::Queue;
+pub(crate) use self::messages::reschedule::Reschedule;
 pub use self::messages::settle::{Fate, Settle};
 pub use self::messages::show::Show;
 pub(crate) use self::opt_outs::ImportOptOuts;
@@ -111,7 +112,7 @@ macro_rules! requests {
     };
 }
 requests! {
-    GetStatus Queue Show Change Settle Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
+    GetStatus Queue Show Change Reschedule Settle Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
     Enqueue ListSources AddSourceTable RemoveSource Adopt Ledger Check TryAlerts Metrics OpenPage Purge ReadEvents ChangeOverLimit
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     #[cfg(feature = "postgres")] Reassign

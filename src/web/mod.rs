@@ -9,6 +9,7 @@ mod events;
 mod guard;
 mod limits;
 mod page;
+mod reschedule;
 mod routes;
 
 use std::io;

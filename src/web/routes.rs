@@ -46,6 +46,7 @@ pub fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -> Answe
             let reveal = head.parameter("reveal").is_some();
             Ok(typed(operator, &Show { message: (*id).to_owned(), source, reveal }, who))
         }
+        ("POST", ["v1", "messages", id, "reschedule"]) => super::reschedule::answer(operator, id, body, who),
         ("POST", ["v1", "messages", id, action @ ("hold" | "release" | "cancel" | "settle")]) => {
             change(operator, id, action, body, who)
         }
@@ -128,16 +129,20 @@ fn enqueue(operator: &Operator, body: &[u8], who: &str) -> Result<Answer, Refusa
             Err(error) => Some(error.into()),
         });
     }
-    let mut put = Enqueue { messages }.answer(operator, who)?.messages.into_iter();
+    let done = Enqueue { messages }.answer(operator, who)?;
+    let mut put = done.messages.iter().cloned();
     let results: Vec<Put> = results.into_iter().filter_map(|bad| bad.or_else(|| put.next())).collect();
-    let [one] = results.as_slice() else { return Ok(json(200, &serde_json::json!({ "messages": results }))) };
+    let [one] = results.as_slice() else {
+        let results: Vec<_> = results.iter().map(|put| done.with_status(put)).collect();
+        return Ok(json(200, &serde_json::json!({ "messages": results })));
+    };
     let status = match one {
         Put::New { .. } => 201,
         Put::Same { .. } => 200,
         Put::OtherContent { .. } => 409,
         Put::Bad { .. } => 422,
     };
-    Ok(json(status, one))
+    Ok(json(status, &done.with_status(one)))
 }
 
 /// What an action may be given. An empty body is fine.

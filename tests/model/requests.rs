@@ -283,11 +283,10 @@ impl Protocol {
 
 #[test]
 fn every_promise_holds_in_every_world() {
-    for promise in [TimelyRequestsWin, TruthfulAnswers, AppliedOnce] {
-        match Protocol(None).check(|world| world.keeps(promise)) {
-            Ok(worlds) => println!("{worlds} worlds"),
-            Err(trace) => panic!("{promise:?} is broken:\n  {trace}"),
-        }
+    let promises = [TimelyRequestsWin, TruthfulAnswers, AppliedOnce];
+    match Protocol(None).check(|world| promises.iter().all(|promise| world.keeps(*promise))) {
+        Ok(worlds) => println!("{worlds} worlds"),
+        Err(trace) => panic!("a promise is broken:\n  {trace}"),
     }
 }
 

@@ -4,6 +4,7 @@
 mod support;
 
 mod answers;
+mod interfaces;
 mod outages;
 
 use std::time::Duration;

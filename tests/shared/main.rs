@@ -9,6 +9,7 @@ mod conformance;
 mod copies;
 mod failover;
 mod failures;
+mod requests;
 mod storm;
 mod told;
 

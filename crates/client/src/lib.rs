@@ -2,8 +2,10 @@
 
 mod once;
 mod outbox;
+mod request;
 mod table;
 
 pub use once::{OnceError, once};
 pub use outbox::{Class, Enqueued, Message, Outbox};
+pub use request::{RequestId, RequestResult};
 pub use table::{InvalidTableName, TableName};

@@ -1,5 +1,7 @@
 //! `enqueue`: puts messages into `outbox.db`, and says at once what could never be sent.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use crate::config::Settings;
@@ -10,6 +12,7 @@ use crate::ingest::new_message::Accepted;
 pub use crate::ingest::new_message::NewMessage;
 use crate::ingest::render;
 use crate::ingest::validate::FieldError;
+use crate::lifecycle::Status;
 use crate::message::Message;
 use crate::operator::{Operator, Refusal, Request};
 use crate::outbox::sqlite::{self, put};
@@ -28,6 +31,9 @@ pub struct Enqueue {
 pub struct Enqueued {
     /// One for each message.
     pub messages: Vec<Put>,
+    /// The status of each [`Put::Same`], by message id.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub known: BTreeMap<String, Status>,
     /// In a dry run, one for each message. `None` if the message is invalid.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) previews: Vec<Option<Preview>>,
@@ -149,6 +155,8 @@ impl Enqueue {
         let previews = (checked.iter().filter(|_| dry_run))
             .map(|checked| Some(Preview::of(&checked.as_ref().ok()?.outgoing, settings)))
             .collect();
-        Ok(Enqueued { previews, messages: checked.into_iter().map(told).collect() })
+        let messages: Vec<Put> = checked.into_iter().map(told).collect();
+        let known = super::known::statuses(operator, &outbox, &self.messages, &messages);
+        Ok(Enqueued { previews, messages, known })
     }
 }

@@ -6,11 +6,13 @@ pub(crate) mod enqueue;
 pub(crate) mod events;
 #[cfg(feature = "postgres")]
 mod fetch;
+mod known;
 pub(crate) mod lines;
 pub(crate) mod named;
 pub(crate) mod over_limit;
 pub(crate) mod queue;
 mod report_check;
+pub(crate) mod reschedule;
 pub(crate) mod settle;
 pub(crate) mod show;
 pub(crate) mod story;

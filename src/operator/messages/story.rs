@@ -31,9 +31,13 @@ impl Choice {
         Self { text: text.into(), command: format!("onceward {action} {id}{flags}"), action: action.into() }
     }
 
-    /// What stops one that waits.
+    /// What stops or moves one that waits.
     pub fn to_stop(id: &MessageId) -> Vec<Self> {
-        vec![Self::new(id, "To put it on hold:", "hold", ""), Self::new(id, "To cancel it:", "cancel", "")]
+        vec![
+            Self::new(id, "To put it on hold:", "hold", ""),
+            Self::new(id, "To cancel it:", "cancel", ""),
+            Self::new(id, "To change its time:", "reschedule", " --at TIME"),
+        ]
     }
 }
 

@@ -3,6 +3,7 @@
 use rusqlite::{Connection, Error, OptionalExtension, TransactionBehavior, params};
 
 use super::MESSAGE;
+use crate::lifecycle::Status;
 use crate::message::Message;
 use crate::policy::fingerprint;
 
@@ -35,6 +36,14 @@ pub fn put(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Ve
 pub(crate) fn preview(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
     let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
     messages.iter().map(|message| put_one(&tx, message)).collect()
+}
+
+/// The status of a known key. A message that has not ended counts as PENDING.
+pub(crate) fn status(outbox: &Connection, key: &str) -> rusqlite::Result<Status> {
+    let status: String = outbox
+        .prepare_cached("SELECT status FROM outbox WHERE dedup_key = ?1")?
+        .query_row([key], |row| row.get(0))?;
+    Ok(Status::parse(&status).unwrap_or(Status::Pending))
 }
 
 /// Makes the commit sync the write-ahead log, and with it any rows that a producer committed without a sync.

@@ -9,6 +9,7 @@ mod icons;
 mod list;
 mod many;
 mod reasons;
+mod reschedule;
 mod story;
 mod words;
 
@@ -39,7 +40,7 @@ const FILES: [(&str, &str, &str); 3] = [
 type Handler = fn(&Visit<'_>) -> Result<Answer, Refusal>;
 
 /// Each page, and what its form does.
-const PAGES: [(&str, Handler, Handler); 10] = [
+const PAGES: [(&str, Handler, Handler); 11] = [
     ("/", |visit| visit.home(), |visit| visit.nothing()),
     ("/list", |visit| visit.list(), |visit| visit.nothing()),
     ("/message", |visit| visit.story(false), |visit| visit.story(true)),
@@ -50,6 +51,7 @@ const PAGES: [(&str, Handler, Handler); 10] = [
     ("/release", |visit| visit.ask(), |visit| visit.change(Action::Release)),
     ("/now", |visit| visit.ask(), |visit| visit.change(Action::ReleaseNow)),
     ("/cancel", |visit| visit.ask(), |visit| visit.change(Action::Cancel)),
+    ("/reschedule", |visit| visit.reschedule_form(None), |visit| visit.reschedule()),
 ];
 
 /// Whether a path belongs to the page.
@@ -289,6 +291,7 @@ fn render(template: &str, words: &Words, values: Value) -> String {
             ("story.html", include_str!("story.html")),
             ("ask.html", include_str!("ask.html")),
             ("one.html", include_str!("one.html")),
+            ("reschedule.html", include_str!("reschedule.html")),
             ("many.html", include_str!("many.html")),
             ("step.html", include_str!("step.html")),
             ("left.html", include_str!("left.html")),

@@ -42,6 +42,7 @@ impl Visit<'_> {
                 is_kept => one.status.needs_a_person(),
                 asked => words.time(asked, words.say("%-d %b, %H:%M:%S", "%-m월 %-d일 %H:%M:%S")),
                 can_release => can("release"), can_cancel => can("cancel"), can_hold => can("hold"),
+                can_reschedule => can("reschedule"),
                 steps => self.steps(&story),
             },
         ))
@@ -146,6 +147,7 @@ impl Visit<'_> {
             "HOLD" => say!(words, "put it on hold", "확인 대기로 돌림"),
             "RELEASE" => say!(words, "decided to send it", "보내기로 결정"),
             "CANCEL" => say!(words, "cancelled it", "보내지 않기로 결정"),
+            "RESCHEDULE" => say!(words, "changed the time", "발송 시각 변경"),
             "SETTLE" | "LOOKUP" => {
                 say!(words, "recorded the vendor’s answer: {answer}", "업체 답변 기록: {answer}")
             }

@@ -1,0 +1,28 @@
+//! `onceward reschedule`.
+
+use super::print::outln;
+use super::reach::Context;
+use crate::operator::text::moment::future;
+use crate::operator::{Refusal, Reschedule};
+
+#[derive(clap::Args)]
+pub(super) struct Args {
+    /// Message ID or key
+    #[arg(value_name = "ID_OR_KEY")]
+    message: String,
+    /// The new send time, such as 2h, 18:00, 'tomorrow 09:00' or '2026-12-01 18:00'
+    #[arg(long, value_name = "TIME")]
+    at: String,
+    /// The outbox, if several have this key
+    #[arg(long, value_name = "NAME")]
+    source: Option<String>,
+    /// A note for the audit log
+    #[arg(long, value_name = "TEXT")]
+    note: Option<String>,
+}
+
+pub(super) fn run(context: &Context, Args { message, at, source, note }: Args) -> Result<(), Refusal> {
+    let not_before_ms = future(&at, &context.settings.agent.timezone)?;
+    outln!("{}", context.ask(&Reschedule { message, not_before_ms, source, note })?.text);
+    Ok(())
+}

@@ -1,0 +1,49 @@
+//! The status of messages that `enqueue` finds already known. Without it, a repeat of a cancelled message looks like a success.
+
+use std::collections::BTreeMap;
+
+use rusqlite::Connection;
+use serde::Serialize;
+
+use super::enqueue::{Enqueued, NewMessage, Put};
+use crate::inbox;
+use crate::lifecycle::Status;
+use crate::operator::Operator;
+use crate::outbox::sqlite::put;
+
+/// The JSON of one result.
+#[derive(Serialize)]
+pub(crate) struct PutWithStatus<'a> {
+    #[serde(flatten)]
+    put: &'a Put,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    status: Option<Status>,
+}
+
+impl Enqueued {
+    pub(crate) fn with_status<'a>(&self, put: &'a Put) -> PutWithStatus<'a> {
+        let status =
+            if let Put::Same { message_id } = put { self.known.get(message_id).copied() } else { None };
+        PutWithStatus { put, status }
+    }
+}
+
+/// By message id. The outbox's status is used for a message that is not ingested, and for a producer that cannot read the inbox.
+pub(super) fn statuses(
+    operator: &Operator,
+    outbox: &Connection,
+    messages: &[NewMessage],
+    results: &[Put],
+) -> BTreeMap<String, Status> {
+    let in_inbox = |message_id: &str| {
+        let reader = operator.read().ok()?;
+        let ids = inbox::named(&reader, message_id, None).ok()?;
+        Some(inbox::records(&reader, &ids).ok()?.first()?.status)
+    };
+    let status = |(message, result): (&NewMessage, &Put)| {
+        let Put::Same { message_id } = result else { return None };
+        let status = in_inbox(message_id).or_else(|| put::status(outbox, &message.dedup_key).ok())?;
+        Some((message_id.clone(), status))
+    };
+    messages.iter().zip(results).filter_map(status).collect()
+}

@@ -1,0 +1,51 @@
+//! The form that changes a message's send time.
+
+use minijinja::context;
+use onceward_wire::Answer;
+
+use super::words::{full_stop, label};
+use super::{Visit, go_to};
+use crate::inbox::requests::VALID_TIMES;
+use crate::operator::text::moment::future;
+use crate::operator::{Kind, Refusal, Request, Reschedule, Show};
+
+/// The format of an `<input type="datetime-local">`.
+const INPUT_FORMAT: &str = "%Y-%m-%dT%H:%M";
+
+impl Visit<'_> {
+    pub(super) fn reschedule_form(&self, problem: Option<&str>) -> Result<Answer, Refusal> {
+        let message = self.field("id").unwrap_or_default().to_owned();
+        let story = Show { message, source: None, reveal: false }.answer(self.operator, &self.login.who)?;
+        let (words, one, details) = (self.words, &story.message, &story.details);
+        let current = words.time(details.not_before_ms.max(words.now_ms), INPUT_FORMAT);
+        Ok(self.whole(
+            "reschedule.html",
+            context! {
+                to => one.recipient.as_str(), what => label(one), problem, back => self.message_at(&one.message_id),
+                planned => words.day_at(details.not_before_ms), deadline => details.expires_at_ms.map(|ms| words.day_at(ms)),
+                chosen => self.field("at").unwrap_or(&current), earliest => words.time(words.now_ms, INPUT_FORMAT),
+            },
+        ))
+    }
+
+    pub(super) fn reschedule(&self) -> Result<Answer, Refusal> {
+        let (words, id) = (self.words, self.field("id").unwrap_or_default());
+        let chosen = future(self.field("at").unwrap_or_default(), &words.zone).ok();
+        let Some(not_before_ms) = chosen.filter(|ms| VALID_TIMES.contains(ms)) else {
+            let problem = words
+                .say("Choose a date and time in the future.", "현재 이후의 날짜와 시각을 선택해 주세요.");
+            return self.ask_again(Kind::Usage, problem);
+        };
+        let request = Reschedule { message: id.to_owned(), not_before_ms, source: None, note: None };
+        match request.decide(self.operator, &self.login.who)?.reason() {
+            None => Ok(go_to(&self.message_at(id))),
+            reason => self.ask_again(Kind::Conflict, &full_stop(&words.reason(reason))),
+        }
+    }
+
+    fn ask_again(&self, kind: Kind, problem: &str) -> Result<Answer, Refusal> {
+        let mut answer = self.reschedule_form(Some(problem))?;
+        answer.status = kind.codes().1;
+        Ok(answer)
+    }
+}
