@@ -86,11 +86,14 @@ impl Agent {
         opt_outs.head()?;
         let mut to_workers = Vec::new();
         let mut jobs = Vec::new();
+        let mut fetchers = Vec::new();
         let mut vendors = Vec::new();
         for destination in &settings.destinations {
-            let vendor = adapter::build(destination).map_err(|why| {
+            let queries = adapter::build_with_queries(destination).map_err(|why| {
                 StartError::Settings(format!("[[destination]] {}: {why}", destination.name))
             })?;
+            fetchers.push(Arc::new(Fetcher::with_queries(destination, queries.clone())));
+            let vendor: Arc<dyn adapter::Vendor> = queries;
             let (sender, receiver) = unbounded();
             to_workers.push(Workers { vendor: vendor.clone(), jobs: Some(sender) });
             vendors.push((destination.name.clone(), vendor));
@@ -104,7 +107,6 @@ impl Agent {
         let event_webhook = if sends { start_event_webhook(settings, &to_dispatcher)? } else { None };
         let mut workers = Vec::new();
         for (at, destination) in settings.destinations.iter().enumerate().filter(|_| sends) {
-            let reports = Arc::new(Fetcher::new(&destination.name));
             for _ in 0..destination.threads {
                 let worker = Worker {
                     destination: at,
@@ -113,7 +115,7 @@ impl Agent {
                     dispatcher: to_dispatcher.clone(),
                     policy: policy.clone(),
                     opt_outs: opt_outs.clone(),
-                    reports: reports.clone(),
+                    reports: fetchers[at].clone(),
                 };
                 workers.push(spawn(&destination.name, || worker.run())?);
             }
@@ -129,7 +131,8 @@ impl Agent {
         let relays = Relays::new(settings, context, wakers)?;
         let (gate, outbox_files) = (to_dispatcher.requests.clone(), relays.files());
         let (relays_run, stop_relays) = bounded(0);
-        let (maintenance, stop) = (Maintenance::new(files, to_dispatcher.clone())?, stop_relays.clone());
+        let (maintenance, stop) =
+            (Maintenance::new(files, settings, to_dispatcher.clone())?, stop_relays.clone());
         let maintenance = spawn("maintenance", move || maintenance.run(&stop))?;
         let relays = spawn("relays", move || relays.run(&stop_relays))?;
         let dispatcher = spawn("dispatcher", move || {

@@ -1,15 +1,21 @@
 //! What the dispatcher knows of a destination and decides by: free workers, the rate, and what keeps requests back. Plain
 //! data: no lock, no thread, no clock of its own. A turn works on a copy, which counts only after the commit.
 
+mod account;
 mod breaker;
 mod polls;
+mod unknown;
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use self::account::Account;
 use self::breaker::{BreakerState, CircuitBreaker, Pauses};
 use self::polls::Polls;
+use self::unknown::Kind;
 use crate::clock;
 use crate::config::{DestinationSettings, Rate};
+use crate::inbox::AccountState;
 use crate::message::{DestinationName, NotSentKind, Outcome};
 use crate::policy::idempotency::Receiver;
 
@@ -17,12 +23,6 @@ use crate::policy::idempotency::Receiver;
 const UNREACHABLE: Pauses = (Duration::from_secs(1), Duration::from_secs(60));
 /// Pauses after a refused login: too many of them lock an account.
 const DENIED: Pauses = (Duration::from_secs(60), Duration::from_secs(600));
-/// Pauses after too many unknown outcomes: each try may cost a message.
-const UNKNOWN: Pauses = (Duration::from_secs(60), Duration::from_secs(3_600));
-/// So many unknown outcomes of one kind in a row, while others succeed, and the kind waits alone.
-const KIND_UNKNOWN_MAX: u32 = 3;
-/// Kinds that are remembered. Nobody has so many, unless kinds have numbers in them.
-const KINDS_MAX: usize = 100;
 /// Pause when a destination asks us to slow down and does not say for how long.
 const SLOW_DOWN: Duration = Duration::from_secs(5);
 /// The longest such pause that is believed.
@@ -51,7 +51,7 @@ pub struct Destination {
     timeout: Duration,
     /// It has asked us to slow down: until when, and in which words.
     slow_until: Option<(Instant, String)>,
-    /// It cannot be reached, or refuses the account. Tried by connecting and logging in, so that no message is risked.
+    /// It cannot be reached, or refuses the login. Tried by connecting and logging in, so that no message is risked.
     link: CircuitBreaker,
     /// Too many unknown outcomes in a row. Tried with one message, each time of another kind.
     answers: CircuitBreaker,
@@ -60,18 +60,9 @@ pub struct Destination {
     /// Kinds whose last outcome was unknown; the one that was tried last is the last. Nearly always empty.
     kinds: Vec<Kind>,
     polls: Polls,
+    pub(crate) account: Account,
+    pub(crate) settings: Arc<DestinationSettings>,
     pub(crate) receiver: Receiver,
-}
-
-/// A kind of message whose last outcome was unknown.
-#[derive(Clone, Debug)]
-struct Kind {
-    name: String,
-    unknown_in_a_row: u32,
-    /// Another kind has succeeded since: so the kind is the trouble, not the destination.
-    others_succeed: bool,
-    /// Closed while it waits alone.
-    breaker: CircuitBreaker,
 }
 
 /// What may begin now.
@@ -122,6 +113,8 @@ impl Destination {
             close_after_unknown: settings.close_after_unknown,
             unknown_in_a_row: 0,
             kinds: Vec::new(),
+            account: Account::new(settings.capabilities().probe_logs_in),
+            settings: Arc::new(settings.clone()),
             polls: Polls::new(settings, now),
             receiver: Receiver::new(settings, clock::boot_id()),
         }
@@ -146,7 +139,12 @@ impl Destination {
         if earliest > now {
             return Permit::Nothing(Some(earliest));
         }
+        let account = self.account.breaker.state(now);
+        if let BreakerState::Closed(next_try) = account {
+            return Permit::Nothing(next_try);
+        }
         match self.answers.state(now) {
+            BreakerState::Open if account == BreakerState::Try => Permit::Messages(1),
             BreakerState::Open if self.gap.is_zero() => Permit::Messages(self.free),
             BreakerState::Open => {
                 let ready = 1 + (now - earliest).as_nanos() / (self.gap * self.agents).as_nanos();
@@ -171,6 +169,8 @@ impl Destination {
     /// A worker sends a message of this kind.
     pub fn start_message(&mut self, kind: &str, now: Instant) {
         self.take_worker(now);
+        self.polls.started_message();
+        self.account.breaker.start_try();
         self.answers.start_try();
         if let Some(kind) = self.kind(kind) {
             kind.breaker.start_try();
@@ -193,6 +193,7 @@ impl Destination {
         now: Instant,
     ) {
         self.free += 1;
+        self.account.finish(began, outcome, now);
         let mut pause = slow_down;
         match outcome {
             Outcome::Accepted { .. } | Outcome::Rejected { .. } => self.succeeded(kind, now),
@@ -204,10 +205,10 @@ impl Destination {
                 }
                 match why {
                     NotSentKind::Unreachable => self.link.fail(began, UNREACHABLE, reason, now),
-                    NotSentKind::Denied => self.link.fail(began, DENIED, reason, now),
                     NotSentKind::Throttled(asked) => pause = asked.or(pause).or(Some(SLOW_DOWN)),
-                    // About the message alone.
-                    NotSentKind::Postponed
+                    // About the account, or the message alone.
+                    NotSentKind::Denied
+                    | NotSentKind::Postponed
                     | NotSentKind::NotAllowed
                     | NotSentKind::Expired
                     | NotSentKind::Refused => {}
@@ -245,80 +246,31 @@ impl Destination {
     pub fn try_now(&mut self, now: Instant) {
         self.slow_until = None;
         let kinds = self.kinds.iter_mut().map(|kind| &mut kind.breaker);
-        kinds.chain([&mut self.link, &mut self.answers]).for_each(|breaker| breaker.try_now(now));
+        kinds
+            .chain([&mut self.link, &mut self.account.breaker, &mut self.answers])
+            .for_each(|breaker| breaker.try_now(now));
     }
 
-    /// Whether messages are kept back because of unknown outcomes.
-    pub fn is_unclear(&self) -> bool {
-        self.answers.why_closed().is_some()
-    }
-
-    /// How long a message of this kind has to wait because its kind waits alone.
-    pub fn kind_waits(&self, kind: &str, now: Instant) -> Option<Duration> {
-        match self.kinds.iter().find(|known| known.name == kind)?.breaker.state(now) {
-            BreakerState::Open | BreakerState::Try => None,
-            BreakerState::Closed(Some(next_try)) => Some(next_try - now),
-            // If the try goes well, the others can follow at once.
-            BreakerState::Closed(None) => Some(self.timeout),
+    /// In the first turn: continues with the stored state of the account.
+    pub(crate) fn restore_account(&mut self, state: AccountState, has_reports: bool, now: Instant) {
+        if state.trouble.is_some() {
+            self.answers.succeed(); // unknown outcomes were not what closed it
         }
+        self.account.restore(state, has_reports, now);
     }
 
-    /// Kinds without a clear answer. The one that was tried last is the last.
-    pub fn unclear_kinds(&self) -> Vec<String> {
-        self.kinds.iter().map(|kind| kind.name.clone()).collect()
-    }
-
-    /// Kinds that wait alone.
-    pub fn closed_kinds(&self) -> impl Iterator<Item = &str> {
-        self.kinds.iter().filter(|kind| kind.breaker.why_closed().is_some()).map(|kind| kind.name.as_str())
+    /// Since when it has been unreachable, or its account in trouble.
+    pub(crate) fn down_since(&self) -> Option<Instant> {
+        self.link.closed_since().into_iter().chain(self.account.breaker.closed_since()).min()
     }
 
     /// How it is.
     pub fn state(&self, now: Instant) -> State<'_> {
-        match (self.link.why_closed().or(self.answers.why_closed()), &self.slow_until) {
+        let breakers = [&self.link, &self.account.breaker, &self.answers];
+        match (breakers.into_iter().find_map(CircuitBreaker::why_closed), &self.slow_until) {
             (Some((reason, next_try)), _) => State::Closed(reason, next_try),
             (None, Some((until, reason))) if now < *until => State::Waiting(reason, *until),
             _ => State::Open,
-        }
-    }
-
-    fn kind(&mut self, name: &str) -> Option<&mut Kind> {
-        self.kinds.iter_mut().find(|known| known.name == name)
-    }
-
-    fn succeeded(&mut self, kind: &str, now: Instant) {
-        self.unknown_in_a_row = 0;
-        self.link.succeed();
-        self.answers.succeed();
-        self.kinds.retain(|known| known.name != kind);
-        for other in &mut self.kinds {
-            other.others_succeed = true;
-            other.close_if_alone("others succeed", now, now);
-        }
-    }
-
-    fn learn_unknown(&mut self, kind: &str, began: Instant, reason: &str, now: Instant) {
-        if self.close_after_unknown == 0 {
-            return;
-        }
-        let mut known = match self.kinds.iter().position(|known| known.name == kind) {
-            Some(at) => self.kinds.remove(at),
-            None => Kind::new(kind),
-        };
-        known.unknown_in_a_row += 1;
-        // What a kind does that waits alone says nothing of the others.
-        if known.breaker.why_closed().is_some() {
-            known.breaker.fail(began, UNKNOWN, reason, now);
-        } else {
-            known.close_if_alone(reason, began, now);
-            self.unknown_in_a_row += 1;
-        }
-        if self.kinds.len() == KINDS_MAX {
-            self.kinds.remove(0);
-        }
-        self.kinds.push(known);
-        if self.is_unclear() || self.unknown_in_a_row >= self.close_after_unknown {
-            self.answers.fail(began, UNKNOWN, reason, now);
         }
     }
 
@@ -326,22 +278,6 @@ impl Destination {
         let until = now + pause.min(SLOW_DOWN_MAX);
         if self.slow_until.as_ref().is_none_or(|(known, _)| *known < until) {
             self.slow_until = Some((until, reason.to_owned()));
-        }
-    }
-}
-
-impl Kind {
-    fn new(name: &str) -> Self {
-        let breaker = CircuitBreaker::default();
-        Self { name: name.to_owned(), unknown_in_a_row: 0, others_succeed: false, breaker }
-    }
-
-    fn close_if_alone(&mut self, reason: &str, began: Instant, now: Instant) {
-        if self.others_succeed
-            && self.unknown_in_a_row >= KIND_UNKNOWN_MAX
-            && self.breaker.why_closed().is_none()
-        {
-            self.breaker.fail(began, UNKNOWN, reason, now);
         }
     }
 }

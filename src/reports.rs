@@ -1,6 +1,6 @@
 //! What vendors say later: whether a message has reached the customer.
 //!
-//! Reports come early, late, twice and out of order, and they contradict each other. What they make of a message does not
+//! Reports come early, late, twice and out of order, and they contradict each other. The resulting delivery does not
 //! depend on the order: one "delivered" is enough, and nothing takes it back.
 
 mod vendor;
@@ -60,13 +60,17 @@ impl Delivery {
 
     /// The new state of a message that was reported so, if it gets one.
     pub fn settles(self, status: Status) -> Option<Status> {
-        use Status::*;
-        match (self, status) {
-            // Whatever we believed before, it must not be sent (again).
-            (Self::Delivered, Pending | Held | Parked | Error | Failed) => Some(Sent),
-            (Self::Undelivered, Error) => Some(Failed),
-            _ => None,
-        }
+        status_after_report(status, Some(self))
+    }
+}
+
+/// The new status of a message that has a report, if it gets one. The vendor had the message, so it must not be sent again.
+pub(crate) fn status_after_report(status: Status, delivery: Option<Delivery>) -> Option<Status> {
+    use Status::*;
+    match (status, delivery) {
+        (Pending | Held | Parked | Error, Some(Delivery::Undelivered)) => Some(Failed),
+        (Pending | Held | Parked | Error, _) | (Failed, Some(Delivery::Delivered)) => Some(Sent),
+        _ => None,
     }
 }
 

@@ -1,6 +1,8 @@
 //! Sends one message at a time: a final check, one request, one outcome. Now and then it asks the vendor for something else.
 
+mod lookup;
 mod reports;
+mod reservation;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,7 +18,7 @@ use crate::kill;
 use crate::message::{Finished, Message, NotSentKind, NotSentProof, Outcome, Reply, Sending};
 use crate::outbox::opt_outs::OptOutList;
 use crate::policy::{Policy, Stage, Verdict, consent};
-use crate::reason::ReasonCode;
+use crate::reason::{Reason, ReasonCode};
 
 const BROKE_OFF: &str = "the worker crashed";
 
@@ -66,7 +68,11 @@ impl Worker {
                 self.dispatcher.send(Event::Fetched { destination, outcome });
             }
             Job::LookUp(id, message_id) => {
-                let answer = self.guard(|| self.vendor.look_up(&message_id)).flatten();
+                let look_up = || match self.reports.queries.as_deref() {
+                    Some(queries) => self.reports.look_up(queries, id, &self.dispatcher).ok().flatten(),
+                    None => self.vendor.look_up(&message_id),
+                };
+                let answer = self.guard(look_up).flatten();
                 self.dispatcher.send(Event::LookedUp { destination, id, message_id, answer });
             }
         }
@@ -120,7 +126,10 @@ impl Worker {
 
     fn probe(&self) -> Result<(), Outcome> {
         self.vendor.ready().map_err(|reply| reply.outcome)?;
-        self.vendor.probe().map(drop).map_err(|reason| not_sent(NotSentKind::Unreachable, reason))
+        self.vendor.probe().map(drop).map_err(|reason| match Reason::parse(&reason).code {
+            ReasonCode::AccessDenied => not_sent(NotSentKind::Denied, reason),
+            _ => not_sent(NotSentKind::Unreachable, reason),
+        })
     }
 
     /// Runs a job. None if it panics: a bug in one job must not end the worker.

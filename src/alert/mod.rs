@@ -4,6 +4,7 @@
 //! Each hook has a thread and a memory of its own, so one that hangs holds up no other, and what it could not be told comes
 //! again. An alert that a webhook rejects permanently is logged instead, and the hook is reported as failing.
 
+mod account;
 mod health;
 mod hook;
 mod memory;
@@ -16,6 +17,7 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded};
 use rusqlite::Connection;
 
+pub(crate) use self::account::account_remarks;
 pub(crate) use self::health::{HookHealth, hook_health};
 use self::hook::{DeliveryError, Hook};
 use self::memory::{Lasting, Memory, News};

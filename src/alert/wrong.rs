@@ -65,7 +65,7 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
                 add(
                     format!("{name} is closed"),
                     format!("{}. Its messages stay queued", reason.detail),
-                    A_WHILE,
+                    if reason.code.is_about_the_account() { AT_ONCE } else { A_WHILE },
                 );
             } else if reason.code == ReasonCode::KindWaits {
                 let why =
@@ -86,6 +86,12 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
             let why = format!("the oldest has been due for {} min", late_ms / 60_000);
             add(format!("Messages for {name} are late"), why, AT_ONCE);
         }
+    }
+    for destination in &settings.destinations {
+        found.extend(super::account::warnings(
+            &destination.name,
+            &inbox::AccountFacts::read(inbox, destination)?,
+        ));
     }
     Ok(found)
 }

@@ -40,6 +40,11 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
     } else {
         print::table(&HEADS, overview.destinations.iter().map(destination));
     }
+    let balances: Vec<_> = overview.destinations.iter().filter_map(balance_row).collect();
+    if !balances.is_empty() {
+        outln!();
+        print::table(&["ACCOUNT", "BALANCE", "CHECKED"], balances.into_iter());
+    }
     // The agent's own outbox is worth a line only if something is unusual.
     if overview.sources.len() > 1
         || overview.sources.iter().any(|source| source.state != "OK" || source.waiting != Some(0))
@@ -69,6 +74,11 @@ fn destination(one: &DestinationStatus) -> Vec<String> {
         today.join(", "),
         one.reason.clone().unwrap_or_default(),
     ]
+}
+
+fn balance_row(one: &DestinationStatus) -> Option<Vec<String>> {
+    let balance = one.balance.as_ref()?;
+    Some(vec![one.name.clone(), balance.to_string(), format!("{} ago", ago(balance.at_ms))])
 }
 
 /// An outbox in a table.

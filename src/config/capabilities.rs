@@ -25,7 +25,7 @@ pub(crate) struct Capabilities {
     pub balance: bool,
     /// Interval at which the vendor's opt-out list is polled.
     pub poll_opt_outs: Option<Duration>,
-    /// A probe authenticates, so its success shows that the credentials are valid.
+    /// A probe authenticates. Denied requests are then retried more slowly, because failed logins can lock an account.
     pub probe_logs_in: bool,
     pub idempotency: Option<Idempotency>,
 }
@@ -54,6 +54,16 @@ pub(crate) struct Idempotency {
 }
 
 impl Capabilities {
+    pub fn poll_balance(&self) -> Option<Duration> {
+        self.balance.then_some(Duration::from_secs(60))
+    }
+
+    /// How often a worker has to check whether anything is due for polling.
+    pub fn poll_interval(&self) -> Option<Duration> {
+        let follow_up = self.follow_up.map(|rule| rule.after.min(Duration::from_secs(30)));
+        [self.poll_reports, follow_up, self.poll_opt_outs, self.poll_balance()].into_iter().flatten().min()
+    }
+
     pub fn has_reports(&self) -> bool {
         self.webhook || self.poll_reports.is_some() || self.follow_up.is_some()
     }

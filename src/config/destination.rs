@@ -43,6 +43,8 @@ pub struct DestinationSettings {
     pub rate: Option<Rate>,
     /// So many unknown outcomes in a row close it; 0 = never.
     pub close_after_unknown: u32,
+    /// A lower balance causes a warning; 0 = never. The default depends on the currency.
+    pub low_balance: Option<u32>,
     /// A connection is used again only if it was idle for less.
     pub keep_alive: Duration,
     /// Trusted certificates; otherwise the system's.
@@ -117,6 +119,11 @@ impl DestinationSettings {
             threads: threads_here.unwrap_or(threads) as usize,
             rate: section.get("rate", kind.map_or("''", |kind| kind.default_rate), unless_empty(rate)),
             close_after_unknown: section.get("close_after_unknown", "10", whole(0, 1_000_000)),
+            low_balance: section.optional(
+                "low_balance",
+                "10000 for KRW, otherwise 10",
+                whole(0, 1_000_000_000),
+            ),
             keep_alive: section.get(
                 "keep_alive",
                 "'1s'",
@@ -136,6 +143,12 @@ impl DestinationSettings {
             section.problem(
                 "connect_timeout",
                 "must not be longer than timeout, which covers the whole request",
+            );
+        }
+        if destination.low_balance.is_some() && !destination.capabilities().balance {
+            section.problem(
+                "low_balance",
+                "has no effect, because this vendor does not tell its balance. Remove it",
             );
         }
         if above.iter().any(|other| other.name == destination.name && !other.name.is_empty()) {

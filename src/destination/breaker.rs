@@ -23,6 +23,7 @@ pub(super) struct CircuitBreaker {
 #[derive(Clone, Debug)]
 struct Closed {
     reason: String,
+    since: Instant,
     /// None while a try is under way.
     next_try: Option<Instant>,
 }
@@ -40,7 +41,7 @@ pub(super) enum BreakerState {
 impl CircuitBreaker {
     /// Closed from the start: a try comes first.
     pub(super) fn closed(reason: &str, now: Instant) -> Self {
-        let closed = Closed { reason: reason.to_owned(), next_try: Some(now) };
+        let closed = Closed { reason: reason.to_owned(), since: now, next_try: Some(now) };
         Self { closed: Some(closed), pause: Duration::ZERO, failed: None }
     }
 
@@ -71,7 +72,8 @@ impl CircuitBreaker {
         }
         self.pause = (self.pause * 2).clamp(pauses.0, pauses.1);
         self.failed = Some(now);
-        self.closed = Some(Closed { reason: reason.to_owned(), next_try: Some(now + self.pause) });
+        let since = self.closed_since().unwrap_or(now);
+        self.closed = Some(Closed { reason: reason.to_owned(), since, next_try: Some(now + self.pause) });
     }
 
     /// Something that began then has ended, and has told nothing.
@@ -102,7 +104,13 @@ impl CircuitBreaker {
         }
     }
 
-    fn is_known(&self, began: Instant) -> bool {
+    /// Since when it has been closed without a break.
+    pub(super) fn closed_since(&self) -> Option<Instant> {
+        self.closed.as_ref().map(|closed| closed.since)
+    }
+
+    /// Whether something began before the last failure, and so says nothing about the time after it.
+    pub(super) fn is_known(&self, began: Instant) -> bool {
         self.failed.is_some_and(|failed| began < failed)
     }
 }

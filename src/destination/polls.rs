@@ -4,20 +4,33 @@ use std::time::{Duration, Instant};
 
 use super::Destination;
 use crate::adapter::NoReports;
-use crate::config::DestinationSettings;
+use crate::config::{DestinationSettings, FollowUp};
 
 /// Longest pause after reports could not be fetched.
 const FETCH_PAUSE_MAX: Duration = Duration::from_secs(600);
+/// Pause after a lookup has failed, or none was due.
+const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
 
 /// What is asked.
 #[derive(Clone, Debug)]
 pub(super) struct Polls {
     /// None: reports are not fetched.
     reports: Option<Fetching>,
-    /// Lookups: how long the vendor has to say "never received" until that is believed. None: it cannot be asked.
+    /// Lookups: how long the vendor has to say "never received" until that is believed. None: never.
     believed_after: Option<Duration>,
-    /// One message is looked up at a time.
-    looking_up: bool,
+    /// When to search for a message to look up. None: the vendor has no lookups.
+    next_look_up: Option<Instant>,
+    /// The messages that are being looked up.
+    looking_up: Vec<i64>,
+    follow_up: Option<FollowUp>,
+    /// Fetches and lookups alternate while both are due.
+    fetched_last: bool,
+    /// A message has started since the last poll.
+    is_their_turn: bool,
+    /// When the last poll started.
+    started: Instant,
+    /// A lone worker gives messages as much time as the last poll took.
+    messages_first_until: Instant,
     /// ERRORs that the vendor has never received, and since when it says so. Measured by the clock that never jumps: the
     /// request may still be on its way.
     never_received: Vec<(i64, Instant)>,
@@ -35,9 +48,32 @@ struct Fetching {
 impl Polls {
     pub(super) fn new(settings: &DestinationSettings, now: Instant) -> Self {
         let can = settings.capabilities();
-        let (every, believed_after) = (can.poll_reports, can.never_received_after);
+        let (every, believed_after) = (can.poll_interval(), can.never_received_after);
         let reports = every.map(|every| Fetching { every, pause: every, next: Some(now), trouble: None });
-        Self { reports, believed_after, looking_up: false, never_received: Vec::new() }
+        Self {
+            reports,
+            believed_after,
+            next_look_up: can.lookup.then_some(now),
+            looking_up: Vec::new(),
+            follow_up: can.follow_up,
+            fetched_last: false,
+            is_their_turn: true,
+            started: now,
+            messages_first_until: now,
+            never_received: Vec::new(),
+        }
+    }
+
+    pub(super) fn started_message(&mut self) {
+        self.is_their_turn = true;
+    }
+
+    fn next_fetch(&self) -> Option<Instant> {
+        self.reports.as_ref()?.next
+    }
+
+    fn in_flight(&self) -> usize {
+        self.looking_up.len() + usize::from(self.reports.is_some() && self.next_fetch().is_none())
     }
 }
 
@@ -48,19 +84,50 @@ impl Destination {
         self.free > 0 && !self.probing && !is_slowed_down && self.link.why_closed().is_none()
     }
 
+    /// When a fetch or lookup may start. None: not before something happens. Polls count towards the rate, and use at most half of
+    /// the workers, rounded up.
+    pub(crate) fn next_poll(&self, now: Instant) -> Option<Instant> {
+        let due = self.polls.next_fetch().into_iter().chain(self.polls.next_look_up).min()?;
+        let has_room = self.may_poll(now) && self.polls.in_flight() < self.settings.threads.div_ceil(2);
+        has_room.then(|| due.max(self.earliest(now)))
+    }
+
+    /// Whether a poll that is due goes before the messages that are.
+    pub(crate) fn polls_go_first(&self, now: Instant) -> bool {
+        self.polls.is_their_turn && self.polls.messages_first_until <= now
+    }
+
+    pub(crate) fn follow_up(&self) -> Option<FollowUp> {
+        self.polls.follow_up
+    }
+
+    fn start_poll(&mut self, now: Instant) {
+        (self.polls.is_their_turn, self.polls.started) = (false, now);
+        self.take_worker(now);
+    }
+
+    fn finish_poll(&mut self, now: Instant) {
+        self.free += 1;
+        if self.settings.threads == 1 {
+            let took = now.saturating_duration_since(self.polls.started);
+            self.polls.messages_first_until = now + took.min(self.timeout);
+        }
+    }
+
     /// Takes a worker to fetch reports, if it is time.
     pub fn start_fetch(&mut self, now: Instant) -> bool {
         let Some(reports) = &mut self.polls.reports else { return false };
         let is_time = reports.next.take_if(|next| *next <= now).is_some();
         if is_time {
-            self.take_worker(now);
+            self.polls.fetched_last = true;
+            self.start_poll(now);
         }
         is_time
     }
 
     /// A worker is back from fetching reports; there may be more.
     pub fn finish_fetch(&mut self, outcome: Result<bool, &NoReports>, now: Instant) {
-        self.free += 1;
+        self.finish_poll(now);
         let Some(reports) = &mut self.polls.reports else { return };
         let pause = match outcome {
             Ok(more) => {
@@ -83,13 +150,33 @@ impl Destination {
 
     /// Whether a message can be looked up now.
     pub fn may_look_up(&self) -> bool {
-        self.polls.believed_after.is_some() && !self.polls.looking_up
+        self.polls.next_look_up.is_some() && self.polls.looking_up.len() < self.settings.threads.div_ceil(2)
+    }
+
+    pub(crate) fn look_up_is_next(&self, now: Instant) -> bool {
+        let is_due = |next: Option<Instant>| next.is_some_and(|next| next <= now);
+        is_due(self.polls.next_look_up) && (self.polls.fetched_last || !is_due(self.polls.next_fetch()))
+    }
+
+    pub(crate) fn look_ups_in_flight(&self) -> &[i64] {
+        &self.polls.looking_up
+    }
+
+    /// `wait` is the pause that the vendor has asked for.
+    pub(crate) fn pause_look_ups(&mut self, wait: Option<Duration>, now: Instant) {
+        let until = now + wait.unwrap_or_default().clamp(LOOKUP_PAUSE, FETCH_PAUSE_MAX);
+        self.polls.next_look_up = self.polls.next_look_up.map(|next| next.max(until));
     }
 
     /// A worker looks a message up.
     pub fn start_look_up(&mut self, now: Instant) {
-        self.polls.looking_up = true;
-        self.take_worker(now);
+        self.polls.fetched_last = false;
+        self.start_poll(now);
+    }
+
+    pub(crate) fn start_look_up_of(&mut self, id: i64, now: Instant) {
+        self.polls.looking_up.push(id);
+        self.start_look_up(now);
     }
 
     /// A request for this message has ended. What the vendor said of it before says nothing of this request.
@@ -100,9 +187,9 @@ impl Destination {
     /// A worker is back from looking this message up. True if the vendor has never received it, and has said so for long
     /// enough.
     pub fn finish_look_up(&mut self, id: i64, never_received: bool, now: Instant) -> bool {
-        self.free += 1;
+        self.finish_poll(now);
         let polls = &mut self.polls;
-        polls.looking_up = false;
+        polls.looking_up.retain(|known| *known != id);
         if !never_received {
             polls.never_received.retain(|(known, _)| *known != id);
             return false;

@@ -144,8 +144,8 @@ fn a_refused_account_is_tried_rarely() {
     play(
         "threads = 2",
         &[
-            (0, Send("A"), "1"),
-            (1, End("A", Denied), "at 61"),
+            (0, Probe, "wait"),
+            (1, Probed(Denied), "at 61"),
             (61, Probe, "wait"),
             (61, Probed(Denied), "at 181"),
             (100, TryNow, "probe"), // a person has corrected the password
@@ -153,6 +153,39 @@ fn a_refused_account_is_tried_rarely() {
             (101, Probed(Well), "2"),
         ],
     );
+}
+
+#[test]
+fn only_an_accepted_trial_ends_a_denial() {
+    play(
+        "threads = 2",
+        &[
+            (0, Send("A"), "1"),
+            (0, Send("B"), "wait"),
+            (1, End("A", Denied), "at 6"),
+            (1, End("B", Well), "at 6"), // began before
+            (2, Probe, "wait"),
+            (2, Probed(Well), "at 6"),
+            (6, Look, "1"),
+            (6, Send("A"), "wait"),
+            (7, End("A", Denied), "at 17"),
+            (8, TryNow, "1"),
+            (8, Send("A"), "wait"),
+            (9, End("A", Well), "2"),
+        ],
+    );
+}
+
+#[test]
+fn a_lone_worker_gives_messages_as_much_time_as_a_slow_lookup_took() {
+    let start = Instant::now();
+    let at = |seconds| start + Duration::from_secs(seconds);
+    let mut destination = destination("threads = 1", start);
+    destination.start_look_up_of(7, at(0));
+    destination.finish_look_up(7, false, at(10));
+    assert!(!destination.polls_go_first(at(30)), "no message has had its turn");
+    destination.start_message("A", at(10));
+    assert_eq!([19, 20].map(|seconds| destination.polls_go_first(at(seconds))), [false, true]);
 }
 
 #[test]

@@ -14,6 +14,7 @@ mod plan;
 mod render;
 mod request_gate;
 mod trouble;
+mod vendor;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -46,7 +47,7 @@ use crate::policy::idempotency;
 /// A turn takes no more events than this, and goes on no longer than [`TURN_MAX`]. The rest follows in the next one.
 const EVENTS_MAX: usize = 256;
 const TURN_MAX: Duration = Duration::from_millis(5);
-/// How often the clock, deadlines, old messages, reports and lookups have their turn.
+/// How often the clock, deadlines and old messages have their turn.
 const HOUSEKEEPING_EVERY: Duration = Duration::from_secs(1);
 /// Messages whose deadline has passed, in one turn.
 const EXPIRED_MAX: u32 = 256;
@@ -271,10 +272,14 @@ impl Dispatcher {
             now,
             mono,
         };
+        if last.is_none() {
+            planner.restore_accounts(plan)?;
+        }
         let kept = self.trouble.iter_mut().flat_map(|trouble| &mut trouble.kept);
         for event in kept.chain(arrived) {
             planner.apply(event, plan)?;
         }
+        planner.apply_signals(plan)?;
         if housekeeping {
             turn.check_can_record()?;
             turn.stop_overdue_retries(clock::uptime_ms(mono), EXPIRED_MAX)?;
@@ -284,6 +289,7 @@ impl Dispatcher {
         }
         if housekeeping && now.trusted {
             turn.expire(EXPIRED_MAX)?;
+            planner.attempt("expire fallbacks", |turn| turn.expire_fallbacks(EXPIRED_MAX))?;
             planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
             planner.attempt("delete old events", |turn| turn.expire_events(self.event_retention))?;
         }
@@ -298,10 +304,9 @@ impl Dispatcher {
             destination.paused = paused.iter().any(|name| name == "ALL" || name == destination.name.as_str());
             if plan.may_send && housekeeping {
                 turn.park_unreachable(&destination.name)?;
-                planner.poll(at, plan)?;
             }
             if plan.may_send {
-                planner.claim(at, plan)?;
+                planner.assign_workers(at, plan)?;
             }
             planner.show(at, plan)?;
             plan.more |= clock::mono().saturating_duration_since(mono) > TURN_MAX;
@@ -388,7 +393,7 @@ impl Dispatcher {
                     )
                 }),
             };
-            next = moment.map_or(next, |moment| next.min(moment));
+            next = moment.into_iter().chain(destination.next_poll(mono)).fold(next, Instant::min);
         }
         next
     }

@@ -13,13 +13,12 @@ use crate::health::{Health, Thread};
 use crate::inbox::limits::Limiter;
 use crate::inbox::{DestinationState, Turn, Waiting, opt_outs};
 use crate::lifecycle::Status;
-use crate::message::{LogPosition, Message, MessageId, Outcome};
+use crate::message::{LogPosition, Message, Outcome};
 use crate::policy::consent;
 use crate::policy::idempotency::{Moment, NoRetry};
 use crate::policy::{Stage, Verdict};
 use crate::reason::ReasonCode;
 use crate::recipient::Region;
-use crate::reports::LookedUp;
 
 /// Messages that one turn checks for one destination: those that have to wait take time, too.
 const CHECKED_MAX: usize = 256;
@@ -105,7 +104,9 @@ impl Planner<'_> {
     fn finish(&self, done: &FinishedRequest, plan: &mut Plan) -> rusqlite::Result<()> {
         let destination = &mut plan.destinations[done.destination];
         let reply = &done.finished.reply;
-        destination.finish_message(&done.kind, done.began, &reply.outcome, reply.pause, self.mono);
+        let own_fault = destination.account.attribute(done.id, done.began, &done.finished);
+        let outcome = own_fault.as_ref().unwrap_or(&reply.outcome);
+        destination.finish_message(&done.kind, done.began, outcome, reply.pause, self.mono);
         destination.forget_look_ups(done.id);
         let unknown = match self.workers[done.destination].vendor.deduplicates() {
             false => Unknown::Error,
@@ -116,14 +117,15 @@ impl Planner<'_> {
             let elapsed = self.mono.saturating_duration_since(done.began);
             self.turn.add_doubt(done.id, destination.receiver.doubt(elapsed, self.moment()))?;
         }
-        let mut next = next_status(&reply.outcome, unknown, done.attempt, &self.rules.retry, self.now.ms);
+        let mut next = next_status(outcome, unknown, done.attempt, &self.rules.retry, self.now.ms);
         if next.status == Status::Pending
             && let Some(window) = self.retry_window(done.id, destination)?
         {
             next = within_window(next, &reply.outcome, window, self.now.ms);
         }
         // An error fails the whole turn: the outcome is kept, and nothing is claimed until it is recorded.
-        self.turn.finish(&destination.name, done.id, &done.finished, &next).map(drop)
+        self.turn.finish(&destination.name, done.id, &done.finished, &next)?;
+        self.follow_outcome(destination, done.id, outcome)
     }
 
     /// For a message in doubt: the time left to retry it at this destination.
@@ -151,6 +153,7 @@ impl Planner<'_> {
                     plan.jobs.push((at, Job::Probe));
                     return Ok(());
                 }
+                Permit::Messages(_) if destination.account.trouble().is_some() => self.trial(destination)?,
                 Permit::Messages(most) => self.turn.due(&destination.name, most.min(CHECKED_MAX) as u32)?,
                 Permit::OneOfAnotherKind => {
                     self.turn.due_of_another_kind(&destination.name, &destination.unclear_kinds())?
@@ -244,39 +247,6 @@ impl Planner<'_> {
             Ok(_) => {}
         }
         Ok(())
-    }
-
-    /// Lets a free worker fetch reports, or ask what became of an ERROR.
-    pub(super) fn poll(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<()> {
-        let destination = &mut plan.destinations[at];
-        if !destination.may_poll(self.mono) {
-            return Ok(());
-        }
-        if destination.start_fetch(self.mono) {
-            plan.jobs.push((at, Job::FetchReports));
-        } else if destination.may_look_up()
-            && let Some((id, message_id)) = self.turn.next_lookup(&destination.name)?
-        {
-            destination.start_look_up(self.mono);
-            plan.jobs.push((at, Job::LookUp(id, message_id)));
-        }
-        Ok(())
-    }
-
-    /// Settles an ERROR as the vendor says, if it knows.
-    fn looked_up(
-        &self,
-        destination: &mut Destination,
-        id: i64,
-        message_id: &MessageId,
-        answer: Option<&LookedUp>,
-    ) -> rusqlite::Result<()> {
-        let never_received = answer.is_some_and(|found| found.status == Status::Pending);
-        let is_believed = destination.finish_look_up(id, never_received, self.mono);
-        self.attempt("record a lookup", |turn| match answer {
-            Some(found) if is_believed || !never_received => turn.settle_by_lookup(id, message_id, found),
-            _ => turn.look_up_later(id),
-        })
     }
 
     fn end(&self, id: i64, status: Status, reason: &str) -> rusqlite::Result<()> {

@@ -151,8 +151,10 @@ impl Turn<'_> {
         else {
             return Ok(false);
         };
-        let mut status = or_as_reported(next.status, delivery);
-        let mut reason = columns.reason.map(str::to_owned);
+        let (mut status, mut reason) = match self.overruled_by_reports(id, next.status, delivery)? {
+            Some((status, reason)) => (status, Some(reason)),
+            None => (next.status, columns.reason.map(str::to_owned)),
+        };
         // Whatever stopped this request says nothing about an earlier one with an unknown outcome.
         if status != Status::Pending && self.remove_doubt(id)? && status != Status::Sent {
             (status, reason) = (Status::Error, Some(super::doubt::reason(columns.reason)));
@@ -199,20 +201,18 @@ impl Turn<'_> {
 
     /// At the start: whatever was SENDING when the agent died may have been sent. Returns how many became ERROR.
     pub fn recover(&self) -> rusqlite::Result<usize> {
+        self.keep_claim_times()?;
+        self.settle_reported_backlog()?;
         let left = self
             .prepare("SELECT id, delivery FROM inbox WHERE status = 'SENDING'")?
             .query_map([], |row| Ok((row.lossy("id")?, row.lossy("delivery")?)))?
             .collect::<rusqlite::Result<Vec<(i64, Option<Delivery>)>>>()?;
         let mut lost = 0;
         for (id, delivery) in left {
-            let status = or_as_reported(Status::Error, delivery);
-            let reason = ReasonCode::AgentDied.with("the agent stopped while the request was in flight");
-            self.move_on(
-                id,
-                Status::Sending,
-                status,
-                Some(reason.as_str()).filter(|_| status == Status::Error),
-            )?;
+            let died = ReasonCode::AgentDied.with("the agent stopped while the request was in flight");
+            let (status, reason) =
+                self.overruled_by_reports(id, Status::Error, delivery)?.unwrap_or((Status::Error, died));
+            self.move_on(id, Status::Sending, status, Some(&reason))?;
             lost += usize::from(status == Status::Error);
         }
         Ok(lost)
@@ -260,15 +260,6 @@ impl Turn<'_> {
             self.move_on(*id, Status::Pending, Status::Parked, Some(&reason))?;
         }
         Ok(ids.len())
-    }
-}
-
-/// What becomes of a message whose request is over: this, unless a report has overtaken the outcome and knows better.
-fn or_as_reported(status: Status, delivery: Option<Delivery>) -> Status {
-    match delivery {
-        Some(Delivery::Delivered) => Status::Sent,
-        Some(delivery) => delivery.settles(status).unwrap_or(status),
-        None => status,
     }
 }
 

@@ -1,13 +1,16 @@
 //! Messages with an unknown outcome, whose vendor can be asked what became of them.
 
+mod findings;
+
 use rusqlite::{OptionalExtension, params};
 
-use super::{By, Move, Turn, note, set_note};
+pub(crate) use self::findings::LookupFindings;
+use super::{By, Move, Signal, Turn, note, set_note};
 use crate::db::Lossy;
 use crate::lifecycle::Status;
 use crate::message::{DestinationName, MessageId};
 use crate::reason::ReasonCode;
-use crate::reports::LookedUp;
+use crate::reports::{LookedUp, Progress, VendorReport};
 
 /// First and longest pause before a message is looked up again, in milliseconds. In between it is half the time that the
 /// message has been an ERROR.
@@ -16,12 +19,21 @@ const PAUSE_MS: (i64, i64) = (10_000, 6 * 3_600_000);
 impl Turn<'_> {
     /// The message that should be looked up next.
     pub fn next_lookup(&self, destination: &DestinationName) -> rusqlite::Result<Option<(i64, MessageId)>> {
+        self.next_lookup_except(destination, &[])
+    }
+
+    pub(crate) fn next_lookup_except(
+        &self,
+        destination: &DestinationName,
+        in_flight: &[i64],
+    ) -> rusqlite::Result<Option<(i64, MessageId)>> {
+        let in_flight = serde_json::Value::from(in_flight).to_string();
         // A time that is further ahead than the longest pause was set by a wrong clock.
         self.prepare_cached(
             "SELECT id, message_id FROM inbox WHERE status = 'ERROR' AND destination = ?1 AND due_ms NOT BETWEEN ?2 + 1 AND ?2 + ?3
-              ORDER BY due_ms LIMIT 1",
+                AND id NOT IN (SELECT value FROM json_each(?4)) ORDER BY due_ms LIMIT 1",
         )?
-        .query_row(params![destination, self.now_ms, PAUSE_MS.1], |row| Ok((row.lossy("id")?, row.lossy("message_id")?)))
+        .query_row(params![destination, self.now_ms, PAUSE_MS.1, in_flight], |row| Ok((row.lossy("id")?, row.lossy("message_id")?)))
         .optional()
     }
 
@@ -67,7 +79,42 @@ impl Turn<'_> {
             "UPDATE inbox SET vendor_code = ?2, vendor_ref = coalesce(?3, vendor_ref) WHERE id = ?1 AND status = 'ERROR'",
         )?
         .execute(params![id, code, vendor_ref])?;
-        self.change(&change, &by)
+        let is_changed = self.change(&change, &by)?;
+        if is_changed && *status != Status::Pending {
+            let message = self.input(id)?;
+            self.signal(&message.destination, Signal::Settled { id, kind: message.kind });
+        }
+        self.keep_lookup_verdict(id, found)?;
+        Ok(is_changed)
+    }
+
+    /// Stores a verdict that the vendor had the message as a report. It also counts if a person has requeued the message meanwhile.
+    pub(crate) fn keep_lookup_verdict(&self, id: i64, found: &LookedUp) -> rusqlite::Result<()> {
+        let (progress, text) = match found.status {
+            Status::Sent => {
+                (Progress::Accepted, ReasonCode::Lookup.with("a lookup showed that the vendor accepted it"))
+            }
+            Status::Failed => (
+                Progress::Failed,
+                ReasonCode::VendorRejected.with("a lookup showed that the vendor rejected it"),
+            ),
+            _ => return Ok(()),
+        };
+        let message = self.input(id)?;
+        let report = VendorReport {
+            item: format!("lookup/{}/{}", message.message_id, found.status),
+            message_id: Some(message.message_id),
+            vendor_ref: found.vendor_ref.clone(),
+            progress,
+            code: Some(found.code.clone()),
+            text,
+            ..VendorReport::default()
+        };
+        self.take_vendor_reports(&message.destination, &[report])?;
+        found
+            .vendor_ref
+            .iter()
+            .try_for_each(|vendor_ref| self.match_early_reports(&message.destination, id, vendor_ref))
     }
 
     /// At the start: remembers since which change a destination has led to this account.

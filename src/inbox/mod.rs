@@ -3,6 +3,7 @@
 //! Only the dispatcher writes here, in turns. A [`Turn`] is one transaction; each file beside this one holds the SQL for
 //! one purpose.
 
+mod account;
 mod adopt;
 mod alerts;
 mod changes;
@@ -31,6 +32,7 @@ mod reports;
 pub(crate) mod requests;
 mod retention;
 mod sharing;
+mod signal;
 mod sources;
 mod take_over;
 
@@ -40,6 +42,8 @@ use std::path::{Path, PathBuf};
 
 use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, params};
 
+pub use self::account::AccountBalance;
+pub(crate) use self::account::{AccountFacts, AccountState};
 pub use self::adopt::{on_hold, unfinished};
 pub use self::alerts::{NewTrouble, heard, new_trouble};
 pub use self::changes::{
@@ -58,6 +62,7 @@ pub use self::identity::{
 pub(crate) use self::keys::{BINARY_KEY_PREFIX, by_key_after, has_lost_keys};
 pub use self::list::{Filter, Matches, has_key, named};
 pub use self::logins::{Login, login};
+pub(crate) use self::lookups::LookupFindings;
 pub use self::overview::{
     DestinationRow, Load, SourceState, ages, count, deadlines, delivered_on, destinations, ended_on, loads,
     sources, wait_for_clock,
@@ -71,6 +76,7 @@ pub use self::reports::ReportsTaken;
 pub(crate) use self::retention::is_retained;
 pub use self::retention::{Aged, forgotten_before_ms};
 pub use self::sharing::{GIVEN_AWAY, MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from};
+pub(crate) use self::signal::Signal;
 pub use self::take_over::{Arrival, InitialStatus, new_message_id};
 use crate::db::migrate::INBOX;
 use crate::db::{self, DbError, FilePlace, Lossy, Use, from_row};
@@ -177,6 +183,7 @@ impl Inbox {
             last: &mut self.last,
             witness: self.witness.as_ref(),
             ended: RefCell::default(),
+            signals: RefCell::default(),
             changes_before,
         })
     }
@@ -213,6 +220,7 @@ pub struct Turn<'a> {
     witness: Option<&'a Witness>,
     /// How many messages of a destination ended how in this turn, and how many did not stay so: these are below 0.
     ended: RefCell<Vec<(DestinationName, &'static str, i64)>>,
+    signals: RefCell<Vec<(DestinationName, Signal)>>,
     changes_before: u64,
 }
 
@@ -242,12 +250,14 @@ impl Turn<'_> {
     /// Runs one piece of work. If it fails, nothing of it stays, and the turn goes on.
     pub fn alone<T>(&self, work: impl FnOnce(&Self) -> rusqlite::Result<T>) -> rusqlite::Result<T> {
         self.prepare_cached("SAVEPOINT one")?.execute([])?;
+        let signals_before = self.signals.borrow().len();
         let done = work(self);
         if let Err(error) = &done {
             if db::is_about_the_file(error) {
                 return done; // the whole turn is over
             }
             self.prepare_cached("ROLLBACK TO one")?.execute([])?;
+            self.signals.borrow_mut().truncate(signals_before);
         }
         self.prepare_cached("RELEASE one")?.execute([])?;
         done

@@ -41,6 +41,10 @@ impl Turn<'_> {
     pub fn change(&self, change: &Move, by: &By) -> rusqlite::Result<bool> {
         let Move { id, from, to, .. } = change;
         if *to == Status::Pending {
+            // The vendor had it, whatever the person believes.
+            if self.apply_reports(*id)? {
+                return Ok(false);
+            }
             // A message that goes again has all its tries before it, and its old place in the order.
             let found = self
                 .prepare_cached(

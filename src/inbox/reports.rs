@@ -1,13 +1,25 @@
 //! What vendors say later. Each report is kept, and counts once, however often and in whatever order they come.
 
+mod apply;
+mod awaited;
+
 use rusqlite::{OptionalExtension, params};
 
 use super::Turn;
-use crate::db::Lossy;
-use crate::lifecycle::Status;
-use crate::message::DestinationName;
-use crate::reason::ReasonCode;
-use crate::reports::{Delivery, Report};
+use crate::message::{DestinationName, MessageId};
+use crate::policy::consent::OptOut;
+use crate::reports::{Progress, Report, VendorReport};
+
+/// In `failed_channel`: the vendor says that no channel is left.
+const ALL_CHANNELS: &str = "all";
+
+/// A vendor's ids are unique only within its account, which several destinations may share. ?1 is one of them.
+macro_rules! same_account {
+    () => {
+        "(+destination = ?1 OR +destination IN (
+           SELECT other.destination FROM vendor_account AS own JOIN vendor_account AS other USING (account) WHERE own.destination = ?1))"
+    };
+}
 
 /// What became of some reports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -43,234 +55,141 @@ impl Turn<'_> {
         destination: &DestinationName,
         reports: &[Report],
     ) -> rusqlite::Result<ReportsTaken> {
+        self.take_vendor_reports(destination, &reports.iter().cloned().map(Into::into).collect::<Vec<_>>())
+    }
+
+    pub(crate) fn take_vendor_reports(
+        &self,
+        destination: &DestinationName,
+        reports: &[VendorReport],
+    ) -> rusqlite::Result<ReportsTaken> {
         let mut taken = ReportsTaken::default();
-        for report in reports.iter() {
-            if !self.keep_report(destination, report)? {
+        for report in reports {
+            let message_id = match (&report.message_id, &report.vendor_ref) {
+                (None, Some(vendor_ref)) => self.message_with_ref(destination, vendor_ref)?,
+                (message_id, _) => message_id.clone(),
+            };
+            if !self.keep_report(destination, message_id.as_ref(), report)? {
                 continue;
             }
             taken.new += 1;
-            let found: Option<(i64, Status)> = self
-                .prepare_cached("SELECT id, status FROM inbox WHERE message_id = ?1")?
-                .query_row([&report.message_id], |row| Ok((row.lossy("id")?, row.lossy("status")?)))
+            let found = self
+                .prepare_cached("SELECT id FROM inbox WHERE message_id = ?1")?
+                .query_row([&message_id], |row| row.get(0))
                 .optional()?;
-            match (found, report.delivery) {
-                (None, _) => taken.strange += 1,
-                (Some((id, status)), Some(delivery)) => {
-                    taken.settled += usize::from(self.believe_report(id, status, delivery, &report.text)?);
-                }
-                _ => {}
+            let Some(id) = found else {
+                taken.strange += 1;
+                continue;
+            };
+            if let Some(vendor_ref) = &report.vendor_ref
+                && self.learn_vendor_ref(id, vendor_ref)?
+            {
+                self.link_reports(destination, id, vendor_ref)?;
             }
+            taken.settled += usize::from(self.apply_reports(id)?);
         }
         Ok(taken)
     }
 
-    /// Reports may have come before their message: the inbox was lost, and `adopt` has brought the message back.
-    pub(super) fn heed_kept_reports(&self, id: i64) -> rusqlite::Result<()> {
-        let kept: Option<(Status, Delivery, String)> = self
-            .prepare_cached(
-                "SELECT inbox.status, report.delivery, report.text FROM inbox JOIN report USING (message_id)
-                  WHERE inbox.id = ?1 AND report.delivery IS NOT NULL ORDER BY report.delivery = 'DELIVERED' DESC LIMIT 1",
-            )?
-            .query_row([id], |row| Ok((row.lossy("status")?, row.lossy("delivery")?, row.lossy("text")?)))
-            .optional()?;
-        match kept {
-            Some((status, delivery, text)) => self.believe_report(id, status, delivery, &text).map(drop),
-            None => Ok(()),
-        }
+    /// Whether the vendor has reported anything about this message, and therefore had it.
+    pub(crate) fn has_report(&self, id: i64) -> rusqlite::Result<bool> {
+        self.prepare_cached("SELECT 1 FROM inbox JOIN report USING (message_id) WHERE inbox.id = ?1")?
+            .exists([id])
     }
 
-    /// True if it changes the state of the message.
-    fn believe_report(
+    /// Applies the reports that named only the vendor's id, and arrived before we knew it.
+    pub(crate) fn match_early_reports(
         &self,
+        destination: &DestinationName,
         id: i64,
-        status: Status,
-        delivery: Delivery,
-        text: &str,
-    ) -> rusqlite::Result<bool> {
-        if self.note_delivery(id, status, delivery)? && delivery == Delivery::Delivered {
-            let destination = self
-                .prepare_cached("SELECT destination FROM inbox WHERE id = ?1")?
-                .query_row([id], |row| row.lossy(0))?;
-            self.count(&destination, "DELIVERED", 1);
+        vendor_ref: &str,
+    ) -> rusqlite::Result<()> {
+        if self.link_reports(destination, id, vendor_ref)? {
+            self.apply_reports(id)?;
         }
-        match delivery.settles(status) {
-            Some(next) => self.move_on(id, status, next, Some(&ReasonCode::Report.with(text))),
-            None => Ok(false),
-        }
+        Ok(())
     }
 
-    /// False if it is known.
-    fn keep_report(&self, destination: &DestinationName, report: &Report) -> rusqlite::Result<bool> {
+    fn link_reports(
+        &self,
+        destination: &DestinationName,
+        id: i64,
+        vendor_ref: &str,
+    ) -> rusqlite::Result<bool> {
+        // Every accepted message comes through here, and nearly none has such a report.
+        let sql =
+            "SELECT 1 FROM report INDEXED BY report_unmatched WHERE message_id = '' AND vendor_ref = ?1";
+        if !self.prepare_cached(sql)?.exists([vendor_ref])?
+            || self.message_with_ref(destination, vendor_ref)?.is_none()
+        {
+            return Ok(false);
+        }
+        let sql = concat!(
+            "UPDATE report INDEXED BY report_unmatched SET message_id = (SELECT message_id FROM inbox WHERE id = ?2)
+              WHERE message_id = '' AND vendor_ref = ?3 AND ",
+            same_account!()
+        );
+        Ok(self.prepare_cached(sql)?.execute(params![destination, id, vendor_ref])? > 0)
+    }
+
+    /// False if the message has one already.
+    fn learn_vendor_ref(&self, id: i64, vendor_ref: &str) -> rusqlite::Result<bool> {
+        let sql = "UPDATE inbox SET vendor_ref = ?2 WHERE id = ?1 AND vendor_ref IS NULL";
+        Ok(self.prepare_cached(sql)?.execute(params![id, vendor_ref])? == 1)
+    }
+
+    /// None unless exactly one message has this id at the vendor.
+    fn message_with_ref(
+        &self,
+        destination: &DestinationName,
+        vendor_ref: &str,
+    ) -> rusqlite::Result<Option<MessageId>> {
+        let mut found: Vec<MessageId> = self
+            .prepare_cached(concat!(
+                "SELECT message_id FROM inbox WHERE vendor_ref = ?2 AND ",
+                same_account!(),
+                " LIMIT 2"
+            ))?
+            .query_map(params![destination, vendor_ref], |row| row.get(0))?
+            .collect::<rusqlite::Result<_>>()?;
+        Ok(found.pop().filter(|_| found.is_empty()))
+    }
+
+    /// False if the report is a repeat, unless it names its message for the first time.
+    fn keep_report(
+        &self,
+        destination: &DestinationName,
+        message_id: Option<&MessageId>,
+        report: &VendorReport,
+    ) -> rusqlite::Result<bool> {
+        let failed_channel = match report.progress {
+            Progress::Failed => Some(ALL_CHANNELS),
+            Progress::FailedOn(channel) => Some(channel),
+            Progress::Accepted | Progress::Uncertain | Progress::Delivered => None,
+        };
         let kept = self
             .prepare_cached(
-                "INSERT INTO report (at_ms, destination, item, message_id, delivery, code, text)
-                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7) ON CONFLICT (destination, item) DO NOTHING",
+                "INSERT INTO report (at_ms, destination, item, message_id, delivery, code, text, vendor_ref, failed_channel,
+                                     account_trouble, opt_out)
+                 VALUES (?1, ?2, ?3, coalesce(?4, ''), ?5, ?6, ?7, ?8, ?9, ?10, ?11)
+                 ON CONFLICT (destination, item) DO UPDATE SET message_id = ?4 WHERE message_id = '' AND ?4 IS NOT NULL",
             )?
             .execute(params![
                 self.now_ms,
                 destination,
                 report.item,
-                report.message_id,
-                report.delivery,
+                message_id,
+                report.progress.delivery(),
                 report.code,
-                report.text
+                report.text,
+                report.vendor_ref,
+                failed_channel,
+                report.account_trouble,
+                report.opt_out.map(|scope| serde_json::json!(OptOut::from(scope)).to_string()),
             ])?;
         Ok(kept == 1)
-    }
-
-    /// What reached the customer stays there, whatever other reports say. False if that was known.
-    fn note_delivery(&self, id: i64, status: Status, delivery: Delivery) -> rusqlite::Result<bool> {
-        // The alerts go by the numbers of changes, and the outbox hears whether it did not arrive.
-        let change = (status == Status::Sent).then(|| self.next_change());
-        let noted = self.prepare_cached(
-            "UPDATE inbox SET delivery = ?2, change = CASE WHEN 'UNDELIVERED' IN (?2, delivery) THEN coalesce(?3, change) ELSE change END
-              WHERE id = ?1 AND delivery IS NOT 'DELIVERED'",
-        )?
-        .execute(params![id, delivery, change])?;
-        Ok(noted == 1)
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::db;
-    use crate::inbox::{Arrival, Inbox, InitialStatus, NextStatus, UNDELIVERED, changes_after};
-    use crate::message::{Finished, Message, MessageId, Outcome, Reply};
-    use Delivery::*;
-
-    /// The request ends, or a report comes.
-    #[derive(Clone, Copy, PartialEq, Debug)]
-    enum Step {
-        Outcome(Status),
-        Report(u8, Option<Delivery>),
-    }
-
-    /// How a message ends that is being sent when these things happen.
-    fn end(turn: &Turn<'_>, id: &str, steps: &[Step]) -> rusqlite::Result<String> {
-        let destination = DestinationName::new("d");
-        turn.take_over("outbox", &Arrival { message: Message::for_tests(id), initial: InitialStatus::Wait })?;
-        let row = turn.last_insert_rowid();
-        turn.claim(row)?;
-        for step in steps {
-            match step {
-                Step::Outcome(status) => {
-                    let outcome = Outcome::Unknown { code: None, reason: "any".into() };
-                    let finished = Finished { started_at_ms: 0, reply: Reply::without_answer(outcome) };
-                    let ending = NextStatus { status: *status, due_ms: None, counts: true };
-                    assert!(turn.finish(&destination, row, &finished, &ending)?);
-                }
-                Step::Report(item, delivery) => {
-                    let report = Report {
-                        item: format!("{id}/{item}"),
-                        message_id: MessageId::new(id),
-                        delivery: *delivery,
-                        code: None,
-                        text: String::new(),
-                    };
-                    let taken = turn.take_reports(&destination, &[report.clone(), report])?;
-                    assert_eq!((taken.new, taken.strange), (1, 0));
-                }
-            }
-        }
-        turn.query_row(
-            "SELECT status || ' ' || coalesce(delivery, '-') FROM inbox WHERE id = ?1",
-            [row],
-            |row| row.get(0),
-        )
-    }
-
-    fn orders(steps: &[Step]) -> Vec<Vec<Step>> {
-        if steps.is_empty() {
-            return vec![Vec::new()];
-        }
-        let with_first = |at: usize| {
-            let mut rest = steps.to_vec();
-            let first = rest.remove(at);
-            orders(&rest).into_iter().map(move |rest| [vec![first], rest].concat())
-        };
-        (0..steps.len()).flat_map(with_first).collect()
-    }
-
-    #[test]
-    fn f29_f34_outcome_and_reports_make_the_same_in_any_order() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("inbox.db");
-        drop(db::create(&path, db::schema("inbox")).expect("made"));
-        let mut inbox = Inbox::open(&path).expect("opens");
-        let turn = inbox.begin(1, "2026-12-17").expect("begins");
-        use Status::*;
-        let mut number = 0;
-        for (outcome, reports, expected) in [
-            (Error, &[Some(Delivered)][..], "SENT DELIVERED"),
-            (Error, &[Some(Undelivered)], "FAILED UNDELIVERED"),
-            (Error, &[Some(Undelivered), Some(Delivered), None], "SENT DELIVERED"),
-            (Error, &[None], "ERROR -"),
-            (Sent, &[Some(Undelivered), None], "SENT UNDELIVERED"),
-            (Sent, &[Some(Undelivered), Some(Delivered)], "SENT DELIVERED"),
-            (Failed, &[Some(Delivered), Some(Undelivered)], "SENT DELIVERED"),
-            (Failed, &[Some(Undelivered)], "FAILED UNDELIVERED"),
-            (Pending, &[Some(Delivered)], "SENT DELIVERED"),
-            (Pending, &[Some(Undelivered)], "PENDING UNDELIVERED"),
-            (Parked, &[Some(Delivered), None], "SENT DELIVERED"),
-        ] {
-            let mut steps = vec![Step::Outcome(outcome)];
-            steps.extend((0..).zip(reports).map(|(item, delivery)| Step::Report(item, *delivery)));
-            for order in orders(&steps) {
-                number += 1;
-                let id = format!("ow-{number}");
-                assert_eq!(end(&turn, &id, &order).expect("written"), expected, "{order:?}");
-            }
-        }
-    }
-
-    #[test]
-    fn f29_the_outbox_hears_that_it_did_not_arrive_and_that_it_did_after_all() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("inbox.db");
-        drop(db::create(&path, db::schema("inbox")).expect("made"));
-        let mut inbox = Inbox::open(&path).expect("opens");
-        let turn = inbox.begin(1, "2026-12-17").expect("begins");
-        let mut heard = 0;
-        end(&turn, "ow-1", &[Step::Outcome(Status::Sent)]).expect("written");
-        for (item, delivery, expected) in [
-            ("0", None, &[Some("any")][..]),
-            ("1", Some(Undelivered), &[Some(UNDELIVERED)]),
-            ("2", Some(Delivered), &[Some("any")]),
-            ("3", Some(Undelivered), &[]),
-        ] {
-            let (message_id, item) = (MessageId::new("ow-1"), item.into());
-            let report = Report { item, message_id, delivery, code: None, text: String::new() };
-            turn.take_reports(&DestinationName::new("d"), &[report]).expect("written");
-            let changes = changes_after(&turn, "outbox", heard, 9).expect("read");
-            let reasons: Vec<_> = changes.iter().map(|change| change.reason.as_deref()).collect();
-            assert_eq!(reasons, expected, "{delivery:?}");
-            heard = changes.last().map_or(heard, |last| last.change);
-        }
-    }
-
-    #[test]
-    fn f30_a_report_that_came_while_the_inbox_was_lost_still_counts() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("inbox.db");
-        drop(db::create(&path, db::schema("inbox")).expect("made"));
-        let mut inbox = Inbox::open(&path).expect("opens");
-        let turn = inbox.begin(1, "2026-12-17").expect("begins");
-        let report = Report {
-            item: "1".into(),
-            message_id: MessageId::new("ow-1"),
-            delivery: Some(Delivered),
-            code: None,
-            text: String::new(),
-        };
-        let taken = turn.take_reports(&DestinationName::new("d"), &[report]).expect("written");
-        assert_eq!(taken.strange, 1);
-        for (id, expected) in [("ow-1", Status::Sent), ("ow-2", Status::Held)] {
-            let initial = InitialStatus::Hold("ADOPTED".into());
-            turn.take_over("outbox", &Arrival { message: Message::for_tests(id), initial }).expect("taken");
-            let status =
-                turn.query_row("SELECT status FROM inbox WHERE message_id = ?1", [id], |row| row.get(0));
-            assert_eq!(status, Ok(expected), "{id}");
-        }
-    }
-}
+mod tests;

@@ -66,6 +66,7 @@ impl Turn<'_> {
         let (forgotten, more_to_forget) = self.walk("forgotten", keys, Self::forget)?;
         if !more_to_forget {
             self.forget_days(keys)?;
+            self.forget_reported_opt_outs(ROWS)?;
         }
         Ok(Aged { wiped, forgotten, more: more_to_wipe || more_to_forget })
     }
@@ -155,6 +156,8 @@ impl Turn<'_> {
             .optional()?;
         let Some(message_id) = message_id else { return Ok(false) };
         self.remove_doubt(id)?;
+        self.stop_awaiting_report(id)?;
+        self.prepare_cached("DELETE FROM lookup WHERE message = ?1")?.execute([id])?;
         self.prepare_cached("DELETE FROM attempt WHERE message = ?1")?.execute([id])?;
         self.prepare_cached("DELETE FROM report WHERE message_id = ?1")?.execute([&message_id])?;
         self.prepare_cached("DELETE FROM audit WHERE target = ?1")?.execute([&message_id])?;

@@ -80,7 +80,7 @@ impl Turn<'_> {
         self.restore_key(source, &message.message_id, &message.dedup_key)?;
         if self.insert(source, message, initial, rendered)? {
             if let InitialStatus::Hold(_) | InitialStatus::Ended(..) = initial {
-                self.heed_kept_reports(self.last_insert_rowid())?;
+                self.apply_reports(self.last_insert_rowid())?;
             }
             return Ok(message.message_id.clone());
         }

@@ -35,6 +35,11 @@ macro_rules! codes {
 }
 
 impl ReasonCode {
+    /// Whether a destination that is closed for this reason needs a person to fix its account.
+    pub(crate) fn is_about_the_account(self) -> bool {
+        matches!(self, Self::AccessDenied | Self::InvalidSender | Self::NoBalance | Self::AccountLimit)
+    }
+
     /// Formats a reason for storage. The detail can reach logs and alerts: keep phone numbers and message texts out of it.
     pub(crate) fn with(self, detail: impl Display) -> String {
         format!("{}: {detail}", self.as_str())

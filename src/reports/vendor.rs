@@ -32,18 +32,29 @@ pub(crate) enum Progress {
     #[default]
     Uncertain,
     Delivered,
-    /// One channel has failed for good (`sms`, `kakao`, `rcs` or `ntalk`), and the report does not tell whether there is another. The
+    /// One channel has failed for good (`sms`, `kakao`, `rcs`, `ntalk`, or empty if unknown), and there may be another. The
     /// failure is final once every channel of the message has such a report.
     FailedOn(&'static str),
     /// Every channel has failed for good. This permits `resend`.
     Failed,
 }
 
+impl Progress {
+    /// What the report says about its own channel.
+    pub fn delivery(self) -> Option<Delivery> {
+        match self {
+            Self::Delivered => Some(Delivery::Delivered),
+            Self::Failed | Self::FailedOn(_) => Some(Delivery::Undelivered),
+            Self::Accepted | Self::Uncertain => None,
+        }
+    }
+}
+
 impl From<Report> for VendorReport {
     fn from(Report { item, message_id, delivery, code, text }: Report) -> Self {
         let progress = match delivery {
             Some(Delivery::Delivered) => Progress::Delivered,
-            Some(Delivery::Undelivered) => Progress::Failed,
+            Some(Delivery::Undelivered) => Progress::FailedOn(""),
             None => Progress::Uncertain,
         };
         let message_id = Some(message_id).filter(|id| !id.as_str().is_empty());
@@ -53,11 +64,7 @@ impl From<Report> for VendorReport {
 
 impl From<VendorReport> for Report {
     fn from(VendorReport { item, message_id, progress, code, text, .. }: VendorReport) -> Self {
-        let delivery = match progress {
-            Progress::Delivered => Some(Delivery::Delivered),
-            Progress::Failed | Progress::FailedOn(_) => Some(Delivery::Undelivered),
-            Progress::Accepted | Progress::Uncertain => None,
-        };
+        let delivery = progress.delivery();
         Self { item, message_id: message_id.unwrap_or_else(|| MessageId::new("")), delivery, code, text }
     }
 }

@@ -59,5 +59,5 @@ fn any_report_rules_out_a_resend_even_after_the_destination_is_renamed() {
     agent.stop();
     world.configure(&settings("{ poll = '10m' }").replace("'biz'", "'renamed'"));
     assert_eq!(world.command(&["settle", &id, "--not-sent", "--note", "asked"]).code, 1);
-    world.ends(&id, "ERROR", 1);
+    world.ends(&id, "SENT", 1);
 }

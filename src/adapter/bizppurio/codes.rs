@@ -1,7 +1,6 @@
 //! What BizPpurio's answers to our requests mean, and what they prove about a message. A code that is not here proves nothing.
 //!
-//! Reports have a table of their own ([`super::report_codes`]): there 5000 means delivered, and 5001 to 5003 are failures of
-//! another channel.
+//! Reports have a table of their own ([`super::report_codes`]): there 5000 to 5003 mean delivered.
 //! Source: bizppurio.github.io, response codes, BIZAPI v3.11.1, 2026-07-20.
 
 use crate::reason::ReasonCode;

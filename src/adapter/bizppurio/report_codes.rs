@@ -2,8 +2,11 @@
 //! [`super::codes`].
 //! Source: bizppurio.github.io, response codes, BIZAPI v3.11.1, 2026-07-20.
 
+mod table;
+
+use self::table::RANGES;
 use crate::reason::ReasonCode;
-use crate::reports::Delivery;
+use crate::reports::{Delivery, OptOutScope, Progress};
 
 /// One row.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -20,17 +23,19 @@ impl ReportCode {
     /// The text to store for a report with this code.
     pub(super) fn reason(&self) -> String {
         let code = match self.code {
-            4410 | 6606 | 7308 => ReasonCode::InvalidRecipient,
-            4430 | 4431 | 4443 | 6617 | 6618 | 6619 | 6641 => ReasonCode::Spam,
-            4434 | 6631 => ReasonCode::InvalidSender,
-            6621 | 7314 => ReasonCode::TooLong,
-            6626 | 7320 => ReasonCode::RecipientBlocked,
-            7204 => ReasonCode::TemplateMismatch,
-            7315 => ReasonCode::UnknownTemplate,
+            4410 | 4414 | 5103 | 6606 | 6622 | 6630 | 7308 | 8212 | 8818 | 9214 => {
+                ReasonCode::InvalidRecipient
+            }
+            4430 | 4431 | 4443 | 6617 | 6618 | 6619 | 6627 | 6641 | 8703 => ReasonCode::Spam,
+            4432..=4436 | 6628 | 6629 | 6631..=6633 | 9085 => ReasonCode::InvalidSender,
+            5224 | 5225 | 6621 | 7314 | 7325 | 7326 | 7444 => ReasonCode::TooLong,
+            4412 | 4423 | 5401 | 5402 | 6609 | 6626 | 7320 => ReasonCode::RecipientBlocked,
+            5201 | 5203..=5205 | 7204 | 7327..=7345 | 7432 => ReasonCode::TemplateMismatch,
+            5202 | 7315 => ReasonCode::UnknownTemplate,
             7319 => ReasonCode::NoKakaotalk,
             7322 => ReasonCode::OutsideHours,
-            7436 | 7437 | 9070 => ReasonCode::NoBalance,
-            7521 => ReasonCode::RepeatLimit,
+            7436 | 9070 => ReasonCode::NoBalance,
+            5601 | 7521 | 8701 => ReasonCode::RepeatLimit,
             9020 => ReasonCode::InvalidPayload,
             9026 => ReasonCode::Blocklisted,
             9071 => ReasonCode::AccountLimit,
@@ -42,10 +47,31 @@ impl ReportCode {
         };
         code.with(self.meaning)
     }
-}
 
-const fn row(code: u16, delivery: Option<Delivery>, meaning: &'static str) -> ReportCode {
-    ReportCode { code, delivery, meaning }
+    /// `media` tells the channel for the codes that all channels share.
+    pub(super) fn progress(&self, media: &str) -> Progress {
+        match self.delivery {
+            DELIVERED => Progress::Delivered,
+            UNCERTAIN => Progress::Uncertain,
+            UNDELIVERED => Progress::FailedOn(match (self.code / 1_000, media.as_bytes()) {
+                (4 | 6, _) | (9, b"SMS" | b"LMS" | b"MMS" | b"ISM" | b"ILM") => "sms",
+                (5, _) => "ntalk",
+                (7, _) | (9, [b'K', ..]) => "kakao",
+                (8, _) | (9, [b'R', ..]) => "rcs",
+                _ => "",
+            }),
+        }
+    }
+
+    /// Senders and Kakao profiles do not count, because each payload can name its own.
+    pub(super) fn is_account_trouble(&self) -> bool {
+        matches!(self.code, 7436 | 9070 | 9071)
+    }
+
+    /// A block in KakaoTalk does not count: an opt-out would also stop the text fallback, and outlive the block.
+    pub(super) fn opt_out(&self) -> Option<OptOutScope> {
+        matches!(self.code, 4431 | 6626 | 6627).then_some(OptOutScope::ADVERTISING)
+    }
 }
 
 const DELIVERED: Option<Delivery> = Some(Delivery::Delivered);
@@ -53,52 +79,30 @@ const UNDELIVERED: Option<Delivery> = Some(Delivery::Undelivered);
 const UNCERTAIN: Option<Delivery> = None;
 
 /// The table, by number; a code without a row is for a person to look up.
-pub const REPORT_CODES: &[ReportCode] = &[
-    row(4100, DELIVERED, "SMS delivered"),
-    row(4410, UNDELIVERED, "SMS: wrong number"),
-    row(4421, UNCERTAIN, "SMS: timeout"),
-    row(4430, UNDELIVERED, "SMS: blocked as spam"),
-    row(4431, UNDELIVERED, "SMS: blocked as spam"),
-    row(4434, UNDELIVERED, "SMS: sender number not registered"),
-    row(4443, UNDELIVERED, "SMS: blocked as spam"),
-    row(5000, DELIVERED, "Talktalk delivered"),
-    row(5001, UNDELIVERED, "Talktalk: failed"),
-    row(5002, UNDELIVERED, "Talktalk: failed"),
-    row(5003, UNDELIVERED, "Talktalk: failed"),
-    row(6600, DELIVERED, "LMS or MMS delivered"),
-    row(6601, UNCERTAIN, "LMS or MMS: timeout"),
-    row(6606, UNDELIVERED, "LMS or MMS: wrong number"),
-    row(6617, UNDELIVERED, "LMS or MMS: blocked as spam"),
-    row(6618, UNDELIVERED, "LMS or MMS: blocked as spam"),
-    row(6619, UNDELIVERED, "LMS or MMS: blocked as spam"),
-    row(6621, UNDELIVERED, "LMS or MMS: too long"),
-    row(6626, UNDELIVERED, "LMS or MMS: recipient opted out by the 080 number"),
-    row(6631, UNDELIVERED, "LMS or MMS: sender number not registered"),
-    row(6641, UNDELIVERED, "LMS or MMS: blocked as spam"),
-    row(7000, DELIVERED, "Kakao delivered"),
-    row(7204, UNDELIVERED, "Kakao: text differs from the template"),
-    row(7305, UNCERTAIN, "Kakao: success uncertain (may be reported up to 30 days later)"),
-    row(7306, UNDELIVERED, "Kakao: system error"),
-    row(7307, UNCERTAIN, "Kakao: delayed"),
-    row(7308, UNDELIVERED, "Kakao: wrong number"),
-    row(7314, UNDELIVERED, "Kakao: too long"),
-    row(7315, UNDELIVERED, "Kakao: no such template"),
-    row(7319, UNDELIVERED, "Kakao: recipient does not use KakaoTalk"),
-    row(7320, UNDELIVERED, "Kakao: recipient blocks Alimtalk"),
-    row(7322, UNDELIVERED, "Kakao: outside the allowed hours"),
-    row(7421, UNCERTAIN, "Kakao: timeout"),
-    row(7436, UNDELIVERED, "Kakao: insufficient balance"),
-    row(7437, UNDELIVERED, "Kakao: charge failed"),
-    row(7521, UNDELIVERED, "Kakao: limit on repeated sending"),
-    row(8000, DELIVERED, "RCS delivered"),
-    row(9020, UNDELIVERED, "invalid format, or more than 24 hours after the scheduled time"),
-    row(9023, UNCERTAIN, "timeout while waiting for a result"),
-    row(9026, UNDELIVERED, "recipient is on the blacklist"),
-    row(9034, UNCERTAIN, "timeout while waiting for a result"),
-    row(9037, UNCERTAIN, "timeout while waiting for a result"),
-    row(9070, UNDELIVERED, "prepaid balance used up"),
-    row(9071, UNDELIVERED, "postpaid limit reached"),
-];
+pub const REPORT_CODES: &[ReportCode] = &{
+    let mut rows = [ReportCode { code: 0, delivery: UNCERTAIN, meaning: "" }; count()];
+    let (mut range, mut at) = (0, 0);
+    while range < RANGES.len() {
+        let (codes, delivery, meaning) = &RANGES[range];
+        let mut code = *codes.start();
+        while code <= *codes.end() {
+            rows[at] = ReportCode { code, delivery: *delivery, meaning };
+            (code, at) = (code + 1, at + 1);
+        }
+        range += 1;
+    }
+    rows
+};
+
+const fn count() -> usize {
+    let (mut range, mut count) = (0, 0);
+    while range < RANGES.len() {
+        let (codes, ..) = &RANGES[range];
+        count += (*codes.end() - *codes.start()) as usize + 1;
+        range += 1;
+    }
+    count
+}
 
 /// The row of a result, as a report writes it.
 pub fn look_up(code: &str) -> Option<&'static ReportCode> {
@@ -123,7 +127,7 @@ mod tests {
     #[test]
     fn five_channels_deliver_and_5000_is_one_of_them() {
         let delivered = REPORT_CODES.iter().filter(|row| row.delivery == DELIVERED).map(|row| row.code);
-        assert_eq!(delivered.collect::<Vec<_>>(), [4100, 5000, 6600, 7000, 8000]);
+        assert_eq!(delivered.collect::<Vec<_>>(), [4100, 5000, 5001, 5002, 5003, 6600, 7000, 8000]);
         assert_ne!(
             super::super::codes::look_up(5000).map(|row| row.class),
             Some(super::super::codes::Class::Accepted)

@@ -9,35 +9,48 @@ use crate::json;
 use crate::message::MessageId;
 use crate::policy::fingerprint;
 use crate::reason::ReasonCode;
-use crate::reports::Report;
+use crate::reports::{Progress, Report, VendorReport};
 
 /// The body of a webhook call: one report, or a list. None if it is no JSON.
 pub fn read_body(body: &[u8]) -> Option<Vec<Report>> {
+    Some(read_all(body)?.into_iter().map(Into::into).collect())
+}
+
+pub(super) fn read_all(body: &[u8]) -> Option<Vec<VendorReport>> {
     Some(match json::strict(body)? {
         Value::Array(items) => items.iter().map(read).collect(),
         item => vec![read(&item)],
     })
 }
 
-/// One report. What cannot be read becomes one that settles nothing, so that a person can see it.
-pub(super) fn read(value: &Value) -> Report {
-    let message_id = MessageId::new(field(value, "refkey").unwrap_or_default());
+/// One report. What cannot be read is kept as an uncertain one, so that a person can see it.
+pub(super) fn read(value: &Value) -> VendorReport {
+    let ids = VendorReport {
+        message_id: field(value, "refkey").map(MessageId::new),
+        vendor_ref: field(value, "cmsgid"),
+        ..VendorReport::default()
+    };
     let (Some(msgid), Some(code)) = (msgid(value), field(value, "result")) else {
         let item = format!("unreadable/{}", fingerprint::of_parts("", "", &value.to_string()));
-        let text = ReasonCode::UnknownReport.with("unreadable report: ask the vendor");
-        return Report { item, message_id, delivery: None, code: None, text };
+        return VendorReport {
+            item,
+            text: ReasonCode::UnknownReport.with("unreadable report: ask the vendor"),
+            ..ids
+        };
     };
-    let known = report_codes::look_up(&code);
-    Report {
+    let (known, media) = (report_codes::look_up(&code), field(value, "media").unwrap_or_default());
+    VendorReport {
         // A message that falls back to another medium has a report for each, and one that was uncertain gets a second.
-        item: format!("{msgid}/{}/{code}", field(value, "media").unwrap_or_default()),
-        message_id,
-        delivery: known.and_then(|row| row.delivery),
+        item: format!("{msgid}/{media}/{code}"),
+        progress: known.map_or(Progress::Uncertain, |row| row.progress(&media)),
         text: known.map_or_else(
             || ReasonCode::UnknownReport.with("unrecognised code: ask the vendor"),
             |row| row.reason(),
         ),
         code: Some(code),
+        account_trouble: known.is_some_and(|row| row.is_account_trouble()),
+        opt_out: known.and_then(|row| row.opt_out()),
+        ..ids
     }
 }
 

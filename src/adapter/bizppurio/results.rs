@@ -1,20 +1,22 @@
 //! Fetching reports: `/v1/result/request` and `/v1/result/confirm`. Only the confirmation takes reports away at the vendor,
-//! so it comes after our commit.
+//! so it comes after our commit. `/v2/report` has the vendor post a missed report to the webhook again.
 
 use serde_json::{Value, json};
 
 use super::codes::{Class, look_up};
 use super::{BizPpurio, decode, reports};
 use crate::adapter::client::{Answer, Exchange};
+use crate::adapter::contract::{Page, Queries};
 use crate::adapter::{Fetched, NoReports, ReportSource, Vendor, pace};
 use crate::message::Outcome;
+use crate::reports::{AwaitedReport, VendorReport};
 
 /// A list of 1,000 results of at most 4 KiB each.
 pub(super) const ANSWER_BYTES_MAX: u64 = 4 * 1024 * 1024;
 /// Results in one list, and in one confirm, by the document.
 const BATCH_MAX: usize = 1_000;
-
-impl crate::adapter::contract::Queries for BizPpurio {}
+/// Responses of `/v2/report` about one message: it is too old, has no result yet, or its report cannot be repeated.
+const NO_REPORT: &[u16] = &[3012, 3013, 5000];
 
 impl ReportSource for BizPpurio {
     fn account(&self) -> String {
@@ -22,28 +24,54 @@ impl ReportSource for BizPpurio {
     }
 
     fn fetch(&self) -> Result<Fetched, NoReports> {
-        let answer = self.result_call("request", &json!({ "account": self.settings.account }))?;
+        let Page { items, receipts, more, .. } = self.poll_reports(None, 0)?;
+        Ok(Fetched { reports: items.into_iter().map(Into::into).collect(), receipts, more })
+    }
+
+    fn confirm(&self, receipts: &[String]) -> Result<(), NoReports> {
+        self.confirm_reports(receipts)
+    }
+}
+
+impl Queries for BizPpurio {
+    fn poll_reports(&self, _cursor: Option<&str>, _now_ms: i64) -> Result<Page<VendorReport>, NoReports> {
+        let answer =
+            self.result_call("/v1/result/request", &json!({ "account": self.settings.account }), &[])?;
         let list = match answer.get("report") {
             Some(Value::Array(list)) => &list[..],
             None | Some(Value::Null) => &[],
             Some(_) => return Err(refused("`report` in the response is not an array", None)),
         };
-        Ok(Fetched {
-            reports: list.iter().map(reports::read).collect(),
+        Ok(Page {
+            cursor: None,
+            items: list.iter().map(reports::read).collect(),
             receipts: list.iter().filter_map(reports::msgid).collect(),
             more: list.len() >= BATCH_MAX,
         })
     }
 
-    fn confirm(&self, receipts: &[String]) -> Result<(), NoReports> {
+    fn confirm_reports(&self, receipts: &[String]) -> Result<(), NoReports> {
         let list: Vec<Value> = receipts.iter().map(|msgid| json!({ "msgid": msgid })).collect();
-        self.result_call("confirm", &json!({ "account": self.settings.account, "msgid": list })).map(drop)
+        self.result_call(
+            "/v1/result/confirm",
+            &json!({ "account": self.settings.account, "msgid": list }),
+            &[],
+        )
+        .map(drop)
+    }
+
+    fn reports_for(&self, messages: &[AwaitedReport]) -> Result<Vec<VendorReport>, NoReports> {
+        for message in messages {
+            let body = json!({ "account": self.settings.account, "messagekey": message.vendor_ref });
+            self.result_call("/v2/report", &body, NO_REPORT)?;
+        }
+        Ok(Vec::new())
     }
 }
 
 impl BizPpurio {
     /// One call with a fresh token; its answer as JSON where its code says yes.
-    fn result_call(&self, name: &str, body: &Value) -> Result<Value, NoReports> {
+    fn result_call(&self, path: &str, body: &Value, harmless: &[u16]) -> Result<Value, NoReports> {
         self.ready().map_err(|reply| match reply.outcome {
             Outcome::NotSent { reason, .. } => refused(&reason, reply.pause),
             _ => refused("login failed", reply.pause),
@@ -51,7 +79,7 @@ impl BizPpurio {
         let Some(token) = self.tokens.at_hand() else {
             return Err(refused("the access token became invalid just before the request", None));
         };
-        let url = format!("{}/v1/result/{name}", self.token_url.trim_end_matches("/v1/token"));
+        let url = format!("{}{path}", self.token_url.trim_end_matches("/v1/token"));
         let bearer = format!("Bearer {}", token.reveal());
         let headers =
             [("Authorization", bearer.as_str()), ("Content-Type", "application/json; charset=utf-8")];
@@ -66,7 +94,10 @@ impl BizPpurio {
         if token_invalid {
             self.tokens.forget(&token);
         }
-        json
+        json.or_else(|error| {
+            let is_harmless = |json: &Value| decode::code(json).is_some_and(|code| harmless.contains(&code));
+            answer.json().filter(is_harmless).ok_or(error)
+        })
     }
 }
 

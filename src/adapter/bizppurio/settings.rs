@@ -128,8 +128,8 @@ impl Adapter for BizPpurioSettings {
             (Reports::Webhook(secret), "POST", [given]) if secret.is(given) => {}
             _ => return Err(WebhookError::Unverified),
         }
-        let reports = reports::read_body(request.body)
+        let reports = reports::read_all(request.body)
             .ok_or_else(|| WebhookError::Malformed("the request body is not JSON".into()))?;
-        Ok(Posted { reports: reports.into_iter().map(Into::into).collect(), opt_outs: Vec::new() })
+        Ok(Posted { reports, opt_outs: Vec::new() })
     }
 }

@@ -2,6 +2,7 @@
 //! `dispatcher/opt_outs.rs` keeps it up to date.
 
 mod defects;
+pub(crate) mod reported;
 mod row;
 
 use rusqlite::{Connection, OptionalExtension, params};

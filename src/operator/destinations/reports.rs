@@ -31,10 +31,14 @@ impl Operator {
             Some(Err(WebhookError::Malformed(why))) => return Err(Refusal::new(Kind::BadData, why)),
             Some(Err(WebhookError::Unverified)) | None => return Err(Refusal::not_found("unknown webhook")),
         };
-        let reports: Vec<_> = posted.reports.into_iter().map(Into::into).collect();
+        let region = self.settings.agent.region;
         let destination = DestinationName::new(destination);
         let name = destination.clone();
-        self.write(move |turn| turn.take_reports(&name, &reports))?.log(&destination);
+        let taken = self.write(move |turn| {
+            turn.take_vendor_opt_outs(&name, &posted.opt_outs, region)?;
+            turn.take_vendor_reports(&name, &posted.reports)
+        })?;
+        taken.log(&destination);
         Ok(())
     }
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::inbox::Load;
+use crate::inbox::{AccountBalance, Load};
 use crate::lifecycle;
 use crate::reason::ReasonCode;
 
@@ -11,7 +11,7 @@ use crate::reason::ReasonCode;
 pub struct DestinationStatus {
     /// Its name.
     pub name: String,
-    /// OPEN, WAITING (it asked to slow down), CLOSED (it does not answer), PAUSED (by a person), or REMOVED (the settings do
+    /// OPEN, WAITING (it asked to slow down), CLOSED (unreachable, or account trouble), PAUSED (by a person), or REMOVED (the settings do
     /// not have it any more).
     pub state: String,
     /// Why, in a few words.
@@ -24,6 +24,8 @@ pub struct DestinationStatus {
     pub since_ms: Option<i64>,
     /// The next try, UTC milliseconds.
     pub until_ms: Option<i64>,
+    /// The account's balance, if the vendor tells it.
+    pub balance: Option<AccountBalance>,
     /// What waits for it.
     #[serde(flatten)]
     pub load: Load,
@@ -40,6 +42,11 @@ impl DestinationStatus {
     /// Whether messages can go there.
     pub fn sends(&self) -> bool {
         self.state == "OPEN"
+    }
+
+    /// Whether it is closed because the vendor refuses the account, or its credit is used up.
+    pub(crate) fn has_account_trouble(&self) -> bool {
+        self.state == "CLOSED" && self.reason_code.is_some_and(ReasonCode::is_about_the_account)
     }
 
     /// Whether a person has stopped just this one, and not all sending.

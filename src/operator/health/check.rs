@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use crate::config::{DestinationSettings, Settings, SourceSettings};
 use crate::db::migrate::{Migrations, OUTBOX, POSTGRES};
 use crate::db::{DbError, Use};
-use crate::dispatcher::Event;
 use crate::inbox;
 use crate::operator::destinations::obstacle::{Obstacles, PRACTICE};
 use crate::operator::{Operator, Refusal, Request};
@@ -277,13 +276,19 @@ fn destination(
         // A login without its password could lock the account.
         return verdicts.add(Grade::Warning, &what, "not tested, because its credentials could not be read");
     }
-    let found = adapter::build(destination).and_then(|vendor| vendor.probe());
-    let found = found.map_err(|why| reason::detail(&why).to_owned());
-    if let (Ok(_), Some(dispatcher)) = (&found, &operator.dispatcher) {
-        // It may have been closed until now.
-        dispatcher.send(Event::TryNow(Some(destination.name.clone())));
+    let vendor = adapter::build_with_queries(destination);
+    let found = vendor.clone().and_then(|vendor| vendor.probe());
+    verdicts.tell(&what, found.clone().map_err(|why| reason::detail(&why).to_owned()));
+    if let (Ok(vendor), Ok(_)) = (vendor, found) {
+        for (grade, text) in super::check_account::check(
+            operator,
+            &obstacles.of(&destination.name),
+            destination,
+            vendor.as_ref(),
+        ) {
+            verdicts.add(grade, &what, text);
+        }
     }
-    verdicts.tell(&what, found);
     if destination.is_practice() {
         verdicts.add(Grade::Warning, &what, format!("this is {PRACTICE}"));
     }

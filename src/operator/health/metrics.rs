@@ -135,6 +135,20 @@ impl Figures {
         );
         let ok = each(&|one| flag(!obstacles.lacks_reports(&one.name)));
         gauge("destination_reports_ok", "0 if the vendor's delivery reports cannot be fetched.", ok);
+        let balances = overview.destinations.iter().filter_map(|one| {
+            let balance = one.balance.as_ref()?;
+            Some((
+                vec![("destination", one.name.clone()), ("currency", balance.unit.clone())],
+                balance.amount,
+            ))
+        });
+        gauge(
+            "destination_balance",
+            "Balance of the vendor account, if the vendor tells it.",
+            balances.collect(),
+        );
+        let low = each(&|one| flag(one.balance.as_ref().is_some_and(|balance| balance.low)));
+        gauge("destination_balance_low", "1 if the balance is below low_balance.", low);
         let ok = source(&|one| Some(flag(one.state == "OK")));
         gauge("outbox_ok", "0 if the agent cannot use this outbox.", ok);
         let waiting = source(&|one| one.waiting.map(f64::from));

@@ -3,6 +3,7 @@
 pub(crate) mod alerts;
 mod backup;
 pub(crate) mod check;
+mod check_account;
 pub(crate) mod count;
 mod event_webhook;
 pub(crate) mod ledger;

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::count::Count;
-use crate::alert::{HookHealth, hook_health};
+use crate::alert::{HookHealth, account_remarks, hook_health};
 use crate::clock;
 use crate::inbox::{self, EventWebhookStatus, Load};
 use crate::operator::destinations::obstacle::Obstacles;
@@ -142,6 +142,12 @@ impl Request for GetStatus {
             sources,
         };
         (overview.text, overview.remarks) = tell(&overview, &stops, &obstacles, now_ms);
+        for status in &mut overview.destinations {
+            let Some(destination) = settings.destination(&status.name) else { continue };
+            let facts = inbox::AccountFacts::read(&reader, destination)?;
+            overview.remarks.extend(account_remarks(&status.name, &facts));
+            status.balance = facts.balance;
+        }
         overview.remarks.extend(hook_health(settings, &reader)?.iter().filter_map(HookHealth::remark));
         overview.remarks.extend(overview.event_webhook.as_ref().and_then(EventWebhookStatus::remark));
         overview.remarks.splice(

@@ -1,12 +1,15 @@
-//! Before a person sends a message that may have been sent already: a "delivered" report for it may still be waiting at the vendor.
+//! Before a person sends a message that may have been sent already: the vendor may have a report or a record of it.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use crate::adapter;
-use crate::inbox::{self, Record};
-use crate::lifecycle::Status;
+use crate::adapter::contract::Queries;
+use crate::config::DestinationSettings;
+use crate::inbox::{self, LookupFindings, Record};
 use crate::operator::{Operator, Refusal};
+use crate::reason;
 use crate::worker::Fetcher;
 
 /// A vendor that never stops offering more must not keep the command running forever.
@@ -16,14 +19,21 @@ const PAGES_MAX: u32 = 200;
 pub(super) struct ReportCheck<'a> {
     operator: &'a Operator,
     fetched: RefCell<HashMap<String, Result<(), String>>>,
+    /// By destination. After a lookup has failed, the command tries no further ones.
+    lookups: RefCell<HashMap<String, Result<Client, String>>>,
+}
+
+struct Client {
+    queries: Arc<dyn Queries>,
+    fetcher: Fetcher,
 }
 
 impl<'a> ReportCheck<'a> {
     pub(super) fn new(operator: &'a Operator) -> Self {
-        Self { operator, fetched: RefCell::default() }
+        Self { operator, fetched: RefCell::default(), lookups: RefCell::default() }
     }
 
-    /// Fails if a report settles the message, or if reports cannot be fetched.
+    /// Fails if the vendor had the message, or cannot be asked.
     pub(super) fn allows_resend(&self, record: &Record) -> Result<(), String> {
         let settings = &self.operator.settings;
         let destination = settings.destination(record.message.destination.as_str());
@@ -38,32 +48,66 @@ impl<'a> ReportCheck<'a> {
             };
             self.fetched.borrow_mut().entry(name.clone()).or_insert_with(fetch).clone()?;
         }
-        let reader = self.operator.read().map_err(|refusal| refusal.text)?;
-        let has_report = !inbox::reports(&reader, &record.message.message_id)
-            .map_err(|error| error.to_string())?
-            .is_empty();
-        match inbox::records(&reader, &[record.id]).map_err(|error| error.to_string())?.pop() {
-            Some(Record { status, delivery: Some(delivery), .. }) if status != record.status => Err(format!(
-                "the vendor has just reported it as {}, so it is now {status}",
-                delivery.to_lowercase()
-            )),
-            _ if has_report && record.status == Status::Error => Err(
-                "the vendor has sent a report about it, so the vendor did receive it. See `onceward show`"
-                    .into(),
-            ),
-            _ => Ok(()),
+        self.has_no_report(record)?;
+        let Some(destination) = destination.filter(|one| one.capabilities().lookup) else { return Ok(()) };
+        let known = self.resemblances(record).map_err(|refusal| refusal.text)?;
+        let looked_up = self.look_up(destination, record.id);
+        // Lookup rules cannot tell a failure from an unclear response, so neither stops a person.
+        if destination.capabilities().never_received_after.is_none() {
+            looked_up.map_err(|why| {
+                format!("the vendor may have it, and the lookup failed: {why}. Try again later")
+            })?;
         }
+        self.has_no_report(record)?;
+        if self.resemblances(record).map_err(|refusal| refusal.text)? > known {
+            return Err("the vendor has a similar message. Check it with `onceward show`, and repeat this command if it is a different one".into());
+        }
+        Ok(())
+    }
+
+    fn has_no_report(&self, record: &Record) -> Result<(), String> {
+        let reader = self.operator.read().map_err(|refusal| refusal.text)?;
+        if inbox::reports(&reader, &record.message.message_id).map_err(|error| error.to_string())?.is_empty()
+        {
+            return Ok(());
+        }
+        let current = inbox::records(&reader, &[record.id]).map_err(|error| error.to_string())?.pop();
+        let status = current.map_or(record.status, |current| current.status);
+        Err(format!("a report shows that the vendor did receive it, and it is {status}. See `onceward show`"))
+    }
+
+    fn resemblances(&self, record: &Record) -> Result<usize, Refusal> {
+        Ok(LookupFindings::read(&*self.operator.read()?, record.id)?.resemblances.len())
+    }
+
+    fn look_up(&self, destination: &DestinationSettings, id: i64) -> Result<(), String> {
+        let (name, mut lookups) = (&destination.name, self.lookups.borrow_mut());
+        let client =
+            lookups.entry(name.clone()).or_insert_with(|| self.connect(name).map_err(|refusal| refusal.text));
+        let Client { queries, fetcher } = client.as_ref()?;
+        let dispatcher = self.operator.running().map_err(|refusal| refusal.text)?;
+        let result = match fetcher.look_up(queries.as_ref(), id, dispatcher) {
+            Ok(Some(verdict)) => dispatcher
+                .write(move |turn| turn.keep_lookup_verdict(id, &verdict))
+                .map_err(|error| error.to_string()),
+            Ok(None) => Ok(()),
+            Err(error) => Err(reason::detail(&error.reason).to_owned()),
+        };
+        result.inspect_err(|why| *client = Err(why.clone()))
+    }
+
+    fn connect(&self, name: &str) -> Result<Client, Refusal> {
+        let settings = self.operator.settings_with_secrets()?;
+        let destination = settings.destination(name).ok_or_else(|| self.operator.no_destination(name))?;
+        let queries = adapter::build_with_queries(destination).map_err(Refusal::unavailable)?;
+        Ok(Client { fetcher: Fetcher::with_queries(destination, queries.clone()), queries })
     }
 
     fn fetch_all(&self, name: &str) -> Result<(), Refusal> {
-        let settings = self.operator.settings_with_secrets()?;
-        let destination = settings.destination(name).ok_or_else(|| self.operator.no_destination(name))?;
-        let (vendor, fetcher) =
-            (adapter::build(destination).map_err(Refusal::unavailable)?, Fetcher::new(name));
-        let Some(source) = vendor.report_source() else { return Ok(()) };
+        let Client { queries, fetcher } = self.connect(name)?;
         for _ in 0..PAGES_MAX {
             let page = fetcher
-                .fetch_page(source, self.operator.running()?)
+                .fetch_page(queries.as_ref(), self.operator.running()?)
                 .map_err(|refused| Refusal::unavailable(refused.reason))?;
             // A short page does not prove that it was the last one.
             if page.receipts.is_empty() && !page.more {

@@ -16,6 +16,7 @@ use crate::message::Message;
 use crate::operator::destinations::obstacle::Obstacles;
 use crate::operator::text::words;
 use crate::operator::{Operator, Refusal, Request};
+use crate::reports::Resemblance;
 
 /// One message.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
@@ -73,6 +74,9 @@ pub struct Details {
     pub vendor_code: Option<String>,
     /// The vendor's own id.
     pub vendor_ref: Option<String>,
+    /// Messages at the vendor that may be this one. Only a person can decide that.
+    #[serde(default)]
+    pub resemblances: Vec<Resemblance>,
     /// The message that has to go first.
     pub behind: Option<String>,
     /// Its texts as the vendor counts them, like `sms message: 84 of 90 bytes`.
@@ -112,6 +116,8 @@ impl Request for Show {
                     next +=
                         &format!(" Another message has the same key and is HELD: `onceward show {other}`.");
                 }
+                let findings = telling.lookup_findings()?;
+                next += &telling.explain_findings(&findings);
                 let destination = message.destination.as_str();
                 if matches!(record.status, Status::Pending | Status::Sent)
                     && obstacles.is_practice(destination)
@@ -126,6 +132,7 @@ impl Request for Show {
                         taken_at_ms: Some(record.taken_at_ms),
                         vendor_code: record.vendor_code.clone(),
                         vendor_ref: record.vendor_ref.clone(),
+                        resemblances: findings.resemblances,
                         wiped: record.wiped,
                         behind: match record.behind {
                             true => inbox::first_in_line(&reader, &record)?.map(|(id, _)| id.to_string()),

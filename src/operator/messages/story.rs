@@ -76,7 +76,7 @@ impl Telling<'_> {
                     .into(),
             ),
             Status::Sending => (format!("The request started at {at}."), "The vendor has not responded yet.".into()),
-            Status::Sent if record.reason.is_some() => (format!("It was marked SENT at {at}: {why}."), String::new()),
+            Status::Sent if record.reason.is_some() => (format!("It was marked SENT at {at}: {why}.{}", self.delivery()), String::new()),
             Status::Sent => (format!("The vendor accepted it at {at}.{}", self.delivery()), String::new()),
             Status::Failed => (format!("It failed at {at}: {why}."), "It will not be retried.".into()),
             // Another agent may have sent it, some time before this one got it.
@@ -95,6 +95,27 @@ impl Telling<'_> {
             Status::Skipped | Status::Expired => (format!("Not sent: {why}."), String::new()),
             Status::Cancelled => (format!("It was cancelled at {at}: {why}."), String::new()),
         })
+    }
+
+    /// What lookups have found, as long as a person has to decide.
+    pub(super) fn lookup_findings(&self) -> rusqlite::Result<inbox::LookupFindings> {
+        match self.record.status.needs_a_person() {
+            true => inbox::LookupFindings::read(self.reader, self.record.id),
+            false => Ok(inbox::LookupFindings::default()),
+        }
+    }
+
+    pub(super) fn explain_findings(&self, findings: &inbox::LookupFindings) -> String {
+        let similar = findings.resemblances.iter().map(|one| {
+            let at = one.at_ms.map(|ms| format!(" from {}", self.obstacles.time(ms))).unwrap_or_default();
+            format!(
+                " The vendor has a similar message{at}, which may be this one: {} ({}).",
+                one.vendor_ref, one.status
+            )
+        });
+        let failed =
+            findings.error.iter().map(|why| format!(" The last lookup failed: {}.", words::reason(why)));
+        similar.chain(failed).collect()
     }
 
     /// What may become of an ERROR without a person: that depends on what the vendor can tell.

@@ -51,7 +51,8 @@ impl Visit<'_> {
             let (icon, state) = words.destination(one);
             let oldest = one.load.oldest_ms.map(|ms| words.span(words.now_ms.saturating_sub(ms)));
             context! { name => one.name.as_str(), icon, state, oldest, sends => one.sends(), waiting => one.load.waiting,
-                       is_stopped => one.is_stopped_alone() }
+                       is_stopped => one.is_stopped_alone(), balance => one.balance.as_ref().map(ToString::to_string),
+                       is_low => one.balance.as_ref().is_some_and(|balance| balance.low) }
         });
         let ended = |status| {
             let all = all.destinations.iter().flat_map(|one| &one.today);

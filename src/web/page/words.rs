@@ -165,6 +165,11 @@ impl Words {
             "PAUSED" => ("stopped", self.say("Stopped", "발송 중지")),
             "WAITING" => ("clock", self.say("Asked to slow down", "속도 조절 중")),
             "REMOVED" => ("bang", self.say("Not in the settings", "설정에 없음")),
+            "CLOSED" if one.has_account_trouble() => match one.reason_code {
+                Some(ReasonCode::NoBalance) => ("bang", self.say("Out of credit", "잔액 부족")),
+                Some(ReasonCode::AccountLimit) => ("bang", self.say("Limit reached", "한도 초과")),
+                _ => ("bang", self.say("Account refused", "계정 오류")),
+            },
             "CLOSED" if is_unclear => ("bang", self.say("No clear answer", "응답 불명")),
             "CLOSED" => ("bang", self.say("No connection", "연결 끊김")),
             _ if one.load.sending + one.load.waiting > 0 => {

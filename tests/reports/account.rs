@@ -1,0 +1,84 @@
+//! Account trouble stops the destination and spares its messages.
+
+use std::time::Duration;
+
+use crate::support::{World, wait};
+use crate::{SMS, WEBHOOK, insert, report, send, state, world};
+
+/// Waits for the pause after a trial to end, and returns the next trial.
+fn next_trial(world: &World) -> String {
+    let before = world.count("SENT");
+    world.skip(Duration::from_secs(200));
+    wait("a trial is sent", || world.count("SENT") > before);
+    world
+        .ask("inbox", "SELECT message_id FROM inbox WHERE status = 'SENT' ORDER BY updated_at_ms DESC")
+        .expect("one")
+}
+
+#[test]
+fn an_empty_balance_stops_sending_until_a_trial_is_delivered() {
+    let world = world(WEBHOOK);
+    let agent = world.start();
+    let [paid, burned, late] = ["paid", "burned", "late"].map(|key| send(&world, key, SMS));
+    report(&world, &burned, 9070);
+    report(&world, &paid, 4100);
+    (0..10).for_each(|number| drop(insert(&world, &number.to_string(), SMS)));
+    wait("they are queued", || world.count("PENDING") == 10);
+    drop(agent);
+
+    let agent = world.start();
+    wait("the alert names the cause", || {
+        std::fs::read_to_string(world.path("log"))
+            .expect("the log")
+            .contains("biz is closed: prepaid balance used up")
+    });
+    assert!(world.command(&["check"]).text().contains("prepaid balance used up"));
+    assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox WHERE attempts = 0"), Some(10));
+    report(&world, &next_trial(&world), 9070);
+    let trial = next_trial(&world);
+    assert_eq!((state(&world, "biz").as_str(), world.count("PENDING")), ("CLOSED", 8));
+    report(&world, &trial, 4100);
+    wait("the rest is sent", || world.count("SENT") == 13);
+    drop(agent);
+
+    let _agent = world.start();
+    report(&world, &late, 9070);
+    assert_eq!(state(&world, "biz"), "OPEN");
+    report(&world, &send(&world, "empty again", SMS), 9070);
+    assert_eq!(state(&world, "biz"), "CLOSED");
+}
+
+#[test]
+fn a_wrong_key_uses_no_attempts_and_never_looks_ready() {
+    let world = World::new();
+    world.faults(&["status=401"]);
+    (0..20).for_each(|number| drop(world.insert(&number.to_string())));
+    let _agent = world.start();
+    let is_idle = || state(&world, "gateway") == "CLOSED" && world.count("PENDING") == 20;
+    wait("it is closed", is_idle);
+    let since = || world.ask::<i64>("inbox", "SELECT since_ms FROM destination WHERE name = 'gateway'");
+    let closed_at = since();
+    for _ in 0..7 {
+        assert!(world.command(&["probe"]).text().contains("status 401"));
+    }
+    wait("the last trial is over", is_idle);
+    assert_eq!(since(), closed_at);
+    assert_eq!(world.ask("inbox", "SELECT sum(attempts) FROM inbox"), Some(0));
+    world.faults(&[]);
+    world.skip(Duration::from_secs(601));
+    wait("all are sent", || world.count("SENT") == 20);
+}
+
+#[test]
+fn one_forbidden_message_does_not_block_the_others() {
+    let world = World::with("threads = 1");
+    let forbidden = world.insert_with("forbidden", &[("priority", "0")]);
+    world.faults(&[&format!("id={forbidden},status=403")]);
+    (0..5).for_each(|number| drop(world.insert(&number.to_string())));
+    let _agent = world.start();
+    wait("it is closed", || state(&world, "gateway") == "CLOSED");
+    world.skip(Duration::from_secs(6));
+    wait("the others are sent", || world.count("SENT") == 5);
+    assert_eq!(state(&world, "gateway"), "OPEN");
+    assert_eq!(world.ask("inbox", "SELECT attempts > 0 FROM inbox WHERE priority = 0"), Some(true));
+}

@@ -1,0 +1,31 @@
+//! Opt-outs that a vendor reports.
+
+use crate::support::wait;
+use crate::{SMS, WEBHOOK, report, send, world};
+
+#[test]
+fn a_reported_opt_out_survives_a_crash_and_stays_removed() {
+    let world = world(WEBHOOK);
+    world.set_time_of_day(12);
+    let agent = world.start();
+    let id = send(&world, "first", SMS);
+    let lock = world.open("outbox");
+    lock.execute_batch("BEGIN IMMEDIATE").expect("locked");
+    report(&world, &id, 6626);
+    drop((agent, lock));
+
+    let advertise = |key| world.insert_with(key, &[("class", "'ADVERTISING'")]);
+    let blocked = advertise("blocked");
+    let _agent = world.start();
+    world.ends(&blocked, "SKIPPED", 0);
+    send(&world, "transactional", SMS);
+    wait("only the hash remains", || {
+        world.ask("inbox", "SELECT pending IS NULL FROM vendor_opt_out") == Some(true)
+    });
+    let row = world.ask::<String>("outbox", "SELECT concat_ws(' ', recipient, class, note) FROM suppress");
+    assert_eq!(row.as_deref(), Some("01000000001 ADVERTISING reported by biz"));
+
+    assert_eq!(world.command(&["suppress", "remove", "01000000001", "--class", "ADVERTISING"]).code, 0);
+    report(&world, &id, 6627);
+    world.ends(&advertise("allowed"), "SENT", 1);
+}
