@@ -37,7 +37,8 @@ fn undeclared_advertising_does_not_reach_a_customer_who_opted_out() {
     assert_eq!(shop.run(&["queue", "--json"]).matches("\"opted_out\": true").count(), 10);
     shop.run(&["resume", "biz"]);
     ids.extend(insert_undeclared(&shop, "new"));
-    ids.push(shop.insert("brand", &json!({"type": "ut", "content": {"ut": {"senderkey": "k"}}}), &[]));
+    let brand = json!({"senderkey": "k", "brandmessagetype": "FREE", "sendtarget": "friend"});
+    ids.push(shop.insert("brand", &json!({"type": "ut", "content": {"ut": brand}}), &[]));
     for id in ids {
         assert_eq!(shop.stopped(&id, "SKIPPED"), "CONSENT");
     }

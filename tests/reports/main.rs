@@ -17,12 +17,16 @@ const SECRET: &str = "a-secret-that-is-long";
 const WEBHOOK: &str = "{ webhook_secret = 'file:password' }";
 const SMS: &str = r#"{"text":"hello"}"#;
 
-/// With a BizPpurio destination named `biz`.
-fn world(reports: &str) -> World {
-    let world = World::with(&format!(
+/// A BizPpurio destination named `biz`.
+fn settings(reports: &str) -> String {
+    format!(
         "[[destination]]\nname = 'biz'\ntype = 'bizppurio'\nurl = 'http://VENDOR'\naccount = 'branch'\nrate = ''\n
          password = 'file:password'\nfrom = '0212345678'\nkakao_channel = 'shop'\nreports = {reports}"
-    ));
+    )
+}
+
+fn world(reports: &str) -> World {
+    let world = World::with(&settings(reports));
     std::fs::write(world.path("password"), SECRET).expect("written");
     world
 }

@@ -1,11 +1,14 @@
 //! Which message a report belongs to, and what it proves.
 
+use std::net::TcpListener;
 use std::time::Duration;
 
+use onceward_sandbox::{Options, Sandbox};
+use onceward_wire::{Answer, Connection};
 use serde_json::json;
 
-use crate::support::wait;
-use crate::{SMS, WEBHOOK, insert, post, report, result, send, world};
+use crate::support::{SOON, wait};
+use crate::{SMS, WEBHOOK, insert, post, report, result, send, settings, world};
 
 const WITH_FALLBACK: &str = r#"{"text":"hello","alimtalk":{"template":"t","text":"hello"}}"#;
 
@@ -83,4 +86,28 @@ fn any_report_stops_a_retry_and_proves_nothing_about_one_that_was_made() {
     requeue(&waiting);
     report(&world, &waiting, 4421);
     world.ends(&waiting, "SENT", 1);
+}
+
+#[test]
+fn a_missed_webhook_is_requested_again() {
+    let proxy = TcpListener::bind("127.0.0.1:0").expect("a port");
+    proxy.set_nonblocking(true).expect("set");
+    let webhook = Some(format!("http://{}/", proxy.local_addr().expect("an address")));
+    let mut world = world(WEBHOOK);
+    world.vendor = Sandbox::start(Options { webhook, report_delay: Duration::ZERO, ..Options::default() })
+        .expect("starts");
+    world.configure(&settings(WEBHOOK));
+    let receive = || -> Option<serde_json::Value> {
+        let mut connection = Connection::new(proxy.accept().ok()?.0, SOON, SOON);
+        let head = connection.head().ok()?;
+        let report = serde_json::from_slice(connection.body(&head).ok()?).ok();
+        connection.answer(&Answer::text(200, "ok"), false).ok().and(report)
+    };
+    let _agent = world.start();
+    let id = send(&world, "order", SMS);
+    wait("the proxy loses the report", || receive().is_some());
+    world.skip(Duration::from_secs(301));
+    wait("it is posted again", || receive().inspect(|report| post(&world, report)).is_some());
+    assert_eq!(result(&world, &id), "SENT DELIVERED");
+    assert_eq!(world.ask("inbox", "SELECT count(*) FROM awaited_report"), Some(0));
 }

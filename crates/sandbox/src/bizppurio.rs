@@ -100,7 +100,10 @@ fn is_good(fields: &Value) -> bool {
         let (bytes, _, unmappable) = encoding_rs::EUC_KR.encode(text(name));
         !unmappable && bytes.len() <= bytes_max
     };
+    let is_abroad = fields["country"].as_str().is_some_and(|country| country.trim_start_matches('+') != "82");
     let content_is_good = match kind {
+        "sms" if is_abroad => (1..=140).contains(&text("message").chars().count()),
+        "lms" if is_abroad => (1..=420).contains(&text("message").chars().count()),
         "sms" => !text("message").is_empty() && euc_kr("message", 90),
         "lms" => !text("message").is_empty() && euc_kr("message", 2000) && euc_kr("subject", 64),
         "mms" => {
@@ -121,7 +124,7 @@ fn is_good(fields: &Value) -> bool {
     only_content && content_is_good && short("from", 16) && short("to", 16) && short("refkey", 32)
 }
 
-/// `POST /v1/result/request` and `/v1/result/confirm`: reports come until they are confirmed.
+/// `POST /v1/result/request` and `/v1/result/confirm`: reports come until they are confirmed. `/v2/report` posts them again.
 pub(crate) fn results(head: &Head, body: &[u8], reports: &Reports) -> Answer {
     let account = match account(head) {
         Ok(account) => account,
@@ -131,6 +134,10 @@ pub(crate) fn results(head: &Head, body: &[u8], reports: &Reports) -> Answer {
         return answer(1000, json!({"report": reports.fetch(account)}));
     }
     let fields: Value = serde_json::from_slice(body).unwrap_or_default();
+    if head.path() == "/v2/report" {
+        let is_known = reports.post_again(account, fields["messagekey"].as_str().unwrap_or_default());
+        return answer(if is_known { 1000 } else { 3013 }, json!({}));
+    }
     match fields["msgid"].as_array() {
         Some(list) => {
             reports.confirm(list.iter().filter_map(|entry| entry["msgid"].as_str()).collect());

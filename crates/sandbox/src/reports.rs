@@ -21,6 +21,7 @@ const FETCHED_MAX: usize = 1_000;
 /// How often a report is posted until the webhook answers 200, a second apart.
 const POSTS_MAX: u32 = 3;
 
+#[derive(Clone)]
 struct Report {
     due: Instant,
     account: String,
@@ -99,8 +100,7 @@ impl Reports {
 
     fn deliver(&self, report: Report) {
         if let Some(webhook) = &self.webhook {
-            let _ = webhook.send(report); // its thread lives as long as this sender
-            return;
+            let _ = webhook.send(report.clone()); // its thread lives as long as this sender
         }
         let mut waiting = self.waiting();
         if waiting.len() == WAITING_MAX {
@@ -111,9 +111,20 @@ impl Reports {
 
     /// The oldest reports for an account that are due and not yet confirmed.
     pub fn fetch(&self, account: &str) -> Vec<Map<String, Value>> {
+        if self.webhook.is_some() {
+            return Vec::new();
+        }
         let waiting = self.waiting();
         let due = waiting.iter().filter(|report| report.due <= Instant::now() && report.account == account);
         due.take(FETCHED_MAX).map(|report| report.fields.clone()).collect()
+    }
+
+    /// Posts the reports of a message to the webhook again. False if there are none.
+    pub fn post_again(&self, account: &str, key: &str) -> bool {
+        let (Some(webhook), waiting) = (&self.webhook, self.waiting()) else { return false };
+        let found =
+            waiting.iter().filter(|report| report.account == account && report.fields["cmsgid"] == key);
+        found.filter(|&report| webhook.send(report.clone()).is_ok()).count() > 0
     }
 
     /// Forgets reports.

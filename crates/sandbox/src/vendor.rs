@@ -5,7 +5,7 @@ use std::io;
 use onceward_wire::{Answer, Head};
 use serde_json::json;
 
-use crate::fault::{Action, Fault, Faults};
+use crate::fault::{Action, Fault, Faults, ReportPlan};
 use crate::ledger::Ledger;
 use crate::message::Message;
 use crate::options::Options;
@@ -23,8 +23,8 @@ This is the Onceward sandbox, a mock vendor. It delivers no real messages.
   POST anywhere else                accepts any JSON as a message; GET /messages/ID returns whether it was accepted
   GET  /sandbox/arrivals            lists the received messages
   PUT  /sandbox/faults              replaces the faults, one per line:  status=500,every=10
-  PUT  /sandbox/balance             sets the balance; at 0, Solapi, NHN Cloud and Twilio refuse messages
-  PUT  /sandbox/opt-outs            replaces their opt-outs, one number per line
+  PUT  /sandbox/balance             sets the balance; at 0, BizPpurio reports 9070, and the others refuse messages
+  PUT  /sandbox/opt-outs            replaces the opt-outs at Solapi, NHN Cloud and Twilio, one number per line
 ";
 
 pub(crate) struct Vendor {
@@ -108,7 +108,7 @@ impl Vendor {
     fn post(&self, head: &Head, body: &[u8]) -> (Answer, Fault) {
         let path = head.path();
         let mut message = match path {
-            "/v1/token" | "/v1/result/request" | "/v1/result/confirm" => None,
+            "/v1/token" | "/v1/result/request" | "/v1/result/confirm" | "/v2/report" => None,
             "/v3/message" => Some(bizppurio::read(head, body)),
             _ => Some(generic::read(head, body)),
         };
@@ -145,7 +145,9 @@ impl Vendor {
         }
         self.ledger.change(&message.id, |counts| counts.accepted += 1);
         if path == "/v3/message" {
-            let key = self.reports.add(message, fault.report);
+            // BizPpurio accepts messages without credit, and says so only in their reports.
+            let plan = if self.account.state().balance > 0 { fault.report } else { ReportPlan::Result(9070) };
+            let key = self.reports.add(message, plan);
             bizppurio::answer(1000, json!({"refkey": message.id, "messagekey": key}))
         } else {
             generic::accepted(&message.id)

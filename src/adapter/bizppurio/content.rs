@@ -9,18 +9,27 @@ use crate::adapter::euckr;
 use crate::policy::number;
 use crate::reason::ReasonCode;
 
-/// SMS, bytes of EUC-KR.
-const SMS_BYTES_MAX: usize = 90;
-/// LMS and MMS, bytes of EUC-KR.
-const LMS_BYTES_MAX: usize = 2_000;
+/// Longest texts: bytes for SMS and LMS, characters for Alimtalk.
+struct Limits {
+    sms: usize,
+    lms: usize,
+    alimtalk: usize,
+}
+
+/// The vendor's FAQ still advises 1,000 characters for Alimtalk, which was the limit until 2025-09-19.
+fn limits(abroad: bool) -> Limits {
+    match abroad {
+        false => Limits { sms: 90, lms: 2_000, alimtalk: 1_300 },
+        true => Limits { sms: 140, lms: 420, alimtalk: 1_000 },
+    }
+}
+
 /// Subject of LMS and MMS, bytes of EUC-KR.
 const SUBJECT_BYTES_MAX: usize = 64;
 /// Pictures of an MMS.
 const FILES_MAX: usize = 3;
 /// Key of an uploaded picture, characters.
 const FILE_KEY_CHARS_MAX: usize = 40;
-/// Alimtalk text, characters; since 2025-09-19 (1,000 before, which the vendor's FAQ still advises).
-const ALIMTALK_CHARS_MAX: usize = 1_300;
 /// A Kakao sender key, characters.
 const SENDER_KEY_CHARS_MAX: usize = 40;
 
@@ -39,7 +48,7 @@ pub fn check_fallback(kind: &str, part: &Map<String, Value>, abroad: bool) -> Re
 pub fn check_reused_as_sms(main: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
     match text(main, "message")? {
         Some(message) => {
-            fits("the main text, which the sms fallback takes over,", message, SMS_BYTES_MAX, abroad)
+            fits("the main text, which the sms fallback takes over,", message, limits(abroad).sms, abroad)
         }
         // Brand messages and RCS may keep their text elsewhere; the vendor knows what it takes from there.
         None => Ok(()),
@@ -48,36 +57,53 @@ pub fn check_reused_as_sms(main: &Map<String, Value>, abroad: bool) -> Result<()
 
 fn check_channel(kind: &str, part: &Map<String, Value>, abroad: bool, main: bool) -> Result<(), Unfit> {
     match kind {
-        "sms" => fits("sms", needed(kind, part, "message")?, SMS_BYTES_MAX, abroad),
+        "sms" => fits("sms", needed(kind, part, "message")?, limits(abroad).sms, abroad),
         "lms" | "mms" => {
             let message = match kind {
                 "lms" => Some(needed(kind, part, "message")?),
                 _ => text(part, "message")?,
             };
-            fits(kind, message.unwrap_or_default(), LMS_BYTES_MAX, abroad)?;
+            fits(kind, message.unwrap_or_default(), limits(abroad).lms, abroad)?;
             if let Some(subject) = text(part, "subject")? {
                 fits(&format!("{kind} subject"), subject, SUBJECT_BYTES_MAX, abroad)?;
             }
             if kind == "mms" { files(part, main) } else { Ok(()) }
         }
-        "at" | "ai" => alimtalk(kind, part),
+        "at" | "ai" => alimtalk(kind, part, abroad),
         "rcs" => {
             needed(kind, part, "messagebaseid")?;
-            needed(kind, part, "chatbotid").map(|_| ())
+            needed(kind, part, "chatbotid")?;
+            // Producers write it as a number, too.
+            match part.get("header").and_then(Value::as_u64) {
+                Some(0 | 1) => Ok(()),
+                _ => one_of(kind, part, "header", &["0", "1"]).map(drop),
+            }
         }
-        "ntalk" if part.is_empty() => Err(Unfit::payload("ntalk is empty")),
-        "ntalk" => Ok(()),
-        // Brand messages: their bodies differ by type and change; the one lasting field is the sender.
-        _ => sender_key(kind, part),
+        "ntalk" => ["partnerid", "partnerkey", "productcode", "templatecode"]
+            .iter()
+            .try_for_each(|key| needed(kind, part, key).map(drop)),
+        _ => brand_message(kind, part),
     }
 }
 
-fn alimtalk(kind: &str, part: &Map<String, Value>) -> Result<(), Unfit> {
+/// The rest of the body differs by type, and is left to the vendor.
+fn brand_message(kind: &str, part: &Map<String, Value>) -> Result<(), Unfit> {
+    sender_key(kind, part)?;
+    if one_of(kind, part, "brandmessagetype", &["BASIC", "FREE"])? == "BASIC" {
+        needed(kind, part, "templatecode")?;
+    }
+    if one_of(kind, part, "sendtarget", &["marketing", "friend"])? == "marketing" {
+        needed(kind, part, "targeting")?;
+    }
+    Ok(())
+}
+
+fn alimtalk(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
     sender_key(kind, part)?;
     needed(kind, part, "templatecode")?;
     needed(kind, part, "message")?;
     for (key, chars_max) in
-        [("templatecode", 32), ("message", ALIMTALK_CHARS_MAX), ("title", 50), ("header", 16)]
+        [("templatecode", 32), ("message", limits(abroad).alimtalk), ("title", 50), ("header", 16)]
     {
         within(kind, part, key, chars_max)?;
     }
@@ -132,6 +158,7 @@ fn files(part: &Map<String, Value>, needed_at_all: bool) -> Result<(), Unfit> {
     for (index, file) in files.iter().enumerate() {
         let what = format!("mms file {}", index + 1);
         let file = file.as_object().ok_or_else(|| Unfit::payload(format!("{what} must be an object")))?;
+        one_of(&what, file, "type", &["IMG"])?;
         needed(&what, file, "key")?;
         within(&what, file, "key", FILE_KEY_CHARS_MAX)?;
     }
@@ -144,6 +171,18 @@ fn needed<'a>(kind: &str, part: &'a Map<String, Value>, key: &str) -> Result<&'a
         Some(text) if !text.is_empty() => Ok(text),
         _ => Err(Unfit::missing_field(format!("{kind} has no {key:?}"))),
     }
+}
+
+/// A required text with one of these values.
+fn one_of<'a>(
+    kind: &str,
+    part: &Map<String, Value>,
+    key: &str,
+    allowed: &[&'a str],
+) -> Result<&'a str, Unfit> {
+    let value = needed(kind, part, key)?;
+    let found = allowed.iter().find(|one| one.eq_ignore_ascii_case(value));
+    found.copied().ok_or_else(|| Unfit::payload(format!("{kind} {key} must be {}", allowed.join(" or "))))
 }
 
 /// Whether a text, if it is there, has no more than `chars_max` characters.
@@ -172,8 +211,10 @@ fn fits(what: &str, text: &str, bytes_max: usize, abroad: bool) -> Result<(), Un
         return Ok(());
     }
     let mut unfit = too_long(what, bytes, "bytes", bytes_max);
-    if bytes_max == SMS_BYTES_MAX && bytes <= LMS_BYTES_MAX {
-        unfit.reason.push_str(&format!("; write \"lms\" instead of \"sms\" for up to {LMS_BYTES_MAX}"));
+    if bytes_max == limits(abroad).sms && bytes <= limits(abroad).lms {
+        unfit
+            .reason
+            .push_str(&format!("; write \"lms\" instead of \"sms\" for up to {}", limits(abroad).lms));
     }
     Err(unfit)
 }
@@ -202,13 +243,13 @@ pub fn sizes(payload: &Value) -> Vec<Sized> {
     for (holder, prefix) in [("content", ""), ("recontent", "fallback ")] {
         for (kind, part) in payload.get(holder).and_then(Value::as_object).into_iter().flatten() {
             let text_of = |key: &str| part.get(key).and_then(Value::as_str);
-            let limits: &[(&str, usize)] = match kind.as_str() {
-                "sms" => &[("message", SMS_BYTES_MAX)],
-                "lms" | "mms" => &[("subject", SUBJECT_BYTES_MAX), ("message", LMS_BYTES_MAX)],
-                "at" | "ai" => &[("message", ALIMTALK_CHARS_MAX)],
+            let texts: &[(&str, usize)] = match kind.as_str() {
+                "sms" => &[("message", limits(abroad).sms)],
+                "lms" | "mms" => &[("subject", SUBJECT_BYTES_MAX), ("message", limits(abroad).lms)],
+                "at" | "ai" => &[("message", limits(abroad).alimtalk)],
                 _ => &[],
             };
-            for (key, allowed) in limits {
+            for (key, allowed) in texts {
                 let Some(text) = text_of(key) else { continue };
                 let (measured, unit, outside_ksx1001) = match kind.as_str() {
                     "at" | "ai" => (text.chars().count(), "characters", 0),
@@ -268,7 +309,7 @@ mod tests {
         );
         assert_eq!(
             shown(r#"{"country":"1","content":{"sms":{"message":"é가"}}}"#),
-            ["sms message 4 of 90 bytes"]
+            ["sms message 4 of 140 bytes"]
         );
         assert!(shown("{}").is_empty());
     }

@@ -168,16 +168,16 @@ fn fallbacks(
         };
     };
     let first_channel = channel(first)?;
-    // The vendor's table (operations guide); Talktalk is not in it, so it is left to the vendor.
+    // The vendor's table (operations guide).
     let allowed = match main {
-        Channel::Text => false,
+        Channel::Text | Channel::Talktalk => false,
         Channel::Kakao => matches!(first_channel, Channel::Text | Channel::Rcs),
         Channel::Rcs => matches!(first_channel, Channel::Text | Channel::Kakao),
-        Channel::Talktalk => true,
     };
     if !allowed {
         return Err(Unfit::payload(match main {
             Channel::Text => "a text message (sms, lms, mms) can have no fallback",
+            Channel::Talktalk => "a Talktalk message can have no fallback",
             _ => "resend.first is a channel that cannot follow this type",
         }));
     }

@@ -85,9 +85,16 @@ fn texts_are_measured_as_the_network_counts() {
 #[test]
 fn abroad_the_gsm_alphabet_counts() {
     let abroad = |text: &str| with(of("sms", json!({ "message": text })), "country", json!("1"));
-    fits(&abroad(&"é".repeat(90)));
-    fits(&abroad(&"가".repeat(45)));
-    refused(&abroad(&("a".repeat(45) + "가")), "92 bytes");
+    fits(&abroad(&"é".repeat(140)));
+    fits(&abroad(&"가".repeat(70)));
+    refused(&abroad(&("a".repeat(70) + "가")), "142 bytes, 140");
+    let lms = |bytes| with(of("lms", json!({"message": "a".repeat(bytes)})), "country", json!("1"));
+    fits(&lms(420));
+    refused(&lms(421), "421 bytes, 420");
+    refused(
+        &with(alimtalk(json!({"message": "a".repeat(1001)})), "country", json!("1")),
+        "1001 characters, 1000",
+    );
     assert_eq!(encode_as(ID, "+1 212 555 0100", &abroad("a").to_string()).expect("fits")["to"], "2125550100");
     refused(&with(of("sms", json!({"message": "a"})), "country", json!("123456")), "country");
 }
@@ -114,6 +121,29 @@ fn alimtalk_limits() {
     refused(&alimtalk(json!({"quickreply": [button(15)]})), "at quickreply 1 name has 15 characters, 14");
     refused(&alimtalk(json!({"button": {"name": "a"}})), "at button must be a list");
     refused(&alimtalk(json!({"button": [{"name": "a"}]})), "at button 1 has no \"type\"");
+}
+
+#[test]
+fn each_required_field_is_checked() {
+    let ntalk =
+        json!({"partnerid": "i", "partnerkey": "k", "productcode": "INFORMATION", "templatecode": "t"});
+    let brand = json!({"senderkey": "s", "brandmessagetype": "BASIC", "templatecode": "t", "sendtarget": "marketing", "targeting": "M"});
+    let rcs = json!({"messagebaseid": "m", "chatbotid": "c", "header": "0"});
+    for (kind, part) in [("ntalk", &ntalk), ("ut", &brand), ("rcs", &rcs)] {
+        fits(&of(kind, part.clone()));
+        let fields = part.as_object().expect("an object");
+        for key in fields.keys() {
+            let mut rest = fields.clone();
+            rest.remove(key);
+            refused(&of(kind, rest.into()), &format!("{kind} has no {key:?}"));
+        }
+    }
+    refused(&of("ut", with(brand, "sendtarget", json!("all"))), "must be marketing or friend");
+    refused(&of("mms", json!({"file": [{"key": "k"}]})), "mms file 1 has no \"type\"");
+    refused(
+        &with(of("ntalk", ntalk), "resend", json!({"first": "sms"})),
+        "Talktalk message can have no fallback",
+    );
 }
 
 #[test]
@@ -175,7 +205,7 @@ fn fallbacks_that_could_never_go_out_are_refused() {
         &with(of("sms", json!({"message": "a"})), "resend", json!({"first": "lms"})),
         "can have no fallback",
     );
-    let rcs = of("rcs", json!({"messagebaseid": "m", "chatbotid": "c", "message": "a"}));
+    let rcs = of("rcs", json!({"messagebaseid": "m", "chatbotid": "c", "header": "0", "message": "a"}));
     fits(&with(rcs.clone(), "resend", json!({"first": "at", "second": "lms"})));
     refused(&with(rcs, "resend", json!({"first": "sms", "second": "lms"})), "resend.second");
 
