@@ -99,7 +99,7 @@ impl NhnSettings {
 impl Adapter for NhnSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            neutral: Some(NeutralChannels { text: true, alimtalk: self.kakao.is_some() }),
+            neutral: Some(NeutralChannels { text: true, alimtalk: true }),
             poll_reports: keys::report_interval(&self.reports),
             webhook: matches!(self.reports, Reports::Webhook(_)),
             lookup: true,

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::adapter::client::{Answer, Client, ClientSettings, Exchange};
-use crate::adapter::{NoReports, pace, refusal_code, reply};
+use crate::adapter::{NoReports, not_sent, pace, refusal_code, reply};
 use crate::config::DestinationSettings;
-use crate::message::{Outcome, Reply};
+use crate::message::{NotSentKind, Outcome, Reply};
 use crate::reason::ReasonCode;
 
 /// Enough for a full page of long messages.
@@ -49,7 +49,14 @@ impl Api {
     ) -> Reply {
         let (exchange, timing) = self.client.post_before(begin_before, url, headers, body);
         let is_from_api = matches!(&exchange, Exchange::Answered(answer) if answer.status < 500);
-        let mut reply = reply(exchange, timing, read);
+        let mut reply = reply(exchange, timing, |answer| match answer.status {
+            // These two ask for the same request to be made elsewhere.
+            status @ (307 | 308) => {
+                let reason = ReasonCode::Misconfigured.with("the vendor redirected the request; check url");
+                not_sent(NotSentKind::Refused, Some(status.to_string()), reason)
+            }
+            _ => read(answer),
+        });
         if is_from_api && matches!(reply.outcome, Outcome::Unknown { .. }) {
             match reply.http_status {
                 Some(429) => reply.pause = reply.pause.or(Some(RATE_LIMIT_PAUSE)),

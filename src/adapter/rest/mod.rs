@@ -3,6 +3,8 @@
 mod api;
 mod codes;
 pub(super) mod keys;
+#[cfg(test)]
+pub(super) mod testing;
 
 use jiff::Timestamp;
 use serde_json::Value;

@@ -63,7 +63,7 @@ impl SolapiSettings {
 impl Adapter for SolapiSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            neutral: Some(NeutralChannels { text: true, alimtalk: self.kakao_channel.is_some() }),
+            neutral: Some(NeutralChannels { text: true, alimtalk: true }),
             follow_up: keys::report_interval(&self.reports).map(|after| FollowUp { after, batch: BATCH }),
             webhook: matches!(self.reports, Reports::Webhook(_)),
             lookup: true,
