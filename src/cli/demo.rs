@@ -109,7 +109,7 @@ fn settings(folder: &Path, vendor: &Sandbox) -> Result<Settings, Refusal> {
     let password = folder.join(SAMPLE_PASSWORD_FILE);
     init::write_new(&password, 0o600, "demo\n")?;
     let settings = Settings::load_with_secrets(&config)?;
-    init_for(Owner::Caller, &settings.agent.state_dir, &password)?;
+    init_for(Owner::Caller, &settings.agent.state_dir, &[password])?;
     Ok(settings)
 }
 

@@ -5,13 +5,15 @@ use std::io::{ErrorKind, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+
 use super::print::outln;
-use crate::config::{DEFAULT_PATH, SAMPLE_PASSWORD_FILE, Settings, sample};
+use crate::config::{DEFAULT_PATH, Preset, Settings};
 use crate::inbox;
-use crate::operator::Refusal;
 use crate::operator::maintenance::init;
 pub use crate::operator::maintenance::init::make_folder;
 use crate::operator::maintenance::init::{Owner, cannot};
+use crate::operator::{Kind, Refusal};
 use crate::outbox::sqlite;
 use crate::user;
 
@@ -24,6 +26,14 @@ pub struct Args {
     /// Create all files in this directory, for example for a trial
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
+    /// Write the settings for this vendor [default: bizppurio]
+    #[arg(long, value_name = "NAME", value_parser = presets())]
+    vendor: Option<Preset>,
+}
+
+fn presets() -> impl TypedValueParser<Value = Preset> {
+    PossibleValuesParser::new(Preset::all().map(|preset| preset.name))
+        .try_map(|name| Preset::all().find(|preset| preset.name == name).ok_or("unknown vendor"))
 }
 
 /// Runs the command.
@@ -32,25 +42,31 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     let config = std::path::absolute(&config).map_err(|error| cannot(&config, &error))?;
     let folder = config.parent().unwrap_or(Path::new("/"));
     make_folder(folder, 0o755)?;
+    let preset = args.vendor.clone().unwrap_or_default();
+    let secrets: Vec<PathBuf> = preset.secrets.iter().map(|name| folder.join(name)).collect();
     if !config.exists() {
         let (state_dir, socket) = if config == Path::new(DEFAULT_PATH) {
             ("/var/lib/onceward".into(), "/run/onceward/onceward.sock".into())
         } else {
             (folder.join("state"), folder.join("onceward.sock"))
         };
-        say(&config, write_new(&config, 0o644, &sample(&state_dir, &socket))?);
-        let password = folder.join(SAMPLE_PASSWORD_FILE);
-        say(&password, write_new(&password, 0o600, "change-me\n")?);
+        say(&config, write_new(&config, 0o644, &preset.settings(&state_dir, &socket))?);
+        for secret in &secrets {
+            say(secret, write_new(secret, 0o600, "change-me\n")?);
+        }
     } else {
         say(&config, false);
     }
     let settings = Settings::load(&config)?;
+    if let Some(preset) = &args.vendor {
+        require_vendor(&settings, preset.name)?;
+    }
     let state_dir = &settings.agent.state_dir;
     // Root continues as the owner of the state folder, so an owner that cannot use it would lock root out, too.
     let is_for_service = config == Path::new(DEFAULT_PATH)
         || (user::is_root() && user::service_can_use(state_dir, &settings.listen.socket));
     let owner = if is_for_service { Owner::Service } else { Owner::Caller };
-    let made = init::init_for(owner, state_dir, &folder.join(SAMPLE_PASSWORD_FILE))?;
+    let made = init::init_for(owner, state_dir, &secrets)?;
     say(&sqlite::own_path(state_dir), made.outbox);
     say(&inbox::path(state_dir), made.inbox);
     if made.inbox && !made.outbox {
@@ -68,10 +84,26 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         path => format!("onceward --config {} run", path.display()),
     };
     outln!(
-        "\nTo send real messages, enter your vendor account in {} and remove the mock vendor's url. To start the agent: {start}",
+        "\nTo send real messages, enter your vendor account in {} and follow the comment on its url. To start the agent: {start}",
         config.display()
     );
     Ok(())
+}
+
+/// Existing settings are never rewritten, so `--vendor` must not appear to have changed them.
+fn require_vendor(settings: &Settings, name: &str) -> Result<(), Refusal> {
+    if settings
+        .destinations
+        .iter()
+        .any(|destination| destination.name == name || destination.type_name == name)
+    {
+        return Ok(());
+    }
+    let text = format!(
+        "{} exists and has no destination for {name}. Add one as described in docs/vendors.md, or move the file away and run this command again.",
+        settings.file.display()
+    );
+    Err(Refusal::new(Kind::CannotCreate, text))
 }
 
 fn say(path: &Path, made: bool) {

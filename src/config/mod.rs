@@ -7,6 +7,7 @@ mod destination;
 mod events;
 mod limits;
 pub(crate) mod reader;
+mod sample;
 pub(crate) mod secret;
 mod sections;
 pub(crate) mod values;
@@ -15,7 +16,6 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use jiff::tz::TimeZone;
 use toml::de::DeTable;
 
 pub(crate) use self::capabilities::{Capabilities, FollowUp, Idempotency, NeutralChannels};
@@ -25,6 +25,8 @@ pub(crate) use self::events::EventWebhookSettings;
 pub use self::limits::LimitSettings;
 pub use self::reader::{Key, Problem};
 use self::reader::{Notes, Section};
+pub(crate) use self::sample::Preset;
+pub use self::sample::{SAMPLE_PASSWORD_FILE, sample};
 pub use self::secret::Secret;
 use self::secret::Secrets;
 pub use self::sections::{
@@ -238,26 +240,6 @@ pub fn keys() -> Vec<Key> {
     let notes = Notes::new(text);
     all(Section::root(&notes, document.get_ref()), Secrets { read: false, beside: Path::new("") });
     notes.into_parts().1
-}
-
-/// The file beside the settings that has the password of the sample.
-pub const SAMPLE_PASSWORD_FILE: &str = "bizppurio.password";
-
-/// The settings that `onceward init` writes: what most people need.
-pub fn sample(state_dir: &Path, socket: &Path) -> String {
-    let quoted = |path: &Path| serde_json::Value::from(path.to_string_lossy()).to_string();
-    include_str!("sample.toml")
-        .replace("@STATE_DIR@", &quoted(state_dir))
-        .replace("@SOCKET@", &quoted(socket))
-        .replace("@TIMEZONE@", &system_zone().unwrap_or_else(|| "Asia/Seoul".into()))
-}
-
-/// The zone of this machine, if it names one. Many servers have UTC, whatever the time of their customers.
-fn system_zone() -> Option<String> {
-    let zone = TimeZone::try_system().ok()?;
-    let name = zone.iana_name()?;
-    let is_place = name.contains('/') && !name.starts_with("Etc/") && TimeZone::get(name).is_ok();
-    is_place.then(|| name.to_owned())
 }
 
 #[cfg(test)]

@@ -36,12 +36,12 @@ pub(crate) enum Owner {
 /// Makes what is missing. If root runs this, everything belongs to the service's user, and the program goes on as that user.
 /// `secret` is a file beside the settings that only the agent may read.
 pub fn init(state_dir: &Path, secret: &Path) -> Result<Made, Refusal> {
-    init_for(Owner::Service, state_dir, secret)
+    init_for(Owner::Service, state_dir, &[secret.to_owned()])
 }
 
 /// As [`init`], with a choice of owner. An initialised state folder keeps its owner.
-pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secret: &Path) -> Result<Made, Refusal> {
-    make_top_folders(new_owner, state_dir, secret)?;
+pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> Result<Made, Refusal> {
+    make_top_folders(new_owner, state_dir, secrets)?;
     user::become_owner_of(state_dir)?;
     // Programs of the group write to the outbox; the inbox is the agent's alone.
     make_folder(&state_dir.join("outbox"), 0o2770)?;
@@ -63,7 +63,7 @@ pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secret: &Path) -> Res
 }
 
 /// The folders that only root may be able to make.
-fn make_top_folders(new_owner: Owner, state_dir: &Path, secret: &Path) -> Result<(), Refusal> {
+fn make_top_folders(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> Result<(), Refusal> {
     let is_new = !state_dir.join("inbox").exists();
     make_folder(state_dir, 0o755)?;
     let witness_dir = inbox::witness_dir(state_dir);
@@ -76,8 +76,9 @@ fn make_top_folders(new_owner: Owner, state_dir: &Path, secret: &Path) -> Result
     let is_for_service = new_owner == Owner::Service && is_new && owner.0 == 0;
     let (uid, gid) = if is_for_service { user::service().unwrap_or(owner) } else { owner };
     let witness = witness_dir.join("witness");
-    [state_dir, &witness_dir, &witness, secret]
+    [state_dir, &witness_dir, &witness]
         .into_iter()
+        .chain(secrets.iter().map(PathBuf::as_path))
         .filter(|path| path.exists())
         .try_for_each(|path| chown(path, Some(uid), Some(gid)).map_err(|error| cannot(path, &error)))
 }

@@ -1,0 +1,66 @@
+//! The settings that `onceward init` writes: what most people need.
+
+use std::path::Path;
+
+use jiff::tz::TimeZone;
+
+use crate::adapter::contract::AdapterType;
+use crate::adapter::{bizppurio, registry};
+
+/// The file beside the settings that has the password of the sample.
+pub const SAMPLE_PASSWORD_FILE: &str = "bizppurio.password";
+
+/// The default settings of `onceward init`, for BizPpurio.
+pub fn sample(state_dir: &Path, socket: &Path) -> String {
+    Preset::default().settings(state_dir, socket)
+}
+
+/// A value of `init --vendor`.
+#[derive(Clone)]
+pub(crate) struct Preset {
+    /// Also the name of the destination.
+    pub name: &'static str,
+    /// The destination's keys, except `name`. They point to the sandbox.
+    keys: String,
+    /// The files that `keys` refers to with `file:`.
+    pub secrets: &'static [&'static str],
+}
+
+impl Preset {
+    pub fn all() -> impl Iterator<Item = Self> {
+        registry::TYPES.iter().copied().map(Self::of)
+    }
+
+    fn of(AdapterType { name, default_url, sample, sample_secrets, .. }: &AdapterType) -> Self {
+        let advice = if default_url.is_some() { "remove this line" } else { "enter your vendor's URL" };
+        let url = format!(
+            "url = \"http://127.0.0.1:7790\"    # the mock vendor, `onceward sandbox`; {advice} to send real messages"
+        );
+        Self { name, keys: format!("type = \"{name}\"\n{url}\n{sample}"), secrets: sample_secrets }
+    }
+
+    /// The text of the settings file.
+    pub fn settings(&self, state_dir: &Path, socket: &Path) -> String {
+        let quoted = |path: &Path| serde_json::Value::from(path.to_string_lossy()).to_string();
+        include_str!("sample.toml")
+            .replace("@NAME@", self.name)
+            .replace("@KEYS@", self.keys.trim_end())
+            .replace("@STATE_DIR@", &quoted(state_dir))
+            .replace("@SOCKET@", &quoted(socket))
+            .replace("@TIMEZONE@", &system_zone().unwrap_or_else(|| "Asia/Seoul".into()))
+    }
+}
+
+impl Default for Preset {
+    fn default() -> Self {
+        Self::of(&bizppurio::TYPE)
+    }
+}
+
+/// The zone of this machine, if it names one. Many servers have UTC, whatever the time of their customers.
+fn system_zone() -> Option<String> {
+    let zone = TimeZone::try_system().ok()?;
+    let name = zone.iana_name()?;
+    let is_place = name.contains('/') && !name.starts_with("Etc/") && TimeZone::get(name).is_ok();
+    is_place.then(|| name.to_owned())
+}
