@@ -73,6 +73,8 @@ settle | {"messages":["unknown"],"fate":"not_sent"} | settle unknown --not-sent 
 settle | {"messages":["unknown"],"fate":"not_sent","note":"asked the vendor"} | settle unknown --not-sent --note asked+the+vendor | POST /v1/messages/unknown/settle {"fate":"not_sent","note":"asked the vendor"} | /message?id=unknown fate=not_sent&asked=yes
 settle | {"messages":["unclear"],"fate":"sent","note":"asked the vendor"} | settle unclear --sent --note asked+the+vendor | POST /v1/messages/unclear/settle {"fate":"sent","note":"asked the vendor"} | /message?id=unclear fate=sent
 settle | {"messages":["sent"],"fate":"failed"} | settle sent --failed | POST /v1/messages/sent/settle {"fate":"failed"}
+export | {} | queue --csv | GET /v1/messages.csv
+export_numbers | {"filter":{"to":"5678"}} | queue --csv --reveal --to 5678 | GET /v1/messages.csv?reveal&to=5678 | /list?q=5678
 change_over_limit | {"limit":"total","action":"release"} | release --over-limit total | POST /v1/limits/total/release
 pause | {"note":"why"} | pause --note why | POST /v1/destinations/ALL/pause {"note":"why"} | /stop note=why
 pause | {"destination":"gateway"} | pause gateway | POST /v1/destinations/gateway/pause | /stop?to=gateway

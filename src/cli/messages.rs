@@ -2,6 +2,7 @@
 
 use jiff::tz::TimeZone;
 
+use super::export::{self, CsvArgs};
 use super::filter::Filters;
 use super::ids;
 use super::print::{self, ago, errln, outln, time};
@@ -31,9 +32,11 @@ pub struct QueueArgs {
     /// Filter by source (the name of an outbox)
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
-    /// Maximum number of messages to list, newest first
-    #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
-    limit: u32,
+    /// Maximum number of messages to list, newest first [default: 50, or all with --csv]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    limit: Option<u32>,
+    #[command(flatten)]
+    export: CsvArgs,
     /// Print JSON
     #[arg(long)]
     json: bool,
@@ -42,11 +45,15 @@ pub struct QueueArgs {
 /// Lists messages.
 pub fn queue(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
     let zone = &context.settings.agent.timezone;
-    let mut request =
-        Queue { filter: args.filters.build(args.source, zone)?, limit: args.limit, ..Queue::default() };
+    let filter = args.filters.build(args.source, zone)?;
+    if args.export.csv {
+        return export::run(context, filter, args.limit, &args.export);
+    }
+    let limit = args.limit.unwrap_or(50);
+    let mut request = Queue { filter, limit, ..Queue::default() };
     let mut all = context.ask(&request)?;
     // The agent gives long lists in pages.
-    while let (Some(after), left @ 1..) = (all.next, args.limit.saturating_sub(all.messages.len() as u32)) {
+    while let (Some(after), left @ 1..) = (all.next, limit.saturating_sub(all.messages.len() as u32)) {
         (request.after, request.limit) = (Some(after), left);
         let Page { messages, next, .. } = context.ask(&request)?;
         all.messages.extend(messages);

@@ -8,6 +8,7 @@ mod data;
 mod demo;
 mod enqueue;
 mod events;
+mod export;
 mod filter;
 mod flow;
 mod ids;

@@ -37,6 +37,12 @@ pub fn document(text: &str) {
     print!("{}", plain(text));
 }
 
+/// Prints CSV with CRLF line endings. The output is usually a file, so a full disk is an error rather than a panic.
+pub fn csv(text: &str) -> Result<(), Refusal> {
+    let text: String = text.lines().map(|line| plain(line) + "\r\n").collect();
+    Ok(std::io::stdout().write_all(text.as_bytes())?)
+}
+
 /// Prints a line after a coloured label.
 pub fn labelled(label: &console::StyledObject<&'static str>, text: &str) {
     println!("{label}  {}", plain(text));

@@ -43,6 +43,7 @@ pub use self::messages::change::{Action, Change};
 pub use self::messages::enqueue::Enqueue;
 use self::messages::enqueue::PreviewEnqueue;
 pub(crate) use self::messages::events::ReadEvents;
+pub(crate) use self::messages::export::{ExportMessages, ExportNumbers};
 pub(crate) use self::messages::over_limit::{ChangeOverLimit, Limit};
 pub use self::messages::queue::Queue;
 pub(crate) use self::messages::reschedule::Reschedule;
@@ -115,6 +116,7 @@ requests! {
     GetStatus Queue Show Change Reschedule Settle Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
     Enqueue ListSources AddSourceTable RemoveSource Adopt Ledger Check TryAlerts Metrics OpenPage Purge ReadEvents ChangeOverLimit
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
+    ExportMessages ExportNumbers
     #[cfg(feature = "postgres")] Reassign
     #[cfg(feature = "postgres")] ImportKeys
 }

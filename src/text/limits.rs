@@ -11,6 +11,8 @@ pub(crate) const SETTINGS_FILE: Limit = Limit(4 << 20);
 pub(crate) const ID_LIST: Limit = Limit(32 << 20);
 /// A CSV file or workbook, and the text of all its cells.
 pub(crate) const TABLE_FILE: Limit = Limit(128 << 20);
+/// A file that is sent to the agent, which reads it in memory.
+pub(crate) const UPLOAD: Limit = Limit(10 << 20);
 /// All parts of an xlsx file after decompression.
 pub(crate) const UNPACKED_WORKBOOK: Limit = Limit(256 << 20);
 /// The shared strings or styles of an xlsx file. Unlike sheets, they are not streamed.

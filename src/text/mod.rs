@@ -6,4 +6,5 @@ pub(crate) mod limits;
 pub(crate) mod lines;
 pub(crate) mod normalize;
 pub(crate) mod pattern;
+pub(crate) mod spreadsheet;
 pub(crate) mod time;

@@ -5,12 +5,14 @@
 //! every wait are bounded, so that slow or hostile clients cost nothing but their own connection.
 
 mod ask;
+mod downloads;
 mod events;
 mod guard;
 mod limits;
 mod page;
 mod reschedule;
 mod routes;
+mod uploads;
 
 use std::io;
 use std::net::TcpListener;
@@ -29,6 +31,7 @@ use rustix::io::Errno;
 use rustix::net::{SocketFlags, accept_with, sockopt};
 
 use self::guard::Token;
+pub(crate) use self::page::{Language, Spreadsheet};
 use crate::config::ListenSettings;
 use crate::health::{CRASHED, Thread};
 use crate::operator::Operator;
@@ -58,6 +61,7 @@ struct Shared {
     stopping: AtomicBool,
     /// Cloned by each request while it is answered.
     answering: Arc<()>,
+    uploads: uploads::Slots,
 }
 
 /// One way in: the unix socket, or the loopback address with its token.
@@ -89,6 +93,7 @@ impl Server {
             waker: Waker::new()?,
             stopping: AtomicBool::new(false),
             answering: Arc::default(),
+            uploads: uploads::Slots::default(),
         });
         let accepting = shared.clone();
         let thread =
@@ -168,7 +173,7 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, door: &Door) -> io::Result<()
     let (shared, open, token) = (shared.clone(), door.open.clone(), door.token.clone());
     let work = move || {
         let _open = open;
-        let mut connection = Connection::new(stream, IDLE, SLOWEST);
+        let mut connection = Connection::new(stream, IDLE, SLOWEST).with_body_limit(uploads::BYTES_MAX);
         while !shared.stopping.load(Ordering::SeqCst) {
             let head = match connection.head() {
                 Ok(head) => head,
@@ -176,15 +181,24 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, door: &Door) -> io::Result<()
                 Err(NoRequest::Bad(answer)) => return connection.refuse(&answer),
             };
             let _answering = shared.answering.clone();
+            let is_upload = uploads::is_upload(&shared.operator, &head);
+            let slot = match shared.uploads.admit(&head, is_upload) {
+                Ok(slot) => slot,
+                Err(answer) => return connection.refuse(&answer),
+            };
             if let Some(token) = &token
                 && let Err(answer) = token.admits(&head)
             {
+                drop(slot);
                 return connection.refuse(&answer);
             }
             let who = match token {
                 Some(_) => "API token".to_owned(),
                 None => who::peer(&connection.socket, head.header("Onceward-User")),
             };
+            if is_upload {
+                connection.extend_deadline(uploads::TIMEOUT);
+            }
             let Ok(body) = connection.body(&head) else { return };
             let answer = shared
                 .operator
@@ -192,7 +206,9 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, door: &Door) -> io::Result<()
                 .guard(Thread::Api, || shared.answer(&head, body, &who, token.is_none()));
             let answer =
                 answer.unwrap_or_else(|| Answer::text(500, format!("The request failed: {CRASHED}\n")));
-            if connection.answer(&answer, head.keep_alive).is_err() || !head.keep_alive {
+            // Closing the connection frees the buffer of a large body.
+            let keep_alive = head.keep_alive && slot.is_none();
+            if connection.answer(&answer, keep_alive).is_err() || !keep_alive {
                 return;
             }
         }

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::ask::{json, refused, typed};
+use super::downloads::MessageFile;
 use crate::adapter::contract::WebhookRequest;
 use crate::ingest;
 use crate::lifecycle::Status as State;
@@ -39,7 +40,12 @@ pub fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -> Answe
             Ok(typed(operator, &GetStatus { destination, by_age: head.parameter("by_age").is_some() }, who))
         }
         ("GET", ["v1", "events"]) => super::events::answer(operator, head, who),
-        ("GET", ["v1", "messages"]) => queue(operator, head).map(|request| typed(operator, &request, who)),
+        ("GET", ["v1", "messages"]) => {
+            queue(operator, head, &[]).map(|request| typed(operator, &request, who))
+        }
+        ("GET", ["v1", "messages.csv"]) => {
+            MessageFile::parse(operator, head).and_then(|file| file.answer(operator, who))
+        }
         ("POST", ["v1", "messages"]) => enqueue(operator, body, who),
         ("GET", ["v1", "messages", id]) => {
             let source = head.parameter("source").map(Into::into);
@@ -81,7 +87,8 @@ fn ready(operator: &Operator) -> Result<Answer, Refusal> {
     Ok(Answer::text(200, "ready\n"))
 }
 
-fn queue(operator: &Operator, head: &Head) -> Result<Queue, Refusal> {
+/// `others` are the parameters that the caller reads itself.
+pub(super) fn queue(operator: &Operator, head: &Head, others: &[&str]) -> Result<Queue, Refusal> {
     let bad = |name: &str, text| Refusal::in_field(Kind::Usage, name, text);
     let mut queue = Queue::default();
     for (name, value) in head.parameters() {
@@ -109,6 +116,7 @@ fn queue(operator: &Operator, head: &Head) -> Result<Queue, Refusal> {
             "trouble" => queue.filter.trouble = true,
             "after" => queue.after = Some(number()?),
             "limit" => queue.limit = u32::try_from(number()?).unwrap_or(u32::MAX),
+            other if others.contains(&other) => {}
             _ => return Err(bad(&name, "is not a known parameter")),
         }
     }

@@ -23,7 +23,7 @@ impl<S: Socket> Connection<S> {
                 break;
             }
             if size > BODY_BYTES_MAX - length {
-                return Err(NoRequest::Bad(body_too_large()));
+                return Err(NoRequest::Bad(body_too_large(BODY_BYTES_MAX)));
             }
             let data = self.take(size)?;
             self.buffer.copy_within(data, head.bytes + length);
@@ -65,7 +65,7 @@ impl<S: Socket> Connection<S> {
     fn take(&mut self, count: usize) -> Result<Range<usize>, NoRequest> {
         let taken = self.used..self.used + count;
         if taken.end > ENCODED_BYTES_MAX {
-            return Err(NoRequest::Bad(body_too_large()));
+            return Err(NoRequest::Bad(body_too_large(BODY_BYTES_MAX)));
         }
         while self.filled < taken.end {
             self.read_more().map_err(|_| NoRequest::Gone)?;

@@ -68,7 +68,7 @@ impl Head {
 
     /// Reads a head once it is whole. What is no request, or cannot be told apart from the next one with certainty,
     /// gives the answer to refuse it with.
-    pub(crate) fn parse(bytes: &[u8]) -> Result<Option<Self>, Answer> {
+    pub(crate) fn parse(bytes: &[u8], body_limit: usize) -> Result<Option<Self>, Answer> {
         let refuse = |status, why: &str| Err(Answer::text(status, format!("{why}\n")));
         let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
         let mut request = httparse::Request::new(&mut headers);
@@ -106,8 +106,8 @@ impl Head {
                 _ => return refuse(400, "The Content-Length is not a number."),
             };
         }
-        if head.body_bytes > BODY_BYTES_MAX {
-            return Err(body_too_large());
+        if head.body_bytes > body_limit {
+            return Err(body_too_large(body_limit));
         }
         let connection = head.header("connection").unwrap_or_default().to_ascii_lowercase();
         let says = |word| connection.split(',').any(|part| part.trim() == word);
@@ -117,6 +117,6 @@ impl Head {
     }
 }
 
-pub(crate) fn body_too_large() -> Answer {
-    Answer::text(413, format!("The request body exceeds the limit of {BODY_BYTES_MAX} bytes.\n"))
+pub(crate) fn body_too_large(limit: usize) -> Answer {
+    Answer::text(413, format!("The request body exceeds the limit of {limit} bytes.\n"))
 }

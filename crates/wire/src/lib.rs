@@ -85,6 +85,7 @@ pub struct Connection<S> {
     timeout: Option<Duration>,
     /// The answer to a HEAD request has no body.
     without_body: bool,
+    body_limit: usize,
 }
 
 impl<S: Socket> Connection<S> {
@@ -101,7 +102,19 @@ impl<S: Socket> Connection<S> {
             deadline: None,
             timeout: None,
             without_body: false,
+            body_limit: BODY_BYTES_MAX,
         }
+    }
+
+    /// Accepts a `Content-Length` of up to `bytes` instead of [`BODY_BYTES_MAX`].
+    #[must_use]
+    pub fn with_body_limit(self, bytes: usize) -> Self {
+        Self { body_limit: bytes, ..self }
+    }
+
+    /// Gives the client this long, from now, to send the rest of the current request.
+    pub fn extend_deadline(&mut self, time: Duration) {
+        self.deadline = Some(Instant::now() + time);
     }
 
     /// Waits for the next request and reads its head, so that it can be refused before its body is read. A chunked body is read
@@ -118,7 +131,9 @@ impl<S: Socket> Connection<S> {
         loop {
             // An earlier body may have made the buffer larger than a head may be.
             let readable = self.filled.min(HEAD_BYTES_MAX);
-            if let Some(mut head) = Head::parse(&self.buffer[..readable]).map_err(NoRequest::Bad)? {
+            if let Some(mut head) =
+                Head::parse(&self.buffer[..readable], self.body_limit).map_err(NoRequest::Bad)?
+            {
                 self.used = head.bytes + head.body_bytes;
                 self.without_body = head.method == "HEAD";
                 if head.chunked {

@@ -4,6 +4,7 @@ pub(crate) mod batch;
 pub(crate) mod change;
 pub(crate) mod enqueue;
 pub(crate) mod events;
+pub(crate) mod export;
 #[cfg(feature = "postgres")]
 mod fetch;
 mod known;

@@ -1,4 +1,5 @@
 //! Formats and parses numbers, durations and times for people.
 
+pub(crate) mod file;
 pub(crate) mod moment;
 pub(crate) mod words;

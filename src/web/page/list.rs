@@ -104,7 +104,7 @@ impl Visit<'_> {
         Ok(self.whole(
             "list.html",
             context! { title => first, second, tabs, rows, number, next, days, hint => missing.map(|(_, hint)| hint), remarks,
-            many => many_go.then(|| self.meant("", show)), is_shared => is_number && page.recipients > 1,
+            query => self.meant("", show), many => many_go.then(|| self.meant("", show)), is_shared => is_number && page.recipients > 1,
             destination => destination.map(|one| {
                 context! { name => one.name.as_str(), state => full_stop(&words.destination(one).1),
                            is_stopped => one.is_stopped_alone(), exists => one.state != "REMOVED" }

@@ -4,13 +4,16 @@
 //! Who looks has opened a link of `onceward page`. Whatever changes something is a form with a token, sent from this page.
 
 mod act;
+mod download;
 mod home;
 mod icons;
 mod list;
 mod many;
 mod reasons;
 mod reschedule;
+mod spreadsheets;
 mod story;
+mod upload;
 mod words;
 
 use std::sync::{Arc, OnceLock};
@@ -19,6 +22,8 @@ use minijinja::value::{Serde, Value};
 use minijinja::{Environment, HtmlEscape, State, context};
 use onceward_wire::{Answer, Head};
 
+pub(crate) use self::spreadsheets::{Language, Spreadsheet};
+pub(super) use self::upload::is_upload;
 use self::words::Words;
 use crate::clock;
 use crate::inbox::Login;
@@ -40,9 +45,10 @@ const FILES: [(&str, &str, &str); 3] = [
 type Handler = fn(&Visit<'_>) -> Result<Answer, Refusal>;
 
 /// Each page, and what its form does.
-const PAGES: [(&str, Handler, Handler); 11] = [
+const PAGES: &[(&str, Handler, Handler)] = &[
     ("/", |visit| visit.home(), |visit| visit.nothing()),
     ("/list", |visit| visit.list(), |visit| visit.nothing()),
+    ("/download", |visit| visit.download(false), |visit| visit.download(true)),
     ("/message", |visit| visit.story(false), |visit| visit.story(true)),
     ("/settle", |visit| visit.ask(), |visit| visit.settle()),
     ("/stop", |visit| visit.ask_to_stop(), |visit| visit.stop()),
@@ -159,6 +165,7 @@ fn html(status: u16, text: String) -> Answer {
 struct Visit<'a> {
     operator: &'a Operator,
     head: &'a Head,
+    body: &'a [u8],
     /// The fields of the form, and of its address.
     fields: Vec<(String, String)>,
     words: &'a Words,
@@ -172,16 +179,16 @@ impl<'a> Visit<'a> {
     fn new(
         operator: &'a Operator,
         head: &'a Head,
-        body: &[u8],
+        body: &'a [u8],
         words: &'a Words,
         login: Login,
         cookie: &str,
     ) -> Result<Self, Refusal> {
-        let fields = Head::form(body).chain(head.parameters());
+        let fields = upload::form(head, body).into_iter().chain(head.parameters());
         let fields = fields.map(|(name, value)| (name.into_owned(), value.into_owned())).collect();
         let token = digest_of(&format!("form {cookie}"));
         let overview = GetStatus::default().answer(operator, &login.who)?;
-        Ok(Self { operator, head, fields, words, login, token, overview })
+        Ok(Self { operator, head, body, fields, words, login, token, overview })
     }
 
     fn field(&self, name: &str) -> Option<&str> {
@@ -288,6 +295,7 @@ fn render(template: &str, words: &Words, values: Value) -> String {
             ("search.html", include_str!("search.html")),
             ("home.html", include_str!("home.html")),
             ("list.html", include_str!("list.html")),
+            ("download.html", include_str!("download.html")),
             ("story.html", include_str!("story.html")),
             ("ask.html", include_str!("ask.html")),
             ("one.html", include_str!("one.html")),

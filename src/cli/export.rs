@@ -1,0 +1,45 @@
+//! `queue --csv`.
+
+use super::print::{self, errln};
+use super::reach::Context;
+use crate::operator::{ExportMessages, ExportNumbers, Filter, Refusal};
+use crate::web::{Language, Spreadsheet};
+
+#[derive(clap::Args)]
+pub struct CsvArgs {
+    /// Print all matching messages as CSV for Excel
+    #[arg(long, conflicts_with = "json")]
+    pub csv: bool,
+    /// Include full numbers in the CSV; recorded in the audit log
+    #[arg(long, requires = "csv")]
+    reveal: bool,
+    /// Language of the CSV [default: en]
+    #[arg(long, requires = "csv")]
+    lang: Option<Language>,
+}
+
+pub fn run(context: &Context, filter: Filter, limit: Option<u32>, args: &CsvArgs) -> Result<(), Refusal> {
+    let sheet = Spreadsheet::new(&context.settings, args.lang.unwrap_or_default());
+    let mut request = ExportMessages { filter, after: None };
+    let mut left = limit.map_or(usize::MAX, |limit| limit as usize);
+    loop {
+        let page = if args.reveal {
+            context.ask(&ExportNumbers(request.clone()))?
+        } else {
+            context.ask(&request)?
+        };
+        if request.after.is_none() {
+            print::csv(&sheet.message_headings())?;
+        }
+        print::csv(&sheet.messages(&page.rows[..page.rows.len().min(left)]))?;
+        if page.rows.len() > left {
+            errln!("More messages match. Omit --limit to export them all.");
+            return Ok(());
+        }
+        if page.next.is_none() {
+            return Ok(());
+        }
+        left -= page.rows.len();
+        request.after = page.next;
+    }
+}

@@ -1,0 +1,78 @@
+//! CSV files as HTTP responses.
+
+use onceward_wire::{Answer, Head};
+
+use super::routes::queue;
+use super::{Language, Spreadsheet};
+use crate::operator::{ExportMessages, ExportNumbers, Filter, Kind, Operator, Refusal, Request};
+
+/// A response is built in memory. This holds about 150,000 messages.
+const BYTES_MAX: usize = 32 << 20;
+
+pub(super) struct MessageFile {
+    pub filter: Filter,
+    pub reveal: bool,
+    pub language: Language,
+}
+
+impl MessageFile {
+    /// From the parameters of `GET /v1/messages.csv`.
+    pub(super) fn parse(operator: &Operator, head: &Head) -> Result<Self, Refusal> {
+        if let Some(name) = ["after", "limit"].into_iter().find(|name| head.parameter(name).is_some()) {
+            return Err(Refusal::in_field(
+                Kind::Usage,
+                name,
+                "does not apply to a file, which has all matching messages",
+            ));
+        }
+        let filter = queue(operator, head, &["reveal", "lang"])?.filter;
+        Ok(Self { filter, reveal: flag(head, "reveal")?, language: language(head)? })
+    }
+
+    pub(super) fn answer(self, operator: &Operator, who: &str) -> Result<Answer, Refusal> {
+        let sheet = Spreadsheet::new(&operator.settings, self.language);
+        let mut request = ExportMessages { filter: self.filter, after: None };
+        let mut text = sheet.message_headings();
+        while text.len() <= BYTES_MAX {
+            let page = match self.reveal {
+                true => ExportNumbers(request.clone()).answer(operator, who)?,
+                false => request.answer(operator, who)?,
+            };
+            text += &sheet.messages(&page.rows);
+            request.after = page.next;
+            if page.next.is_none() {
+                return Ok(attachment("messages", text));
+            }
+        }
+        let text = match self.language {
+            Language::En => {
+                "too many messages match. Narrow the list, or run `onceward queue --csv` on the server"
+            }
+            Language::Ko => {
+                "메시지가 너무 많습니다. 범위를 좁히거나 서버에서 `onceward queue --csv`를 실행해 주세요."
+            }
+        };
+        Err(Refusal::new(Kind::Usage, text))
+    }
+}
+
+pub(super) fn attachment(name: &str, csv: String) -> Answer {
+    Answer::new(200, "text/csv; charset=utf-8", csv)
+        .header("Content-Disposition", &format!("attachment; filename=\"onceward-{name}.csv\""))
+}
+
+pub(super) fn language(head: &Head) -> Result<Language, Refusal> {
+    match head.parameter("lang").as_deref() {
+        None | Some("en") => Ok(Language::En),
+        Some("ko") => Ok(Language::Ko),
+        Some(_) => Err(Refusal::in_field(Kind::Usage, "lang", "must be en or ko")),
+    }
+}
+
+pub(super) fn flag(head: &Head, name: &str) -> Result<bool, Refusal> {
+    match head.parameter(name).as_deref() {
+        None | Some("false") => Ok(false),
+        Some("" | "true") => Ok(true),
+        Some(_) => Err(Refusal::in_field(Kind::Usage, name, "must be true or false")),
+    }
+}

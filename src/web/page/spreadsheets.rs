@@ -1,0 +1,100 @@
+//! The CSV files of the command line, the API and the page. They use the page's wording, because the same people read them.
+
+use super::words::Words;
+use crate::clock;
+use crate::config::Settings;
+use crate::operator::messages::export::ExportRow;
+use crate::operator::text::words::host;
+use crate::recipient::{self, Region};
+use crate::text::pattern::captures;
+use crate::text::spreadsheet::{BYTE_ORDER_MARK, Cell, lines};
+
+const MESSAGE_HEADINGS: [(&str, &str); 15] = [
+    ("Created", "등록 시각"),
+    ("To", "받는 사람"),
+    ("Result", "결과"),
+    ("Reason", "사유"),
+    ("Due", "발송 예정 시각"),
+    ("Requested", "발송 요청 시각"),
+    ("Kind", "종류"),
+    ("Type", "메시지 유형"),
+    ("Destination", "발송 채널"),
+    ("Status", "상태 코드"),
+    ("Vendor code", "업체 코드"),
+    ("Vendor ID", "업체 참조 번호"),
+    ("Onceward ID", "Onceward 참조 번호"),
+    ("Key", "키"),
+    ("Source", "출처"),
+];
+
+#[derive(Clone, Copy, Default, PartialEq, clap::ValueEnum)]
+pub(crate) enum Language {
+    #[default]
+    En,
+    Ko,
+}
+
+pub(crate) struct Spreadsheet {
+    words: Words,
+    region: Region,
+}
+
+impl Spreadsheet {
+    pub(crate) fn new(settings: &Settings, language: Language) -> Self {
+        let zone = settings.agent.timezone.clone();
+        let words = Words { ko: language == Language::Ko, zone, now_ms: clock::wall_ms() };
+        Self { words, region: settings.agent.region }
+    }
+
+    /// The start of a file of [`Spreadsheet::messages`].
+    pub(crate) fn message_headings(&self) -> String {
+        self.headings(&MESSAGE_HEADINGS)
+    }
+
+    pub(crate) fn messages(&self, rows: &[ExportRow]) -> String {
+        lines(rows.iter().map(|row| self.message(row)))
+    }
+
+    fn headings(&self, headings: &[(&str, &str)]) -> String {
+        let cells = headings.iter().map(|(english, korean)| Cell::text(self.words.say(english, korean)));
+        format!("{BYTE_ORDER_MARK}{}", lines([cells.collect()]))
+    }
+
+    fn message(&self, row: &ExportRow) -> Vec<Cell> {
+        let (words, message) = (&self.words, &row.message);
+        let time = |ms: Option<i64>| Cell::Value(ms.map(|ms| words.time(ms, "%F %T")).unwrap_or_default());
+        let optional = |text: &Option<String>| Cell::Text(text.clone().unwrap_or_default());
+        let server = message.agent.as_deref().map(|agent| format!(" ({})", host(agent))).unwrap_or_default();
+        vec![
+            time(Some(message.created_at_ms)),
+            self.recipient(&message.recipient),
+            Cell::text(words.state(message.status, message.delivery.as_deref()).1),
+            optional(&message.reason.as_deref().map(|reason| words.reason(Some(reason)))),
+            time(message.due_ms.map(|due_ms| due_ms.max(message.created_at_ms))),
+            time(message.asked_at_ms),
+            Cell::text(&message.kind),
+            optional(&row.message_type),
+            Cell::text(&message.destination),
+            Cell::text(message.status.as_str()),
+            optional(&row.vendor_code),
+            optional(&row.vendor_ref),
+            Cell::text(&message.message_id),
+            Cell::text(&message.dedup_key),
+            Cell::Text(format!("{}{server}", message.source)),
+        ]
+    }
+
+    /// Hyphens or asterisks keep the leading zero of a Korean number without an apostrophe.
+    fn recipient(&self, text: &str) -> Cell {
+        if captures!(r"^\d{3}\*{4}\d\d$", text).is_some() {
+            return Cell::Value(text.to_owned());
+        }
+        let e164 = recipient::for_sending(text, self.region)
+            .filter(|_| self.region == Region::KOREA)
+            .unwrap_or_default();
+        match captures!(r"^\+82(2|1[016-9]|[3-7]\d)(\d{3,4})(\d{4})$", &e164) {
+            Some(groups) => Cell::Value(format!("0{}-{}-{}", &groups[1], &groups[2], &groups[3])),
+            None => Cell::text(text),
+        }
+    }
+}
