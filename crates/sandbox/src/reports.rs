@@ -3,9 +3,7 @@
 use std::collections::{HashSet, VecDeque};
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
@@ -13,41 +11,43 @@ use serde_json::{Map, Value, json};
 
 use crate::fault::ReportPlan;
 use crate::message::Message;
+use crate::webhook::{Post, Poster};
 
 /// Older reports are forgotten, so that a long load test does not fill the memory.
 const WAITING_MAX: usize = 100_000;
 /// Reports in one answer, as documented.
 const FETCHED_MAX: usize = 1_000;
-/// How often a report is posted until the webhook answers 200, a second apart.
-const POSTS_MAX: u32 = 3;
 
-#[derive(Clone)]
 struct Report {
     due: Instant,
     account: String,
     fields: Map<String, Value>,
 }
 
+struct Webhook {
+    url: String,
+    poster: Poster,
+}
+
+impl Webhook {
+    /// Posts the same fields as a poll returns, but in upper case.
+    fn post(&self, report: &Report) {
+        let fields = report.fields.iter().map(|(name, value)| (name.to_uppercase(), value.clone()));
+        self.poster.post_at(report.due, Post::json(&self.url, &fields.collect()));
+    }
+}
+
 pub(crate) struct Reports {
     delay: Duration,
     waiting: Mutex<VecDeque<Report>>,
-    webhook: Option<Sender<Report>>,
+    webhook: Option<Webhook>,
     /// Makes the vendor's keys. It begins with the time, so that they differ from those of an earlier start.
     next_key: AtomicU64,
 }
 
 impl Reports {
     pub fn new(delay: Duration, webhook: Option<String>) -> io::Result<Self> {
-        let webhook = match webhook {
-            None => None,
-            Some(url) => {
-                let (sender, receiver) = channel();
-                std::thread::Builder::new()
-                    .name("sandbox-webhook".to_owned())
-                    .spawn(|| post(url, receiver))?;
-                Some(sender)
-            }
-        };
+        let webhook = webhook.map(|url| Poster::start().map(|poster| Webhook { url, poster })).transpose()?;
         let next_key = AtomicU64::new(Timestamp::now().as_microsecond().unsigned_abs());
         Ok(Self { delay, waiting: Mutex::default(), webhook, next_key })
     }
@@ -100,7 +100,7 @@ impl Reports {
 
     fn deliver(&self, report: Report) {
         if let Some(webhook) = &self.webhook {
-            let _ = webhook.send(report.clone()); // its thread lives as long as this sender
+            webhook.post(&report);
         }
         let mut waiting = self.waiting();
         if waiting.len() == WAITING_MAX {
@@ -122,9 +122,12 @@ impl Reports {
     /// Posts the reports of a message to the webhook again. False if there are none.
     pub fn post_again(&self, account: &str, key: &str) -> bool {
         let (Some(webhook), waiting) = (&self.webhook, self.waiting()) else { return false };
-        let found =
-            waiting.iter().filter(|report| report.account == account && report.fields["cmsgid"] == key);
-        found.filter(|&report| webhook.send(report.clone()).is_ok()).count() > 0
+        let found: Vec<&Report> = waiting
+            .iter()
+            .filter(|report| report.account == account && report.fields["cmsgid"] == key)
+            .collect();
+        found.iter().for_each(|report| webhook.post(report));
+        !found.is_empty()
     }
 
     /// Forgets reports.
@@ -132,24 +135,5 @@ impl Reports {
         let confirmed =
             |report: &Report| report.fields["msgid"].as_str().is_some_and(|id| msgids.contains(id));
         self.waiting().retain(|report| !confirmed(report));
-    }
-}
-
-/// Posts reports one after another, until the sandbox is gone.
-fn post(url: String, reports: Receiver<Report>) {
-    let config = ureq::Agent::config_builder().timeout_global(Some(Duration::from_secs(5)));
-    let agent = config.proxy(None).http_status_as_error(false).build().new_agent();
-    for report in reports {
-        sleep(report.due.saturating_duration_since(Instant::now()));
-        // The same fields as when they are fetched, but in upper case.
-        let fields = report.fields.into_iter().map(|(name, value)| (name.to_uppercase(), value));
-        let body = Value::Object(fields.collect()).to_string();
-        for _ in 0..POSTS_MAX {
-            let answer = agent.post(&url).content_type("application/json").send(&body);
-            if answer.is_ok_and(|answer| answer.status() == 200) {
-                break;
-            }
-            sleep(Duration::from_secs(1));
-        }
     }
 }
