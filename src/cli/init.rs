@@ -84,7 +84,7 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         path => format!("onceward --config {} run", path.display()),
     };
     outln!(
-        "\nTo send real messages, enter your vendor account in {} and follow the comment on its url. To start the agent: {start}",
+        "\nTo send real messages, enter your vendor account in {} and replace or remove the mock vendor's url. To start the agent: {start}",
         config.display()
     );
     Ok(())

@@ -29,11 +29,11 @@ fn a_wrong_secret_and_an_empty_balance_cost_no_attempts() {
         let cause = if vendor == NHN { "ACCOUNT_LIMIT" } else { "NO_BALANCE" };
         assert!(world.command(&["status", "--json"]).out.contains(cause));
 
-        world.vendor.set_balance(987);
+        world.vendor.set_balance(987_654);
         world.skip(Duration::from_secs(90));
         reaches(&world, &id, "SENT DELIVERED");
         assert_eq!(world.vendor.ledger().totals().accepted, 1);
-        assert_eq!(world.command(&["check"]).text().contains("is 987"), vendor != NHN);
+        assert_eq!(world.command(&["check"]).text().contains("is 987654"), vendor != NHN);
     });
 }
 
@@ -41,12 +41,11 @@ fn a_wrong_secret_and_an_empty_balance_cost_no_attempts() {
 fn every_page_of_an_opt_out_list_is_imported() {
     for_each(&[SOLAPI, NHN], |vendor| {
         let world = vendor.behind_nat();
-        let count = if vendor == SOLAPI { 501 } else { 1001 };
-        let numbers: Vec<String> = (0..count).map(|number| format!("0102{number:07}")).collect();
-        world.vendor.set_opt_outs(&numbers.iter().map(String::as_str).collect::<Vec<_>>());
+        let page = if vendor == SOLAPI { 500 } else { 1000 };
+        world.vendor.set_opt_outs(&[vec!["01000000001"; page], vec!["010-0000-0002"]].concat());
         let _agent = world.start();
         wait("all are imported", || {
-            world.ask("outbox", "SELECT count(*) FROM suppress WHERE class = 'ADVERTISING'") == Some(count)
+            world.ask("outbox", "SELECT count(*) FROM suppress WHERE class = 'ADVERTISING'") == Some(2)
         });
     });
 }

@@ -15,7 +15,7 @@ use std::time::Duration;
 use onceward_sandbox::{Options, Sandbox};
 use serde_json::{Value, json};
 
-use crate::support::{World, wait};
+use crate::support::{World, rows_as_text, wait};
 
 /// Serves as the password and as the webhook's secret.
 const SECRET: &str = "a-secret-that-is-long";
@@ -131,5 +131,6 @@ fn insert(world: &World, recipient: &str, payload: &Value) -> String {
 #[track_caller]
 fn reaches(world: &World, id: &str, result: &str) {
     let sql = format!("SELECT concat_ws(' ', status, delivery) FROM inbox WHERE message_id = '{id}'");
-    wait(&format!("{id} is {result}"), || world.ask::<String>("inbox", &sql).as_deref() == Some(result));
+    let inbox = world.open("inbox");
+    wait(&format!("{id} is {result}"), || rows_as_text(&inbox, &sql).as_deref() == Ok(result));
 }

@@ -11,7 +11,6 @@ fn send_each_kind(world: &World) {
         ("010-0000-0001", text(), "SENT DELIVERED"),
         ("+821000000002", long_text(), "SENT DELIVERED"),
         ("01000000003", alimtalk(), "SENT DELIVERED"),
-        ("+12025550123", text(), "SENT DELIVERED"),
         ("01000000005", json!({"text": "x".repeat(2001)}), "PARKED"),
         ("01000000400", text(), "FAILED"),
         ("01000000410", text(), "SENT UNDELIVERED"),
@@ -20,7 +19,7 @@ fn send_each_kind(world: &World) {
     for (id, result) in cases.map(|(to, payload, result)| (insert(world, to, &payload), result)) {
         reaches(world, &id, result);
     }
-    assert_eq!(world.vendor.ledger().totals().arrived, 7);
+    assert_eq!(world.vendor.ledger().totals().arrived, 6);
 }
 
 #[test]

@@ -13,7 +13,8 @@ fn settle_two_hundred(world: &World) {
     world.open("outbox").execute(insert, payloads).expect("inserted");
     let inbox = world.open("inbox");
     let delivered = "SELECT count(*) FROM inbox WHERE status = 'SENT' AND delivery = 'DELIVERED'";
-    wait("all are settled", || inbox.query_row(delivered, [], |row| row.get(0)) == Ok(200));
+    let mut delivered = inbox.prepare(delivered).expect("valid SQL");
+    wait("all are settled", || delivered.query_row([], |row| row.get(0)) == Ok(200));
     let totals = world.vendor.ledger().totals();
     assert_eq!((totals.arrived, totals.accepted, totals.messages), (200, 200, 200));
 }
