@@ -104,7 +104,8 @@ CREATE TABLE outbox_request (
   message_id     TEXT,                        -- the message that had this key when the request was made
   result         TEXT,                        -- NULL, then APPLIED, TOO_LATE, REFUSED or UNKNOWN_KEY
   reason         TEXT,
-  answered_at_ms INTEGER
+  answered_at_ms INTEGER,
+  last_conflict_id INTEGER                    -- later rows of outbox_conflict are not cancelled
 );
 CREATE INDEX outbox_request_new ON outbox_request (id) WHERE result IS NULL;
 CREATE INDEX outbox_request_key ON outbox_request (dedup_key) WHERE result IS NULL;
@@ -126,7 +127,8 @@ END;
 -- Not a column default, because ORMs insert NULL and schema dumps turn expressions into constants.
 CREATE TRIGGER outbox_request_id AFTER INSERT ON outbox_request
 BEGIN
-  UPDATE outbox_request SET request_id = lower(hex(randomblob(16))), message_id = (SELECT message_id FROM outbox WHERE dedup_key = NEW.dedup_key)
+  UPDATE outbox_request SET request_id = lower(hex(randomblob(16))), message_id = (SELECT message_id FROM outbox WHERE dedup_key = NEW.dedup_key),
+                            last_conflict_id = (SELECT max(id) FROM outbox_conflict WHERE dedup_key = NEW.dedup_key)
    WHERE id = NEW.id;
 END;
 CREATE TRIGGER outbox_request_update BEFORE UPDATE OF dedup_key, action, not_before_ms ON outbox_request
@@ -326,7 +328,7 @@ CREATE TABLE attempt (
 CREATE TABLE doubt (
   message         INTEGER PRIMARY KEY,        -- inbox.id
   scope           INTEGER NOT NULL,           -- hash of the receiver's settings and the boot id; a retry needs the same
-  until_uptime_ms INTEGER,                    -- end of the idempotency window since boot; NULL: finished under release 0.1.0
+  until_uptime_ms INTEGER,                    -- end of the idempotency window since boot; NULL: the message has ended
   until_ms        INTEGER NOT NULL            -- the same by the wall clock
 ) STRICT;
 CREATE INDEX doubt_until ON doubt (until_uptime_ms);

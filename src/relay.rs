@@ -295,6 +295,8 @@ impl Relay {
             .map_err(|error| ReasonCode::OptOuts.with(format_args!("inbox.db: {error}")))?;
         let requests = self.requests_for(&rows)?;
         let places: Vec<Place> = rows.iter().map(|row| row.place).collect();
+        let conflict_ids: Vec<_> =
+            places.iter().map(|place| matches!(place, Place::Conflict(_)).then(|| place.id())).collect();
         let arrivals: Vec<Judged> = rows
             .into_iter()
             .zip(opt_outs)
@@ -303,7 +305,7 @@ impl Relay {
         let source = self.source.name.clone();
         let confirmed = self.sharing.as_ref().map(|sharing| sharing.confirmed.clone());
         let ids = self.write(move |turn| {
-            turn.with_requests(&source, &requests, || {
+            turn.with_requests(&source, &requests, &conflict_ids, || {
                 let Some(confirmed) = &confirmed else {
                     return arrivals
                         .iter()

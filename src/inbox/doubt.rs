@@ -48,6 +48,21 @@ impl Turn<'_> {
         .map(drop)
     }
 
+    /// Whether the message's reason says that another agent, or this one before a restore, may have sent it.
+    pub(super) fn may_be_sent_elsewhere(&self, id: i64) -> rusqlite::Result<bool> {
+        self.prepare_cached(
+            "SELECT 1 FROM inbox WHERE id = ?1 AND (reason GLOB 'ADOPTED:*' OR reason GLOB 'MAY_BE_SENT:*')",
+        )?
+        .exists([id])
+    }
+
+    /// Remembers that a finished message may have been sent, although neither its status nor its reason says so.
+    pub(super) fn add_lasting_doubt(&self, id: i64) -> rusqlite::Result<()> {
+        self.prepare_cached("INSERT INTO doubt (message, scope, until_ms) VALUES (?1, 0, 0)")?
+            .execute([id])
+            .map(drop)
+    }
+
     /// Returns whether the message was in doubt.
     pub(super) fn remove_doubt(&self, id: i64) -> rusqlite::Result<bool> {
         Ok(self.prepare_cached("DELETE FROM doubt WHERE message = ?1")?.execute([id])? == 1)

@@ -58,10 +58,14 @@ impl Turn<'_> {
                 return Ok(false);
             }
         }
+        let stays_doubtful = *to == Status::Cancelled && self.may_be_sent_elsewhere(*id)?;
         if (from != to || change.reason.is_some())
             && !self.move_on(*id, *from, *to, change.reason.as_deref())?
         {
             return Ok(false);
+        }
+        if stays_doubtful {
+            self.add_lasting_doubt(*id)?;
         }
         self.audit(by, change.message_id.as_str(), Some(from.as_str()), Some(to.as_str()))?;
         Ok(true)

@@ -100,6 +100,7 @@ fn every_page_fits_a_phone_and_nothing_that_others_wrote_runs() {
     );
     paths.extend(STATES.map(|state| format!("/message?id={state}")));
     paths.extend(["HELD", "PARKED"].map(|state| format!("/cancel?id={state}&q={evil}")));
+    paths.push(format!("/reschedule?id=PENDING&at={evil}"));
     paths.extend(["sent", "failed"].map(|fate| format!("/settle?id=ERROR&fate={fate}")));
     let mut wrong = Vec::new();
     for path in &paths {

@@ -109,3 +109,15 @@ fn old_answers_are_deleted() {
     wait("the outbox forgets", || shop.query("SELECT dedup_key FROM outbox_request") == "new");
     wait("the inbox forgets", || shop.world.ask("inbox", "SELECT min(id) FROM request") == Some(2));
 }
+
+#[test]
+fn a_replacement_under_the_cancelled_key_is_held_rather_than_lost() {
+    let shop = Shop::new();
+    let _agent = shop.world.start();
+    shop.commit(&[&shop.book("old", 1)]);
+    shop.wait_for("old", "PUBLISHED");
+    let rebook = |key| format!("{}; {}", cancel(key), shop.book(key, 2).replace("'K'", "'OTHER'"));
+    shop.commit(&[&rebook("old"), &shop.book("new", 1), &rebook("new")]);
+    assert_eq!(shop.results(), "APPLIED APPLIED");
+    assert_eq!((shop.world.count("CANCELLED"), shop.world.count("HELD")), (2, 2));
+}

@@ -97,7 +97,7 @@ fn a_restored_application_file_replays_nothing() {
 fn a_restored_inbox_revives_neither_a_message_nor_an_old_time() {
     let shop = booked();
     let backup = shop.world.path("backup").display().to_string();
-    shop.commit(&[&shop.book("c", 1)]);
+    shop.commit(&[&shop.book("c", 1), &shop.book("d", 1)]);
     shop.run(&["backup", &backup]);
     let agent = shop.world.start();
     shop.commit(&[&cancel("a"), &shop.reschedule("b", 5)]);
@@ -106,12 +106,13 @@ fn a_restored_inbox_revives_neither_a_message_nor_an_old_time() {
     shop.run(&["restore", &backup]);
     shop.run(&["adopt"]);
     let _agent = shop.world.start();
-    shop.commit(&[&cancel("c"), &cancel("c")]);
+    shop.run(&["cancel", "d"]);
+    shop.commit(&[&cancel("c"), &cancel("c"), &cancel("d")]);
     assert_eq!(
         shop.results(),
-        "APPLIED APPLIED TOO_LATE TOO_LATE",
-        "c may have been sent before the restore"
+        "APPLIED APPLIED TOO_LATE TOO_LATE TOO_LATE",
+        "c and d may have been sent before the restore"
     );
     shop.run(&["release", "--all", "--yes"]);
-    assert_eq!((shop.world.count("CANCELLED"), shop.due_ms("b")), (2, Some(shop.hour(5))));
+    assert_eq!((shop.world.count("CANCELLED"), shop.due_ms("b")), (3, Some(shop.hour(5))));
 }

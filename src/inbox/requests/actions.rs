@@ -6,7 +6,7 @@ use super::Decision;
 use crate::db::Lossy;
 use crate::inbox::{By, Record, Turn, records};
 use crate::lifecycle::Status;
-use crate::reason::{self, ReasonCode};
+use crate::reason::ReasonCode;
 
 impl Turn<'_> {
     /// The message with this key, and its conflicts and resent copies.
@@ -87,10 +87,7 @@ impl Turn<'_> {
     fn why_too_late(&self, record: &Record) -> rusqlite::Result<Option<String>> {
         let is_doubtful = record.status == Status::Error
             || self.doubt(record.id)?.is_some()
-            || matches!(
-                reason::code(record.reason.as_deref()),
-                Some(ReasonCode::Adopted | ReasonCode::MayBeSent)
-            );
+            || self.may_be_sent_elsewhere(record.id)?;
         let detail = match record.status {
             Status::Sending => "its request is in flight",
             Status::Sent => "the vendor has already accepted it",
@@ -104,8 +101,9 @@ impl Turn<'_> {
 
 /// Whether `other` is `key`, with or without the suffixes that the agent appends. Applications' own keys may contain `#` too.
 fn derives_from(other: &str, key: &str) -> bool {
+    // PostgreSQL marks its conflicts with `0:`, and gives each a request of its own.
     let is_fingerprint = |suffix: &str| match suffix.as_bytes() {
-        [b'0'..=b'9', b':', hash @ ..] => hash.len() == 32 && hash.iter().all(u8::is_ascii_hexdigit),
+        [b'1'..=b'9', b':', hash @ ..] => hash.len() == 32 && hash.iter().all(u8::is_ascii_hexdigit),
         _ => false,
     };
     other == key

@@ -11,7 +11,8 @@ use rusqlite::{OptionalExtension, params};
 
 pub(crate) use self::blocked::is_blocked;
 pub(crate) use self::revision::{Revision, revision};
-use super::{By, Turn};
+use super::{By, Record, Turn};
+use crate::message::MessageId;
 use crate::reason::ReasonCode;
 
 /// The times that a message can be moved to: milliseconds with 13 digits.
@@ -29,6 +30,8 @@ pub struct OutboxRequest {
     pub(crate) action: Option<RequestedAction>,
     /// The outbox has a row for this request that is not PUBLISHED yet.
     pub(crate) awaits_ingestion: bool,
+    /// The last row of `outbox_conflict` that had this key when the request was made.
+    pub(crate) last_conflict_id: Option<i64>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -104,7 +107,7 @@ impl Turn<'_> {
         let mut answers = Vec::new();
         for request in requests {
             let decision = match self.stored_decision(source, request)? {
-                None => self.decide(source, request)?,
+                None => self.decide(source, request, &self.messages_of_key(source, &request.dedup_key)?)?,
                 stored => stored,
             };
             answers.extend(decision.map(|decision| Answer { request: request.clone(), decision }));
@@ -112,29 +115,42 @@ impl Turn<'_> {
         Ok(answers)
     }
 
-    /// Runs `ingest` and applies the requests for its rows, so that no claim comes between the two.
-    pub(crate) fn with_requests<T>(
+    /// Runs `ingest` and applies the requests for its rows, so that no claim comes between the two. For each ingested row,
+    /// `conflict_ids` has its id in `outbox_conflict`, if it came from there.
+    pub(crate) fn with_requests(
         &self,
         source: &str,
         requests: &[OutboxRequest],
-        ingest: impl FnOnce() -> rusqlite::Result<T>,
-    ) -> rusqlite::Result<T> {
+        conflict_ids: &[Option<i64>],
+        ingest: impl FnOnce() -> rusqlite::Result<Vec<MessageId>>,
+    ) -> rusqlite::Result<Vec<MessageId>> {
         if requests.is_empty() {
             return ingest();
         }
         // A request that was made before its key was inserted must not reach the new message.
-        let earlier = self.apply_requests(source, requests)?;
+        self.apply_requests(source, requests)?;
         let last_old_row = self.last_row()?;
         let ingested = ingest()?;
-        for Answer { request, .. } in earlier {
-            // A conflict can arrive in a later batch than the first row of its key.
-            if request.awaits_ingestion && request.action == Some(RequestedAction::Cancel) {
-                let mut arrived = self.messages_of_key(source, &request.dedup_key)?;
-                arrived.retain(|record| record.id > last_old_row);
-                self.cancel_all(&arrived, &by_application(source, "CANCEL"))?;
+        for request in requests.iter().filter(|request| request.awaits_ingestion) {
+            // New content after a cancellation is a replacement under the wrong key. It stays HELD, so that somebody notices.
+            let came_later = |message_id: &MessageId| {
+                ingested
+                    .iter()
+                    .zip(conflict_ids)
+                    .any(|(id, conflict)| id == message_id && *conflict > request.last_conflict_id)
+            };
+            let mut messages = self.messages_of_key(source, &request.dedup_key)?;
+            messages.retain(|Record { message, .. }| {
+                message.dedup_key == request.dedup_key || !came_later(&message.message_id)
+            });
+            if self.stored_decision(source, request)?.is_none() {
+                self.decide(source, request, &messages)?;
+            } else if request.action == Some(RequestedAction::Cancel) {
+                // A conflict can arrive in a later batch than the first row of its key.
+                messages.retain(|record| record.id > last_old_row);
+                self.cancel_all(&messages, &by_application(source, "CANCEL"))?;
             }
         }
-        self.apply_requests(source, requests)?;
         Ok(ingested)
     }
 
@@ -146,8 +162,12 @@ impl Turn<'_> {
             .optional()
     }
 
-    fn decide(&self, source: &str, request: &OutboxRequest) -> rusqlite::Result<Option<Decision>> {
-        let messages = self.messages_of_key(source, &request.dedup_key)?;
+    fn decide(
+        &self,
+        source: &str,
+        request: &OutboxRequest,
+        messages: &[Record],
+    ) -> rusqlite::Result<Option<Decision>> {
         let original = messages.iter().find(|record| record.message.dedup_key == request.dedup_key);
         let decision = match (request.action, original) {
             (None, _) => Decision::Refused(
@@ -157,7 +177,7 @@ impl Turn<'_> {
             (_, None) if request.awaits_ingestion => return Ok(None),
             (_, None) => Decision::UnknownKey(ReasonCode::UnknownKey.with("no message had this dedup_key")),
             (Some(RequestedAction::Cancel), Some(_)) => {
-                self.cancel_all(&messages, &by_application(source, "CANCEL"))?
+                self.cancel_all(messages, &by_application(source, "CANCEL"))?
             }
             (Some(RequestedAction::Reschedule { not_before_ms }), Some(record)) => {
                 self.reschedule(record, not_before_ms, &by_application(source, RESCHEDULE))?

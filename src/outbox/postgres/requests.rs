@@ -160,6 +160,7 @@ fn read(row: &Row) -> Result<OutboxRequest, Error> {
         dedup_key: row.try_get("dedup_key")?,
         action: RequestedAction::parse(row.try_get("action")?, row.try_get("not_before_ms")?),
         awaits_ingestion: row.try_get("awaits_ingestion")?,
+        last_conflict_id: None,
     })
 }
 

@@ -10,10 +10,10 @@ use crate::inbox::requests::{Answer, OutboxRequest, RequestedAction, Revision};
 use crate::outbox::requests::{RequestTable, Selection};
 
 const SELECT: &str = "
-    SELECT id, request_id, dedup_key, action, not_before_ms, message_id IS NOT NULL AND (
+    SELECT id, request_id, dedup_key, action, not_before_ms, last_conflict_id, message_id IS NOT NULL AND (
              EXISTS (SELECT 1 FROM outbox WHERE dedup_key = request.dedup_key AND message_id = request.message_id
                                             AND status IN ('PENDING', 'PUBLISHING'))
-             OR EXISTS (SELECT 1 FROM outbox_conflict WHERE dedup_key = request.dedup_key)) AS awaits_ingestion
+             OR EXISTS (SELECT 1 FROM outbox_conflict WHERE dedup_key = request.dedup_key AND id <= last_conflict_id)) AS awaits_ingestion
       FROM outbox_request AS request WHERE result IS NULL";
 
 /// Does the work of the trigger `outbox_request_id` where a migration tool has dropped it.
@@ -125,6 +125,7 @@ fn read(row: &Row<'_>) -> rusqlite::Result<OutboxRequest> {
         dedup_key: key::read(row.get_ref("dedup_key")?).unwrap_or_default(),
         action: RequestedAction::parse(&text("action")?, row.lossy("not_before_ms")?),
         awaits_ingestion: row.get("awaits_ingestion")?,
+        last_conflict_id: row.lossy("last_conflict_id")?,
     })
 }
 

@@ -10,7 +10,8 @@ CREATE TABLE IF NOT EXISTS outbox_request (
   message_id     TEXT,                        -- the message that had this key when the request was made
   result         TEXT,                        -- NULL, then APPLIED, TOO_LATE, REFUSED or UNKNOWN_KEY
   reason         TEXT,
-  answered_at_ms INTEGER
+  answered_at_ms INTEGER,
+  last_conflict_id INTEGER                    -- later rows of outbox_conflict are not cancelled
 );
 CREATE INDEX IF NOT EXISTS outbox_request_new ON outbox_request (id) WHERE result IS NULL;
 CREATE INDEX IF NOT EXISTS outbox_request_key ON outbox_request (dedup_key) WHERE result IS NULL;
@@ -32,7 +33,8 @@ END;
 -- Not a column default, because ORMs insert NULL and schema dumps turn expressions into constants.
 CREATE TRIGGER IF NOT EXISTS outbox_request_id AFTER INSERT ON outbox_request
 BEGIN
-  UPDATE outbox_request SET request_id = lower(hex(randomblob(16))), message_id = (SELECT message_id FROM outbox WHERE dedup_key = NEW.dedup_key)
+  UPDATE outbox_request SET request_id = lower(hex(randomblob(16))), message_id = (SELECT message_id FROM outbox WHERE dedup_key = NEW.dedup_key),
+                            last_conflict_id = (SELECT max(id) FROM outbox_conflict WHERE dedup_key = NEW.dedup_key)
    WHERE id = NEW.id;
 END;
 CREATE TRIGGER IF NOT EXISTS outbox_request_update BEFORE UPDATE OF dedup_key, action, not_before_ms ON outbox_request
