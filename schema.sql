@@ -22,8 +22,8 @@ CREATE TABLE outbox (
   created_at_ms INTEGER DEFAULT (CAST((julianday('now') - 2440587.5) * 86400000.0 AS INTEGER)),
   -- Columns written by the agent. The application may update or delete a row while it is PENDING.
   status        TEXT NOT NULL DEFAULT 'PENDING',          -- PUBLISHING, PUBLISHED, then SENT, FAILED, ERROR, ...
-  message_id    TEXT NOT NULL DEFAULT ('ow-' || printf('%011x', CAST((julianday('now') - 2440587.5) * 86400000.0 AS INTEGER))
-                                             || lower(hex(randomblob(8)))), -- reference sent to the vendor
+  message_id    TEXT NOT NULL                             -- reference sent to the vendor
+    DEFAULT ('ow-' || printf('%011x', CAST((julianday('now') - 2440587.5) * 86400000.0 AS INTEGER)) || lower(hex(randomblob(8)))),
   reason        TEXT,                                     -- explanation of the status
   updated_at_ms INTEGER                                   -- time of the last status change
 );
@@ -32,8 +32,8 @@ CREATE INDEX outbox_new ON outbox (id) WHERE status = 'PENDING' OR status = 'PUB
 -- Inserting an existing dedup_key never changes the original row, even with INSERT OR REPLACE. If kind, recipient and payload
 -- match, the insert is ignored. Otherwise the row is stored here, and the agent marks it HELD for an operator to review.
 CREATE TABLE outbox_conflict (
-  id INTEGER PRIMARY KEY, dedup_key TEXT NOT NULL, kind, recipient, payload, class, destination, ordering_key, priority,
-  not_before_ms, expires_at_ms, traceparent, created_at_ms
+  id INTEGER PRIMARY KEY, dedup_key TEXT NOT NULL, kind TEXT, recipient TEXT, payload TEXT, class TEXT, destination TEXT,
+  ordering_key TEXT, priority INTEGER, not_before_ms INTEGER, expires_at_ms INTEGER, traceparent TEXT, created_at_ms INTEGER
 );
 CREATE INDEX outbox_conflict_key ON outbox_conflict (dedup_key);
 CREATE TRIGGER outbox_same_key BEFORE INSERT ON outbox
@@ -143,8 +143,9 @@ BEGIN
 END;
 
 -- Keys: schema (format version), name (source name), served_by (agent id), told (cursor of the last status change written back).
-CREATE TABLE outbox_meta (key TEXT PRIMARY KEY NOT NULL, value) WITHOUT ROWID;
-INSERT INTO outbox_meta (key, value) VALUES ('schema', 4), ('told', 0);
+-- BLOB affinity stores both text and numbers unchanged.
+CREATE TABLE outbox_meta (key TEXT PRIMARY KEY NOT NULL, value BLOB) WITHOUT ROWID;
+INSERT INTO outbox_meta (key, value) VALUES ('schema', 5), ('told', 0);
 
 -- part: opt-outs
 -- The opt-out list, in outbox.db only. Messages that match a row are SKIPPED. An empty destination, channel or class matches all.
@@ -171,7 +172,7 @@ CREATE TABLE suppress_log (
   seq    INTEGER PRIMARY KEY,
   token  INTEGER DEFAULT (random()),  -- distinguishes entries with the same seq in different copies of this file
   action TEXT,                        -- ADD, DELETE (by SQL), REMOVE (by command), MERGE (compare both lists), or NULL
-  id, recipient, destination, channel, class, note, at_ms
+  id INTEGER, recipient TEXT, destination TEXT, channel TEXT, class TEXT, note TEXT, at_ms INTEGER
 );
 CREATE TRIGGER suppress_log_insert AFTER INSERT ON suppress
 BEGIN

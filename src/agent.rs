@@ -75,6 +75,9 @@ impl Agent {
         let lock = Lock::take(state_dir)?;
         let mut inbox = open_and_migrate(state_dir)?;
         inbox.compare_with(Witness::open(state_dir)?)?;
+        if sends {
+            suspend_drifted_sources(&inbox, state_dir)?;
+        }
         let files = OwnFiles::new(state_dir);
         if let Err(error) = files.erase_inherited(&mut inbox) {
             log::warn!(
@@ -209,6 +212,16 @@ fn open_and_migrate(state_dir: &Path) -> Result<Inbox, StartError> {
         migrated => drop(migrated?),
     }
     Ok(inbox)
+}
+
+/// The dispatcher would otherwise send queued messages before a relay has seen the drift. Shared outboxes wait for their relay anyway.
+fn suspend_drifted_sources(inbox: &Inbox, state_dir: &Path) -> Result<(), DbError> {
+    let has_drifted = |path: &str| {
+        !crate::outbox::is_shared(path)
+            && sqlite::drift::inspect(&state_dir.join(path))
+                .is_ok_and(|drift| drift.stops_sending() || drift.was_repaired)
+    };
+    inbox.suspend_drifted(has_drifted).map_err(|error| DbError::new(inbox.path(), error))
 }
 
 fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> std::io::Result<JoinHandle<()>> {

@@ -3,6 +3,7 @@
 //! It has no memory that could be lost: which rows still have to be handed over, and which statuses the outbox knows, is
 //! written in the outbox itself. `sharing.rs` has what is added where several agents share an outbox.
 
+mod drift;
 mod intake;
 mod requests;
 mod sharing;
@@ -76,6 +77,7 @@ pub struct Relay {
     failing_since: Option<Instant>,
     next_delete: Instant,
     has_restored_keys: bool,
+    drift: drift::DriftState,
 }
 
 impl Relay {
@@ -104,6 +106,7 @@ impl Relay {
             failing_since: None,
             next_delete: clock::mono(),
             has_restored_keys: false,
+            drift: drift::DriftState::default(),
         }
     }
 
@@ -352,7 +355,7 @@ impl Relay {
     fn succeeded(&mut self) {
         self.failing_since = None;
         let notice = self.sharing.as_ref().and_then(|state| state.notice.clone());
-        self.show("OK", notice);
+        self.show("OK", notice.or_else(|| self.drift.notice.clone()));
     }
 
     fn failed(&mut self, trouble: &str, began: Instant) {

@@ -50,6 +50,10 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
     for source in inbox::sources(inbox)? {
         let name = source.name;
         match source.reason {
+            Some(why) if source.reason_code == Some(ReasonCode::SourceDrift) => {
+                let need = if source.state == "OK" { "lacks an index" } else { "needs repair" };
+                add(format!("The outbox {name} {need}"), why, AT_ONCE)
+            }
             Some(why) if source.state == "OK" => {
                 add(format!("Messages wait in the outbox {name}"), why, A_WHILE)
             }

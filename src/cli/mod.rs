@@ -108,7 +108,7 @@ enum Command {
     Restore(data::FolderArgs),
     /// Resume after a restore or copy, holding messages that may have been sent
     Adopt,
-    /// Upgrade the outbox schema in applications' databases
+    /// Upgrade or repair the outbox schema in applications' databases
     Migrate(data::MigrateArgs),
     /// Manage outboxes in applications' own databases
     #[command(subcommand)]

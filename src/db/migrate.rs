@@ -35,8 +35,14 @@ pub(crate) const OUTBOX: Store = Store {
         include_str!("migrations/outbox/0002_conflict_index.sql"),
         SUPPRESS_LOG,
         include_str!("migrations/outbox/0004_requests.sql"),
+        include_str!("migrations/outbox/0005_column_types.sql"),
     ]),
 };
+
+/// Version 1 of each kind of outbox, for drift detection.
+pub(crate) const OUTBOX_INITIAL: &str = include_str!("migrations/outbox/0001_initial.sql");
+#[cfg(feature = "postgres")]
+pub(crate) const POSTGRES_INITIAL: &str = include_str!("migrations/postgres/0001_initial.sql");
 
 /// Applies only to `outbox.db`, because applications' files have no opt-outs. Running it again repairs the triggers.
 pub(crate) const SUPPRESS_LOG: &str = include_str!("migrations/outbox/0003_suppress_log.sql");
@@ -121,6 +127,10 @@ impl Store {
 
     /// The statements that lead from `version` to the latest one. Applied late, they never lower the stored version.
     pub(crate) fn statements(&self, version: u32, has_opt_outs: bool) -> String {
+        self.statements_between(version, self.migrations.latest(), has_opt_outs)
+    }
+
+    pub(crate) fn statements_between(&self, version: u32, target: u32, has_opt_outs: bool) -> String {
         let table = self.meta_table;
         let step = |(next, sql)| {
             let sql = if sql == SUPPRESS_LOG && !has_opt_outs { "" } else { sql };
@@ -129,7 +139,7 @@ impl Store {
                  ON CONFLICT (key) DO UPDATE SET value = {next} WHERE CAST(value AS INTEGER) < {next};\n"
             )
         };
-        self.migrations.after(version).map(step).collect()
+        self.migrations.after(version).take_while(|(next, _)| *next <= target).map(step).collect()
     }
 
     /// Applies all pending migrations in one transaction. Returns the previous version.

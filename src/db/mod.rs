@@ -9,6 +9,7 @@ pub(crate) mod migrate;
 mod named_row;
 pub mod pool;
 mod raw_text;
+pub(crate) mod sql_text;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -192,6 +192,9 @@ impl Planner<'_> {
         lease_end: Option<Instant>,
     ) -> rusqlite::Result<Option<Claim>> {
         let id = waiting.id;
+        if self.turn.postpone_if_suspended(id, &waiting.source)? {
+            return Ok(None);
+        }
         if lease_end.is_some_and(|until| until <= self.mono) {
             let reason =
                 ReasonCode::Outbox.with(format_args!("the outbox of {} is not responding", waiting.source));

@@ -13,6 +13,7 @@ pub(crate) mod counters;
 mod damage;
 mod destinations;
 mod doubt;
+pub(crate) mod drift;
 mod epoch;
 mod erasure;
 pub(crate) mod events;

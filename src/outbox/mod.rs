@@ -1,6 +1,7 @@
 //! Where programs insert their messages. A relay works with any [`Outbox`]: it looks, exchanges and waits. `sqlite.rs` has
 //! those that belong to one agent, `postgres.rs` those that several agents share.
 
+pub(crate) mod drift;
 pub mod opt_outs;
 #[cfg(feature = "postgres")]
 pub mod postgres;
@@ -147,6 +148,21 @@ pub trait Outbox: Send {
     #[doc(hidden)]
     fn requests(&mut self) -> Option<&mut dyn requests::RequestTable> {
         None
+    }
+    /// How its schema differs from the expected one. Cheap enough to call before every look.
+    #[doc(hidden)]
+    fn drift(&mut self) -> Result<drift::Drift, DbError> {
+        Ok(drift::Drift::default())
+    }
+    /// The rows that have these keys now, to compare with the inbox after a repair.
+    #[doc(hidden)]
+    fn rows_with_keys(&mut self, _keys: &[&str]) -> Result<Vec<Row>, DbError> {
+        Ok(Vec::new())
+    }
+    /// Records that this comparison is complete.
+    #[doc(hidden)]
+    fn acknowledge_repair(&mut self) -> Result<(), DbError> {
+        Ok(())
     }
     /// Nothing to do for now: closes what should not stay open, and waits until a program commits, somebody wakes it, or the
     /// time is over.

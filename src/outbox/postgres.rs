@@ -8,13 +8,16 @@
 //! All of it works behind PgBouncer in transaction mode: nothing outlives a transaction, and statements have no names.
 
 mod compare;
+mod drift;
 mod insert;
 pub(crate) mod keys;
 pub(crate) mod migrate;
 mod opt_outs;
 pub mod people;
+mod repair;
 mod requests;
 mod server;
+mod shape;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -26,6 +29,7 @@ use tokio_postgres::types::Type;
 use self::compare::{Comparing, Joined};
 use self::opt_outs::LastRow;
 pub use self::server::Server;
+use super::drift::Drift;
 use super::requests::RequestTable;
 use super::waker::Waker;
 use super::{Compared, Look, Outbox, Permission, Place, Row, Taken, Wanted};
@@ -310,6 +314,14 @@ impl Outbox for PostgresOutbox {
 
     fn requests(&mut self) -> Option<&mut dyn RequestTable> {
         Some(self)
+    }
+
+    fn drift(&mut self) -> Result<Drift, DbError> {
+        self.server.recent_drift()
+    }
+
+    fn rows_with_keys(&mut self, keys: &[&str]) -> Result<Vec<Row>, DbError> {
+        self.server.rows_with_keys(keys)
     }
 
     fn wait(&mut self, longest: Duration) {

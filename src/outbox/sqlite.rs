@@ -4,11 +4,15 @@
 //! copies a backup over it. Its journal mode stays as the application has it.
 
 pub mod adopt;
+pub(crate) mod drift;
 mod file;
 pub(crate) mod install;
 mod key;
+pub(crate) mod migrate;
 pub mod put;
+mod repair;
 mod requests;
+mod shape;
 pub mod waiting;
 mod watch;
 
@@ -21,6 +25,7 @@ use rusqlite::{Connection, OptionalExtension, Row as SqlRow, TransactionBehavior
 pub(crate) use self::file::OutboxFile;
 pub use self::install::install;
 use self::watch::Watch;
+use super::drift::Drift;
 use super::requests::RequestTable;
 use super::waker::Waker;
 use super::{Look, OWN, Outbox, Place, Row, Source, Taken, Wanted};
@@ -50,6 +55,10 @@ pub struct SqliteOutbox {
     /// Of `outbox.db`, which must not be replaced under the agent. Applications do so with their files.
     place: Option<FilePlace>,
     watch: Watch,
+    detector: drift::Detector,
+    /// As of the time when the file was opened.
+    drift: Drift,
+    schema_cookie: i64,
     /// Old rows are looked for after this one.
     cleaned_to: i64,
     /// The ids of the last requests that this agent made durable.
@@ -67,6 +76,9 @@ impl SqliteOutbox {
             has_old_log: false,
             place: None,
             watch,
+            detector: drift::Detector::default(),
+            drift: Drift::default(),
+            schema_cookie: 0,
             cleaned_to: 0,
             synced_requests: HashSet::new(),
         }
@@ -76,21 +88,40 @@ impl SqliteOutbox {
         self.source.name == OWN
     }
 
+    /// Opens the file and checks its schema. A file that has drifted too far to be used stays closed.
+    fn connect(&mut self) -> Result<(), DbError> {
+        if self.connection.is_some() {
+            return Ok(());
+        }
+        let path = &self.source.path;
+        let failed = |error| DbError::new(path, error);
+        let in_place = self.place.as_ref().map_or(Ok(()), FilePlace::check);
+        in_place.map_err(|why| DbError::unusable(path, why))?;
+        let file = OutboxFile::open(path, if self.is_own() { Use::Own } else { Use::Application })?;
+        let snapshot = file.snapshot().map_err(failed)?;
+        self.schema_cookie = snapshot.schema_cookie().map_err(failed)?;
+        self.drift = self.detector.inspect(&snapshot).map_err(failed)?;
+        if self.drift.stops_sending() {
+            return Ok(());
+        }
+        check_owner(&snapshot, &self.source, &self.agent)?;
+        drop(snapshot);
+        keep_log_short(file.connection()).map_err(failed)?;
+        self.place = self.is_own().then(|| FilePlace::of(path));
+        self.connection = Some(file);
+        self.has_old_log = self.is_own();
+        Ok(())
+    }
+
     /// Runs `work` on the open file, and gives its errors the file's name.
     fn with<T>(&mut self, work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>) -> Result<T, DbError> {
-        let path = &self.source.path;
-        if self.connection.is_none() {
-            let in_place = self.place.as_ref().map_or(Ok(()), FilePlace::check);
-            in_place.map_err(|why| DbError::unusable(path, why))?;
-            let purpose = if self.is_own() { Use::Own } else { Use::Application };
-            let connection = OutboxFile::open(path, purpose)?;
-            check_owner(&connection, &self.source, &self.agent)?;
-            keep_log_short(connection.connection()).map_err(|error| DbError::new(path, error))?;
-            self.place = self.is_own().then(|| FilePlace::of(path));
-            self.connection = Some(connection);
-            self.has_old_log = self.is_own();
-        }
-        let connection = self.connection.as_ref().expect("just opened");
+        self.connect()?;
+        let Some(connection) = &self.connection else {
+            return Err(DbError::unusable(
+                &self.source.path,
+                format!("its schema has drifted: {}", self.drift),
+            ));
+        };
         if self.has_old_log {
             // While a program reads in it, it goes on: taking over what is there is more urgent than waiting.
             self.has_old_log = db::try_truncate_wal(connection.connection()).is_err();
@@ -194,6 +225,23 @@ impl Outbox for SqliteOutbox {
 
     fn requests(&mut self) -> Option<&mut dyn RequestTable> {
         Some(self)
+    }
+
+    fn drift(&mut self) -> Result<Drift, DbError> {
+        if self.connection.is_some() && self.with(OutboxFile::schema_cookie)? != self.schema_cookie {
+            self.connection = None;
+        }
+        self.connect().map(|()| self.drift.clone())
+    }
+
+    fn rows_with_keys(&mut self, keys: &[&str]) -> Result<Vec<Row>, DbError> {
+        self.with(|file| drift::rows_with_keys(file, keys))
+    }
+
+    fn acknowledge_repair(&mut self) -> Result<(), DbError> {
+        self.with(|file| file.execute_batch("DELETE FROM outbox_meta WHERE key = 'repaired'"))?;
+        self.drift.was_repaired = false;
+        Ok(())
     }
 
     fn wait(&mut self, longest: Duration) {
@@ -345,11 +393,6 @@ fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
     };
     let ParsedRow { message, damage } = raw.parse();
     Ok(Row { place, message, initial: damage.map(InitialStatus::Park) })
-}
-
-/// The format version of an outbox file.
-pub(crate) fn format_version(path: &Path) -> Result<u32, DbError> {
-    OutboxFile::open(path, Use::Application)?.version().map_err(|error| DbError::new(path, error))
 }
 
 /// Where `outbox.db` lies.

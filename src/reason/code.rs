@@ -210,6 +210,10 @@ codes! {
     SourceMissing = "SOURCE_MISSING",
     /// The database is unreachable, damaged, or belongs to another agent.
     SourceUnusable = "SOURCE_UNUSABLE",
+    /// The outbox's schema differs from the expected one.
+    SourceDrift = "SOURCE_DRIFT",
+    /// The message's outbox row was changed or deleted while the schema had drifted.
+    RowChanged = "ROW_CHANGED",
     /// The source is no longer in the settings.
     SourceRemoved = "SOURCE_REMOVED",
     /// The shared outbox was just set up or has failed over.

@@ -18,7 +18,8 @@ impl Relay {
     /// Looks into the outbox and answers its requests. After a failure, its scheduled messages wait.
     pub(super) fn look_and_answer(&mut self) -> Result<Look, String> {
         let began = RequestProgress::Read { wall_ms: clock::wall_ms(), mono: clock::mono() };
-        let look = self.outbox.look().map_err(|error| error.source_reason()).and_then(|look| {
+        let look = self.check_schema().and_then(|()| {
+            let look = self.outbox.look().map_err(|error| error.source_reason())?;
             if self.has_joined(&look) {
                 self.answer_requests(began)?;
             }
@@ -33,6 +34,7 @@ impl Relay {
     fn answer_requests(&mut self, began: RequestProgress) -> Result<(), String> {
         let requests = self.request_table(|table| table.unanswered(Selection::Oldest(BATCH)))?;
         if requests.is_empty() {
+            self.resume_after_repair()?;
             return self.report_progress(began);
         }
         let (gate, source) = (&self.context.dispatcher.requests, self.source.name.clone());
@@ -47,6 +49,7 @@ impl Relay {
         answers.retain(|answer| !answer.request.awaits_ingestion);
         let written = self.write_back(&answers, answers.iter().map(|answer| &answer.request.dedup_key))?;
         if is_complete {
+            self.resume_after_repair()?;
             self.report_progress(began)?;
         } else if written > 0 {
             self.waker.interrupt();
@@ -101,6 +104,6 @@ impl Relay {
     }
 }
 
-fn inbox_failed(error: rusqlite::Error) -> String {
+pub(super) fn inbox_failed(error: rusqlite::Error) -> String {
     ReasonCode::InboxFailed.with(format_args!("inbox.db: {error}"))
 }

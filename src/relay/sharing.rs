@@ -101,7 +101,7 @@ impl Relay {
             && self.sharing.as_ref().is_none_or(|state| state.joined.is_some())
     }
 
-    fn set_joined(&mut self, joined: Option<(Instant, u32)>) {
+    pub(super) fn set_joined(&mut self, joined: Option<(Instant, u32)>) {
         if let Some(state) = &mut self.sharing {
             state.joined = joined;
         }

@@ -10,11 +10,12 @@ use crate::db::{DbError, Use};
 use crate::inbox;
 use crate::operator::destinations::obstacle::{Obstacles, PRACTICE};
 use crate::operator::{Operator, Refusal, Request};
+use crate::outbox::drift::Drift;
 #[cfg(feature = "postgres")]
 use crate::outbox::postgres::Server;
 use crate::outbox::{OWN, sqlite};
 use crate::policy::opt_out_validity::Defect;
-use crate::reason;
+use crate::reason::{self, ReasonCode};
 use crate::{adapter, alert, clock, disk};
 
 /// Tries everything once, with the settings as they are in the file now. A running agent reads them again for this: it alone
@@ -64,10 +65,13 @@ impl Verdicts {
         self.verdicts.push(Checked { verdict, what: what.to_owned(), text: text.into() });
     }
 
-    /// Points to `onceward migrate` if a source has an earlier format version.
-    fn warn_if_outdated(&mut self, source: &str, version: u32, migrations: &Migrations) {
-        let latest = migrations.latest();
-        if version < latest {
+    /// Points to `onceward migrate` if a source has drifted or has an earlier format version.
+    fn schema(&mut self, source: &str, drift: &Drift, migrations: &Migrations) {
+        let (version, latest) = (drift.version, migrations.latest());
+        if let Some(why) = drift.reason(source) {
+            let grade = if drift.stops_sending() { Grade::Bad } else { Grade::Warning };
+            self.add(grade, &format!("source {source}"), reason::detail(&why));
+        } else if version < latest {
             let text = format!(
                 "has format version {version} and keeps working. `onceward migrate {source}` upgrades it to version {latest}"
             );
@@ -129,6 +133,7 @@ impl Request for Check {
         for source in read.iter().flat_map(|settings| &settings.sources) {
             shared_source(&mut verdicts, source);
             let known = known.iter().find(|known| known.name == source.name && operator.dispatcher.is_some());
+            let known = known.filter(|known| known.reason_code != Some(ReasonCode::SourceDrift));
             if let Some(why) = known.and_then(|known| known.reason.clone()) {
                 verdicts.add(Grade::Warning, &format!("source {}", source.name), why);
             }
@@ -212,20 +217,21 @@ fn opt_outs(verdicts: &mut Verdicts, operator: &Operator, settings: &Settings) -
 /// Opens an outbox file, because its relay may not have looked at it yet.
 fn file_source(verdicts: &mut Verdicts, source: &inbox::SourceState) {
     let what = format!("source {}", source.name);
-    match sqlite::format_version(source.path.as_ref()) {
+    match sqlite::drift::inspect(source.path.as_ref()) {
         Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
-        Ok(_) if source.state != "OK" => {
+        Ok(drift) if drift.stops_sending() => verdicts.schema(&source.name, &drift, &OUTBOX.migrations),
+        Ok(_) if source.state != "OK" && source.reason_code != Some(ReasonCode::SourceDrift) => {
             verdicts.add(
                 Grade::Bad,
                 &what,
                 format!("{}: {}", source.path, source.reason.as_deref().unwrap_or_default()),
             );
         }
-        Ok(version) => {
+        Ok(drift) => {
             if source.name != OWN {
                 verdicts.add(Grade::Ok, &what, &source.path);
             }
-            verdicts.warn_if_outdated(&source.name, version, &OUTBOX.migrations);
+            verdicts.schema(&source.name, &drift, &OUTBOX.migrations);
         }
     }
 }
@@ -300,16 +306,21 @@ fn shared_source(verdicts: &mut Verdicts, source: &SourceSettings) {
     let what = format!("source {}", source.name);
     let begun = clock::mono();
     let mut server = Server::new(source);
-    match server.check().and_then(|warnings| Ok((warnings, server.format_version()?))) {
+    let drift = match server.drift() {
+        Ok(drift) if drift.stops_sending() => return verdicts.schema(&source.name, &drift, &POSTGRES),
+        Ok(drift) => drift,
+        Err(error) => return verdicts.add(Grade::Bad, &what, error.to_string()),
+    };
+    match server.check() {
         Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
-        Ok((warnings, version)) => {
+        Ok(warnings) => {
             let ms = clock::mono().saturating_duration_since(begun).as_millis();
             verdicts.add(
                 Grade::Ok,
                 &what,
                 format!("{}: connected and ran a transaction in {ms} ms", source.url),
             );
-            verdicts.warn_if_outdated(&source.name, version, &POSTGRES);
+            verdicts.schema(&source.name, &drift, &POSTGRES);
             match server.never_due() {
  Ok(ids) if ids.is_empty() => {}
  Ok(ids) => verdicts.add(Grade::Bad, &what, format!("not_before_ms is not in epoch milliseconds in these rows of onceward.outbox: {}. Correct or delete them", ids.join(", "))),

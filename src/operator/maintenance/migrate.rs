@@ -1,18 +1,20 @@
 //! `migrate`: the only way in which the schema of an application's database changes after it was set up.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::db::Use;
+use crate::db::DbError;
 use crate::db::migrate::{OUTBOX, POSTGRES};
-use crate::inbox::By;
+use crate::inbox::{self, By};
 use crate::operator::{Kind, Operator, Refusal, Request};
+use crate::outbox::drift::Drift;
 #[cfg(feature = "postgres")]
 use crate::outbox::postgres;
-use crate::outbox::{OWN, sqlite};
+use crate::outbox::sqlite::migrate::Migration;
+use crate::outbox::{OWN, Source, sqlite};
 
-/// Migrates outboxes to the current format version.
+/// Migrates outboxes to the current format version, and repairs schema drift.
 #[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Migrate {
@@ -77,17 +79,12 @@ impl Request for MigrationScript {
             ));
         };
         let script = match &target.location {
-            Location::File(path) => {
-                match OUTBOX.statements(sqlite::format_version(path)?, target.name == OWN) {
-                    statements if statements.is_empty() => statements,
-                    statements => format!("BEGIN IMMEDIATE;\n{statements}COMMIT;\n"),
-                }
-            }
+            Location::File(path) => target.with_file(operator, path, |migration| migration.script())?,
             #[cfg(feature = "postgres")]
             Location::Postgres => {
                 let (mut server, _) = operator.connect(&target.name)?;
                 let fence = if self.0.refuse_old_agents { postgres::migrate::REFUSE_OLD_AGENTS } else { "" };
-                postgres::migrate::script(server.format_version()?) + fence
+                postgres::migrate::script(&server.drift()?) + fence
             }
         };
         Ok(if script.is_empty() { format!("-- {} is up to date.\n", target.name) } else { script })
@@ -127,24 +124,72 @@ impl Migrate {
 impl Target {
     fn migrate(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let name = &self.name;
-        let (previous, latest) = match &self.location {
+        let (drift, latest) = match &self.location {
             Location::File(path) => {
-                let (version, latest) = (sqlite::format_version(path)?, OUTBOX.migrations.latest());
-                if version < latest {
-                    OUTBOX.migrate(&mut OUTBOX.open(path, Use::Application)?, path)?;
+                (self.with_file(operator, path, |migration| migration.run())?, OUTBOX.migrations.latest())
+            }
+            #[cfg(feature = "postgres")]
+            Location::Postgres => (self.migrate_shared(operator)?, POSTGRES.latest()),
+        };
+        let previous = drift.version;
+        let change = match (drift.is_empty(), previous == latest) {
+            (true, true) => return Ok(format!("{name}: up to date (format version {latest}).")),
+            (true, false) => format!("migrated from format version {previous} to {latest}"),
+            (false, _) => format!("repaired {drift}. The format version is {latest}"),
+        };
+        Ok(self.audit(operator, who, change)? + &self.advice(&drift)?)
+    }
+
+    fn with_file<T>(
+        &self,
+        operator: &Operator,
+        path: &Path,
+        work: impl FnOnce(&Migration<'_>) -> Result<T, DbError>,
+    ) -> Result<T, Refusal> {
+        let (reader, source) = (operator.read()?, &self.name);
+        let table =
+            inbox::drift::table_of(&reader, source)?.and_then(|name| name.parse().ok()).unwrap_or_default();
+        let is_known = |key: &str| inbox::has_key(&reader, source, key);
+        Ok(work(&Migration { path, source, agent: &inbox::agent_id(&reader)?, table, is_known: &is_known })?)
+    }
+
+    #[cfg(feature = "postgres")]
+    fn migrate_shared(&self, operator: &Operator) -> Result<Drift, Refusal> {
+        let (server, _) = operator.connect(&self.name)?;
+        let mut server = server.with_patience(crate::operator::sources::sharing::LONG);
+        let drift = server.drift()?;
+        if drift.stops_sending() {
+            // A stopped agent has not seen the drift.
+            let source = self.name.clone();
+            operator.write(move |turn| turn.suspend_source(&source))?;
+        }
+        server.migrate(&drift)?;
+        Ok(drift)
+    }
+
+    /// What the operator still has to do after a repair.
+    fn advice(&self, drift: &Drift) -> Result<String, Refusal> {
+        if !drift.stops_sending() {
+            return Ok(String::new());
+        }
+        let mut advice = String::from(
+            "\nMessages whose rows were changed, deleted or duplicated meanwhile are put on hold: see `onceward queue --state HELD`.\n\
+             Without the triggers, ON CONFLICT DO NOTHING drops new content under a known key. Insert any such correction again.",
+        );
+        match &self.location {
+            Location::File(path) => {
+                if sqlite::adopt::served_by(&Source { name: self.name.clone(), path: path.clone() })?
+                    .is_none()
+                {
+                    advice += "\nAnother agent may have sent from this file. Run `onceward adopt` to resume sending.";
                 }
-                (version, latest)
             }
             #[cfg(feature = "postgres")]
             Location::Postgres => {
-                let (server, _) = operator.connect(name)?;
-                (server.with_patience(crate::operator::sources::sharing::LONG).migrate()?, POSTGRES.latest())
+                advice += "\nIf tables were recreated, grant the application its privileges again."
             }
-        };
-        if previous == latest {
-            return Ok(format!("{name}: up to date (format version {latest})."));
         }
-        self.audit(operator, who, format!("migrated from format version {previous} to {latest}"))
+        Ok(advice)
     }
 
     #[cfg(feature = "postgres")]

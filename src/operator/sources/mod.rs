@@ -89,27 +89,43 @@ impl Request for AddSourceTable {
             }
         }
         let agent = inbox::agent_id(&reader)?;
-        let Installed { owner, table } =
-            install_as(Path::new(&path), name, &agent, table).map_err(with_advice)?;
+        let installed = install_as(Path::new(&path), name, &agent, table).map_err(with_advice)?;
+        // New tables in a registered file: the rows of its queued messages are gone.
+        let was_reset = installed.is_new && inbox::sources(&reader)?.iter().any(|known| known.name == *name);
         let by = By { who: who.to_owned(), did: "ADD_SOURCE", note: None };
-        let Self { name, .. } = self.clone();
-        let file = path.clone();
+        let (source, file, table) = (name.clone(), path.clone(), installed.table.to_string());
         operator.write(move |turn| {
-            turn.add_source(&name, &file)?;
-            turn.audit(&by, &name, None, Some(&file))
+            turn.add_source(&source, &file)?;
+            turn.remember_table(&source, &table)?;
+            if was_reset {
+                turn.suspend_source(&source)?;
+            }
+            turn.audit(&by, &source, None, Some(&file))
         })?;
-        Ok(if owner == agent {
-            format!(
-                "Applications can now insert messages into the {table} table in {path}.\n\
-                 The agent also writes to this file. Set a busy timeout and start transactions with BEGIN IMMEDIATE, or one that reads \
-                 before it writes can fail with \"database is locked\"."
-            )
-        } else {
-            format!(
-                "{path} belongs to another agent ({owner}). Run `onceward adopt` to transfer it to this agent and put its \
-                 unfinished messages on hold."
-            )
-        })
+        Ok(describe(&installed, name, &path, &agent))
+    }
+}
+
+fn describe(
+    Installed { owner, table, drift, .. }: &Installed,
+    name: &str,
+    path: &str,
+    agent: &str,
+) -> String {
+    if let Some(why) = drift.reason(name) {
+        format!("Added {path}, but {}.", crate::reason::detail(&why))
+    } else if owner.as_deref() == Some(agent) {
+        format!(
+            "Applications can now insert messages into the {table} table in {path}.\n\
+             The agent also writes to this file. Set a busy timeout and start transactions with BEGIN IMMEDIATE, or one that reads \
+             before it writes can fail with \"database is locked\"."
+        )
+    } else {
+        format!(
+            "{path} belongs to another agent ({}). Run `onceward adopt` to transfer it to this agent and put its unfinished \
+             messages on hold.",
+            owner.as_deref().unwrap_or("unknown")
+        )
     }
 }
 
@@ -177,12 +193,12 @@ impl Request for RemoveSource {
             return Err(Refusal::new(Kind::Usage, text));
         }
         let by = By { who: who.to_owned(), did: "REMOVE_SOURCE", note: None };
-        let removed = operator.write(move |turn| {
+        let (removed, is_held) = operator.write(move |turn| {
             let removed = turn.remove_source(&name)?;
             if removed {
                 turn.audit(&by, &name, None, None)?;
             }
-            Ok(removed)
+            Ok((removed, turn.hold_if_suspended(&name)?))
         })?;
         if !removed {
             return Err(Refusal::not_found(format!(
@@ -190,8 +206,9 @@ impl Request for RemoveSource {
                 self.name
             )));
         }
+        let fate = if is_held { "are on hold, because its schema had drifted" } else { "will still be sent" };
         Ok(format!(
-            "Removed the source {}. Messages that were already ingested will still be sent. Its file is unchanged.",
+            "Removed the source {}. Messages that were already ingested {fate}. Its file is unchanged.",
             self.name
         ))
     }

@@ -3,11 +3,14 @@
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
+use crate::db::DbError;
 use crate::inbox::{self, Load, SourceState};
 use crate::operator::{Operator, Refusal};
+use crate::outbox;
+use crate::outbox::drift::Drift;
 #[cfg(feature = "postgres")]
 use crate::outbox::postgres::people::SharingAgent;
-use crate::outbox::{self, sqlite::waiting};
+use crate::outbox::sqlite::{self, waiting};
 use crate::reason::{Reason, ReasonCode};
 
 /// In PostgreSQL so many messages of each kind are counted.
@@ -48,6 +51,9 @@ impl SourceStatus {
     fn new(source: SourceState, waiting: Result<Load, String>) -> Self {
         let (load, failed) = match waiting {
             Ok(load) => (Some(load), None),
+            Err(_) if source.state != "OK" && source.reason_code == Some(ReasonCode::SourceDrift) => {
+                (None, None)
+            }
             Err(why) => (None, Some(why)),
         };
         let (failure_code, failed) = failed.as_deref().map(Reason::parse).map(Reason::into_parts).unzip();
@@ -91,7 +97,7 @@ pub(in crate::operator) fn sources(
             });
         }
     }
-    for source in listed.into_iter().filter(|source| outbox::is_shared(&source.path)) {
+    for mut source in listed.into_iter().filter(|source| outbox::is_shared(&source.path)) {
         let waiting =
             Err(ReasonCode::SourceRemoved
                 .with(source.reason.as_deref().unwrap_or("it is not in the settings")));
@@ -109,15 +115,42 @@ pub(in crate::operator) fn sources(
                 .map_err(|why| ReasonCode::SourceUnusable.with(why)),
             None => waiting,
         };
+        #[cfg(feature = "postgres")]
+        if may_be_stale(operator, &source)
+            && let Some(shared) = operator.settings.sources.iter().find(|shared| shared.name == source.name)
+            && let Ok(drift) = operator.ask_shared(shared, |server, _| server.drift())
+        {
+            show_drift(&mut source, &drift);
+        }
         all.push(SourceStatus::new(source, waiting));
     }
     Ok(all)
 }
 
+/// A running relay reports drift at once, but a repair only after a moment.
+fn may_be_stale(operator: &Operator, source: &SourceState) -> bool {
+    operator.dispatcher.is_none() || source.reason_code == Some(ReasonCode::SourceDrift)
+}
+
+/// Replaces what the relay last reported about the schema.
+fn show_drift(source: &mut SourceState, drift: &Drift) {
+    if drift.stops_sending() || source.reason_code.is_none_or(|code| code == ReasonCode::SourceDrift) {
+        (source.reason_code, source.reason) =
+            drift.reason(&source.name).as_deref().map(Reason::parse).map(Reason::into_parts).unzip();
+        source.state = if drift.stops_sending() { "TROUBLE" } else { "OK" }.into();
+    }
+}
+
 /// Those that are files.
 pub fn files(operator: &Operator, reader: &Connection) -> Result<Vec<SourceStatus>, Refusal> {
-    let look = |source: SourceState| {
+    let look = |mut source: SourceState| {
         let count = waiting::count(source.path.as_ref(), |key| inbox::has_key(reader, &source.name, key));
+        let is_unreadable = matches!(count, Err(DbError::Sqlite { .. }));
+        if (is_unreadable || count.is_ok() && may_be_stale(operator, &source))
+            && let Ok(drift) = sqlite::drift::inspect(source.path.as_ref())
+        {
+            show_drift(&mut source, &drift);
+        }
         let load = |(waiting, oldest_ms)| Load { waiting, oldest_ms, ..Load::default() };
         SourceStatus::new(source, count.map(load).map_err(|error| error.source_reason()))
     };

@@ -46,6 +46,13 @@ impl Server {
         if rows.is_empty() {
             return Ok(Vec::new());
         }
+        let drift = self.recent_drift()?;
+        if drift.stops_sending() {
+            // ON CONFLICT would drop different content under a known key.
+            return Err(self.error(format!(
+                "its schema has drifted: {drift}. Run `onceward migrate` on an agent's host"
+            )));
+        }
         let json = format!("[{}]", rows.join(","));
         let refused = self.run(async |client| {
             client.batch_execute(BEGIN).await?;

@@ -1,8 +1,9 @@
 //! The script that migrates a shared outbox. `onceward migrate` runs exactly what `--sql` prints.
 
-use super::Server;
+use super::{Server, repair};
 use crate::db::DbError;
 use crate::db::migrate::POSTGRES;
+use crate::outbox::drift::Drift;
 
 const PREAMBLE: &str = "\
 BEGIN;
@@ -13,22 +14,31 @@ DO $migration$
 DECLARE stored_version integer := 1;
 BEGIN
 -- One migration at a time. New objects belong to the owner of the outbox, whoever runs this script.
-PERFORM pg_advisory_xact_lock('onceward.server'::regclass::oid::bigint);
-PERFORM set_config('role', tableowner, true) FROM pg_tables WHERE schemaname = 'onceward' AND tablename = 'outbox';
+PERFORM pg_advisory_xact_lock('onceward'::regnamespace::oid::bigint);
+PERFORM set_config('role', pg_get_userbyid(coalesce((SELECT relowner FROM pg_class WHERE oid = to_regclass('onceward.outbox')), nspowner)), true)
+   FROM pg_namespace WHERE nspname = 'onceward';
+";
+
+const READ_VERSION: &str = "\
 IF EXISTS (SELECT FROM pg_tables WHERE schemaname = 'onceward' AND tablename = 'schema_version') THEN
   stored_version := (SELECT max(version) FROM onceward.schema_version);
 END IF;
 ";
 
-/// The SQL that leads from `version` to the latest one. It is safe to run twice, and empty if there is nothing to do.
-pub(crate) fn script(version: u32) -> String {
+/// The SQL that repairs any drift and leads to the latest version. It is safe to run twice, and empty if there is nothing to do.
+pub(crate) fn script(drift: &Drift) -> String {
     let step = |(next, sql)| {
         format!(
             "\nIF stored_version < {next} THEN\n{sql}UPDATE onceward.schema_version SET version = {next};\nEND IF;\n"
         )
     };
-    let steps: String = POSTGRES.after(version).map(step).collect();
-    if steps.is_empty() { steps } else { format!("{PREAMBLE}{steps}END $migration$;\nCOMMIT;\n") }
+    let steps: String = POSTGRES.after(drift.version).map(step).collect();
+    let repair = repair::statements(drift);
+    if steps.is_empty() && repair.is_empty() {
+        steps
+    } else {
+        format!("{PREAMBLE}{repair}{READ_VERSION}{steps}END $migration$;\nCOMMIT;\n")
+    }
 }
 
 /// Makes the outbox refuse agents that are older than this one. Fails while one is registered.
@@ -36,11 +46,15 @@ pub(crate) const REFUSE_OLD_AGENTS: &str =
     concat!("SELECT onceward.require_agents('", env!("CARGO_PKG_VERSION"), "');\n");
 
 impl Server {
-    /// Applies all pending migrations in one transaction. Returns the previous version.
-    pub(crate) fn migrate(&mut self) -> Result<u32, DbError> {
-        let version = self.format_version()?;
-        self.run(async |client| client.batch_execute(&script(version)).await)?;
-        Ok(version)
+    /// Runs [`script`] in one transaction.
+    pub(crate) fn migrate(&mut self, drift: &Drift) -> Result<(), DbError> {
+        self.run(async |client| client.batch_execute(&script(drift)).await)?;
+        match self.drift()? {
+            left if left.is_empty() => Ok(()),
+            left => Err(self.error(format!(
+                "its schema still differs: {left}. Compare it with `onceward schema --postgres`"
+            ))),
+        }
     }
 
     /// Runs [`REFUSE_OLD_AGENTS`].

@@ -19,7 +19,7 @@ pub const REASSIGNED: &str = "REASSIGNED:";
 /// How a message stands, as far as its row tells: see [`reason_in_outbox`](crate::inbox::reason_in_outbox).
 const STATUS: &str = "CASE WHEN status NOT IN ('PUBLISHING', 'PUBLISHED') THEN status
                            WHEN status = 'PUBLISHING' OR reason IS NULL THEN 'PENDING'
-                           WHEN reason ~ '^(HOLD|OTHER_CONTENT|ADOPTED|MAY_BE_SENT):' THEN 'HELD' ELSE 'PARKED' END";
+                           WHEN reason ~ '^(HOLD|ROW_CHANGED|OTHER_CONTENT|ADOPTED|MAY_BE_SENT):' THEN 'HELD' ELSE 'PARKED' END";
 
 /// No agent has it, or it is on its way to this one. (Written so that it fits the indexes.)
 const FREE: &str = "(status = 'PENDING' AND NOT is_aside OR status = 'PENDING' AND is_aside OR status = 'PUBLISHING' AND claimed_by = $1)";

@@ -32,6 +32,7 @@ pub struct Server {
     /// The format version, as of the last successful check.
     version: u32,
     next_version_check: Instant,
+    pub(super) last_comparison: Option<super::drift::LastComparison>,
 }
 
 impl Drop for Server {
@@ -53,6 +54,7 @@ impl Server {
             client: None,
             version: 0,
             next_version_check: clock::mono(),
+            last_comparison: None,
         }
     }
 
@@ -110,6 +112,8 @@ impl Server {
         // The timer is made inside, where there is a runtime.
         let done = runtime.block_on(async { tokio::time::timeout(patience, work).await });
         self.runtime = Some(runtime);
+        // Drift may be the cause of an error.
+        self.last_comparison.take_if(|_| !matches!(done, Ok(Ok(_))));
         match done {
             Ok(Ok((done, client))) => {
                 self.client = Some(client);
@@ -123,7 +127,7 @@ impl Server {
     /// The format version of the shared outbox.
     pub(crate) fn format_version(&mut self) -> Result<u32, DbError> {
         self.next_version_check = clock::mono();
-        self.ask("SELECT FROM onceward.server", &[])?; // fails if there is no outbox at all
+        self.ask("SELECT 'onceward'::regnamespace::oid", &[])?; // fails if there is no outbox at all
         Ok(self.version)
     }
 
@@ -138,8 +142,12 @@ async fn stored_version(client: &Client) -> Result<Option<String>, tokio_postgre
     if client.query_typed_one(is_first, &[]).await?.try_get(0)? {
         return Ok(Some("1".into()));
     }
+    // Version 2 added the table. If it is empty, that is reported as drift.
     client
-        .query_typed_one("SELECT pg_catalog.max(version)::text FROM onceward.schema_version", &[])
+        .query_typed_one(
+            "SELECT coalesce(pg_catalog.max(version), 2)::text FROM onceward.schema_version",
+            &[],
+        )
         .await?
         .try_get(0)
 }

@@ -44,9 +44,23 @@ impl OutboxFile {
 
     /// The format version. Fails if this program does not support it.
     pub(crate) fn version(&self) -> Result<u32> {
-        OUTBOX
-            .version_of(&self.connection, &self.table)
-            .inspect_err(|_| db::skip_checkpoint_on_close(&self.connection))
+        OUTBOX.version_of(&self.connection, &self.table).or_else(|error| {
+            if !db::is_about_the_file(&error) && !self.has_columns("outbox_meta", &["key", "value"])? {
+                return Ok(1); // reported as drift
+            }
+            db::skip_checkpoint_on_close(&self.connection);
+            Err(error)
+        })
+    }
+
+    pub(crate) fn has_columns(&self, table: &str, names: &[&str]) -> Result<bool> {
+        let mut select = self.prepare("SELECT 1 FROM pragma_table_info(?1) WHERE lower(name) = ?2")?;
+        names.iter().try_fold(true, |all, name| Ok(all && select.exists([&*self.table.rename(table), name])?))
+    }
+
+    /// A number that changes with the schema, as long as this connection is open.
+    pub(crate) fn schema_cookie(&self) -> Result<i64> {
+        self.prepare_cached("PRAGMA schema_version")?.query_row([], |row| row.get(0))
     }
 
     pub(crate) fn table(&self) -> &TableName {

@@ -112,6 +112,8 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         SourceDenied => ("Onceward does not have permission to open the file", "파일을 열 권한이 없습니다"),
         SourceMissing => ("Its file is missing", "파일을 찾을 수 없습니다"),
         SourceUnusable => ("Its database cannot be used", "데이터베이스를 사용할 수 없습니다"),
+        SourceDrift => ("Its database was altered and needs repair", "데이터베이스 구조가 변경되어 복구가 필요합니다"),
+        RowChanged => ("The application may have changed or deleted it", "프로그램에서 변경하거나 삭제했을 수 있습니다"),
         SourceRemoved => ("It is no longer in the settings", "설정에서 삭제된 데이터베이스입니다"),
         SourceStarting => ("Sending from its database starts shortly", "데이터베이스를 준비 중이며 곧 발송을 시작합니다"),
         SourceReconciling => ("Its database may have lost messages", "데이터베이스에서 일부 메시지가 유실되었을 수 있습니다"),

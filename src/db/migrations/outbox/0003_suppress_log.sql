@@ -2,7 +2,7 @@ CREATE TABLE IF NOT EXISTS suppress_log (
   seq    INTEGER PRIMARY KEY,
   token  INTEGER DEFAULT (random()),  -- distinguishes entries with the same seq in different copies of this file
   action TEXT,                        -- ADD, DELETE (by SQL), REMOVE (by command), MERGE (compare both lists), or NULL
-  id, recipient, destination, channel, class, note, at_ms
+  id INTEGER, recipient TEXT, destination TEXT, channel TEXT, class TEXT, note TEXT, at_ms INTEGER
 );
 DROP TRIGGER IF EXISTS suppress_log_insert;
 CREATE TRIGGER suppress_log_insert AFTER INSERT ON suppress
