@@ -52,6 +52,7 @@ pub(crate) const SUPPRESS_LOG: &str = include_str!("migrations/outbox/0003_suppr
 pub(crate) const POSTGRES: Migrations = Migrations(&[
     include_str!("migrations/postgres/0002_schema_version.sql"),
     include_str!("migrations/postgres/0003_requests.sql"),
+    include_str!("migrations/postgres/0004_orm_inserts.sql"),
 ]);
 
 /// The SQL that leads to version 2, 3 and so on.

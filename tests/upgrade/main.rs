@@ -28,4 +28,4 @@ mod too_new;
 const INBOX_VERSION: u32 = 8;
 const OUTBOX_VERSION: u32 = 5;
 #[cfg(feature = "postgres")]
-const POSTGRES_VERSION: u32 = 3;
+const POSTGRES_VERSION: u32 = 4;
