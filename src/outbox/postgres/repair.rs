@@ -13,6 +13,13 @@ UPDATE onceward.outbox AS o SET reason = 'MAY_BE_SENT: its dedup_key may have be
 /// What the triggers would have done meanwhile.
 const RESTORE_ROWS: &str = include_str!("repair.sql");
 
+/// A request names its message by an id that it may lack, or that the repair may have replaced.
+const RELINK_REQUESTS: &str = "\
+UPDATE onceward.outbox_request AS r SET request_id = coalesce(nullif(request_id, ''), gen_random_uuid()::text),
+       message_id = (SELECT message_id FROM onceward.outbox WHERE dedup_key = r.dedup_key)
+ WHERE result IS NULL AND (coalesce(request_id, '') = '' OR message_id IS NOT NULL);
+";
+
 pub(super) fn statements(drift: &Drift) -> String {
     let objects = shape::objects(drift.version);
     let of_kind = |kind: Kind| objects.iter().filter(move |one| one.object.kind == kind);
@@ -42,7 +49,11 @@ pub(super) fn statements(drift: &Drift) -> String {
         |one: &&Expected| matches!(one.object.kind, Kind::Table | Kind::Column | Kind::Function | Kind::View);
     script.extend(objects.iter().filter(is_structure).filter(is_damaged).map(repair));
     script += RESTORE_ROWS;
-    if drift.version > 1 {
+    let has_table = |name| objects.iter().any(|one| one.object == Object::table(name));
+    if has_table("outbox_request") {
+        script += RELINK_REQUESTS;
+    }
+    if has_table("schema_version") {
         script += &format!(
             "INSERT INTO onceward.schema_version SELECT {}, '0.1.0' WHERE NOT EXISTS (SELECT FROM onceward.schema_version);\n\
              GRANT SELECT ON onceward.schema_version TO PUBLIC;\n",
