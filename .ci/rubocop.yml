@@ -1,0 +1,5 @@
+AllCops:
+  NewCops: enable
+  SuggestExtensions: false
+Layout/LineLength:
+  Max: 140

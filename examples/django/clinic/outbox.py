@@ -1,0 +1,43 @@
+"""Onceward for Django, with SQLite or PostgreSQL. Call these functions inside `transaction.atomic()`."""
+
+import json
+from datetime import datetime
+
+from django.db import connection
+
+
+def enqueue(key: str, kind: str, recipient: str, text: str, at: datetime | None = None) -> str | None:
+    """Queue a message once per key, and return its id. A repeat returns None if the first row has been deleted."""
+    with connection.cursor() as cursor:
+        # A trigger skips a repeated insert, so Model.objects.create() would get no row back and raise TypeError.
+        cursor.execute(
+            f"INSERT INTO {_table()} (dedup_key, kind, recipient, payload, not_before_ms) VALUES (%s, %s, %s, %s, %s)",
+            [key, kind, recipient, json.dumps({"text": text}), _milliseconds(at)],
+        )
+        cursor.execute(f"SELECT message_id FROM {_table()} WHERE dedup_key = %s", [key])
+        row = cursor.fetchone()
+    return row[0] if row else None
+
+
+def cancel(key: str) -> None:
+    _request(key, "cancel", None)
+
+
+def reschedule(key: str, at: datetime) -> None:
+    _request(key, "reschedule", at)
+
+
+def _request(key: str, action: str, at: datetime | None) -> None:
+    with connection.cursor() as cursor:
+        cursor.execute(
+            f"INSERT INTO {_table()}_request (dedup_key, action, not_before_ms) VALUES (%s, %s, %s)",
+            [key, action, _milliseconds(at)],
+        )
+
+
+def _table() -> str:
+    return "onceward.outbox" if connection.vendor == "postgresql" else "outbox"
+
+
+def _milliseconds(at: datetime | None) -> int | None:
+    return round(at.timestamp() * 1000) if at else None

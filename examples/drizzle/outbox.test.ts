@@ -1,0 +1,13 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { open } from './database.ts';
+import { enqueue } from './outbox.ts';
+
+await test('a repeat returns the first id', async () => {
+  const db = await open(':memory:');
+  const send = (key: string) => enqueue(db, { key, kind: 'ORDER', recipient: '010-1234-5678', text: 'Ready.' });
+  const first = await send('A');
+  assert.notEqual(await send('B'), first);
+  assert.equal(await send('A'), first);
+});

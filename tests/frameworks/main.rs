@@ -1,0 +1,18 @@
+//! Onceward as a guest in an application's database: table names, schema drift, privileges, and the recipes in `examples/`.
+//!
+//! `.ci/install-frameworks` installs what the ignored tests need.
+
+#[cfg(feature = "postgres")]
+#[path = "../support/postgres.rs"]
+mod postgres;
+#[path = "../support/mod.rs"]
+mod support;
+
+mod app;
+
+mod clinic;
+mod drift;
+mod recipes;
+#[cfg(feature = "postgres")]
+mod shared;
+mod table;

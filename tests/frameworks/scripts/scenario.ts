@@ -1,0 +1,26 @@
+// The scenario of recipes.rs, for Drizzle.
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+
+import { sql, TransactionRollbackError } from 'drizzle-orm';
+
+import { open } from './database.ts';
+import { cancel, enqueue, reschedule } from './outbox.ts';
+
+const db = await open('file:app.db');
+const content = { kind: 'K', recipient: '01000000001', text: "It's 100% 준비" };
+
+const rolledBack = db.transaction(async (tx) => {
+  assert.notEqual(spawnSync('sqlite3', ['app.db', 'BEGIN IMMEDIATE']).status, 0, 'the transaction is deferred');
+  await enqueue(tx, { key: 'rolled back', ...content });
+  tx.rollback();
+});
+await assert.rejects(rolledBack, TransactionRollbackError);
+await db.transaction(async (tx) => {
+  assert.deepEqual(await tx.get(sql`PRAGMA busy_timeout`), { timeout: 30_000 });
+  for (const key of ['sent', 'sent', 'later', 'moved', 'cancelled']) {
+    await enqueue(tx, { key, ...content, at: key === 'sent' ? undefined : new Date(Date.now() + 86_400_000) });
+  }
+  await reschedule(tx, 'moved', new Date());
+  await cancel(tx, 'cancelled');
+});
