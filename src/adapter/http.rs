@@ -6,6 +6,7 @@ mod headers;
 mod lookup;
 mod matching;
 mod oauth2;
+pub(crate) mod presets;
 mod registration;
 mod rules;
 mod settings;

@@ -177,6 +177,7 @@ impl DestinationSettings {
     /// Whether this is the practice vendor, `onceward sandbox`: nobody gets what goes there.
     pub fn is_practice(&self) -> bool {
         self.url.trim_end_matches('/') == "http://127.0.0.1:7790"
+            || self.url.starts_with("http://127.0.0.1:7790/sandbox/")
     }
 
     /// Whether this destination fetches the delivery reports of the account that `other` sends with.

@@ -5,6 +5,7 @@ use std::path::Path;
 use jiff::tz::TimeZone;
 
 use crate::adapter::contract::AdapterType;
+use crate::adapter::http::presets::{HttpPreset, PRESETS};
 use crate::adapter::{bizppurio, registry};
 
 /// The file beside the settings that has the password of the sample.
@@ -28,7 +29,14 @@ pub(crate) struct Preset {
 
 impl Preset {
     pub fn all() -> impl Iterator<Item = Self> {
-        registry::TYPES.iter().copied().map(Self::of)
+        registry::TYPES.iter().copied().map(Self::of).chain(PRESETS.iter().map(Self::of_http))
+    }
+
+    fn of_http(HttpPreset { name, url, sandbox_path, keys, secrets }: &HttpPreset) -> Self {
+        let advice = format!("# The mock vendor, `onceward sandbox`. To send real messages, use {url}");
+        let keys =
+            format!("type = \"http\"\n{advice}\nurl = \"http://127.0.0.1:7790{sandbox_path}\"\n{keys}");
+        Self { name, keys, secrets }
     }
 
     fn of(AdapterType { name, default_url, sample, sample_secrets, .. }: &AdapterType) -> Self {

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::receiver::Receiver;
 use crate::support::World;
-use crate::{SECRET, column, wait_for_status, wait_until_denied, world_for};
+use crate::{SECRET, column, edit_settings, wait_for_status, wait_until_denied, world_for};
 
 const SENS: &str = include_str!("../../src/adapter/http/presets/sens.toml");
 const ALIGO: &str = include_str!("../../src/adapter/http/presets/aligo.toml");
@@ -156,6 +156,20 @@ fn a_secret_in_the_body_is_neither_shown_nor_stored() {
         seen += &String::from_utf8_lossy(&std::fs::read(file.unwrap().path()).unwrap());
     }
     assert!(receiver.bodies()[0].contains("hunter2") && !seen.contains("hunter2"));
+}
+
+#[test]
+fn init_writes_settings_that_send_through_the_sandbox() {
+    for vendor in ["sens", "aligo"] {
+        let world = World::new();
+        std::fs::remove_file(world.path("onceward.toml")).unwrap();
+        let init = world.command(&["init", "--vendor", vendor]);
+        assert_eq!(init.code, 0, "{}", init.text());
+        edit_settings(&world, "127.0.0.1:7790", &world.vendor.address().to_string());
+        let agent = world.start();
+        world.ends(&insert(&world, PHONE, json!({"text": "Hello"})), "SENT", 1);
+        agent.stop();
+    }
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::os::unix::net::UnixStream;
 use serde_json::json;
 
 use crate::receiver::Oracle;
-use crate::support::World;
+use crate::support::{World, wait};
 use crate::{SIGNING_SECRET, column, edit_settings, write_secret};
 
 const URL_SECRET: &str = "0123456789abcdef";
@@ -63,6 +63,21 @@ fn reports_record_deliveries_and_settle_unknown_outcomes() {
     assert_eq!(deliveries, ["DELIVERED", "UNDELIVERED", "DELIVERED", ""]);
     assert_eq!(world.ask("inbox", "SELECT count(*) FROM report"), Some(4));
     assert_eq!(world.ask("inbox", "SELECT count(*) FROM report WHERE code LIKE '010%'"), Some(0));
+    agent.stop();
+}
+
+#[test]
+fn an_opt_out_reported_by_the_vendors_id_stops_the_next_message() {
+    let world = world_with("webhook_secret = 'file:hook'");
+    let id = world.insert("first");
+    let agent = world.start();
+    world.ends(&id, "SENT", 1);
+    assert_eq!(
+        post(&world, URL_SECRET, json!({"id": column(&world, &id, "vendor_ref"), "state": "stop"})),
+        200
+    );
+    wait("the opt-out is stored", || world.ask("outbox", "SELECT count(*) FROM suppress") == Some(1));
+    world.ends(&world.insert("second"), "SKIPPED", 0);
     agent.stop();
 }
 

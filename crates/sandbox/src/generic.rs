@@ -11,15 +11,26 @@ pub(crate) fn read(head: &Head, body: &[u8]) -> Message {
     let text =
         |names: &[&str]| names.iter().find_map(|name| fields[name].as_str()).unwrap_or_default().to_owned();
     let id = head.header("X-Reference").map(str::to_owned);
-    Message {
-        id: id.unwrap_or_else(|| text(&["reference", "message_id"])),
-        recipient: text(&["recipient", "to", "phone"]),
-        ..Message::default()
-    }
+    let recipient = match head.path() {
+        "/sandbox/sens" => fields["messages"][0]["to"].as_str().unwrap_or_default().to_owned(),
+        "/sandbox/aligo" => {
+            Head::form(body).filter(|(name, _)| name == "receiver").map(|(_, to)| to).collect()
+        }
+        _ => text(&["recipient", "to", "phone"]),
+    };
+    Message { id: id.unwrap_or_else(|| text(&["reference", "message_id"])), recipient, ..Message::default() }
 }
 
-pub(crate) fn accepted(id: &str) -> Answer {
-    Answer::json(200, json!({"code": 1000, "id": format!("sandbox-{id}")}).to_string())
+pub(crate) fn accepted(path: &str, id: &str) -> Answer {
+    let id = format!("sandbox-{id}");
+    let (status, body) = match path {
+        "/sandbox/sens" => (202, json!({"statusCode": "202", "statusName": "success", "requestId": id})),
+        "/sandbox/aligo" => {
+            (200, json!({"result_code": "1", "success_cnt": 1, "error_cnt": 0, "msg_id": id}))
+        }
+        _ => (200, json!({"code": 1000, "id": id})),
+    };
+    Answer::json(status, body.to_string())
 }
 
 pub(crate) fn look_up(accepted: bool) -> Answer {

@@ -20,6 +20,7 @@ This is the Onceward sandbox, a mock vendor. It delivers no real messages.
   /messages/v4/ ...                 emulates the Solapi API
   /sms/v3.0/, /alimtalk/v2.3/ ...   emulates the NHN Cloud APIs
   /2010-04-01/Accounts/ ...         emulates the Twilio API
+  POST /sandbox/sens, /sandbox/aligo  accepts a message as Naver SENS or Aligo does, without validating it
   POST anywhere else                accepts any JSON as a message; GET /messages/ID returns whether it was accepted
   GET  /sandbox/arrivals            lists the received messages
   PUT  /sandbox/faults              replaces the faults, one per line:  status=500,every=10
@@ -150,7 +151,7 @@ impl Vendor {
             let key = self.reports.add(message, plan);
             bizppurio::answer(1000, json!({"refkey": message.id, "messagekey": key}))
         } else {
-            generic::accepted(&message.id)
+            generic::accepted(path, &message.id)
         }
     }
 }
