@@ -48,7 +48,7 @@ events | {"limit":3} |  | GET /v1/events?limit=3
 events | {"after":"nothing"} | events --after nothing | GET /v1/events?after=nothing
 metrics | {} | metrics | GET /metrics
 sources | {} | source list --json | 
-opt_outs | {} | suppress list --json | 
+opt_outs | {} | suppress list --json | GET /v1/opt-outs
 ledger | {} | check --ledger --json | 
 "#;
 
@@ -85,9 +85,9 @@ probe | {"destination":"gateway"} |  | POST /v1/destinations/gateway/probe
 enqueue | {"messages":[{"dedup_key":"new","kind":"K","recipient":"1","payload":{}}]} | enqueue --key new --kind K --to 1 --payload {} | POST /v1/messages {"dedup_key":"new","kind":"K","recipient":"1","payload":{}}
 enqueue | {"messages":[{"dedup_key":"new","kind":"K","recipient":"2","payload":{}}]} | enqueue --key new --kind K --to 2 --payload {} | POST /v1/messages {"dedup_key":"new","kind":"K","recipient":"2","payload":{}}
 enqueue | {"messages":[{"dedup_key":"","kind":"K","recipient":"1","payload":{}}]} | enqueue --key= --kind K --to 1 --payload {} | POST /v1/messages {"dedup_key":"","kind":"K","recipient":"1","payload":{}}
-add_opt_outs | {"recipients":["01012345678"]} | suppress add 01012345678 | 
+add_opt_outs | {"recipients":["01012345678"]} | suppress add 01012345678 | POST /v1/opt-outs {"recipients":["01012345678"]}
 import_opt_outs | {"recipients":["01012345678"]} | suppress add 01012345678 | 
-remove_opt_outs | {"recipients":["010-1234-5678"]} | suppress remove 010-1234-5678 | 
+remove_opt_outs | {"recipients":["010-1234-5678"]} | suppress remove 010-1234-5678 | POST /v1/opt-outs/remove {"recipients":["010-1234-5678"]}
 add_source | {"name":"shop","path":"FOLDER/nothing.db"} | source add shop FOLDER/nothing.db
 add_source | {"name":"shop","path":"FOLDER/shop.db"} | source add shop FOLDER/shop.db
 add_source | {"name":"shop","path":"FOLDER/shop.db","table":"sms"} | source add shop FOLDER/shop.db --table sms

@@ -9,7 +9,7 @@ use crate::recipient::frozen;
 use crate::text::{euckr, normalize};
 
 /// The text on one channel.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 pub struct FinalText {
     /// Such as `SMS`, `LMS` or `ALIMTALK`.

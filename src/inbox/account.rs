@@ -30,7 +30,7 @@ pub(crate) struct Cursors {
 }
 
 /// The balance that the vendor told last.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 pub struct AccountBalance {
     /// The funds left.

@@ -9,7 +9,8 @@ use crate::lifecycle::Status;
 use crate::reason::{Reason, ReasonCode};
 
 /// What waits for a destination.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "QueueCounts")]
 pub struct Load {
     /// Messages that are due.
     pub waiting: u32,

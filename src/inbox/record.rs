@@ -81,7 +81,7 @@ fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
 }
 
 /// A request to the vendor.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Attempt {
     /// When it began, UTC milliseconds.
     pub started_at_ms: i64,
@@ -102,7 +102,8 @@ pub struct Attempt {
 }
 
 /// What the vendor said later.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "DeliveryReport")]
 pub struct KeptReport {
     /// When it came, UTC milliseconds.
     pub at_ms: i64,
@@ -117,7 +118,7 @@ pub struct KeptReport {
 }
 
 /// Something that a person did, or that a lookup settled.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct AuditEntry {
     /// UTC milliseconds.
     pub at_ms: i64,

@@ -15,21 +15,27 @@ use crate::recipient::Region;
 use crate::{clock, content, json};
 
 /// A message as programs write it: the columns of `outbox`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(extend("examples" = [
+    {"dedup_key": "ORDER_READY:7", "kind": "ORDER_READY", "recipient": "010-0000-0001", "payload": {"text": "Your order is ready."}},
+]))]
 pub struct NewMessage {
     /// From business keys: one event is one message.
+    #[schemars(length(min = 1, max = 200))]
     pub dedup_key: String,
-    /// What it is about.
+    /// The kind of message, which selects the route.
+    #[schemars(length(min = 1, max = 200))]
     pub kind: String,
-    /// To whom.
+    /// A phone number, or any recipient of an HTTP destination.
     pub recipient: String,
     /// What to send: any JSON.
     pub payload: Box<RawValue>,
     /// TRANSACTIONAL (default) or ADVERTISING.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("enum" = ["TRANSACTIONAL", "ADVERTISING", null]))]
     pub class: Option<String>,
-    /// Empty: by route.
+    /// A destination's name. By default, the routes decide.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub destination: Option<String>,
     /// Messages of one key go one after another.
@@ -37,6 +43,7 @@ pub struct NewMessage {
     pub ordering_key: Option<String>,
     /// 0 (first) to 9; 5 by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(max = 9))]
     pub priority: Option<u8>,
     /// Due time, UTC milliseconds; empty: at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -14,7 +14,8 @@ use crate::lock::LockError;
 use crate::user::NotPossible;
 
 /// What kind of refusal.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "RefusalKind")]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
     /// The answer is no.
@@ -61,7 +62,7 @@ impl Kind {
 }
 
 /// A refusal. Its text says what is wrong, where, and what to do.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Refusal {
     /// What kind.
     pub kind: Kind,

@@ -20,7 +20,8 @@ use crate::recipient::{self, Region};
 pub(crate) const BATCH: u32 = 2_000;
 
 /// A row of the list.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "OptOut")]
 pub struct Listed {
     /// The row id.
     pub id: i64,

@@ -13,7 +13,8 @@ use crate::reason::ReasonCode;
 use crate::recipient::{self, Region};
 
 /// The scope of an opt-out. An empty field matches everything.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, clap::Args)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, clap::Args, schemars::JsonSchema)]
+#[schemars(rename = "OptOutScope")]
 #[serde(default, deny_unknown_fields)]
 pub struct OptOut {
     /// Only messages to this destination

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 macro_rules! codes {
     ($($(#[$attribute:meta])* $name:ident = $stored:literal,)*) => {
         /// The cause of a state. Only a message's status says whether it was sent.
-        #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+        #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+        #[schemars(with = "String")] // not a closed list, because later releases add codes
         #[non_exhaustive]
         pub enum ReasonCode {
             $($(#[$attribute])* #[serde(rename = $stored)] $name,)*

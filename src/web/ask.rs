@@ -4,18 +4,13 @@
 use onceward_wire::Answer;
 use serde::Serialize;
 
-use crate::operator::{Operator, Refusal, Request};
+use crate::operator::{Operator, Refusal};
 
 /// Answers the request with this name.
 pub fn by_name(operator: &Operator, name: &str, body: &[u8], who: &str) -> Answer {
     operator
         .answer(name, body, who)
         .map_or_else(|refusal| refused(&refusal), |answer| Answer::json(200, answer))
-}
-
-/// Answers a request.
-pub fn typed<R: Request>(operator: &Operator, request: &R, who: &str) -> Answer {
-    request.answer(operator, who).map_or_else(|refusal| refused(&refusal), |answer| json(200, &answer))
 }
 
 /// A refusal, with the HTTP status of its kind.

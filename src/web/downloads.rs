@@ -1,8 +1,7 @@
 //! CSV files as HTTP responses.
 
-use onceward_wire::{Answer, Head};
+use onceward_wire::Answer;
 
-use super::routes::queue;
 use super::{Language, Spreadsheet};
 use crate::operator::{ExportMessages, ExportNumbers, Filter, Kind, Operator, Refusal, Request};
 
@@ -16,19 +15,6 @@ pub(super) struct MessageFile {
 }
 
 impl MessageFile {
-    /// From the parameters of `GET /v1/messages.csv`.
-    pub(super) fn parse(operator: &Operator, head: &Head) -> Result<Self, Refusal> {
-        if let Some(name) = ["after", "limit"].into_iter().find(|name| head.parameter(name).is_some()) {
-            return Err(Refusal::in_field(
-                Kind::Usage,
-                name,
-                "does not apply to a file, which has all matching messages",
-            ));
-        }
-        let filter = queue(operator, head, &["reveal", "lang"])?.filter;
-        Ok(Self { filter, reveal: flag(head, "reveal")?, language: language(head)? })
-    }
-
     pub(super) fn answer(self, operator: &Operator, who: &str) -> Result<Answer, Refusal> {
         let sheet = Spreadsheet::new(&operator.settings, self.language);
         let mut request = ExportMessages { filter: self.filter, after: None };
@@ -59,20 +45,4 @@ impl MessageFile {
 pub(super) fn attachment(name: &str, csv: String) -> Answer {
     Answer::new(200, "text/csv; charset=utf-8", csv)
         .header("Content-Disposition", &format!("attachment; filename=\"onceward-{name}.csv\""))
-}
-
-pub(super) fn language(head: &Head) -> Result<Language, Refusal> {
-    match head.parameter("lang").as_deref() {
-        None | Some("en") => Ok(Language::En),
-        Some("ko") => Ok(Language::Ko),
-        Some(_) => Err(Refusal::in_field(Kind::Usage, "lang", "must be en or ko")),
-    }
-}
-
-pub(super) fn flag(head: &Head, name: &str) -> Result<bool, Refusal> {
-    match head.parameter(name).as_deref() {
-        None | Some("false") => Ok(false),
-        Some("" | "true") => Ok(true),
-        Some(_) => Err(Refusal::in_field(Kind::Usage, name, "must be true or false")),
-    }
 }

@@ -1,17 +1,14 @@
 //! The local HTTP API, on a unix socket for members of its group and, if the settings want it, on a loopback address with a
-//! token. `routes.rs` has what can be asked, `guard.rs` who may.
+//! token. `api/` has what can be asked, `guard.rs` who may.
 //!
 //! One thread waits for connections, and each connection has a thread of its own for as long as it lasts. Their number and
 //! every wait are bounded, so that slow or hostile clients cost nothing but their own connection.
 
+mod api;
 mod ask;
 mod downloads;
-mod events;
 mod guard;
-mod limits;
 mod page;
-mod reschedule;
-mod routes;
 mod uploads;
 
 use std::io;
@@ -222,7 +219,7 @@ impl Shared {
         match head.path().strip_prefix("/v1/ask/") {
             Some(name) if on_socket => ask::by_name(&self.operator, name, body, who),
             _ if page::is_at(head.path()) => page::answer(&self.operator, head, body),
-            _ => routes::answer(&self.operator, head, body, who),
+            _ => api::answer(&self.operator, head, body, who),
         }
     }
 }

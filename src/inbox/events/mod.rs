@@ -18,7 +18,7 @@ use crate::db::{Lossy, NamedRow, from_row};
 use crate::reason::{self, ReasonCode};
 
 /// An event in the payload format of Standard Webhooks.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct ResultEvent {
     pub(crate) id: String,
     #[serde(rename = "type")]
@@ -29,7 +29,7 @@ pub(crate) struct ResultEvent {
 }
 
 /// What has changed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) enum EventType {
     #[serde(rename = "message.status")]
     Status,
@@ -38,7 +38,8 @@ pub(crate) enum EventType {
 }
 
 /// A message as it was right after the change.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "EventData")]
 pub(crate) struct Snapshot {
     pub(crate) message_id: String,
     pub(crate) source: String,

@@ -40,7 +40,8 @@ pub struct Probe {
 }
 
 /// The answer to all three.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "SendingState")]
 pub struct Flow {
     /// How it stands now, in a sentence or two.
     pub text: String,

@@ -7,7 +7,7 @@ use crate::lifecycle;
 use crate::reason::ReasonCode;
 
 /// One destination.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct DestinationStatus {
     /// Its name.
     pub name: String,

@@ -27,7 +27,7 @@ pub struct GetStatus {
 }
 
 /// The answer to [`GetStatus`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Overview {
     /// The agent's id, which its outboxes carry, too.
     pub agent: String,

@@ -17,23 +17,23 @@ const REFUSED_MAX: usize = 100;
 const RETRIES_STOPPED: &str = "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`";
 
 /// What was done.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Changed {
     /// One sentence: "12 messages are held." or "No message matches ..."
     pub text: String,
-    /// So many were changed, or would be.
+    /// Number of messages that were changed, or would be in a dry run.
     pub changed: u32,
-    /// So many were left as they were.
+    /// Number of messages that were not changed.
     pub left: u32,
-    /// So many of those were in doubt: their retries have stopped, and they became ERROR instead.
+    /// How many of those were in doubt: their retries have stopped, and they became ERROR instead.
     #[serde(default)]
     pub retries_stopped: u32,
     /// The first of them, and why.
     pub refused: Vec<Unchanged>,
-    /// So many of those that go may have been sent before a restore or by another copy: these customers may get them twice.
+    /// Number of released messages that may have been sent before a restore or by another copy: these customers may get them twice.
     #[serde(default)]
     pub may_repeat: u32,
-    /// So many more still wait in an outbox, and were left alone: the agent has not taken them over. At most a thousand.
+    /// Number of further matches in outboxes, unchanged because the agent has not taken them over. At most a thousand.
     #[serde(default)]
     pub in_outboxes: u32,
     /// Of all that a filter leaves: the last change of a status before they were counted. With it in the filter, the same
@@ -43,7 +43,7 @@ pub struct Changed {
 }
 
 /// A message that was not changed.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Unchanged {
     /// As it was named.
     pub message: String,

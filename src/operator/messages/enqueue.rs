@@ -60,7 +60,7 @@ impl Preview {
 }
 
 /// What became of one message.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case", tag = "result")]
 pub enum Put {
     /// It is in the outbox.

@@ -24,7 +24,7 @@ pub(crate) struct ReadEvents {
 }
 
 /// The answer to [`ReadEvents`].
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct EventPage {
     pub(crate) events: Vec<PagedEvent>,
     /// Continues after this page.
@@ -33,7 +33,7 @@ pub(crate) struct EventPage {
     pub(crate) more: bool,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct PagedEvent {
     #[serde(flatten)]
     pub(crate) event: ResultEvent,

@@ -11,11 +11,13 @@ use crate::lifecycle::Status;
 use crate::operator::Operator;
 use crate::outbox::sqlite::put;
 
-/// The JSON of one result.
-#[derive(Serialize)]
+/// The result of submitting one message.
+#[derive(Serialize, schemars::JsonSchema)]
+#[schemars(rename = "EnqueueResult")]
 pub(crate) struct PutWithStatus<'a> {
     #[serde(flatten)]
     put: &'a Put,
+    /// With `same`: the status of the existing message.
     #[serde(skip_serializing_if = "Option::is_none")]
     status: Option<Status>,
 }

@@ -7,7 +7,7 @@ pub(crate) mod events;
 pub(crate) mod export;
 #[cfg(feature = "postgres")]
 mod fetch;
-mod known;
+pub(crate) mod known;
 pub(crate) mod lines;
 pub(crate) mod named;
 pub(crate) mod over_limit;

@@ -8,7 +8,7 @@ use crate::operator::{Action, Change, Operator, Refusal, Request};
 use crate::reason::ReasonCode;
 
 /// A key of `[limits]`.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, clap::ValueEnum, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[value(rename_all = "snake_case")]
 pub(crate) enum Limit {

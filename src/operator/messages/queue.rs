@@ -35,13 +35,14 @@ pub struct Queue {
 }
 
 /// The answer to [`Queue`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "MessagePage")]
 pub struct Page {
     /// What should be said beside the list: that nothing matches, or what waits in an outbox and why.
     pub remarks: Vec<String>,
     /// The messages.
     pub messages: Vec<Summary>,
-    /// To so many different recipients, however their numbers are written.
+    /// Number of distinct recipients, however their numbers are written.
     pub recipients: u32,
     /// Outboxes that could not be asked: what waits there may be missing, and what other agents have sent from there.
     pub unread: Vec<String>,
@@ -51,7 +52,8 @@ pub struct Page {
 }
 
 /// A message in a list. Names are those of the table `inbox`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "MessageSummary")]
 pub struct Summary {
     /// Our reference at the vendor.
     pub message_id: String,
@@ -59,15 +61,15 @@ pub struct Summary {
     pub source: String,
     /// The event's key.
     pub dedup_key: String,
-    /// What it is about.
+    /// The kind, which selects the route.
     pub kind: String,
     /// TRANSACTIONAL or ADVERTISING.
     pub class: String,
-    /// Where to.
+    /// The destination's name.
     pub destination: String,
-    /// To whom, masked.
+    /// The masked recipient.
     pub recipient: String,
-    /// How it stands.
+    /// The current status.
     pub status: Status,
     /// It still waits in its outbox; the agent has not taken it over.
     pub in_outbox: bool,
@@ -79,7 +81,7 @@ pub struct Summary {
     pub reason_code: Option<ReasonCode>,
     /// DELIVERED or UNDELIVERED, if the vendor has reported it.
     pub delivery: Option<String>,
-    /// How often it was tried.
+    /// Number of attempts.
     pub attempts: u32,
     /// When the program inserted it, UTC milliseconds.
     pub created_at_ms: i64,
@@ -87,7 +89,7 @@ pub struct Summary {
     pub due_ms: Option<i64>,
     /// When the last request for it began, UTC milliseconds.
     pub asked_at_ms: Option<i64>,
-    /// Since when it stands like this, UTC milliseconds.
+    /// Time of the last change, UTC milliseconds.
     pub updated_at_ms: i64,
     /// The message is unfinished, and an opt-out will stop it.
     #[serde(default)]

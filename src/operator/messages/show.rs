@@ -35,7 +35,8 @@ pub struct Show {
 }
 
 /// The answer to [`Show`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "MessageHistory")]
 pub struct Story {
     /// What happened: "The vendor has accepted it."
     pub happened: String,
@@ -56,7 +57,8 @@ pub struct Story {
 }
 
 /// What lists do not show of a message.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "MessageDetails")]
 pub struct Details {
     /// Messages of one key go one after another.
     pub ordering_key: Option<String>,

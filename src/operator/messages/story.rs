@@ -15,7 +15,8 @@ use crate::policy::{Policy, Stage, Verdict};
 use crate::reason::{self, Reason, ReasonCode};
 
 /// Something that you can do with a message.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "AvailableAction")]
 pub struct Choice {
     /// What it does: "Send it after all."
     pub text: String,

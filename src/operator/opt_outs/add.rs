@@ -18,7 +18,7 @@ use crate::policy::opt_out_validity::{RecipientKind, defect};
 use crate::recipient::{self, Confidence, Phone, Recipient, RecipientError};
 
 /// Adds opt-outs.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AddOptOuts {
     /// Phone numbers in any format, or other recipients of an HTTP destination

@@ -27,7 +27,7 @@ pub struct ListOptOuts {
 }
 
 /// The response to [`ListOptOuts`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct OptOutPage {
     /// The total, as a sentence.
     pub text: String,

@@ -25,7 +25,7 @@ use crate::outbox::suppress::search::Matches;
 pub use crate::policy::consent::OptOut as Covers;
 
 /// The response to [`AddOptOuts`] and [`RemoveOptOuts`].
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct OptOutsChanged {
     /// A summary such as "3 opt-outs added, 1 was already there.", followed by the warnings.
     pub text: String,

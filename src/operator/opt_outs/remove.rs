@@ -11,7 +11,7 @@ use crate::outbox::suppress::log;
 use crate::recipient::{Recipient, RecipientError};
 
 /// Removes the opt-outs that have exactly this scope.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RemoveOptOuts {
     /// Phone numbers in any format, or other recipients of an HTTP destination

@@ -17,7 +17,7 @@ use crate::reason::{Reason, ReasonCode};
 pub(in crate::operator) const COUNTED: u32 = 10_000;
 
 /// One outbox.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct SourceStatus {
     /// `outbox`, or the application's name.
     pub name: String,

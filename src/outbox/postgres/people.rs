@@ -37,7 +37,7 @@ pub struct SharedRow {
 }
 
 /// An agent that shares the outbox.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct SharingAgent {
     /// Its id.
     pub id: String,

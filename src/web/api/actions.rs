@@ -1,0 +1,87 @@
+//! Changing one message.
+
+use onceward_wire::Answer;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::route::Handler;
+use super::{Call, Route};
+use crate::operator::messages::batch::Changed;
+use crate::operator::{Action, Change, Fate, Kind, Refusal, Settle};
+use crate::web::ask::json;
+
+/// The options of an action.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct Fields {
+    /// Recorded in the audit log. Required to settle a message as `not_sent`.
+    pub note: Option<String>,
+    /// The message's source, if several have the key.
+    source: Option<String>,
+    /// Only for `release`: ignore the scheduled time.
+    now: bool,
+    /// Only for `settle`, which requires it.
+    fate: Option<Fate>,
+}
+
+/// The options of `settle`.
+#[derive(Deserialize, JsonSchema)]
+#[schemars(extend("required" = ["fate"]))]
+struct Settlement(Fields);
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        route("POST /v1/messages/{id}/hold", "holdMessage", |call| change(call, Action::Hold))
+            .summary("Put a queued message on hold")
+            .body::<Fields>(),
+        route("POST /v1/messages/{id}/release", "releaseMessage", |call| change(call, Action::Release))
+            .summary("Release a HELD or PARKED message")
+            .body::<Fields>(),
+        route("POST /v1/messages/{id}/cancel", "cancelMessage", |call| change(call, Action::Cancel))
+            .summary("Cancel an unsent message")
+            .body::<Fields>(),
+        route("POST /v1/messages/{id}/settle", "settleMessage", settle)
+            .summary("Settle a message whose outcome is unknown")
+            .body::<Settlement>(),
+    ]
+}
+
+/// A route that changes the message in its path.
+pub(super) fn route(endpoint: &'static str, operation_id: &'static str, handler: Handler) -> Route {
+    Route::new(endpoint, operation_id, handler)
+        .parameter::<String>("id", "A message ID or a deduplication key.")
+        .returns::<Changed>(200, "The change is stored.")
+        .refuses(404, "The message does not exist.")
+        .refuses(409, "The message's status does not allow this, or several sources have the key.")
+}
+
+fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
+    let Fields { note, source, now, .. } = call.fields()?;
+    let action = match action {
+        Action::Release if now => Action::ReleaseNow,
+        action => action,
+    };
+    changed(call.ask(&Change {
+        action,
+        messages: vec![call.subject()],
+        all: None,
+        source,
+        dry_run: false,
+        note,
+    })?)
+}
+
+fn settle(call: &Call<'_>) -> Result<Answer, Refusal> {
+    let Settlement(Fields { note, source, fate, .. }) = call.fields()?;
+    let fate =
+        fate.ok_or_else(|| Refusal::in_field(Kind::BadData, "fate", "must be sent, failed or not_sent"))?;
+    changed(call.ask(&Settle { messages: vec![call.subject()], source, fate, note })?)
+}
+
+pub(super) fn changed(changed: Changed) -> Result<Answer, Refusal> {
+    match changed.refused.first() {
+        None => Ok(json(200, &changed)),
+        Some(refused) if refused.unknown => Err(Refusal::not_found(refused.why.clone())),
+        Some(refused) => Err(Refusal::new(Kind::Conflict, refused.why.clone())),
+    }
+}

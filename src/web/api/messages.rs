@@ -1,0 +1,81 @@
+//! Submitting and retrieving messages.
+
+use onceward_wire::Answer;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::route::Content;
+use super::{Call, Route};
+use crate::ingest;
+use crate::ingest::new_message::NewMessage;
+use crate::operator::messages::enqueue::Put;
+use crate::operator::messages::known::PutWithStatus;
+use crate::operator::messages::show::Story;
+use crate::operator::{Enqueue, Kind, Refusal, Show};
+use crate::web::ask::json;
+
+/// The response to a batch.
+#[derive(Serialize, JsonSchema)]
+struct BatchResult<'a> {
+    /// One result per message, in request order.
+    messages: Vec<PutWithStatus<'a>>,
+}
+
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::new("POST /v1/messages", "sendMessage", enqueue)
+            .summary("Queue a message or a batch. Retrying is safe")
+            .body::<NewMessage>()
+            .body_as(Content::of::<String>(
+                "application/x-ndjson",
+                "A batch has one JSON object per line, and may be empty.",
+            ))
+            .returns::<PutWithStatus>(201, "The message is queued.")
+            .returns::<PutWithStatus>(200, "The message already exists.")
+            .returns::<BatchResult>(200, "A batch always gets this status.")
+            .returns::<PutWithStatus>(409, "The key exists with different content. The new message is HELD.")
+            .returns::<PutWithStatus>(422, "If it is JSON, `field` and `why` describe the problem."),
+        Route::new("GET /v1/messages/{id}", "getMessage", show)
+            .summary("Get a message and its history")
+            .parameter::<String>("id", "A message ID or a deduplication key.")
+            .parameter::<String>("source", "The message's source, if several have the key.")
+            .parameter::<bool>("reveal", "Include the recipient and the content.")
+            .returns::<Story>(200, "The message.")
+            .refuses(404, "The message does not exist.")
+            .refuses(409, "Several sources have the key."),
+    ]
+}
+
+fn show(call: &Call<'_>) -> Result<Answer, Refusal> {
+    call.reply(&Show { message: call.subject(), source: call.text("source"), reveal: call.flag("reveal")? })
+}
+
+/// One object, whose result decides the status; or several, which have a list of results.
+fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
+    let parsed = ingest::json::body(call.body).map_err(|error| Refusal::new(Kind::BadData, error))?;
+    let mut results: Vec<Option<Put>> = Vec::new();
+    let mut messages = Vec::new();
+    for message in parsed {
+        results.push(match message {
+            Ok(message) => {
+                messages.push(message);
+                None
+            }
+            Err(error) => Some(error.into()),
+        });
+    }
+    let done = call.ask(&Enqueue { messages })?;
+    let mut put = done.messages.iter().cloned();
+    let results: Vec<Put> = results.into_iter().filter_map(|bad| bad.or_else(|| put.next())).collect();
+    let [one] = results.as_slice() else {
+        let results: Vec<_> = results.iter().map(|put| done.with_status(put)).collect();
+        return Ok(json(200, &BatchResult { messages: results }));
+    };
+    let status = match one {
+        Put::New { .. } => 201,
+        Put::Same { .. } => 200,
+        Put::OtherContent { .. } => 409,
+        Put::Bad { .. } => 422,
+    };
+    Ok(json(status, &done.with_status(one)))
+}

@@ -1,0 +1,70 @@
+//! The public API. One table of routes drives both request handling and the OpenAPI document.
+//!
+//! To add a route, add a [`Route`] to the `routes` function of its subject, and derive `JsonSchema` for its body and response. A handler
+//! builds the same request as the command of the same name.
+
+mod actions;
+mod call;
+mod destinations;
+mod events;
+mod health;
+mod limits;
+mod lists;
+mod messages;
+mod openapi;
+mod opt_outs;
+mod reports;
+mod reschedule;
+mod route;
+
+use std::sync::LazyLock;
+
+use onceward_wire::{Answer, Head};
+use percent_encoding::percent_decode_str;
+
+use self::call::Call;
+use self::route::Route;
+use super::ask::{json, refused};
+use crate::operator::{Operator, Refusal};
+
+static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
+    let subjects = [
+        ("Messages", messages::routes()),
+        ("Messages", lists::routes()),
+        ("Messages", actions::routes()),
+        ("Messages", reschedule::routes()),
+        ("Limits", limits::routes()),
+        ("Events", events::routes()),
+        ("Opt-outs", opt_outs::routes()),
+        ("Destinations", destinations::routes()),
+        ("Reports", reports::routes()),
+        ("Agent", health::routes()),
+        ("Agent", openapi::routes()),
+    ];
+    subjects
+        .into_iter()
+        .flat_map(|(tag, routes)| routes.into_iter().map(move |route| Route { tag, ..route }))
+        .collect()
+});
+
+/// Answers one request.
+pub(super) fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -> Answer {
+    let segments = head.path().split('/').map(|segment| percent_decode_str(segment).decode_utf8_lossy());
+    let segments: Vec<_> = segments.collect();
+    let method = if head.method == "HEAD" { "GET" } else { &head.method };
+    let mut allowed = Vec::new();
+    for route in ROUTES.iter() {
+        let Some(arguments) = route.arguments(&segments) else { continue };
+        if route.method == method {
+            let call = Call { operator, head, method, arguments, body, who };
+            return (route.handler)(&call).unwrap_or_else(|refusal| refused(&refusal));
+        }
+        allowed.push(route.method);
+    }
+    let refusal = Refusal::not_found(format!("no such route: {} {}", head.method, head.path()));
+    if allowed.is_empty() {
+        refused(&refusal)
+    } else {
+        json(405, &refusal).header("Allow", &allowed.join(", "))
+    }
+}
