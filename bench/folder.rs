@@ -8,22 +8,31 @@ use std::time::{Duration, Instant};
 
 use rusqlite::Connection;
 
-pub const BIN: &str = env!("CARGO_BIN_EXE_onceward");
 /// About 300 bytes, like a real message.
 pub const PAYLOAD: &str = r#"{"text":"aaaaaaaaaabbbbbbbbbbccccccccccddddddddddeeeeeeeeeeaaaaaaaaaabbbbbbbbbbccccccccccddddddddddeeeeeeeeeeaaaaaaaaaabbbbbbbbbbccccccccccddddddddddeeeeeeeeeeaaaaaaaaaabbbbbbbbbbccccccccccddddddddddeeeeeeeeeeaaaaaaaaaabbbbbbbbbbccccccccccddddddddddeeeeeeeeeeaaaaaaaaaabbbbbbbbbbccccccccccdddd"}"#;
 pub const INSERT: &str =
     "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES (?1, 'BENCH', '01000000001', ?2)";
 
+/// The program under test. `BENCH_PROGRAM` names another build, such as one with symbols for a profiler.
+pub fn program() -> String {
+    std::env::var("BENCH_PROGRAM").unwrap_or_else(|_| env!("CARGO_BIN_EXE_onceward").into())
+}
+
 pub struct Folder {
     pub dir: tempfile::TempDir,
+    program: String,
 }
 
 impl Folder {
-    /// `BENCH_DIR` puts it on another disk.
     pub fn new(vendor: SocketAddr, threads: usize) -> Self {
+        Self::with_program(&program(), vendor, threads)
+    }
+
+    /// `BENCH_DIR` puts it on another disk.
+    pub fn with_program(program: &str, vendor: SocketAddr, threads: usize) -> Self {
         let dir = tempfile::tempdir_in(std::env::var("BENCH_DIR").unwrap_or_else(|_| ".".into()))
             .expect("a folder");
-        let this = Self { dir };
+        let this = Self { dir, program: program.to_owned() };
         this.command(&["init"]);
         let state = this.dir.path().canonicalize().expect("exists").join("state");
         let text = format!(
@@ -37,7 +46,7 @@ impl Folder {
 
     /// What the command prints.
     pub fn command(&self, arguments: &[&str]) -> String {
-        let mut command = Command::new(BIN);
+        let mut command = Command::new(&self.program);
         command.args(arguments);
         match arguments {
             ["init"] => command.arg("--dir").arg(self.dir.path()),
@@ -69,6 +78,17 @@ impl Folder {
         drop(insert);
         tx.commit().expect("committed");
         let _ = outbox.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()));
+    }
+
+    /// Waits until the agent has ingested every row.
+    pub fn wait_for_ingestion(&self) {
+        let outbox = self.outbox();
+        let mut waiting = outbox
+            .prepare("SELECT 1 FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING'")
+            .expect("valid");
+        while waiting.exists([]).expect("reads") {
+            std::thread::sleep(Duration::from_millis(50));
+        }
     }
 
     /// Messages that have ended, one every 1.5 seconds until now. Those of the last 30 days still have their texts.
@@ -119,7 +139,7 @@ impl Folder {
     }
 
     pub fn agent(&self) -> Agent {
-        let mut child = Command::new(BIN)
+        let mut child = Command::new(&self.program)
             .arg("--config")
             .arg(self.dir.path().join("onceward.toml"))
             .arg("run")

@@ -1,7 +1,9 @@
 //! Speed and memory of the whole agent, as ratios against yardsticks of the same run. The vendor is a lean server in this
 //! process.
 
+mod cpu;
 mod folder;
+mod latency;
 mod opt_outs;
 #[path = "../tests/support/postgres.rs"]
 mod postgres;
@@ -31,7 +33,7 @@ use std::time::{Duration, Instant};
 use onceward::vendor::client::{Client, ClientSettings};
 use rusqlite::Connection;
 
-use crate::folder::{BIN, Folder, INSERT, PAYLOAD, median, ms, percentile};
+use crate::folder::{Folder, INSERT, PAYLOAD, median, ms, percentile, program};
 use crate::sink::{rate, sink, wait_total};
 
 /// The same threads and the same HTTP client, without a database.
@@ -63,12 +65,10 @@ fn without_a_database(threads: usize, delay: Duration, total: usize) -> f64 {
 }
 
 fn drain() {
-    println!(
-        "| drain | messages/s | without a database | ratio | goal | CPU s per 10,000 (goal 1.4) | peak MB |"
-    );
+    println!("| drain | messages/s | without a database | ratio | goal | CPU s per 10,000 | peak MB |");
     println!("|---|---|---|---|---|---|---|");
     for (threads, delay_ms, total, goal) in
-        [(16, 0, 30_000, 0.18), (64, 0, 30_000, 0.26), (16, 10, 6_000, 0.90)]
+        [(16, 0, 30_000, 0.24), (64, 0, 30_000, 0.26), (16, 10, 6_000, 0.95)]
     {
         let delay = Duration::from_millis(delay_ms);
         let (mut ours, mut raw, mut cpu, mut peak) = (vec![], vec![], vec![], 0f64);
@@ -99,25 +99,6 @@ fn drain() {
 /// As a program does it: the statement is prepared once.
 fn insert(database: &Connection, sql: &str, values: [&str; 2]) -> rusqlite::Result<usize> {
     database.prepare_cached(sql)?.execute(values)
-}
-
-fn trickle() {
-    let (vendor, sink) = sink(Duration::ZERO);
-    let folder = Folder::new(vendor, 16);
-    let agent = folder.agent();
-    let outbox = folder.outbox();
-    sleep(Duration::from_secs(2));
-    let before = agent.usage().0;
-    const COUNT: usize = 400;
-    for i in 0..COUNT {
-        insert(&outbox, INSERT, [&format!("trickle:{i}"), PAYLOAD]).expect("inserted");
-        sleep(Duration::from_millis(50));
-    }
-    wait_total(&sink, COUNT);
-    sleep(Duration::from_secs(1));
-    let spent = (agent.usage().0 - before) * 10_000.0 / COUNT as f64;
-    println!("a trickle of 20 a second: {spent:.1} s of processor time for 10,000 messages (goal 10)");
-    agent.stop();
 }
 
 fn producers() {
@@ -198,17 +179,7 @@ fn million() {
         let agent = folder.agent();
         folder.command(&["pause", "ALL"]);
         let begun = Instant::now();
-        let taken = folder.outbox();
-        while taken
-            .query_row(
-                "SELECT EXISTS (SELECT 1 FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING')",
-                [],
-                |row| row.get(0),
-            )
-            .expect("reads")
-        {
-            sleep(Duration::from_millis(50));
-        }
+        folder.wait_for_ingestion();
         if waiting == 1_000_000 {
             println!(
                 "taking over a backlog: {:.0} a second (goal 20,000)",
@@ -306,16 +277,19 @@ fn idle() {
     agent.stop();
     println!(
         "release binary: {:.1} MB (at most 15)",
-        std::fs::metadata(BIN).expect("there").len() as f64 / 1e6
+        std::fs::metadata(program()).expect("there").len() as f64 / 1e6
     );
 }
 
 fn main() {
     let wanted: Vec<String> =
         std::env::args().skip(1).filter(|argument| !argument.starts_with("--")).collect();
-    let parts: [(&str, fn()); 8] = [
+    let parts: [(&str, fn()); _] = [
         ("drain", drain),
-        ("trickle", trickle),
+        ("trickle", cpu::trickle),
+        ("cpu", cpu::compare),
+        ("priority", latency::priority),
+        ("slow-sync", latency::slow_sync),
         ("producers", producers),
         ("million", million),
         ("history", history),
