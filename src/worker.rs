@@ -7,7 +7,7 @@ mod reservation;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crossbeam_channel::Receiver;
+use crossbeam_channel::{Receiver, Select};
 
 pub use self::reports::Fetcher;
 use crate::adapter::{NoReports, Vendor};
@@ -43,7 +43,12 @@ pub struct Worker {
 impl Worker {
     /// Works until the dispatcher has no more jobs.
     pub fn run(self) {
-        self.jobs.iter().for_each(|job| self.work(job));
+        // `Receiver::recv` spins before it sleeps. That is wasted here, because the next job is always a synced commit away.
+        let mut select = Select::new();
+        select.recv(&self.jobs);
+        while let Ok(job) = select.select().recv(&self.jobs) {
+            self.work(job);
+        }
     }
 
     /// One job, to its end.

@@ -191,7 +191,7 @@ pub fn create(path: &Path, schema: &str) -> Result<Connection, DbError> {
 
 fn prepare(connection: Connection, purpose: Use) -> rusqlite::Result<Connection> {
     connection.busy_timeout(BUSY_TIMEOUT)?;
-    connection.set_prepared_statement_cache_capacity(96);
+    connection.set_prepared_statement_cache_capacity(192);
     // Plans do not depend on bound values; else SQLite plans some statements anew at each run.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     connection

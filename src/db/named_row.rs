@@ -34,6 +34,10 @@ impl<'a> NamedRow<'a> {
         self.row.lossy(self.index(column)?)
     }
 
+    pub(crate) fn columns(&self) -> impl Iterator<Item = (&'a str, Result<ValueRef<'a>>)> {
+        self.names.iter().enumerate().map(|(index, name)| (*name, self.row.get_ref(index)))
+    }
+
     fn index(&self, column: &str) -> Result<usize> {
         let index = self.names.iter().position(|name| name.eq_ignore_ascii_case(column));
         index.ok_or_else(|| Error::InvalidColumnName(column.to_owned()))

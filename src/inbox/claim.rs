@@ -1,16 +1,13 @@
 //! From PENDING to SENDING, and what comes of it.
 
-use rusqlite::{Connection, OptionalExtension, params};
+use rusqlite::{OptionalExtension, params};
 
-use super::damage::damaged_column;
-use super::rendered::{self, RENDERED};
-use super::{MESSAGE, Turn, message};
+use super::Turn;
 use crate::clock::us;
-use crate::content::MessageType;
+use crate::db::Lossy;
 use crate::db::migrate::INBOX;
-use crate::db::{Lossy, NamedRow};
 use crate::lifecycle::Status;
-use crate::message::{DestinationName, Finished, Message, Outcome};
+use crate::message::{DestinationName, Finished, Outcome};
 use crate::reason::ReasonCode;
 use crate::reports::Delivery;
 
@@ -25,21 +22,6 @@ const INSERT_ATTEMPT: &str =
     "INSERT INTO attempt (message, number, started_at_ms, connect_us, answer_us, outcome, http_status, code, reason)
      VALUES (?1, (SELECT coalesce(max(number), 0) + 1 FROM attempt WHERE message = ?1), ?2, ?3, ?4, ?5, ?6, ?7, ?8)";
 
-/// A message whose turn has come.
-#[derive(Clone, Debug)]
-pub struct Waiting {
-    /// Its row.
-    pub id: i64,
-    /// How often it was tried.
-    pub attempts: u32,
-    /// The message as its destination gets it.
-    pub message: Message,
-    /// `None` if it has not been rendered yet.
-    pub(crate) message_type: Option<MessageType>,
-    /// Where it came from.
-    pub source: String,
-}
-
 /// What an outcome means for a message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NextStatus {
@@ -53,59 +35,6 @@ pub struct NextStatus {
 }
 
 impl Turn<'_> {
-    /// The next messages of a destination, in their order. Damaged rows among them are parked instead.
-    pub fn due(&self, destination: &DestinationName, most: u32) -> rusqlite::Result<Vec<Waiting>> {
-        self.due_where("", params![destination, self.now_ms, most])
-    }
-
-    /// The next message whose kind is not among these; if all are, one of the kind that comes first among them.
-    pub fn due_of_another_kind(
-        &self,
-        destination: &DestinationName,
-        kinds: &[String],
-    ) -> rusqlite::Result<Vec<Waiting>> {
-        let list = serde_json::to_string(kinds).unwrap_or_default();
-        let others = "AND kind NOT IN (SELECT value FROM json_each(?4))";
-        let mut found = self.due_where(others, params![destination, self.now_ms, 1, list])?;
-        for kind in kinds {
-            if found.is_empty() {
-                found = self.due_where("AND kind = ?4", params![destination, self.now_ms, 1, kind])?;
-            }
-        }
-        Ok(found)
-    }
-
-    fn due_where(&self, and: &str, params: impl rusqlite::Params) -> rusqlite::Result<Vec<Waiting>> {
-        let rows: Vec<(Waiting, Option<String>)> = self
-            .prepare_cached(&format!(
-                "SELECT {MESSAGE}, {RENDERED}, id, attempts, source FROM inbox
-              WHERE destination = ?1 AND status = 'PENDING' AND behind = 0 AND due_ms <= ?2 {and}
-                AND urgency IN ({URGENCIES})
-              ORDER BY urgency, due_ms LIMIT ?3"
-            ))?
-            .query_map(params, |row| {
-                let named = NamedRow::new(row)?;
-                let rendered = rendered::read(&named)?;
-                let waiting = Waiting {
-                    message: rendered::apply(rendered.as_ref(), message(&named)?),
-                    message_type: rendered.map(|rendered| rendered.message_type),
-                    id: named.get("id")?,
-                    attempts: named.lossy("attempts")?,
-                    source: named.lossy("source")?,
-                };
-                Ok((waiting, damaged_column(row)?))
-            })?
-            .collect::<rusqlite::Result<_>>()?;
-        let mut intact = Vec::with_capacity(rows.len());
-        for (waiting, damage) in rows {
-            match damage {
-                Some(column) => self.park_damaged(waiting.id, &column)?,
-                None => intact.push(waiting),
-            }
-        }
-        Ok(intact)
-    }
-
     /// Claims a message: after the commit, and only then, it may be sent. False if it is not PENDING any more. Reports of an
     /// earlier request say nothing about this one, so their result is cleared.
     pub fn claim(&self, id: i64) -> rusqlite::Result<bool> {
@@ -261,18 +190,6 @@ impl Turn<'_> {
         }
         Ok(ids.len())
     }
-}
-
-/// When the next message of a destination is due, UTC milliseconds.
-pub fn next_due_ms(inbox: &Connection, destination: &DestinationName) -> rusqlite::Result<Option<i64>> {
-    inbox
-        .prepare_cached(&format!(
-            "SELECT min(due) FROM (
-               SELECT (SELECT min(due_ms) FROM inbox
-                        WHERE destination = ?1 AND urgency = each.value AND status = 'PENDING' AND behind = 0) AS due
-                 FROM json_each('[{URGENCIES}]') AS each)"
-        ))?
-        .query_row([destination], |row| row.lossy(0))
 }
 
 /// An outcome in the words of the tables.

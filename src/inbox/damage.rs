@@ -1,21 +1,18 @@
 //! Rows with a value that the agent never writes. Such a row is PARKED and named, and the other messages flow.
 
-use rusqlite::Row;
 use rusqlite::types::ValueRef;
 
 use super::Turn;
 use super::claim::URGENCIES;
-use crate::db::Lossy;
+use crate::db::{Lossy, NamedRow};
 use crate::lifecycle::Status;
 use crate::message::{Class, DestinationName};
 use crate::reason::ReasonCode;
 
 /// The first selected column that has an impossible value.
-pub(super) fn damaged_column(row: &Row<'_>) -> rusqlite::Result<Option<String>> {
-    let statement = row.as_ref();
-    for index in 0..statement.column_count() {
-        let column = statement.column_name(index)?;
-        let is_valid = match (column, row.get_ref(index)?) {
+pub(super) fn damaged_column(row: &NamedRow<'_>) -> rusqlite::Result<Option<String>> {
+    for (column, value) in row.columns() {
+        let is_valid = match (column, value?) {
             ("priority", value) => matches!(value, ValueRef::Integer(0..=9)),
             ("attempts", value) => matches!(value, ValueRef::Integer(0..=1_000_000_000)),
             ("message_id", value) => {

@@ -14,6 +14,7 @@ mod damage;
 mod destinations;
 mod doubt;
 pub(crate) mod drift;
+mod due;
 mod epoch;
 mod erasure;
 pub(crate) mod events;
@@ -50,10 +51,11 @@ pub use self::alerts::{NewTrouble, heard, new_trouble};
 pub use self::changes::{
     StatusChange, UNDELIVERED, changes_after, last_change, last_changes_of, reason_in_outbox,
 };
-pub use self::claim::{NextStatus, Waiting, next_due_ms};
+pub use self::claim::NextStatus;
 pub use self::counters::taken_over;
 pub use self::destinations::DestinationState;
 pub(crate) use self::doubt::is_in_doubt;
+pub use self::due::{Waiting, next_due_ms};
 pub(crate) use self::epoch::last_row;
 pub(crate) use self::erasure::Erasure;
 pub use self::events::EventWebhookStatus;
@@ -127,6 +129,11 @@ impl Inbox {
 
     fn open_as_it_is(path: &Path) -> Result<Self, DbError> {
         let connection = INBOX.open(path, Use::Own)?;
+        // The only CHECK constraint lists the statuses, which the type `Status` guarantees here. SQLite would evaluate it by building a
+        // temporary table for each change of status.
+        connection
+            .pragma_update(None, "ignore_check_constraints", true)
+            .map_err(|error| DbError::new(path, error))?;
         let last = connection
             .query_row("SELECT number, change FROM turn", [], |row| {
                 Ok(Numbers { turn: row.get("number")?, change: row.get("change")? })
@@ -196,7 +203,7 @@ impl Inbox {
 
     /// When the next message of a destination is due, UTC milliseconds.
     pub fn next_due_ms(&self, destination: &DestinationName) -> Option<i64> {
-        claim::next_due_ms(&self.connection, destination).ok().flatten()
+        next_due_ms(&self.connection, destination).ok().flatten()
     }
 
     /// The number of the last turn in the file.
