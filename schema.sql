@@ -27,7 +27,8 @@ CREATE TABLE outbox (
   reason        TEXT,                                     -- explanation of the status
   updated_at_ms INTEGER                                   -- time of the last status change
 );
-CREATE INDEX outbox_new ON outbox (id) WHERE status = 'PENDING' OR status = 'PUBLISHING';
+CREATE INDEX outbox_queue ON outbox (priority) WHERE status = 'PENDING' OR status = 'PUBLISHING';
+CREATE INDEX outbox_line ON outbox (ordering_key) WHERE ordering_key IS NOT NULL AND (status = 'PENDING' OR status = 'PUBLISHING');
 
 -- Inserting an existing dedup_key never changes the original row, even with INSERT OR REPLACE. If kind, recipient and payload
 -- match, the insert is ignored. Otherwise the row is stored here, and the agent marks it HELD for an operator to review.
@@ -145,7 +146,7 @@ END;
 -- Keys: schema (format version), name (source name), served_by (agent id), told (cursor of the last status change written back).
 -- BLOB affinity stores both text and numbers unchanged.
 CREATE TABLE outbox_meta (key TEXT PRIMARY KEY NOT NULL, value BLOB) WITHOUT ROWID;
-INSERT INTO outbox_meta (key, value) VALUES ('schema', 5), ('told', 0);
+INSERT INTO outbox_meta (key, value) VALUES ('schema', 6), ('told', 0);
 
 -- part: opt-outs
 -- The opt-out list, in outbox.db only. Messages that match a row are SKIPPED. An empty destination, channel or class matches all.

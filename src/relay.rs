@@ -167,8 +167,12 @@ impl Relay {
             return Ok(Some(wait));
         }
         self.waker.reset();
+        if claims && self.sharing.is_none() {
+            self.waker.mute(); // another exchange follows, to mark the claimed rows
+        }
+        let limit = self.outbox.batch_limit().unwrap_or(BATCH);
         let changes = self
-            .changes(look.last_change)
+            .changes(look.last_change, limit)
             .map_err(|error| ReasonCode::InboxFailed.with(format_args!("inbox.db: {error}")))?;
         self.write_send_times(&changes)?;
         let taken = std::mem::take(&mut self.taken);
@@ -180,8 +184,8 @@ impl Relay {
             self.succeeded();
             return Ok(Some(self.context.poll));
         }
-        let rows = self.exchange(&taken, &changes, claims)?;
-        if changes.len() < BATCH as usize {
+        let rows = self.exchange(&taken, &changes, if claims { limit } else { 0 })?;
+        if changes.len() < limit as usize {
             let last = changes.last().map_or(look.last_change, |last| last.change.max(look.last_change));
             self.up_to_date = Some((last, clock::mono()));
         }
@@ -228,12 +232,12 @@ impl Relay {
         &mut self,
         taken: &[Taken],
         changes: &[StatusChange],
-        claims: bool,
+        limit: u32,
     ) -> Result<Vec<Row>, String> {
         let context = self.context.clone();
         let busy = self.busy()?;
         let wanted = Wanted {
-            most: if claims { self.most(&busy) } else { 0 },
+            most: self.most(&busy).min(limit),
             busy: &busy,
             routes: &context.intake.routes,
             advertising: context.intake.policy.advertises(clock::now()),
@@ -246,10 +250,11 @@ impl Relay {
     }
 
     /// What the outbox should hear: how the messages stand whose rows it has just handed over, and every later change.
-    fn changes(&self, last_change: i64) -> rusqlite::Result<Vec<StatusChange>> {
+    fn changes(&self, last_change: i64, limit: u32) -> rusqlite::Result<Vec<StatusChange>> {
+        let _snapshot = self.inbox.unchecked_transaction()?; // one read lock instead of one per row
         let ids: Vec<&MessageId> = self.taken.iter().map(|taken| &taken.message_id).collect();
         let mut changes = inbox::last_changes_of(&self.inbox, last_change, &ids)?;
-        changes.extend(inbox::changes_after(&self.inbox, &self.source.name, last_change, BATCH)?);
+        changes.extend(inbox::changes_after(&self.inbox, &self.source.name, last_change, limit)?);
         // A damaged number would move the outbox's cursor past all future changes.
         let latest = inbox::last_change(&self.inbox)?;
         changes.retain(|change| change.change <= latest);

@@ -36,6 +36,7 @@ pub(crate) const OUTBOX: Store = Store {
         SUPPRESS_LOG,
         include_str!("migrations/outbox/0004_requests.sql"),
         include_str!("migrations/outbox/0005_column_types.sql"),
+        include_str!("migrations/outbox/0006_priority.sql"),
     ]),
 };
 

@@ -134,6 +134,10 @@ pub trait Outbox: Send {
     ) -> Result<Option<Compared>, DbError> {
         Ok(Some(Compared::default()))
     }
+    /// The maximum number of rows and of status changes in the next exchange, if this outbox needs short transactions now.
+    fn batch_limit(&self) -> Option<u32> {
+        None
+    }
     /// Deletes some of the rows that ended before then. True if there may be more.
     fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError>;
     /// Like [`Self::delete_old`], but keeps the rows whose message id `is_retained`: a row's time may come from a wrong clock.

@@ -4,11 +4,13 @@
 //! copies a backup over it. Its journal mode stays as the application has it.
 
 pub mod adopt;
+mod claim;
 pub(crate) mod drift;
 mod file;
 pub(crate) mod install;
 mod key;
 pub(crate) mod migrate;
+mod pace;
 pub mod put;
 mod repair;
 mod requests;
@@ -24,12 +26,13 @@ use rusqlite::{Connection, OptionalExtension, Row as SqlRow, TransactionBehavior
 
 pub(crate) use self::file::OutboxFile;
 pub use self::install::install;
+use self::pace::Pace;
 use self::watch::Watch;
 use super::drift::Drift;
 use super::requests::RequestTable;
 use super::waker::Waker;
 use super::{Look, OWN, Outbox, Place, Row, Source, Taken, Wanted};
-use crate::clock::wall_ms;
+use crate::clock::{self, wall_ms};
 use crate::db::{self, DbError, FilePlace, Lossy, Use};
 use crate::inbox::{InitialStatus, StatusChange};
 use crate::ingest::row::{Key, ParsedRow, RawRow};
@@ -59,6 +62,7 @@ pub struct SqliteOutbox {
     /// As of the time when the file was opened.
     drift: Drift,
     schema_cookie: i64,
+    pace: Pace,
     /// Old rows are looked for after this one.
     cleaned_to: i64,
     /// The ids of the last requests that this agent made durable.
@@ -79,6 +83,7 @@ impl SqliteOutbox {
             detector: drift::Detector::default(),
             drift: Drift::default(),
             schema_cookie: 0,
+            pace: Pace::default(),
             cleaned_to: 0,
             synced_requests: HashSet::new(),
         }
@@ -110,6 +115,7 @@ impl SqliteOutbox {
         self.place = self.is_own().then(|| FilePlace::of(path));
         self.connection = Some(file);
         self.has_old_log = self.is_own();
+        self.pace.reconnected();
         Ok(())
     }
 
@@ -158,7 +164,8 @@ impl Outbox for SqliteOutbox {
     ) -> Result<Vec<Row>, DbError> {
         let most = wanted.most;
         let (own, agent) = (self.is_own(), self.agent.clone());
-        let rows = self.with(|connection| {
+        std::thread::sleep(self.pace.pause(clock::mono()));
+        let (rows, data_version, commit_began) = self.with(|connection| {
             if own {
                 // What only tells a status may be lost in a power cut: it is told again.
                 connection.execute_batch(if most > 0 {
@@ -171,17 +178,23 @@ impl Outbox for SqliteOutbox {
             if meta(&tx, "served_by")? != Some(agent) {
                 return Err(db::other("another agent has just adopted this outbox"));
             }
-            tx.version()?;
+            let version = tx.version()?;
+            let data_version = tx.prepare_cached("PRAGMA data_version")?.query_row([], |row| row.get(0))?;
             mark_published(&tx, taken)?;
             write_changes(&tx, changes)?;
-            let rows = if most > 0 { claim(&tx, most)? } else { Vec::new() };
+            let rows = if most > 0 { claim::claim(&tx, version, most)? } else { Vec::new() };
+            let commit_began = clock::mono();
             tx.commit()?;
-            Ok(rows)
+            Ok((rows, data_version, commit_began))
         })?;
-        if !rows.is_empty() {
-            self.watch.after_claim();
-        }
+        self.watch.after_commit(!rows.is_empty());
+        let now = clock::mono();
+        self.pace.record(data_version, rows.len().max(changes.len()), now - commit_began, now);
         Ok(rows)
+    }
+
+    fn batch_limit(&self) -> Option<u32> {
+        self.pace.batch_limit(clock::mono())
     }
 
     fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError> {
@@ -305,7 +318,21 @@ fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> rusqlite::Result<
         tx.prepare_cached("UPDATE outbox SET status = ?2, reason = ?3, updated_at_ms = ?4 WHERE id = ?1")?;
     // After the status: a trigger keeps what is not finished from being changed.
     let mut wipe = tx.prepare_cached("UPDATE outbox SET recipient = '', payload = ?2 WHERE id = ?1")?;
+    let mut update_by_key = tx.prepare_cached(
+        "UPDATE outbox SET status = ?3, reason = ?4, updated_at_ms = ?5
+          WHERE dedup_key = ?1 AND message_id = ?2 AND status <> 'PENDING' AND status <> 'PUBLISHING'",
+    )?;
     for one in changes {
+        if one.fingerprint.is_none() && key::is_verbatim(&one.dedup_key) {
+            update_by_key.execute(params![
+                one.dedup_key,
+                one.message_id,
+                one.status.in_outbox(),
+                one.reason,
+                one.at_ms
+            ])?;
+            continue;
+        }
         for id in key::rows_of(tx, &one.dedup_key, &one.message_id)? {
             update.execute(params![id, one.status.in_outbox(), one.reason, one.at_ms])?;
             if one.fingerprint.is_some() && one.status.is_finished() {
@@ -334,31 +361,6 @@ fn mark_published(tx: &OutboxFile, taken: &[Taken]) -> rusqlite::Result<()> {
         };
     }
     Ok(())
-}
-
-/// Claims new rows, and those that were claimed before and never marked.
-fn claim(tx: &OutboxFile, most: u32) -> rusqlite::Result<Vec<Row>> {
-    let mut rows: Vec<Row> = tx
-        .prepare_cached(&format!(
-            "UPDATE outbox SET status = 'PUBLISHING' WHERE id IN (
-               SELECT id FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING' ORDER BY id LIMIT ?1)
-             RETURNING id, message_id, {MESSAGE}"
-        ))?
-        .query_map([most], |row| read(row, Place::Outbox(row.get("id")?)))?
-        .collect::<rusqlite::Result<_>>()?;
-    rows.sort_unstable_by_key(|row| row.place.id());
-    let left = most.saturating_sub(rows.len() as u32);
-    if left > 0 {
-        // The first row of the key goes first.
-        let mut conflicts = tx.prepare_cached(&format!(
-            "SELECT id, NULL AS message_id, {MESSAGE} FROM outbox_conflict ORDER BY id LIMIT ?1"
-        ))?;
-        let conflicts = conflicts.query_map([left], |row| read(row, Place::Conflict(row.get("id")?)))?;
-        for conflict in conflicts {
-            rows.push(conflict?);
-        }
-    }
-    Ok(rows)
 }
 
 /// Reads a row as far as it can be read. Only a damaged file, or a careless hand, puts text into a number.

@@ -55,6 +55,11 @@ impl Waker {
         let _ = rustix::io::write(&self.0.fd, &1u64.to_ne_bytes());
     }
 
+    /// Makes [`Waker::wake`] do nothing until the next [`Waker::reset`], because the thread is about to look for work anyway.
+    pub(crate) fn mute(&self) {
+        self.0.woken.store(true, Ordering::SeqCst);
+    }
+
     /// Whether it was woken since the last [`Waker::reset`].
     pub fn was_woken(&self) -> bool {
         self.0.woken.load(Ordering::SeqCst)
@@ -68,8 +73,8 @@ impl Waker {
     /// Asks the thread to stop, and wakes it.
     pub fn stop(&self) {
         self.0.stopped.store(true, Ordering::SeqCst);
-        self.reset();
-        self.wake();
+        self.0.woken.store(true, Ordering::SeqCst);
+        self.interrupt();
     }
 
     /// Whether the thread should stop.

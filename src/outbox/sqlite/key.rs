@@ -21,6 +21,11 @@ fn original_bytes(key: &str) -> Option<Vec<u8>> {
     (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok()).collect()
 }
 
+/// Whether the outbox certainly spells this key as the inbox does.
+pub(super) fn is_verbatim(key: &str) -> bool {
+    !key.contains('#') && !key.starts_with(BINARY_KEY_PREFIX)
+}
+
 /// The outbox rows that stand for a message and that the agent has taken over.
 pub(super) fn rows_of(outbox: &OutboxFile, key: &str, message_id: &MessageId) -> rusqlite::Result<Vec<i64>> {
     // A message that was set aside for its other content is known as KEY#FINGERPRINT.

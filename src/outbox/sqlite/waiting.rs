@@ -6,6 +6,7 @@ use std::time::Duration;
 use rusqlite::params_from_iter;
 use rusqlite::types::Value;
 
+use super::claim::PRIORITY_VERSION;
 use super::{MESSAGE, OutboxFile, key, read};
 use crate::db::{self, DbError, Lossy, Use};
 use crate::inbox::Filter;
@@ -14,7 +15,7 @@ use crate::outbox::{Place, Row};
 /// A question to an application's file waits no longer for its lock.
 const PATIENCE: Duration = Duration::from_millis(20);
 
-/// The agent may have a row on its disk that is still to be marked PUBLISHED. Claims are the oldest rows, in batches.
+/// The agent may have a row on its disk that is still to be marked PUBLISHED. Such rows are at the front of the queue.
 const CLAIMED_MAX: u32 = 512;
 
 /// How many messages wait in an outbox, and since when the oldest, UTC milliseconds. `is_taken` knows the keys that the
@@ -30,21 +31,36 @@ pub fn count(
             [],
             |row| row.get(0),
         )?;
-        let mut first = outbox.prepare(
-            "SELECT dedup_key, created_at_ms, status = 'PUBLISHING' AS is_claimed FROM outbox
-              WHERE status = 'PENDING' OR status = 'PUBLISHING' ORDER BY id LIMIT ?1",
-        )?;
-        let mut rows = first.query([CLAIMED_MAX])?;
+        let mut oldest_ms = None;
+        let mut front = outbox.prepare(&format!(
+            "SELECT dedup_key, created_at_ms, status = 'PUBLISHING' AS is_claimed FROM outbox WHERE id IN ({}) ORDER BY id",
+            front_of_queue(outbox.version()?)
+        ))?;
+        let mut rows = front.query([CLAIMED_MAX])?;
         while let Some(row) = rows.next()? {
-            if !row.get::<_, bool>("is_claimed")?
-                || !is_taken(&key::read(row.get_ref("dedup_key")?).unwrap_or_default())?
+            if row.get("is_claimed")? && is_taken(&key::read(row.get_ref("dedup_key")?).unwrap_or_default())?
             {
-                return Ok((count, row.lossy("created_at_ms")?));
+                count -= 1;
+            } else if oldest_ms.is_none() {
+                oldest_ms = row.lossy("created_at_ms")?;
             }
-            count -= 1;
         }
-        Ok((count, None))
+        Ok((count, oldest_ms))
     })
+}
+
+/// Selects the ids of the oldest and of the most urgent rows. The plus sign keeps SQLite from walking the finished rows by id.
+fn front_of_queue(version: u32) -> String {
+    let first = |order| {
+        format!(
+            "SELECT id FROM (SELECT id FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING' ORDER BY {order} LIMIT ?1)"
+        )
+    };
+    if version < PRIORITY_VERSION {
+        first("id")
+    } else {
+        [first("+id"), first("priority, id")].join(" UNION ALL ")
+    }
 }
 
 /// Those that the filter leaves, newest first. (All of them are PENDING.)
@@ -68,7 +84,8 @@ fn find(path: &Path, and: &str, values: Vec<Value>) -> Result<Vec<Row>, DbError>
     look(path, PATIENCE, |outbox| {
         outbox
             .prepare(&format!(
-                "SELECT id, message_id, {MESSAGE} FROM outbox WHERE (status = 'PENDING' OR status = 'PUBLISHING') {and}"
+                "SELECT id, message_id, {MESSAGE} FROM outbox
+                  WHERE id IN (SELECT id FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING') {and}"
             ))?
             .query_map(params_from_iter(values), |row| read(row, Place::Outbox(row.get("id")?)))?
             .collect()

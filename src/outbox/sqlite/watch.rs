@@ -13,8 +13,16 @@ use rustix::fs::inotify;
 use super::super::waker::Waker;
 use crate::db;
 
-/// First and last pause between looks after a hint: about a tenth of a second in all.
-const LOOKS: (Duration, Duration) = (Duration::from_micros(100), Duration::from_millis(50));
+/// Bounds of the pause between a hint and the first look. Within them, the pause adapts to how long commits take to become visible.
+const FIRST_PAUSE: (Duration, Duration) = (Duration::from_micros(100), Duration::from_millis(1));
+/// The first pause after the relay's own commit, whose events may have hidden those of another program.
+const PAUSE_AFTER_COMMIT: Duration = Duration::from_millis(60);
+
+/// The pause that follows a look which found nothing. The looks cover more than a second, after which the regular poll takes over.
+fn next_pause(pause: Duration) -> Option<Duration> {
+    let next = if pause < Duration::from_millis(8) { pause * 4 } else { pause * 3 / 2 };
+    (next < Duration::from_millis(600)).then_some(next)
+}
 
 /// The watch over one database.
 #[derive(Debug)]
@@ -27,12 +35,24 @@ pub(super) struct Watch {
     place: Option<(u64, u64)>,
     /// After a hint: the pause before the next look.
     next_look: Option<Duration>,
+    first_pause: Duration,
+    /// Whether the relay has looked only once since the last hint.
+    is_first_look: bool,
 }
 
 impl Watch {
     pub(super) fn new(path: &Path, waker: Waker) -> Self {
         let name = path.file_name().unwrap_or_default().as_encoded_bytes().to_vec();
-        Self { path: path.to_owned(), name, events: None, waker, place: None, next_look: None }
+        Self {
+            path: path.to_owned(),
+            name,
+            events: None,
+            waker,
+            place: None,
+            next_look: None,
+            first_pause: FIRST_PAUSE.0,
+            is_first_look: false,
+        }
     }
 
     /// Whether another file lies there than at the last call.
@@ -47,15 +67,19 @@ impl Watch {
             self.events = self.watch_folder().ok();
         }
         if self.has_hint() {
-            self.next_look = Some(LOOKS.0);
+            self.next_look = Some(self.first_pause);
         }
     }
 
-    /// The relay has claimed rows, and its own commit is no hint. (It looks again within a moment, to mark those rows, so a
-    /// program's commit in between is not missed.)
-    pub(super) fn after_claim(&mut self) {
+    /// Discards the events of the relay's own commit.
+    pub(super) fn after_commit(&mut self, found_rows: bool) {
         self.has_hint();
-        self.next_look = None;
+        self.next_look = Some(PAUSE_AFTER_COMMIT);
+        if found_rows {
+            // This settles where about four in five first looks succeed.
+            let factor = if self.is_first_look { 0.97 } else { 1.12 };
+            self.first_pause = self.first_pause.mul_f32(factor).clamp(FIRST_PAUSE.0, FIRST_PAUSE.1);
+        }
     }
 
     fn watch_folder(&self) -> rustix::io::Result<OwnedFd> {
@@ -77,11 +101,12 @@ impl Watch {
             self.waker.drain();
         }
         drop(fds);
-        if woken && self.has_hint() {
-            self.next_look = Some(LOOKS.0);
+        self.is_first_look = woken && self.has_hint();
+        if self.is_first_look {
+            std::thread::sleep(self.first_pause);
+            self.next_look = Some(self.first_pause);
         } else if !woken {
-            let longer = |pause: Duration| pause * if pause < Duration::from_millis(1) { 2 } else { 4 };
-            self.next_look = self.next_look.map(longer).filter(|pause| *pause <= LOOKS.1);
+            self.next_look = self.next_look.and_then(next_pause);
         }
     }
 
@@ -102,5 +127,24 @@ impl Watch {
             };
         }
         hint
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_commit_is_seen_within_twice_its_sync_time() {
+        for first in [FIRST_PAUSE.0, Duration::from_micros(490), FIRST_PAUSE.1] {
+            for sync in (20..=1_000).map(Duration::from_millis) {
+                let mut elapsed = Duration::ZERO;
+                let is_seen = std::iter::successors(Some(first), |pause| next_pause(*pause)).any(|pause| {
+                    elapsed += pause;
+                    elapsed >= sync
+                });
+                assert!(is_seen && elapsed - sync <= 2 * sync, "{sync:?} after {elapsed:?}");
+            }
+        }
     }
 }

@@ -1,0 +1,84 @@
+//! Shares the write lock with applications while the relay works through a backlog.
+//!
+//! SQLite has no queue for this lock. A writer that finds it taken sleeps for 1 ms, then 2 ms, then longer. So while another program is
+//! writing, the relay holds the lock only briefly, and then leaves it free for long enough that the first retry succeeds.
+
+use std::time::{Duration, Instant};
+
+/// After its last commit, an application counts as active for this long.
+const ACTIVE_FOR: Duration = Duration::from_secs(2);
+/// Rows per transaction beside an active application.
+const SMALL_BATCH: u32 = 32;
+/// If a commit takes longer than this, a smaller batch would hardly shorten the transaction.
+const SLOW_COMMIT: Duration = Duration::from_millis(3);
+const PAUSE_MIN: Duration = Duration::from_millis(3);
+/// The longest sleep of SQLite's busy handler.
+const PAUSE_MAX: Duration = Duration::from_millis(100);
+
+#[derive(Default)]
+pub(super) struct Pace {
+    data_version: Option<i64>,
+    active_until: Option<Instant>,
+    /// The last two commits. One of them may have included a checkpoint.
+    commits: [Duration; 2],
+    resume_at: Option<Instant>,
+}
+
+impl Pace {
+    /// A new connection cannot tell what was written before it was opened.
+    pub(super) fn reconnected(&mut self) {
+        self.data_version = None;
+    }
+
+    /// Records a transaction of the relay. `data_version` changes only through the commits of other connections.
+    pub(super) fn record(&mut self, data_version: i64, rows: usize, commit: Duration, now: Instant) {
+        if self.data_version.replace(data_version) != Some(data_version) {
+            self.active_until = Some(now + ACTIVE_FOR);
+        }
+        self.commits = [self.commits[1], commit];
+        let pauses = rows >= SMALL_BATCH as usize && self.has_active_writer(now);
+        self.resume_at = pauses.then(|| now + self.usual_commit().clamp(PAUSE_MIN, PAUSE_MAX));
+    }
+
+    pub(super) fn batch_limit(&self, now: Instant) -> Option<u32> {
+        (self.has_active_writer(now) && self.usual_commit() < SLOW_COMMIT).then_some(SMALL_BATCH)
+    }
+
+    /// How long to wait before the next transaction.
+    pub(super) fn pause(&self, now: Instant) -> Duration {
+        self.resume_at.map_or(Duration::ZERO, |at| at.saturating_duration_since(now))
+    }
+
+    fn has_active_writer(&self, now: Instant) -> bool {
+        self.active_until.is_some_and(|until| now < until)
+    }
+
+    fn usual_commit(&self) -> Duration {
+        self.commits[0].min(self.commits[1])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_relay_yields_only_during_a_backlog_beside_another_writer() {
+        let (mut pace, start) = (Pace::default(), Instant::now());
+        for (second, data_version, rows, commit_ms, limit, pause_ms) in [
+            (0, 1, 128, 1, Some(SMALL_BATCH), 3),
+            (1, 1, 1, 1, Some(SMALL_BATCH), 0),
+            (5, 1, 128, 1, None, 0),
+            (6, 2, 128, 40, Some(SMALL_BATCH), 3), // a checkpoint
+            (7, 3, 32, 40, None, 40),              // a slow disk
+        ] {
+            let now = start + Duration::from_secs(second);
+            pace.record(data_version, rows, Duration::from_millis(commit_ms), now);
+            assert_eq!(
+                (pace.batch_limit(now), pace.pause(now).as_millis()),
+                (limit, pause_ms),
+                "second {second}"
+            );
+        }
+    }
+}
