@@ -489,7 +489,9 @@ CREATE TABLE page_login (
   is_link  INTEGER NOT NULL,                  -- 1: unused link; 0: browser session
   who      TEXT NOT NULL,
   may_act  INTEGER NOT NULL,                  -- 0: read-only
-  until_ms INTEGER NOT NULL
+  until_ms INTEGER NOT NULL,
+  may_send_lists INTEGER NOT NULL DEFAULT 0,
+  id       TEXT                               -- for `onceward logins`; NULL: the first 8 characters of `digest`
 ) STRICT, WITHOUT ROWID;
 
 -- State of each destination, maintained by the dispatcher.
@@ -562,7 +564,7 @@ INSERT INTO opt_out_cursor VALUES (0, 0);
 
 -- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '8');
+INSERT INTO meta (key, value) VALUES ('schema', '9');
 
 -- Views for interactive use, with local times, masked recipients and no payloads. `onceward show` has more detail.
 

@@ -11,7 +11,7 @@ use crate::operator::destinations::status::{AGES_S, DestinationStatus};
 use crate::operator::health::status::Overview;
 use crate::operator::sources::status::SourceStatus;
 use crate::operator::text::words;
-use crate::operator::{GetStatus, Kind, OpenPage, Refusal, Request};
+use crate::operator::{CreateLogin, GetStatus, Kind, Refusal, Request};
 
 /// How often `drain` looks.
 const LOOK: Duration = Duration::from_millis(200);
@@ -110,7 +110,7 @@ pub fn change(context: &Context, request: &impl Request<Answer = Flow>) -> Resul
 }
 
 /// Prints a link that opens the page. The link alone goes to standard output, for scripts.
-pub fn page(context: &Context, request: &OpenPage) -> Result<(), Refusal> {
+pub fn page(context: &Context, request: &CreateLogin) -> Result<(), Refusal> {
     let link = context.ask(request)?;
     outln!("{}", link.url);
     let address = link.url.split('/').nth(2).unwrap_or_default();

@@ -39,7 +39,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use self::print::errln;
 use self::reach::Context;
 use crate::config;
-use crate::operator::{Kind, Metrics, OpenPage, Pause, Refusal, Resume};
+use crate::operator::{CreateLogin, Kind, Metrics, Pause, Refusal, Resume};
 
 /// What most people need, in the order in which they need it. The other commands are in the long help.
 const GROUPS: [(&str, &[&str]); 4] = [
@@ -101,7 +101,7 @@ enum Command {
     /// Wait until nothing is left to send, except messages that need attention
     Drain(flow::DrainArgs),
     /// Print a one-time login link for the web page
-    Page(OpenPage),
+    Page(CreateLogin),
     /// Back up both databases; the agent can keep running
     Backup(data::BackupArgs),
     /// Restore both databases from a backup; stop the agent first

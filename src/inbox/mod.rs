@@ -23,7 +23,7 @@ mod keys;
 pub mod ledger;
 pub(crate) mod limits;
 mod list;
-mod logins;
+pub(crate) mod logins;
 mod lookups;
 pub(crate) mod opt_outs;
 mod overview;
@@ -64,7 +64,7 @@ pub use self::identity::{
 };
 pub(crate) use self::keys::{BINARY_KEY_PREFIX, by_key_after, has_lost_keys};
 pub use self::list::{Filter, Matches, has_key, named};
-pub use self::logins::{Login, login};
+pub use self::logins::{Login, StoredLogin, login};
 pub(crate) use self::lookups::LookupFindings;
 pub use self::overview::{
     DestinationRow, Load, SourceState, ages, count, deadlines, delivered_on, destinations, ended_on, loads,

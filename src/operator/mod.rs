@@ -27,7 +27,7 @@ use rusqlite::Connection;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-pub use self::access::page::OpenPage;
+pub use self::access::page::{CreateLogin, OpenPage};
 #[doc(hidden)]
 pub use self::compat::*;
 pub use self::destinations::flow::{Pause, Probe, Resume};
@@ -114,7 +114,7 @@ macro_rules! requests {
 }
 requests! {
     GetStatus Queue Show Change Reschedule Settle Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
-    Enqueue ListSources AddSourceTable RemoveSource Adopt Ledger Check TryAlerts Metrics OpenPage Purge ReadEvents ChangeOverLimit
+    Enqueue ListSources AddSourceTable RemoveSource Adopt Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     ExportMessages ExportNumbers
     #[cfg(feature = "postgres")] Reassign

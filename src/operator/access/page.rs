@@ -4,8 +4,8 @@ use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 use crate::clock;
-use crate::inbox::{self, Login};
-use crate::operator::{Operator, Refusal, Request};
+use crate::inbox::{self, Login, StoredLogin, logins};
+use crate::operator::{Kind, Operator, Refusal, Request};
 use crate::policy::fingerprint::{hex, random};
 
 /// A link waits for so long to be opened.
@@ -22,7 +22,21 @@ pub struct OpenPage {
     pub read_only: bool,
 }
 
-/// The answer to [`OpenPage`].
+/// [`OpenPage`] with all options. Defaults are not serialized, because an older agent refuses unknown fields.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct CreateLogin {
+    /// Create a read-only login
+    #[arg(long)]
+    pub read_only: bool,
+    /// Also allow this login to send to a list
+    #[arg(long)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub send_lists: bool,
+}
+
+/// The answer to [`OpenPage`] and [`CreateLogin`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Link {
     /// Where to go with a browser.
@@ -34,6 +48,19 @@ impl Request for OpenPage {
     type Answer = Link;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Link, Refusal> {
+        CreateLogin { read_only: self.read_only, ..CreateLogin::default() }.answer(operator, who)
+    }
+}
+
+impl Request for CreateLogin {
+    const NAME: &'static str = OpenPage::NAME;
+    type Answer = Link;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Link, Refusal> {
+        if self.read_only && self.send_lists {
+            let text = "a read-only login cannot send to a list. Use either --read-only or --send-lists";
+            return Err(Refusal::new(Kind::Usage, text));
+        }
         let address = operator.settings.listen.http.ok_or_else(|| {
             let what = "the web page is not enabled. Set http = \"127.0.0.1:7780\" under [listen] in the settings, and restart the agent";
             Refusal::unavailable(what)
@@ -41,7 +68,14 @@ impl Request for OpenPage {
         let code = random::<16>();
         let link = digest_of(&code);
         let login = Login { who: who.to_owned(), may_act: !self.read_only };
-        operator.write(move |turn| turn.add_login_link(&link, &login, turn.now_ms + LINK_MS))?;
+        let send_lists = self.send_lists;
+        operator.write(move |turn| {
+            turn.add_login_link(&link, &login, turn.now_ms + LINK_MS)?;
+            if send_lists {
+                turn.allow_sending_lists(&link)?;
+            }
+            Ok(())
+        })?;
         Ok(Link { url: format!("http://{address}/login/{code}") })
     }
 }
@@ -54,6 +88,12 @@ impl Operator {
         let opened =
             self.write(move |turn| turn.open_login_link(&link, &browser, turn.now_ms + BROWSER_MS))?;
         Ok(opened.then_some(cookie))
+    }
+
+    /// The session of the browser that has this cookie.
+    pub(crate) fn session(&self, cookie: &str) -> Result<Option<StoredLogin>, Refusal> {
+        let found = logins::find_login(&*self.read()?, &digest_of(cookie), clock::wall_ms())?;
+        Ok(found.filter(|login| !login.is_link))
     }
 
     /// Who has this cookie.

@@ -26,7 +26,7 @@ pub(crate) use self::spreadsheets::{Language, Spreadsheet};
 pub(super) use self::upload::is_upload;
 use self::words::Words;
 use crate::clock;
-use crate::inbox::Login;
+use crate::inbox::StoredLogin;
 use crate::operator::access::page::{BROWSER_MS, digest_of};
 use crate::operator::health::status::Overview;
 use crate::operator::{Action, GetStatus, Kind, Operator, Refusal, Request};
@@ -85,7 +85,7 @@ fn page(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
     let answer = match (head.path().strip_prefix("/login/"), cookie(head, &cookie_name(head))) {
         // A chat that looks at the link for a preview must not use it up.
         (Some(code), _) if head.method != "HEAD" => log_in(operator, head, code, &words),
-        (None, Some(cookie)) => match operator.login(cookie) {
+        (None, Some(cookie)) => match operator.session(cookie) {
             Ok(Some(login)) => {
                 Visit::new(operator, head, body, &words, login, cookie).and_then(|visit| visit.answer())
             }
@@ -169,7 +169,7 @@ struct Visit<'a> {
     /// The fields of the form, and of its address.
     fields: Vec<(String, String)>,
     words: &'a Words,
-    login: Login,
+    login: StoredLogin,
     /// Stands in each form, so that no other page can send one.
     token: String,
     overview: Overview,
@@ -181,7 +181,7 @@ impl<'a> Visit<'a> {
         head: &'a Head,
         body: &'a [u8],
         words: &'a Words,
-        login: Login,
+        login: StoredLogin,
         cookie: &str,
     ) -> Result<Self, Refusal> {
         let fields = upload::form(head, body).into_iter().chain(head.parameters());
@@ -226,6 +226,18 @@ impl<'a> Visit<'a> {
         Err(Refusal::new(Kind::NotPermitted, text))
     }
 
+    /// Refuses a login that may not send to a list.
+    fn require_lists(&self) -> Result<(), Refusal> {
+        if self.login.may_send_lists {
+            return Ok(());
+        }
+        let text = self.words.say(
+            "You are not allowed to send to a list. Ask your administrator for a link from `onceward page --send-lists`.",
+            "명단 발송 권한이 없습니다. 서버 담당자에게 `onceward page --send-lists`로 만든 접속 링크를 요청해 주세요.",
+        );
+        Err(Refusal::new(Kind::NotPermitted, text))
+    }
+
     /// A whole page, by a template that extends `frame.html`.
     fn whole(&self, template: &str, values: Value) -> Answer {
         let path = self.head.path();
@@ -237,6 +249,7 @@ impl<'a> Visit<'a> {
             q => self.field("q"),
             token => self.token.as_str(),
             may_act => self.login.may_act,
+            may_send_lists => self.login.may_send_lists,
             host => machine(),
             zone => self.words.zone(),
             version => env!("CARGO_PKG_VERSION"),
