@@ -121,3 +121,42 @@ fn a_replacement_under_the_cancelled_key_is_held_rather_than_lost() {
     assert_eq!(shop.results(), "APPLIED APPLIED");
     assert_eq!((shop.world.count("CANCELLED"), shop.world.count("HELD")), (2, 2));
 }
+
+#[test]
+fn cancelling_ends_idempotent_retries_but_is_too_late() {
+    let shop = Shop::new();
+    shop.world
+        .configure("idempotency_header = 'Idempotency-Key'\n[retry]\nquick = { times = 2, every = '1m' }");
+    shop.world.faults(&["once,reset,accepted=no"]);
+    let _agent = shop.world.start();
+    shop.commit(&[&shop.book("a", 0)]);
+    wait("it is in doubt", || shop.world.ask("inbox", "SELECT count(*) FROM doubt") == Some(1));
+    shop.commit(&[&shop.reschedule("a", 1), &cancel("a")]);
+    assert_eq!(shop.results(), "TOO_LATE TOO_LATE");
+    shop.wait_for("a", "ERROR");
+}
+
+#[test]
+fn cancelling_a_sent_message_still_stops_its_waiting_copy() {
+    let shop = Shop::new();
+    let _agent = shop.world.start();
+    shop.commit(&[&shop.book("a", 0), &shop.book("a#resend", 1)]);
+    shop.wait_for("a", "SENT");
+    shop.commit(&[&cancel("a")]);
+    assert_eq!((shop.results().as_str(), shop.world.count("CANCELLED")), ("TOO_LATE", 1));
+}
+
+#[test]
+fn a_request_that_was_inserted_without_its_trigger_is_answered() {
+    let shop = Shop::new();
+    let trigger = shop.query("SELECT sql FROM sqlite_schema WHERE name = 'outbox_request_id'");
+    shop.commit(&[
+        "DROP TRIGGER outbox_request_id",
+        &shop.book("a", 0),
+        &cancel("a"),
+        &cancel("b"),
+        &trigger,
+    ]);
+    let _agent = shop.world.start();
+    assert_eq!((shop.results().as_str(), shop.sent()), ("APPLIED UNKNOWN_KEY", 0));
+}
