@@ -327,7 +327,7 @@ fn an_unknown_outcome_goes_again_only_after_somebody_has_asked_the_vendor() {
 #[test]
 fn a_story_offers_only_what_fits() {
     for (status, actions) in [
-        (State::Pending, vec!["hold", "cancel"]),
+        (State::Pending, vec!["hold", "cancel", "reschedule"]),
         (State::Sending, vec![]),
         (State::Sent, vec![]),
         (State::Failed, vec![]),

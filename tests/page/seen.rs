@@ -74,7 +74,8 @@ fn every_page_fits_a_phone_and_nothing_that_others_wrote_runs() {
         .execute_batch(&format!(
             "UPDATE inbox SET status = dedup_key, reason = {quoted}, vendor_code = {quoted}, vendor_ref = {quoted};
              INSERT INTO attempt SELECT id, 9, 0, 0, 0, 'REJECTED', 500, {quoted}, {quoted} FROM inbox;
-             INSERT INTO report SELECT id, 0, 'gateway', id, message_id, NULL, {quoted}, {quoted} FROM inbox;
+             INSERT INTO report (id, at_ms, destination, item, message_id, delivery, code, text)
+               SELECT id, 0, 'gateway', id, message_id, NULL, {quoted}, {quoted} FROM inbox;
              INSERT INTO audit SELECT NULL, 0, {quoted}, {quoted}, message_id, {quoted}, {quoted}, {quoted} FROM inbox;
              UPDATE destination SET reason = {quoted}, reports = {quoted};
              UPDATE source SET state = 'TROUBLE', reason = {quoted};"
