@@ -10,8 +10,8 @@ use crate::inbox::AccountState;
 use crate::message::{Finished, NotSentKind, Outcome};
 use crate::reason::{Reason, ReasonCode};
 
-/// Where there is no login that could be locked. The first trial comes soon, because a 403 may be about one message.
-const REFUSED: Pauses = (Duration::from_secs(5), Duration::from_secs(600));
+/// Where there is no login that could be locked. Trials come soon, because a 403 may be about one message.
+const REFUSED: Pauses = (Duration::from_secs(5), Duration::from_secs(60));
 const REPORTED: Pauses = (Duration::from_secs(60), Duration::from_secs(3_600));
 /// The number of denied messages that are remembered.
 const DENIALS_MAX: usize = 256;

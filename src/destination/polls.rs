@@ -10,6 +10,8 @@ use crate::config::{DestinationSettings, FollowUp};
 const FETCH_PAUSE_MAX: Duration = Duration::from_secs(600);
 /// Pause after a lookup has failed, or none was due.
 const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
+/// Stands for the message of a lookup whose caller did not name it. No row has this id.
+const UNNAMED: i64 = 0;
 
 /// What is asked.
 #[derive(Clone, Debug)]
@@ -20,13 +22,15 @@ pub(super) struct Polls {
     believed_after: Option<Duration>,
     /// When to search for a message to look up. None: the vendor has no lookups.
     next_look_up: Option<Instant>,
+    /// The end of the pause after a failed lookup.
+    look_ups_paused_until: Instant,
     /// The messages that are being looked up.
     looking_up: Vec<i64>,
     follow_up: Option<FollowUp>,
     /// Fetches and lookups alternate while both are due.
     fetched_last: bool,
     /// A message has started since the last poll.
-    is_their_turn: bool,
+    message_since_poll: bool,
     /// When the last poll started.
     started: Instant,
     /// A lone worker gives messages as much time as the last poll took.
@@ -54,10 +58,11 @@ impl Polls {
             reports,
             believed_after,
             next_look_up: can.lookup.then_some(now),
+            look_ups_paused_until: now,
             looking_up: Vec::new(),
             follow_up: can.follow_up,
             fetched_last: false,
-            is_their_turn: true,
+            message_since_poll: true,
             started: now,
             messages_first_until: now,
             never_received: Vec::new(),
@@ -65,7 +70,7 @@ impl Polls {
     }
 
     pub(super) fn started_message(&mut self) {
-        self.is_their_turn = true;
+        self.message_since_poll = true;
     }
 
     fn next_fetch(&self) -> Option<Instant> {
@@ -94,7 +99,7 @@ impl Destination {
 
     /// Whether a poll that is due goes before the messages that are.
     pub(crate) fn polls_go_first(&self, now: Instant) -> bool {
-        self.polls.is_their_turn && self.polls.messages_first_until <= now
+        self.polls.message_since_poll && self.polls.messages_first_until <= now
     }
 
     pub(crate) fn follow_up(&self) -> Option<FollowUp> {
@@ -102,7 +107,7 @@ impl Destination {
     }
 
     fn start_poll(&mut self, now: Instant) {
-        (self.polls.is_their_turn, self.polls.started) = (false, now);
+        (self.polls.message_since_poll, self.polls.started) = (false, now);
         self.take_worker(now);
     }
 
@@ -148,9 +153,9 @@ impl Destination {
         self.polls.reports.as_ref()?.trouble.as_deref()
     }
 
-    /// Whether a message can be looked up now.
+    /// Whether the vendor has lookups, and none is in flight.
     pub fn may_look_up(&self) -> bool {
-        self.polls.next_look_up.is_some() && self.polls.looking_up.len() < self.settings.threads.div_ceil(2)
+        self.polls.next_look_up.is_some() && self.polls.looking_up.is_empty()
     }
 
     pub(crate) fn look_up_is_next(&self, now: Instant) -> bool {
@@ -165,18 +170,30 @@ impl Destination {
     /// `wait` is the pause that the vendor has asked for.
     pub(crate) fn pause_look_ups(&mut self, wait: Option<Duration>, now: Instant) {
         let until = now + wait.unwrap_or_default().clamp(LOOKUP_PAUSE, FETCH_PAUSE_MAX);
-        self.polls.next_look_up = self.polls.next_look_up.map(|next| next.max(until));
+        self.polls.look_ups_paused_until = self.polls.look_ups_paused_until.max(until);
+        self.look_up_at(until);
+    }
+
+    /// No message is due for a lookup.
+    pub(crate) fn idle_look_ups(&mut self, now: Instant) {
+        self.look_up_at(now + LOOKUP_PAUSE);
+    }
+
+    pub(super) fn look_up_at(&mut self, moment: Instant) {
+        if let Some(next) = &mut self.polls.next_look_up {
+            *next = moment.max(self.polls.look_ups_paused_until);
+        }
     }
 
     /// A worker looks a message up.
     pub fn start_look_up(&mut self, now: Instant) {
-        self.polls.fetched_last = false;
-        self.start_poll(now);
+        self.start_look_up_of(UNNAMED, now);
     }
 
     pub(crate) fn start_look_up_of(&mut self, id: i64, now: Instant) {
         self.polls.looking_up.push(id);
-        self.start_look_up(now);
+        self.polls.fetched_last = false;
+        self.start_poll(now);
     }
 
     /// A request for this message has ended. What the vendor said of it before says nothing of this request.
@@ -189,7 +206,7 @@ impl Destination {
     pub fn finish_look_up(&mut self, id: i64, never_received: bool, now: Instant) -> bool {
         self.finish_poll(now);
         let polls = &mut self.polls;
-        polls.looking_up.retain(|known| *known != id);
+        polls.looking_up.retain(|known| ![id, UNNAMED].contains(known));
         if !never_received {
             polls.never_received.retain(|(known, _)| *known != id);
             return false;

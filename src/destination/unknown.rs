@@ -86,6 +86,7 @@ impl Destination {
         self.kinds.push(known);
         if self.is_unclear() || self.unknown_in_a_row >= self.close_after_unknown {
             self.answers.fail(began, UNKNOWN, reason, now);
+            self.look_up_at(now); // settling these messages reopens the destination
         }
     }
 

@@ -113,7 +113,7 @@ impl Planner<'_> {
                 plan.jobs.push((at, Job::LookUp(id, message_id)));
                 return Ok(true);
             }
-            destination.pause_look_ups(None, self.mono);
+            destination.idle_look_ups(self.mono);
         }
         let fetches = destination.start_fetch(self.mono);
         plan.jobs.extend(fetches.then_some((at, Job::FetchReports)));
