@@ -92,6 +92,13 @@ groups:
           summary: "{{ $labels.instance }}: {{ $labels.destination }} is rejecting {{ $value | humanizePercentage }} of all messages"
           description: "To see the reasons, run: onceward queue --state FAILED"
 
+      - alert: OncewardBalanceLow
+        expr: onceward_destination_balance_low == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the balance of {{ $labels.destination }} is low"
+          description: "Top up the vendor account. Sending stops when it is empty."
+
       - alert: OncewardReportsStopped
         expr: onceward_destination_reports_ok == 0
         for: 1h

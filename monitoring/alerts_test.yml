@@ -56,6 +56,7 @@ tests:
       - {series: 'onceward_messages_finished_total{instance="few", destination="d", outcome="failed"}', values: 0x890 1x10}
       - {series: 'onceward_messages_finished_total{instance="few", destination="d", outcome="sent"}', values: 0x900}
       - {series: 'onceward_destination_reports_ok{instance="a", destination="d"}', values: 0x900}
+      - {series: 'onceward_destination_balance_low{instance="a", destination="d"}', values: 1x900}
       - {series: 'onceward_disk_free_bytes{instance="full"}', values: 1000x900}
       - {series: 'onceward_event_webhook_ok{instance="a"}', values: 0x900}
       - {series: 'onceward_clock_trusted{instance="clock"}', values: 0x900}
@@ -83,6 +84,7 @@ tests:
           - {labels: '{alertname="OncewardNeedsDecision", instance="a"}', value: 1}
           - {labels: '{alertname="OncewardRejections", instance="refused"}', value: 1}
           - {labels: '{alertname="OncewardReportsStopped", instance="a"}', value: 1}
+          - {labels: '{alertname="OncewardBalanceLow", instance="a"}', value: 1}
           - {labels: '{alertname="OncewardDiskLow", instance="full"}', value: 1}
           - {labels: '{alertname="OncewardEventWebhookFailing", instance="a"}', value: 1}
           - {labels: '{alertname="OncewardClockWrong", instance="clock"}', value: 1}

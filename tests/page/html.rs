@@ -199,3 +199,25 @@ fn the_first_line_says_that_an_outbox_in_a_file_cannot_be_used() {
     );
     assert!(page.log_in(&[]).get("/?lang=en").contains("Ready, except shop."));
 }
+
+#[test]
+fn a_low_balance_and_a_resemblance_are_shown() {
+    let page = Page::with(|world| {
+        let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
+        let (vendor, sid) = (world.vendor.address(), "0".repeat(32));
+        let twilio = format!(
+            "[[destination]]\nname = 'twilio'\ntype = 'twilio'\nurl = 'http://{vendor}'\naccount_sid = 'AC{sid}'
+             auth_token = 'file:password'\nfrom = '+12025550100'"
+        );
+        world.write("onceward.toml", &(settings + &twilio));
+        world.vendor.set_balance(7);
+        world.faults(&["reset"]);
+    });
+    let id =
+        page.world.insert_with("order", &[("destination", "'twilio'"), ("payload", r#"'{"text":"hello"}'"#)]);
+    let browser = page.log_in(&[]);
+    support::wait("the balance is shown", || browser.get("/").contains("Only 7 USD is left"));
+    support::wait("the vendor's id is shown", || {
+        browser.get(&format!("/message?id={id}")).contains("SM0000")
+    });
+}

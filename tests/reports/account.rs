@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use crate::support::{World, wait};
-use crate::{SMS, WEBHOOK, insert, report, send, state, world};
+use crate::{SMS, SOLAPI, WEBHOOK, insert, report, send, state, world};
 
 /// Waits for the pause after a trial to end, and returns the next trial.
 fn next_trial(world: &World) -> String {
     let before = world.count("SENT");
-    world.skip(Duration::from_secs(200));
+    world.skip(Duration::from_secs(300));
     wait("a trial is sent", || world.count("SENT") > before);
     world
         .ask("inbox", "SELECT message_id FROM inbox WHERE status = 'SENT' ORDER BY updated_at_ms DESC")
@@ -35,8 +35,10 @@ fn an_empty_balance_stops_sending_until_a_trial_is_delivered() {
     assert!(world.command(&["check"]).text().contains("prepaid balance used up"));
     assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox WHERE attempts = 0"), Some(10));
     report(&world, &next_trial(&world), 9070);
+    assert_eq!(world.command(&["check", "biz"]).code, 0);
+    wait("a person has started a trial", || world.count("SENT") == 5);
     let trial = next_trial(&world);
-    assert_eq!((state(&world, "biz").as_str(), world.count("PENDING")), ("CLOSED", 8));
+    assert_eq!((state(&world, "biz").as_str(), world.count("PENDING")), ("CLOSED", 7));
     report(&world, &trial, 4100);
     wait("the rest is sent", || world.count("SENT") == 13);
     drop(agent);
@@ -59,13 +61,14 @@ fn a_wrong_key_uses_no_attempts_and_never_looks_ready() {
     let since = || world.ask::<i64>("inbox", "SELECT since_ms FROM destination WHERE name = 'gateway'");
     let closed_at = since();
     for _ in 0..7 {
-        assert!(world.command(&["probe"]).text().contains("status 401"));
+        let before = world.vendor.ledger().totals().arrived;
+        assert!(world.command(&["check", "gateway"]).text().contains("status 401"));
+        wait("a trial is refused", || world.vendor.ledger().totals().arrived > before && is_idle());
     }
-    wait("the last trial is over", is_idle);
     assert_eq!(since(), closed_at);
     assert_eq!(world.ask("inbox", "SELECT sum(attempts) FROM inbox"), Some(0));
     world.faults(&[]);
-    world.skip(Duration::from_secs(601));
+    world.skip(Duration::from_secs(61));
     wait("all are sent", || world.count("SENT") == 20);
 }
 
@@ -81,4 +84,19 @@ fn one_forbidden_message_does_not_block_the_others() {
     wait("the others are sent", || world.count("SENT") == 5);
     assert_eq!(state(&world, "gateway"), "OPEN");
     assert_eq!(world.ask("inbox", "SELECT attempts > 0 FROM inbox WHERE priority = 0"), Some(true));
+}
+
+#[test]
+fn a_low_balance_is_shown_and_warned_about() {
+    let world = World::with(&format!("{SOLAPI}\nlow_balance = 500"));
+    let says = |command: &str, text: &str| world.command(&[command]).text().contains(text);
+    world.vendor.set_balance(499);
+    let agent = world.start();
+    wait("the alert is raised", || agent.log().contains("The balance of sol is low: 499 KRW"));
+    assert!(says("status", "is low: 499 KRW") && says("check", "is low: 499 KRW"));
+    assert!(says("metrics", r#"onceward_destination_balance{destination="sol",currency="KRW"} 499"#));
+    world.vendor.set_balance(500);
+    world.skip(Duration::from_secs(61));
+    wait("it is read again", || says("status", "500 KRW"));
+    assert!(!says("status", "is low"));
 }

@@ -15,6 +15,8 @@ use crate::support::{World, wait};
 
 const SECRET: &str = "a-secret-that-is-long";
 const WEBHOOK: &str = "{ webhook_secret = 'file:password' }";
+const SOLAPI: &str = "[[destination]]\nname = 'sol'\ntype = 'solapi'\nurl = 'http://VENDOR'\napi_key = 'K'
+                      api_secret = 'file:password'\nfrom = '0212345678'";
 const SMS: &str = r#"{"text":"hello"}"#;
 
 /// A BizPpurio destination named `biz`.

@@ -1,7 +1,7 @@
 //! Opt-outs that a vendor reports.
 
-use crate::support::wait;
-use crate::{SMS, WEBHOOK, report, send, world};
+use crate::support::{World, wait};
+use crate::{SMS, SOLAPI, WEBHOOK, report, send, world};
 
 #[test]
 fn a_reported_opt_out_survives_a_crash_and_stays_removed() {
@@ -28,4 +28,19 @@ fn a_reported_opt_out_survives_a_crash_and_stays_removed() {
     assert_eq!(world.command(&["suppress", "remove", "01000000001", "--class", "ADVERTISING"]).code, 0);
     report(&world, &id, 6627);
     world.ends(&advertise("allowed"), "SENT", 1);
+}
+
+#[test]
+fn reading_a_list_again_does_not_undo_a_removal() {
+    let world = World::with(SOLAPI);
+    let listed = || world.ask::<String>("outbox", "SELECT group_concat(recipient) FROM suppress");
+    world.vendor.set_opt_outs(&["01020000001"]);
+    let agent = world.start();
+    wait("it is imported", || listed().is_some());
+    agent.stop();
+    assert_eq!(world.command(&["suppress", "remove", "01020000001", "--class", "ADVERTISING"]).code, 0);
+    world.vendor.set_opt_outs(&["01020000001", "01020000002"]);
+    let _agent = world.start();
+    wait("the list is read again", || listed().is_some());
+    assert_eq!(listed().as_deref(), Some("01020000002"));
 }

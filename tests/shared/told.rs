@@ -218,3 +218,16 @@ fn opt_outs_are_published_in_forms_that_the_first_release_understands() {
     assert_eq!(world.command(&["suppress", "remove", "070-0000-2002", "--channel", "alimtalk"]).code, 0);
     wait("all are removed", || rows() == Some(0));
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn an_opt_out_that_a_vendor_reports_to_one_server_reaches_the_others() {
+    let server = Server::start();
+    let solapi = "[[destination]]\nname = 'sol'\ntype = 'solapi'\nurl = 'http://VENDOR'\napi_key = 'K'
+                  api_secret = 'file:password'\nfrom = '0212345678'";
+    let worlds = [solapi, ""].map(|settings| agents(1, server.port, settings).remove(0));
+    worlds[0].vendor.set_opt_outs(&["01020000001"]);
+    let _running = worlds.each_ref().map(World::start);
+    let sql = "SELECT count(*) FROM suppress WHERE recipient = '01020000001' AND class = 'ADVERTISING'";
+    wait("the other server has it", || worlds[1].ask("outbox", sql) == Some(1));
+}

@@ -100,7 +100,7 @@ impl Request for Check {
         if let Some(name) = &self.destination {
             let known = settings.destination(name);
             let known = known.ok_or_else(|| operator.no_destination(name))?;
-            destination(&mut verdicts, operator, &obstacles, known, read.is_some());
+            destination(self, &mut verdicts, operator, &obstacles, known, read.is_some());
             return Ok(verdicts);
         }
         let state_dir = &operator.settings.agent.state_dir;
@@ -157,7 +157,7 @@ impl Request for Check {
             verdicts.add(Grade::Warning, "sending", why.trim_end_matches('.'));
         }
         for one in &settings.destinations {
-            destination(&mut verdicts, operator, &obstacles, one, read.is_some());
+            destination(self, &mut verdicts, operator, &obstacles, one, read.is_some());
         }
         Ok(verdicts)
     }
@@ -268,6 +268,7 @@ fn free(state_dir: &Path) -> Result<String, String> {
 
 /// Looks up the name, connects, agrees on TLS and logs in. Sends no message.
 fn destination(
+    request: &Check,
     verdicts: &mut Verdicts,
     operator: &Operator,
     obstacles: &Obstacles<'_>,
@@ -286,12 +287,9 @@ fn destination(
     let found = vendor.clone().and_then(|vendor| vendor.probe());
     verdicts.tell(&what, found.clone().map_err(|why| reason::detail(&why).to_owned()));
     if let (Ok(vendor), Ok(_)) = (vendor, found) {
-        for (grade, text) in super::check_account::check(
-            operator,
-            &obstacles.of(&destination.name),
-            destination,
-            vendor.as_ref(),
-        ) {
+        let status = obstacles.of(&destination.name);
+        super::check_account::try_now(operator, &status, request.destination.is_some());
+        for (grade, text) in super::check_account::check(&status, destination, vendor.as_ref()) {
             verdicts.add(grade, &what, text);
         }
     }

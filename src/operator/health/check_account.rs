@@ -10,21 +10,30 @@ use crate::operator::Operator;
 use crate::operator::destinations::status::DestinationStatus;
 use crate::reason::{self, ReasonCode};
 
+/// Has a closed destination tried now. Without credit a trial can cost a message, so a check of everything, which monitoring may run
+/// every minute, does not start one.
+pub(super) fn try_now(operator: &Operator, status: &DestinationStatus, is_named: bool) {
+    let lacks_credit = matches!(status.reason_code, Some(ReasonCode::NoBalance | ReasonCode::AccountLimit));
+    if let Some(dispatcher) = operator.dispatcher.as_ref().filter(|_| is_named || !lacks_credit) {
+        dispatcher.send(Event::TryNow(Some(status.name.clone())));
+    }
+}
+
 pub(super) fn check(
-    operator: &Operator,
     status: &DestinationStatus,
     destination: &DestinationSettings,
     vendor: &dyn Queries,
 ) -> Vec<(Grade, String)> {
-    // It may have been closed until now. Without credit a trial can cost a message, and `check` may run every minute.
-    let lacks_credit = matches!(status.reason_code, Some(ReasonCode::NoBalance | ReasonCode::AccountLimit));
-    if let Some(dispatcher) = operator.dispatcher.as_ref().filter(|_| !lacks_credit) {
-        dispatcher.send(Event::TryNow(Some(destination.name.clone())));
-    }
-    // A warning only, because a failed check may keep the agent from starting, and so from recovering.
+    // A warning only, because the account may have been fixed since the last trial.
     let trouble = status.reason.as_ref().filter(|_| status.has_account_trouble());
     let trouble = trouble.map(|why| {
-        (Grade::Warning, format!("sending has stopped: {why}. Fix the account, then run `onceward probe`"))
+        (
+            Grade::Warning,
+            format!(
+                "sending has stopped: {why}. Fix the account, then run `onceward check {}` to retry now",
+                status.name
+            ),
+        )
     });
     balance(destination, vendor).into_iter().chain(trouble).collect()
 }

@@ -118,8 +118,16 @@ impl Account {
     }
 
     pub fn set_opt_outs<'a>(&self, numbers: impl Iterator<Item = &'a str>) {
-        let since = Timestamp::now();
-        self.state().opt_outs = numbers.map(|number| OptOut { number: number.to_owned(), since }).collect();
+        let mut state = self.state();
+        let since = |number| {
+            state
+                .opt_outs
+                .iter()
+                .find(|known| known.number == number)
+                .map_or_else(Timestamp::now, |known| known.since)
+        };
+        state.opt_outs =
+            numbers.map(|number| OptOut { number: number.to_owned(), since: since(number) }).collect();
     }
 
     pub fn has_opted_out(&self, number: &str) -> bool {
