@@ -85,7 +85,10 @@ class Handler(BaseHTTPRequestHandler):
 
     def naver_signature(self):
         url = urlsplit(self.path)
-        access_key, timestamp = self.headers["x-ncp-iam-access-key"], self.headers["x-ncp-apigw-timestamp"]
+        access_key, timestamp = (
+            self.headers["x-ncp-iam-access-key"],
+            self.headers["x-ncp-apigw-timestamp"],
+        )
         settings = SimpleNamespace(host=f"http://127.0.0.1{url.path}", access_key=access_key, secret_key=SECRET)
         client = SimpleNamespace(configuration=settings)
         return ApiClient.make_signature(client, self.command, "", parse_qsl(url.query), timestamp).decode()
@@ -115,7 +118,12 @@ def report(url, body):
         "webhook-signature": WEBHOOK.sign("report-1", now, body),
     }
     connection = HTTPConnection(urlsplit(url).netloc)
-    connection.request("POST", urlsplit(url).path, iter([body[:5].encode(), body[5:].encode()]), headers)
+    connection.request(
+        "POST",
+        urlsplit(url).path,
+        iter([body[:5].encode(), body[5:].encode()]),
+        headers,
+    )
     print(connection.getresponse().status)
 
 

@@ -110,6 +110,15 @@ fn no_route_of_the_manual_or_the_tests_is_missing() {
 }
 
 #[test]
+fn only_an_empty_array_stands_for_an_object() {
+    let api = Api::start();
+    assert_eq!(
+        ["[]", r#"["note"]"#].map(|body| api.ask("POST /v1/destinations/ALL/pause", body).0),
+        [200, 422]
+    );
+}
+
+#[test]
 fn false_turns_a_flag_off() {
     let api = Api::start();
     api.world.ends(&api.world.insert("sent"), "SENT", 1);

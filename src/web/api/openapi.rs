@@ -69,18 +69,28 @@ impl Writer {
             "responses": self.responses(route),
         });
         if !route.bodies.is_empty() {
-            let mut body = describe(&route.bodies, &mut self.inputs);
-            let needs_fields = |content: &Content| {
-                let schema = &body["content"][content.media_type]["schema"];
-                schema["required"].is_array() || schema["oneOf"].is_array()
-            };
-            body["required"] = route.bodies.iter().all(needs_fields).into();
-            operation["requestBody"] = body;
+            operation["requestBody"] = self.request_body(&route.bodies);
         }
         if !route.needs_token {
             operation["security"] = json!([]);
         }
         operation
+    }
+
+    fn request_body(&mut self, alternatives: &[Content]) -> Value {
+        let mut body = describe(alternatives, &mut self.inputs);
+        let mut is_required = true;
+        for Content { media_type, .. } in alternatives {
+            let schema = &mut body["content"][media_type]["schema"];
+            let needs_fields = schema.get("required").or(schema.get("oneOf")).is_some();
+            is_required &= needs_fields;
+            if !needs_fields && *media_type == JSON && schema.get("properties").is_some() {
+                let empty = json!({"type": "array", "items": {}, "maxItems": 0, "description": "PHP's empty object."});
+                *schema = json!({"anyOf": [schema, empty]});
+            }
+        }
+        body["required"] = is_required.into();
+        body
     }
 
     fn parameter(&mut self, route: &Route, Parameter { name, description, schema }: &Parameter) -> Value {
