@@ -49,6 +49,8 @@ events | {"after":"nothing"} | events --after nothing | GET /v1/events?after=not
 metrics | {} | metrics | GET /metrics
 sources | {} | source list --json | 
 opt_outs | {} | suppress list --json | GET /v1/opt-outs
+report | {} | report --json | GET /v1/usage
+report | {"month":"13"} | report --month 13 | GET /v1/usage?month=13 | /report?month=13
 ledger | {} | check --ledger --json | 
 "#;
 
@@ -86,12 +88,14 @@ enqueue | {"messages":[{"dedup_key":"new","kind":"K","recipient":"1","payload":{
 enqueue | {"messages":[{"dedup_key":"new","kind":"K","recipient":"2","payload":{}}]} | enqueue --key new --kind K --to 2 --payload {} | POST /v1/messages {"dedup_key":"new","kind":"K","recipient":"2","payload":{}}
 enqueue | {"messages":[{"dedup_key":"","kind":"K","recipient":"1","payload":{}}]} | enqueue --key= --kind K --to 1 --payload {} | POST /v1/messages {"dedup_key":"","kind":"K","recipient":"1","payload":{}}
 add_opt_outs | {"recipients":["01012345678"]} | suppress add 01012345678 | POST /v1/opt-outs {"recipients":["01012345678"]}
-import_opt_outs | {"recipients":["01012345678"]} | suppress add 01012345678 | 
+import_opt_outs | {"recipients":["01012345678"]} | suppress add 01012345678 | POST /v1/opt-outs {"recipients":["01012345678"]} | /opt-outs/add number=01012345678
 remove_opt_outs | {"recipients":["010-1234-5678"]} | suppress remove 010-1234-5678 | POST /v1/opt-outs/remove {"recipients":["010-1234-5678"]}
 add_source | {"name":"shop","path":"FOLDER/nothing.db"} | source add shop FOLDER/nothing.db
 add_source | {"name":"shop","path":"FOLDER/shop.db"} | source add shop FOLDER/shop.db
 add_source | {"name":"shop","path":"FOLDER/shop.db","table":"sms"} | source add shop FOLDER/shop.db --table sms
 remove_source | {"name":"shop"} | source remove shop | 
+settle_from_list | {"file":"b3ctdW5rbm93bg=="} | settle --from FOLDER/list.csv | POST /v1/settlements {"file":"b3ctdW5rbm93bg=="} | /reconcile file_base64=b3ctdW5rbm93bg&confirm=yes
+erase | {"to":"01000000001","confirm":true} | erase --to 01000000001 --yes | POST /v1/erasures {"to":"01000000001","confirm":true} | /erase number=01000000001&confirm=yes
 adopt | {} | adopt | 
 purge | {} | purge | 
 "#;
@@ -146,6 +150,7 @@ impl Here {
         let file = world.path("onceward.toml");
         let settings = std::fs::read_to_string(&file).expect("read");
         world.write("shop.db", "");
+        world.write("list.csv", "ow-unknown");
         world.write("onceward.toml", &settings.replace("[listen]\n", "[listen]\nhttp = '127.0.0.1:0'\n"));
         let settings = Arc::new(Settings::load(&file).expect("sound"));
         let agent = Agent::start(&settings, false).expect("starts");

@@ -1,5 +1,7 @@
 //! `queue`, `show`, `hold`, `release`, `cancel` and `settle`.
 
+use std::path::Path;
+
 use jiff::tz::TimeZone;
 
 use super::export::{self, CsvArgs};
@@ -7,6 +9,7 @@ use super::filter::Filters;
 use super::ids;
 use super::print::{self, ago, errln, outln, time};
 use super::reach::Context;
+use super::vendor_list::{self, ListArgs};
 use crate::clock;
 use crate::operator::messages::queue::{Page, Summary};
 use crate::operator::messages::show::Story;
@@ -316,11 +319,12 @@ fn change(context: &Context, action: Action, args: ChangeArgs, is_sure: bool) ->
 #[command(group = clap::ArgGroup::new("fate").required(true), after_help = "\
 Look up the message id at the vendor first. If you use --not-sent for a message that was sent, the customer receives it twice.
 
-Example:
+Examples:
+  onceward settle --from history.xlsx --dry-run
   onceward settle ow-19b2c3d4e5f0123456789abcdef --sent --note 'found in their list'")]
 pub struct SettleArgs {
     /// Message ids or keys; - reads them from standard input, one per line
-    #[arg(required = true)]
+    #[arg(required_unless_present = "from")]
     messages: Vec<String>,
     /// The vendor sent the message: mark it SENT
     #[arg(long, group = "fate")]
@@ -337,10 +341,16 @@ pub struct SettleArgs {
     /// Source to use if the key exists in several outboxes
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
+    #[command(flatten)]
+    list: ListArgs,
 }
 
 /// Settles messages whose outcome is unknown.
-pub fn settle(context: &Context, args: SettleArgs) -> Result<(), Refusal> {
+pub fn settle(settings: &Path, mut args: SettleArgs) -> Result<(), Refusal> {
+    if let Some(file) = args.list.from.take() {
+        return vendor_list::run(settings, &file, args.list, args.note);
+    }
+    let context = Context::load(settings)?;
     let fate = match (args.sent, args.failed) {
         (true, _) => Fate::Sent,
         (_, true) => Fate::Failed,

@@ -7,6 +7,7 @@ mod check;
 mod data;
 mod demo;
 mod enqueue;
+mod erase;
 mod events;
 mod export;
 mod filter;
@@ -22,11 +23,13 @@ mod opt_outs;
 mod payload;
 mod print;
 pub mod reach;
+mod report;
 mod reschedule;
 mod run;
 mod sandbox;
 mod schema;
 mod sql;
+mod vendor_list;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -116,6 +119,10 @@ enum Command {
     /// Manage opt-outs: recipients who must not receive messages
     #[command(subcommand)]
     Suppress(opt_outs::Suppress),
+    /// Count a month's messages by day, kind, destination and type
+    Report(report::Args),
+    /// Cancel one customer's waiting messages, and delete their number and texts
+    Erase(erase::Args),
     /// Delete texts, numbers and keys whose retention period has ended
     Purge,
     /// Query the databases with SQL, read-only
@@ -186,7 +193,7 @@ impl Command {
             Self::Release(args) => messages::release(&context()?, args),
             Self::Cancel(args) => messages::cancel(&context()?, args),
             Self::Reschedule(args) => reschedule::run(&context()?, args),
-            Self::Settle(args) => messages::settle(&context()?, args),
+            Self::Settle(args) => messages::settle(path, args),
             Self::Status(args) => flow::status(&context()?, &args),
             Self::Pause(request) => flow::change(&context()?, &request),
             Self::Resume(request) => flow::change(&context()?, &request),
@@ -198,6 +205,8 @@ impl Command {
             Self::Migrate(args) => data::migrate(&context()?, args),
             Self::Source(what) => data::source(&context()?, what),
             Self::Suppress(what) => opt_outs::run(path, what),
+            Self::Report(args) => report::run(&context()?, &args),
+            Self::Erase(args) => erase::run(&context()?, args),
             Self::Purge => data::purge(&context()?),
             Self::Sql(args) => sql::run(&context()?, &args),
             Self::Metrics => {

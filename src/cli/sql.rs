@@ -1,13 +1,19 @@
 //! `sql`: the sqlite3 shell on both databases, for reading only.
 
+use std::io::{self, BufRead, BufReader, IsTerminal};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, ExitStatus, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
+use jiff::tz::TimeZone;
+
+use super::print::{self, errln};
 use super::reach::Context;
-use crate::inbox;
 use crate::operator::{Kind, Refusal};
 use crate::outbox::sqlite;
+use crate::{clock, inbox};
 
 /// Arguments of `sql`.
 #[derive(clap::Args)]
@@ -21,7 +27,7 @@ pub struct Args {
     query: Option<String>,
 }
 
-/// Runs the shell in place of this program.
+/// Runs the shell. Output to a file or pipe is unchanged, and output to a terminal is escaped.
 pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
     let state_dir = &context.settings.agent.state_dir;
     let uri = |path: &Path| {
@@ -32,15 +38,45 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
         format!("file:{path}?mode=ro")
     };
     let attach = format!("ATTACH '{}' AS producers", uri(&sqlite::own_path(state_dir)).replace('\'', "''"));
-    let error = Command::new("sqlite3")
-        .args(["-readonly", "-header", "-column", "-cmd", ".timeout 5000", "-cmd", &attach])
-        .arg(uri(&inbox::path(state_dir)))
-        .args(&args.query)
-        .exec();
+    let mut shell = Command::new("sqlite3");
+    shell.env("TZ", zone_for_libc(&context.settings.agent.timezone));
+    shell.args(["-readonly", "-header", "-column", "-cmd", ".timeout 5000", "-cmd", &attach]);
+    shell.arg(uri(&inbox::path(state_dir))).args(&args.query);
+    let error = match io::stdout().is_terminal().then(|| run_escaped(&mut shell, args)) {
+        None => shell.exec(),
+        Some(Ok(status)) if status.success() => return Ok(()),
+        Some(Ok(_)) => return Err(Refusal::new(Kind::No, "")),
+        Some(Err(error)) => error,
+    };
     Err(match error.kind() {
         std::io::ErrorKind::NotFound => Refusal::unavailable(
             "this command requires sqlite3. Install it, for example with `sudo apt install sqlite3`",
         ),
         _ => Refusal::new(Kind::Io, format!("sqlite3: {error}")),
     })
+}
+
+/// Results pass through this process, while the shell keeps the terminal for line editing. A prompt would overtake them.
+fn run_escaped(shell: &mut Command, args: &Args) -> io::Result<ExitStatus> {
+    // Ctrl-C is meant for the shell's query.
+    signal_hook::flag::register(signal_hook::consts::SIGINT, Arc::new(AtomicBool::new(false)))?;
+    let mut child =
+        shell.args(["-cmd", ".output stderr", "-cmd", ".prompt '' ''"]).stderr(Stdio::piped()).spawn()?;
+    if args.query.is_none() && io::stdin().is_terminal() {
+        errln!("Type SQL ending in a semicolon, or .quit to leave.");
+    }
+    for line in BufReader::new(child.stderr.take().expect("it is piped")).split(b'\n') {
+        print::line(&String::from_utf8_lossy(&line?).trim_end_matches('\r').replace('\t', "  "));
+    }
+    child.wait()
+}
+
+/// Without the zone's file, the C library would silently use UTC, so it gets the current offset instead.
+fn zone_for_libc(zone: &TimeZone) -> String {
+    if let Some(name) = zone.iana_name().filter(|name| Path::new("/usr/share/zoneinfo").join(name).exists()) {
+        return name.to_owned();
+    }
+    let offset = clock::local(clock::wall_ms(), zone).strftime("%:z").to_string();
+    // POSIX counts westwards.
+    format!("LOCAL{}{}", if offset.starts_with('-') { '+' } else { '-' }, &offset[1..])
 }

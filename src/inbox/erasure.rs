@@ -54,7 +54,7 @@ impl Turn<'_> {
         set_note(self, REBUILT, &change.to_string())
     }
 
-    fn remove_note(&self, key: &str) -> rusqlite::Result<bool> {
+    pub(super) fn remove_note(&self, key: &str) -> rusqlite::Result<bool> {
         Ok(self.prepare_cached("DELETE FROM meta WHERE key = ?1")?.execute([key])? == 1)
     }
 }

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use rusqlite::functions::FunctionFlags;
 use rusqlite::types::Value;
 use rusqlite::{Connection, OptionalExtension, params_from_iter};
 use serde::{Deserialize, Serialize};
@@ -11,7 +12,7 @@ use super::overview::{NOT_ARRIVED, undelivered_since};
 use crate::clock::{self, wall_ms};
 use crate::db::Lossy;
 use crate::lifecycle::Status;
-use crate::policy::number;
+use crate::recipient::{RecipientSearch, Region};
 
 /// What is left out does not narrow. A misspelled field is refused, so that no action reaches more than was meant.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -94,13 +95,17 @@ impl Filter {
         narrows.then(|| Status::ALL.into_iter().filter(wanted).collect())
     }
 
-    /// The last four characters of the recipient, and all of it that does not depend on how it is written.
-    pub(crate) fn number(&self) -> Option<(String, String)> {
-        let plain: String = self.to.as_ref()?.chars().filter(|c| !"- ().".contains(*c)).collect();
-        let plain = number::canonical(&plain);
-        let end = plain.strip_prefix('0').unwrap_or(&plain).to_owned();
-        let skipped = plain.chars().count().saturating_sub(4);
-        Some((plain.chars().skip(skipped).collect(), end))
+    pub(crate) fn recipient(&self, region: Region) -> Option<RecipientSearch> {
+        self.to.as_ref().map(|to| RecipientSearch::new(to, region))
+    }
+
+    /// Defines the SQL function that [`Filter::conditions`] uses for the recipient.
+    pub(crate) fn prepare(&self, connection: &Connection, region: Region) -> rusqlite::Result<()> {
+        let Some(search) = self.recipient(region) else { return Ok(()) };
+        connection.create_scalar_function("is_wanted_recipient", 2, FunctionFlags::SQLITE_UTF8, move |call| {
+            let text = |index| String::from_utf8_lossy(call.get_raw(index).as_bytes().unwrap_or_default());
+            Ok(search.matches(&text(0), &text(1)))
+        })
     }
 
     /// Conditions on the columns that `inbox` and `outbox` share, each beginning with AND. Their values are numbered.
@@ -129,16 +134,26 @@ impl Filter {
                 }
             }
         }
-        if let Some((last_four, end)) = self.number() {
-            and("substr(recipient, -4) = ?", last_four);
-            let plain = "replace(replace(replace(replace(replace(recipient, '-', ''), ' ', ''), '(', ''), ')', ''), '.', '')";
-            and(&format!("substr({plain}, -length(?)) = ?"), end);
+        if self.to.is_some() {
+            sql.push_str(" AND is_wanted_recipient(recipient, payload)");
         }
         sql
     }
 
     /// The messages that it leaves before `before`, newest first, at most so many.
     pub fn find(&self, inbox: &Connection, before: i64, most: u32) -> rusqlite::Result<Matches> {
+        self.find_in(Region::KOREA, inbox, before, most)
+    }
+
+    /// Like [`Filter::find`], where numbers without a country code belong to `region`.
+    pub(crate) fn find_in(
+        &self,
+        region: Region,
+        inbox: &Connection,
+        before: i64,
+        most: u32,
+    ) -> rusqlite::Result<Matches> {
+        self.prepare(inbox, region)?;
         let (first, last): (i64, i64) = inbox
             .prepare_cached(
                 "SELECT (SELECT coalesce(min(id), 0) FROM inbox) AS first, (SELECT coalesce(max(id), 0) FROM inbox) AS last",
@@ -152,7 +167,7 @@ impl Filter {
         let mut before = before.min(last + 1);
 
         let mut values = vec![Value::Null; 3];
-        let (sql, mut step) = self.question(inbox, &mut values)?;
+        let (sql, mut step) = self.question(inbox, region, &mut values)?;
         let mut statement = inbox.prepare(&sql)?;
         let mut found = Matches::default();
         let end = clock::mono() + PATIENCE;
@@ -178,7 +193,12 @@ impl Filter {
     }
 
     /// The SQL for its messages from ?1 on and before ?2, at most ?3, and how many to go through at a time.
-    fn question(&self, inbox: &Connection, values: &mut Vec<Value>) -> rusqlite::Result<(String, i64)> {
+    fn question(
+        &self,
+        inbox: &Connection,
+        region: Region,
+        values: &mut Vec<Value>,
+    ) -> rusqlite::Result<(String, i64)> {
         let mut conditions = self.conditions(values);
         if let Some(source) = &self.source {
             values.push(source.clone().into());
@@ -199,8 +219,14 @@ impl Filter {
         let any = any + "FALSE";
         Ok(if self.has_few_keys(inbox)? {
             (walk(BY_KEY, &format!("source IN ({SOURCES}) AND ({any})")), i64::MAX)
-        } else if self.to.is_some() {
-            (walk(BY_NUMBER, &format!("{BLOCKS} AND ({any})")), STEP)
+        } else if let Some(search) = self.recipient(region) {
+            values.push(serde_json::json!(search.tail_ranges()).to_string().into());
+            let candidates = format!(
+                "SELECT id FROM (SELECT value ->> 0 AS low, value ->> 1 AS high FROM json_each(?{})) CROSS JOIN inbox {BY_NUMBER}
+                  WHERE {BLOCKS} AND substr(recipient, -4) >= low AND substr(recipient, -4) < high",
+                values.len()
+            );
+            (walk(BY_ID, &format!("id IN ({candidates}) AND ({any})")), STEP)
         } else if groups.is_empty() || groups.iter().any(|(index, _)| *index == BY_ID) {
             (walk(BY_ID, &any), STEP)
         } else {

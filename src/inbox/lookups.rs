@@ -133,6 +133,7 @@ impl Turn<'_> {
             "SELECT NOT EXISTS (SELECT 1 FROM audit WHERE target = ?1
                                    AND (did = 'LOOKUP' AND after = 'PENDING' OR did IN ('HOLD', 'CANCEL') AND after = 'ERROR'))
                 AND NOT EXISTS (SELECT 1 FROM report WHERE message_id = ?1)
+                AND NOT EXISTS (SELECT 1 FROM inbox WHERE message_id = ?1 AND fingerprint IS NOT NULL)
                 AND NOT EXISTS (SELECT 1 FROM inbox JOIN meta ON key = 'account since ' || destination
                                  WHERE message_id = ?1 AND change <= CAST(value AS INTEGER))",
         )?

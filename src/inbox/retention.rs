@@ -51,7 +51,7 @@ impl Turn<'_> {
         self.prepare_cached("INSERT OR IGNORE INTO day (day, began_ms, change) VALUES (?1, ?2, ?3)")?
             .execute(params![self.day, self.now_ms, self.next.get().change])?;
         let bodies = self.change_before(self.now_ms - ms(settings.bodies))?;
-        let (wiped, more_to_wipe) = self.walk("wiped", bodies, Self::wipe)?;
+        let (wiped, more_to_wipe) = self.walk("wiped", bodies, Self::wipe_on_schedule)?;
         self.track_wipes(wiped, more_to_wipe)?;
         // Wiping is a message's last change, so the rest of its time is counted from there.
         let rest_ms = ms(settings.keys.saturating_sub(settings.bodies));
@@ -124,7 +124,7 @@ impl Turn<'_> {
     }
 
     /// Puts a fingerprint in the place of recipient and payload. Its outbox hears of it, and does the same.
-    fn wipe(&self, id: i64) -> rusqlite::Result<bool> {
+    pub(super) fn wipe(&self, id: i64) -> rusqlite::Result<bool> {
         let kept = self
             .prepare_cached(
                 "SELECT kind, recipient, payload FROM inbox WHERE id = ?1 AND fingerprint IS NULL",
@@ -148,6 +148,10 @@ impl Turn<'_> {
 
     /// Deletes a wiped message with everything about it.
     fn forget(&self, id: i64) -> rusqlite::Result<bool> {
+        if self.is_erased_early(id)? {
+            return Ok(false);
+        }
+        self.note_deletion(id)?;
         let message_id: Option<String> = self
             .prepare_cached(
                 "DELETE FROM inbox WHERE id = ?1 AND fingerprint IS NOT NULL RETURNING message_id",
@@ -167,12 +171,9 @@ impl Turn<'_> {
 
     /// Forgets days whose messages are gone, and what belongs to no message.
     fn forget_days(&self, change: i64) -> rusqlite::Result<()> {
-        for sql in [
-            "DELETE FROM tally WHERE day IN (SELECT day FROM day WHERE change < ?1)",
-            "DELETE FROM day WHERE change < ?1",
-        ] {
-            self.prepare_cached(sql)?.execute([change])?;
-        }
+        self.prepare_cached("DELETE FROM day WHERE change < ?1")?.execute([change])?;
+        // The page's chart needs 30 days, however short retention is.
+        self.prepare_cached("DELETE FROM tally WHERE day > '' AND day < min((SELECT min(day) FROM day), date(?1, '-30 days'))")?.execute([&self.day])?;
         for (table, message) in [("report", "message_id"), ("audit", "target"), ("request", "message_id")] {
             self.prepare_cached(&format!(
                 "DELETE FROM {table} WHERE id IN (

@@ -37,6 +37,7 @@ use self::health::count::LastCount;
 pub use self::health::ledger::Ledger;
 pub use self::health::metrics::Metrics;
 pub use self::health::status::GetStatus;
+pub(crate) use self::maintenance::erase::Erase;
 pub(crate) use self::maintenance::migrate::{Migrate, MigrationScript};
 pub use self::maintenance::purge::{Purge, Purged};
 pub use self::messages::change::{Action, Change};
@@ -49,6 +50,8 @@ pub use self::messages::queue::Queue;
 pub(crate) use self::messages::reschedule::Reschedule;
 pub use self::messages::settle::{Fate, Settle};
 pub use self::messages::show::Show;
+pub(crate) use self::messages::usage::MonthlyReport;
+pub(crate) use self::messages::vendor_list::SettleFromList;
 pub(crate) use self::opt_outs::ImportOptOuts;
 pub use self::opt_outs::{AddOptOuts, ListOptOuts, RemoveOptOuts};
 pub use self::refusal::{Kind, Refusal};
@@ -116,7 +119,7 @@ requests! {
     GetStatus Queue Show Change Reschedule Settle Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
     Enqueue ListSources AddSourceTable RemoveSource Adopt Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
-    ExportMessages ExportNumbers
+    ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
     #[cfg(feature = "postgres")] Reassign
     #[cfg(feature = "postgres")] ImportKeys
 }

@@ -9,6 +9,7 @@
 
 mod compare;
 mod drift;
+mod erase;
 mod insert;
 pub(crate) mod keys;
 pub(crate) mod migrate;

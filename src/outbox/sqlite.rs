@@ -6,6 +6,7 @@
 pub mod adopt;
 mod claim;
 pub(crate) mod drift;
+pub(crate) mod erase;
 mod file;
 pub(crate) mod install;
 mod key;

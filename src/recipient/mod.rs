@@ -8,6 +8,7 @@ pub mod frozen;
 mod phone;
 mod plan;
 mod region;
+mod search;
 mod spelling;
 pub(crate) mod strict;
 #[cfg(test)]
@@ -17,6 +18,7 @@ pub(crate) use self::forms::{calling_code, for_korean_vendor, for_sending, repli
 pub(crate) use self::phone::{Confidence, Phone};
 use self::plan::Origin;
 pub use self::region::Region;
+pub(crate) use self::search::RecipientSearch;
 
 /// Maximum length of a recipient in characters, as in the schema.
 const CHARS_MAX: usize = 200;

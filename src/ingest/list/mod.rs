@@ -65,6 +65,16 @@ impl<'a> List<'a> {
         Ok(list)
     }
 
+    /// Whether a column that is not read may hold phone numbers.
+    pub(crate) fn has_unread_numbers(&self) -> bool {
+        self.sheets.iter().any(|SelectedSheet { layout, selection, .. }| {
+            layout
+                .columns
+                .iter()
+                .any(|(index, column)| column.numbers > 0 && !selection.columns.contains(index))
+        })
+    }
+
     pub(crate) fn entries(&self) -> impl Iterator<Item = Entry> {
         self.sheets.iter().flat_map(|selected| {
             let sheet = selected.layout.sheet;

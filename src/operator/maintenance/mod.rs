@@ -1,6 +1,7 @@
 //! Creates, backs up, restores, migrates and purges the databases.
 
 pub(crate) mod backup;
+pub(crate) mod erase;
 pub(crate) mod init;
 pub(crate) mod last_backup;
 pub(crate) mod migrate;

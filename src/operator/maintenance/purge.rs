@@ -49,7 +49,7 @@ impl Request for Purge {
             if !aged.more {
                 let retention = EventRetention::new(&operator.settings);
                 while operator.write(move |turn| turn.expire_events(retention))? {}
-                return erase(operator).map(|()| purged).map_err(|refusal| {
+                return erase(operator).map(|_| purged).map_err(|refusal| {
                     let text = format!("old texts are deleted, but not yet erased from the files: {}. Run `onceward purge` again", refusal.text);
                     Refusal { text, ..refusal }
                 });
@@ -58,8 +58,8 @@ impl Request for Purge {
     }
 }
 
-/// Removes what is left of wiped messages from the bytes of both files.
-fn erase(operator: &Operator) -> Result<(), Refusal> {
+/// Removes what is left of wiped messages from the bytes of both files. Returns false if a reader still holds a WAL.
+pub(super) fn erase(operator: &Operator) -> Result<bool, Refusal> {
     let files = OwnFiles::new(&operator.settings.agent.state_dir);
     let erasure = Erasure::read(&*operator.read()?)?;
     let (mut awaited, mut since) = (0, clock::mono());
@@ -74,9 +74,9 @@ fn erase(operator: &Operator) -> Result<(), Refusal> {
     files.rebuild(erasure, u64::MAX, operator.running()?)?;
     for _ in 0..TRUNCATE_ATTEMPTS {
         if files.truncate_wals()? {
-            break;
+            return Ok(true);
         }
         std::thread::sleep(POLL);
     }
-    Ok(())
+    Ok(false)
 }

@@ -87,7 +87,12 @@ impl Changes<'_> {
     pub fn all(&self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
         let mut before = Some(i64::MAX);
         while let Some(last) = before {
-            let found = filter.find(&*self.operator.read()?, last, u32::MAX)?;
+            let found = filter.find_in(
+                self.operator.settings.agent.region,
+                &*self.operator.read()?,
+                last,
+                u32::MAX,
+            )?;
             for ids in found.ids.chunks(BATCH) {
                 let records = inbox::records(&*self.operator.read()?, ids)?;
                 let plan = |record: &Record| self.plan_one(record, record.message.message_id.as_str(), done);

@@ -201,7 +201,7 @@ impl Change {
 /// that is a new one.
 pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
     if record.wiped {
-        return Err("its text was deleted after the retention period. Cancel it".into());
+        return Err("its number and text were deleted, so it cannot be sent".into());
     }
     if let Some(problem) = record.reason.as_deref().and_then(damage::invalid_column) {
         return Err(format!("its {problem}. Cancel it and insert a corrected one under a new key"));

@@ -95,7 +95,12 @@ impl ExportMessages {
                 rows.push(row);
             }
         }
-        let found = self.filter.find(&snapshot, self.after.unwrap_or(i64::MAX), PAGE_ROWS)?;
+        let found = self.filter.find_in(
+            operator.settings.agent.region,
+            &snapshot,
+            self.after.unwrap_or(i64::MAX),
+            PAGE_ROWS,
+        )?;
         // Records include their payloads, so only a few are in memory at a time.
         for ids in found.ids.chunks(100) {
             rows.extend(inbox::records(&snapshot, ids)?.into_iter().map(ExportRow::from));
@@ -110,7 +115,12 @@ impl ExportMessages {
         let mut sources = operator.sources(&*operator.read()?)?;
         sources.retain(|source| may_wait && filter.source.as_ref().is_none_or(|name| *name == source.name));
         for source in sources {
-            for row in waiting::list(source.path.as_ref(), filter, OUTBOX_ROWS_MAX + 1)? {
+            for row in waiting::list_in(
+                operator.settings.agent.region,
+                source.path.as_ref(),
+                filter,
+                OUTBOX_ROWS_MAX + 1,
+            )? {
                 let summary = Summary::in_outbox(&row.message, &source.name);
                 let message = Summary { recipient: row.message.recipient, ..summary };
                 rows.push(ExportRow { message, message_type: None, vendor_code: None, vendor_ref: None });

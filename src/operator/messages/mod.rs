@@ -17,3 +17,5 @@ pub(crate) mod reschedule;
 pub(crate) mod settle;
 pub(crate) mod show;
 pub(crate) mod story;
+pub(crate) mod usage;
+pub(crate) mod vendor_list;

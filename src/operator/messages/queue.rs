@@ -16,7 +16,7 @@ use crate::operator::{Filter, Operator, Refusal, Request};
 #[cfg(feature = "postgres")]
 use crate::outbox::postgres::people::{Among, SharedRow};
 use crate::outbox::sqlite::waiting;
-use crate::policy::number;
+use crate::policy::{consent, number};
 use crate::reason::{self, ReasonCode};
 
 /// The longest page.
@@ -137,7 +137,12 @@ impl Request for Queue {
             .filter(|one| one.agent.is_some())
             .map(|one| format!("{}#", one.message_id))
             .collect();
-        let found = self.filter.find(&snapshot, self.after.unwrap_or(i64::MAX), limit)?;
+        let found = self.filter.find_in(
+            operator.settings.agent.region,
+            &snapshot,
+            self.after.unwrap_or(i64::MAX),
+            limit,
+        )?;
         page.next = found.next;
         page.messages = not_here;
         let mut records = inbox::records(&snapshot, &found.ids)?;
@@ -148,7 +153,7 @@ impl Request for Queue {
         if !others.is_empty() {
             page.messages.sort_by_key(|message| Reverse(message.created_at_ms));
         }
-        recipients.extend(records.iter().map(|record| number::canonical(&record.message.recipient)));
+        recipients.extend(records.iter().map(|record| recipient_key(operator, &record.message)));
         page.recipients = recipients.len() as u32;
         if page.messages.is_empty() && page.next.is_none() && self.after.is_none() {
             page.remarks.push(nothing_matches(&self.filter, &[]));
@@ -177,7 +182,7 @@ impl Queue {
             return;
         }
         let outbox = words::outbox(&source.name);
-        match waiting::list(source.path.as_ref(), &self.filter, limit) {
+        match waiting::list_in(operator.settings.agent.region, source.path.as_ref(), &self.filter, limit) {
             Ok(rows) => {
                 if rows.len() == limit as usize {
                     page.remarks.push(format!("More messages are queued in {outbox}."));
@@ -185,7 +190,7 @@ impl Queue {
                 let summaries =
                     rows.iter().map(|row| (Summary::in_outbox(&row.message, &source.name), &row.message));
                 page.messages.extend(with_opt_outs(operator, summaries));
-                recipients.extend(rows.iter().map(|row| number::canonical(&row.message.recipient)));
+                recipients.extend(rows.iter().map(|row| recipient_key(operator, &row.message)));
             }
             Err(error) => {
                 page.remarks.push(format!("Cannot list the messages queued in {outbox}: {error}."));
@@ -222,7 +227,7 @@ impl Queue {
             let rows: Vec<SharedRow> = rows.into_iter().map(|row| operator.routed(row)).collect();
             let mut summaries = Vec::new();
             for SharedRow { record, agent } in &rows {
-                recipients.insert(number::canonical(&record.message.recipient));
+                recipients.insert(recipient_key(operator, &record.message));
                 let summary =
                     Summary { in_outbox: agent.is_none(), agent: agent.clone(), ..Summary::from(record) };
                 summaries.push((summary, &record.message));
@@ -230,6 +235,11 @@ impl Queue {
             page.messages.extend(with_opt_outs(operator, summaries));
         }
     }
+}
+
+/// The same for all spellings of a recipient.
+fn recipient_key(operator: &Operator, message: &Message) -> String {
+    consent::keys(message, operator.settings.agent.region).swap_remove(0)
 }
 
 impl From<&Record> for Summary {

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Listed, find, in_outbox};
 use crate::db::Use;
+use crate::inbox::By;
 use crate::operator::text::words;
 use crate::operator::{Operator, Refusal, Request};
 use crate::outbox::suppress;
@@ -41,7 +42,7 @@ impl Request for ListOptOuts {
     const NAME: &'static str = "opt_outs";
     type Answer = OptOutPage;
 
-    fn answer(&self, operator: &Operator, _who: &str) -> Result<OptOutPage, Refusal> {
+    fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutPage, Refusal> {
         let limit = if self.limit == 0 { 50 } else { self.limit };
         let before = self.after.unwrap_or(i64::MAX);
         let (text, mut rows) = match &self.recipient {
@@ -57,6 +58,10 @@ impl Request for ListOptOuts {
         let next = rows.last().map(|row| row.id).filter(|_| rows.len() == limit as usize);
         if !self.reveal {
             rows.iter_mut().for_each(|row| row.recipient = words::masked(&row.recipient));
+        } else if operator.dispatcher.is_some() && !rows.is_empty() {
+            let by = By { who: who.to_owned(), did: "EXPORT", note: None };
+            let target = words::count(rows.len() as u32, "opt-out", "opt-outs");
+            operator.write(move |turn| turn.audit(&by, &target, None, None))?;
         }
         Ok(OptOutPage { text, opt_outs: rows, next })
     }

@@ -141,7 +141,10 @@ impl Operator {
         let source = settings.sources.iter().find(|source| source.name == name);
         let source =
             source.ok_or_else(|| Refusal::not_found(format!("the settings have no [[source]] {name:?}")))?;
-        Ok((Server::new(source), name_there(&inbox::agent_id(&*self.read()?)?, name)))
+        Ok((
+            Server::new(source).in_region(settings.agent.region),
+            name_there(&inbox::agent_id(&*self.read()?)?, name),
+        ))
     }
 
     /// Finds out where a message goes that another agent has, or none: all have the same routes.

@@ -184,7 +184,8 @@ impl Comparing<'_> {
                 Found::Anothers => compared.lost.push(one.id),
                 // The agent that had it since has ended it: before that, its row cannot be deleted.
                 Found::OnlyItsKey if !was_listed => compared.lost.push(one.id),
-                _ if one.wiped => {}
+                // A finished row is put back even without its text: `erase` wipes events that are recent enough to be inserted again.
+                _ if one.wiped && waits => {}
                 // Another agent may have had it, and a failover has forgotten that. Or a person has settled it here after its row
                 // was deleted.
                 Found::OnlyItsKey if waits && !is_doubted => compared.doubtful.push(one.id),

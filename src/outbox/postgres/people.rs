@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tokio_postgres::types::{ToSql, Type};
 
+use super::erase::may_match;
 use super::{BEGIN, MESSAGE, Server, like, patterns, read};
 use crate::config::Route;
 use crate::db::DbError;
@@ -23,6 +24,13 @@ const STATUS: &str = "CASE WHEN status NOT IN ('PUBLISHING', 'PUBLISHED') THEN s
 
 /// No agent has it, or it is on its way to this one. (Written so that it fits the indexes.)
 const FREE: &str = "(status = 'PENDING' AND NOT is_aside OR status = 'PENDING' AND is_aside OR status = 'PUBLISHING' AND claimed_by = $1)";
+
+/// The endings of recipients that are not four digits, with one index lookup for each distinct ending.
+const ODD_TAILS: &str = "WITH RECURSIVE known (tail) AS (
+    SELECT min(right(recipient, 4)) FROM onceward.outbox WHERE recipient <> ''
+    UNION ALL SELECT (SELECT min(right(recipient, 4)) FROM onceward.outbox WHERE recipient <> '' AND right(recipient, 4) > tail)
+                FROM known WHERE tail IS NOT NULL)
+  SELECT tail FROM known WHERE tail !~ '^[0-9]{4}$'";
 
 /// So long after it was seen last, an agent begins no more requests, however the clocks differ a little.
 const QUIET: Duration = Duration::from_secs(45);
@@ -141,7 +149,10 @@ impl Server {
         most: u32,
         among: Among,
     ) -> Result<Vec<SharedRow>, DbError> {
-        let (last_four, end) = filter.number().unwrap_or_default();
+        let search = filter.recipient(self.region);
+        let (tail, needle) = search.as_ref().map(|search| (search.tail(), search.needle())).unzip();
+        // SQL only narrows the recipients, so the limit applies afterwards.
+        let (may_match, limit) = (may_match("recipient", "$3"), search.is_none().then_some(i64::from(most)));
         let key = like(filter.key.as_deref().unwrap_or("*"));
         // Other content under that key has its own fingerprint, too.
         let other = if filter.key.as_ref().is_some_and(|key| !key.contains('*')) { "#_:%" } else { "" };
@@ -154,29 +165,34 @@ impl Server {
             Among::WaitingInLine => (FREE, "id"),
         };
         let (kinds, destinations) = patterns(routes);
-        self.rows(
-            &format!("{free} AND ($2 = '' OR recipient <> '' AND right(recipient, 4) = $2 AND right(translate(recipient, '- ().', ''), length($3)) = $3)
+        let mut rows = self.rows(
+            &format!("{free} AND ($2 IS NULL OR recipient <> '' AND right(recipient, 4) = ANY (ARRAY({ODD_TAILS}) || $2) AND {may_match})
              AND (dedup_key LIKE $4 OR dedup_key LIKE $5) AND kind LIKE $6 AND (created_at_ms < $7) IS NOT TRUE
              AND {STATUS} = ANY ($8) AND (NOT $10 OR reason LIKE 'UNDELIVERED:%')
              AND ($11 = '' OR onceward.goes_to(destination, kind, $12, $13) = $11)
              AND (claimed_by IS DISTINCT FROM $1 OR status = 'PUBLISHING') ORDER BY {order} LIMIT $9"),
             &[
                 (&this, Type::TEXT),
-                (&last_four, Type::TEXT),
-                (&end, Type::TEXT),
+                (&tail, Type::TEXT),
+                (&needle, Type::TEXT),
                 (&key, Type::TEXT),
                 (&format!("{key}{other}"), Type::TEXT),
                 (&kind, Type::TEXT),
                 (&filter.since_ms.unwrap_or(0), Type::INT8),
                 (&states, Type::TEXT_ARRAY),
-                (&i64::from(most), Type::INT8),
+                (&limit, Type::INT8),
                 (&filter.undelivered, Type::BOOL),
                 (&filter.destination.as_deref().unwrap_or_default(), Type::TEXT),
                 (&kinds, Type::TEXT_ARRAY),
                 (&destinations, Type::TEXT_ARRAY),
             ],
             this,
-        )
+        )?;
+        if let Some(search) = search {
+            rows.retain(|row| search.matches(&row.record.message.recipient, &row.record.message.payload));
+            rows.truncate(most as usize);
+        }
+        Ok(rows)
     }
 
     /// Gives rows that wait to `this` agent, which puts them on hold for that reason. Returns the ids of all that are on their way to it
@@ -218,7 +234,7 @@ impl Server {
         Ok(OutboxPage { last_change, rows })
     }
 
-    fn rows(
+    pub(super) fn rows(
         &mut self,
         condition: &str,
         values: &[(&(dyn ToSql + Sync), Type)],

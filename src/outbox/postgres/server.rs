@@ -16,6 +16,7 @@ use crate::clock;
 use crate::config::SourceSettings;
 use crate::db::DbError;
 use crate::db::migrate::POSTGRES;
+use crate::recipient::Region;
 
 /// Longest time of one piece of work, with connecting.
 const PATIENCE: Duration = Duration::from_secs(15);
@@ -27,6 +28,8 @@ const VERSION_EVERY: Duration = Duration::from_secs(1);
 pub struct Server {
     pub(super) settings: SourceSettings,
     pub(super) patience: Duration,
+    /// For searches by recipient.
+    pub(super) region: Region,
     runtime: Option<Runtime>,
     client: Option<Client>,
     /// The format version, as of the last successful check.
@@ -50,12 +53,18 @@ impl Server {
         Self {
             settings: settings.clone(),
             patience: PATIENCE,
+            region: Region::KOREA,
             runtime: None,
             client: None,
             version: 0,
             next_version_check: clock::mono(),
             last_comparison: None,
         }
+    }
+
+    pub(crate) fn in_region(mut self, region: Region) -> Self {
+        self.region = region;
+        self
     }
 
     /// The same for somebody who does not wait so long.

@@ -11,6 +11,7 @@ use super::{MESSAGE, OutboxFile, key, read};
 use crate::db::{self, DbError, Lossy, Use};
 use crate::inbox::Filter;
 use crate::outbox::{Place, Row};
+use crate::recipient::Region;
 
 /// A question to an application's file waits no longer for its lock.
 const PATIENCE: Duration = Duration::from_millis(20);
@@ -65,31 +66,36 @@ fn front_of_queue(version: u32) -> String {
 
 /// Those that the filter leaves, newest first. (All of them are PENDING.)
 pub fn list(path: &Path, filter: &Filter, most: u32) -> Result<Vec<Row>, DbError> {
+    list_in(Region::KOREA, path, filter, most)
+}
+
+/// Like [`list`], where numbers without a country code belong to `region`.
+pub(crate) fn list_in(region: Region, path: &Path, filter: &Filter, most: u32) -> Result<Vec<Row>, DbError> {
     let mut values: Vec<Value> = vec![most.into()];
     let mut conditions = filter.conditions(&mut values);
     if let Some(since_ms) = filter.since_ms {
         values.push(since_ms.into());
         conditions.push_str(&format!(" AND created_at_ms >= ?{}", values.len()));
     }
-    find(path, &format!("{conditions} ORDER BY id DESC LIMIT ?1"), values)
+    look(path, PATIENCE, |outbox| {
+        filter.prepare(outbox.connection(), region)?;
+        find(outbox, &format!("{conditions} ORDER BY id DESC LIMIT ?1"), values)
+    })
 }
 
 /// The one with this message id or key.
 pub fn named(path: &Path, name: &str) -> Result<Option<Row>, DbError> {
     let sql = "AND (message_id = ?1 OR dedup_key = ?1) ORDER BY message_id = ?1 DESC LIMIT 1";
-    Ok(find(path, sql, vec![name.to_owned().into()])?.pop())
+    Ok(look(path, PATIENCE, |outbox| find(outbox, sql, vec![name.to_owned().into()]))?.pop())
 }
 
-fn find(path: &Path, and: &str, values: Vec<Value>) -> Result<Vec<Row>, DbError> {
-    look(path, PATIENCE, |outbox| {
-        outbox
-            .prepare(&format!(
-                "SELECT id, message_id, {MESSAGE} FROM outbox
-                  WHERE id IN (SELECT id FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING') {and}"
-            ))?
-            .query_map(params_from_iter(values), |row| read(row, Place::Outbox(row.get("id")?)))?
-            .collect()
-    })
+fn find(outbox: &OutboxFile, and: &str, values: Vec<Value>) -> rusqlite::Result<Vec<Row>> {
+    outbox
+        .prepare(&format!(
+            "SELECT id, message_id, {MESSAGE} FROM outbox WHERE (status = 'PENDING' OR status = 'PUBLISHING') {and}"
+        ))?
+        .query_map(params_from_iter(values), |row| read(row, Place::Outbox(row.get("id")?)))?
+        .collect()
 }
 
 fn look<T>(

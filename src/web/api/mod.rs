@@ -11,6 +11,7 @@ mod health;
 mod limits;
 mod lists;
 mod messages;
+mod office;
 mod openapi;
 mod opt_outs;
 mod reports;
@@ -36,6 +37,7 @@ static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         ("Limits", limits::routes()),
         ("Events", events::routes()),
         ("Opt-outs", opt_outs::routes()),
+        ("Office", office::routes()),
         ("Destinations", destinations::routes()),
         ("Reports", reports::routes()),
         ("Agent", health::routes()),

@@ -75,7 +75,7 @@ impl Visit<'_> {
                 shut => names.join(", "), by_hand => shut.filter(|one| one.state == "PAUSED").count() == names.len(),
                 busy => all.destinations.iter().any(|one| one.sends() && is_busy(&one.load)),
                 oldest => all.total.oldest_ms.map(|ms| words.long_span(words.now_ms - ms)).unwrap_or_default(),
-                why => self.why_nothing_goes(),
+                why => self.why_nothing_goes(), chart => self.chart()?,
                 broken => Serde(broken.collect::<Vec<_>>()), causes => Serde(self.causes()?),
             },
         ))

@@ -9,6 +9,7 @@ use crate::lifecycle::Status;
 use crate::operator::messages::queue::Summary;
 use crate::operator::{Filter, Queue, Refusal, Request};
 use crate::policy::number;
+use crate::recipient;
 
 /// Rows on a page.
 const LIMIT: u32 = 100;
@@ -122,6 +123,7 @@ impl Visit<'_> {
         };
         let digits = q.chars().filter(char::is_ascii_digit).count();
         let is_number = digits >= 4 && q.chars().all(|c| c.is_ascii_digit() || "+-(). ".contains(c));
+        let is_number = is_number || recipient::for_sending(q, self.operator.settings.agent.region).is_some();
         let (to, key) = if is_number { (Some(q.to_owned()), None) } else { (None, Some(q.to_owned())) };
         Filter { states, to, key, destination, ..Filter::default() }
     }

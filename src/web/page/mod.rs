@@ -9,6 +9,7 @@ mod home;
 mod icons;
 mod list;
 mod many;
+mod office;
 mod reasons;
 mod reschedule;
 mod spreadsheets;
@@ -48,6 +49,12 @@ type Handler = fn(&Visit<'_>) -> Result<Answer, Refusal>;
 const PAGES: &[(&str, Handler, Handler)] = &[
     ("/", |visit| visit.home(), |visit| visit.nothing()),
     ("/list", |visit| visit.list(), |visit| visit.nothing()),
+    ("/report", |visit| visit.report(), |visit| visit.nothing()),
+    ("/reconcile", |visit| visit.reconcile_form(), |visit| visit.reconcile()),
+    ("/erase", |visit| visit.erase_form(), |visit| visit.erase()),
+    ("/opt-outs", |visit| visit.opt_outs(), |visit| visit.nothing()),
+    ("/opt-outs/add", |visit| visit.opt_out_form(false), |visit| visit.add_opt_out()),
+    ("/opt-outs/import", |visit| visit.opt_out_form(true), |visit| visit.import_opt_outs()),
     ("/download", |visit| visit.download(false), |visit| visit.download(true)),
     ("/message", |visit| visit.story(false), |visit| visit.story(true)),
     ("/settle", |visit| visit.ask(), |visit| visit.settle()),
@@ -308,6 +315,13 @@ fn render(template: &str, words: &Words, values: Value) -> String {
             ("search.html", include_str!("search.html")),
             ("home.html", include_str!("home.html")),
             ("list.html", include_str!("list.html")),
+            ("office.html", include_str!("office/office.html")),
+            ("report.html", include_str!("office/report.html")),
+            ("reconcile.html", include_str!("office/reconcile.html")),
+            ("erase.html", include_str!("office/erase.html")),
+            ("opt_outs.html", include_str!("office/opt_outs.html")),
+            ("opt_out_form.html", include_str!("office/opt_out_form.html")),
+            ("opt_outs_added.html", include_str!("office/opt_outs_added.html")),
             ("download.html", include_str!("download.html")),
             ("story.html", include_str!("story.html")),
             ("ask.html", include_str!("ask.html")),

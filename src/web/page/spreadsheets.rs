@@ -1,9 +1,10 @@
 //! The CSV files of the command line, the API and the page. They use the page's wording, because the same people read them.
 
-use super::words::Words;
+use super::words::{Words, say};
 use crate::clock;
 use crate::config::Settings;
 use crate::operator::messages::export::ExportRow;
+use crate::operator::messages::usage::{Usage, UsageRow};
 use crate::operator::text::words::host;
 use crate::recipient::{self, Region};
 use crate::text::pattern::captures;
@@ -25,6 +26,18 @@ const MESSAGE_HEADINGS: [(&str, &str); 15] = [
     ("Onceward ID", "Onceward 참조 번호"),
     ("Key", "키"),
     ("Source", "출처"),
+];
+
+const USAGE_HEADINGS: [(&str, &str); 9] = [
+    ("Day", "날짜"),
+    ("Kind", "종류"),
+    ("Destination", "발송 채널"),
+    ("Type", "메시지 유형"),
+    ("Sent", "발송"),
+    ("Delivered", "도착"),
+    ("Not delivered", "미도착"),
+    ("Refused", "거절"),
+    ("Unknown", "결과 미확인"),
 ];
 
 #[derive(Clone, Copy, Default, PartialEq, clap::ValueEnum)]
@@ -53,6 +66,40 @@ impl Spreadsheet {
 
     pub(crate) fn messages(&self, rows: &[ExportRow]) -> String {
         lines(rows.iter().map(|row| self.message(row)))
+    }
+
+    /// A whole file. It has no totals, so that its columns can be summed, and it ends with the caveats.
+    pub(crate) fn usage(&self, usage: &Usage) -> String {
+        let rows = usage.rows.iter().map(|UsageRow { group, counts }| {
+            let names = [&group.kind, &group.destination, &group.message_type].map(|name| Cell::text(name));
+            [Cell::Value(group.day.clone())]
+                .into_iter()
+                .chain(names)
+                .chain(counts.columns().map(Cell::Value))
+                .collect()
+        });
+        let caveats = self.caveats(usage).into_iter().map(|caveat| vec![Cell::Text(caveat)]);
+        self.headings(&USAGE_HEADINGS) + &lines(rows.chain(caveats))
+    }
+
+    /// Why a report may count less than the invoice.
+    pub(crate) fn caveats(&self, usage: &Usage) -> Vec<String> {
+        let words = &self.words;
+        let deleted = usage.deleted_until.as_ref().map(|day| {
+            say!(
+                words,
+                "Incomplete: messages up to {day} were deleted after the retention period.",
+                "일부 누락: {day}까지의 메시지는 보관 기간이 지나 삭제되었습니다."
+            )
+        });
+        let shared = usage.this_server_only.then(|| {
+            say!(
+                words,
+                "This server only. Add the other servers’ reports.",
+                "이 서버의 건수입니다. 다른 서버의 건수를 더해 주세요."
+            )
+        });
+        deleted.into_iter().chain(shared).collect()
     }
 
     fn headings(&self, headings: &[(&str, &str)]) -> String {

@@ -151,6 +151,7 @@ impl Visit<'_> {
             "SETTLE" | "LOOKUP" => {
                 say!(words, "recorded the vendor’s answer: {answer}", "업체 답변 기록: {answer}")
             }
+            "ERASE" => say!(words, "erased the number and text", "번호와 내용 삭제"),
             "SHOW" => say!(words, "viewed the number and text", "번호와 내용 확인"),
             other => other.to_owned(),
         };

@@ -1,0 +1,61 @@
+//! `report`.
+
+use super::print::{self, errln, outln};
+use super::reach::Context;
+use crate::operator::messages::usage::{Usage, UsageRow};
+use crate::operator::{MonthlyReport, Refusal};
+use crate::web::{Language, Spreadsheet};
+
+const COUNTS: [&str; 5] = ["SENT", "DELIVERED", "UNDELIVERED", "FAILED", "UNKNOWN"];
+
+#[derive(clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    request: MonthlyReport,
+    /// Print CSV for Excel
+    #[arg(long, conflicts_with = "json")]
+    csv: bool,
+    /// Language of the CSV [default: en]
+    #[arg(long, requires = "csv")]
+    lang: Option<Language>,
+    /// Print JSON
+    #[arg(long)]
+    json: bool,
+}
+
+pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
+    let usage = context.ask(&args.request)?;
+    let sheet = Spreadsheet::new(&context.settings, args.lang.unwrap_or_default());
+    if args.json {
+        print::json(&usage)?;
+    } else if args.csv {
+        print::csv(&sheet.usage(&usage))?;
+    } else {
+        print_tables(&usage);
+    }
+    sheet.caveats(&usage).iter().for_each(|caveat| errln!("{caveat}"));
+    Ok(())
+}
+
+fn print_tables(usage: &Usage) {
+    outln!("{} sent in {} ({}).", usage.total.sent, usage.month, usage.timezone);
+    if usage.rows.is_empty() {
+        return;
+    }
+    let rows = usage.rows.iter().map(|UsageRow { group, counts }| {
+        [&group.day, &group.kind, &group.destination, &group.message_type]
+            .into_iter()
+            .cloned()
+            .chain(counts.columns())
+            .collect()
+    });
+    outln!();
+    print::table(&[&["DAY", "KIND", "DESTINATION", "TYPE"][..], &COUNTS].concat(), rows);
+    let totals = usage.totals_by(|group| format!("{} {}", group.destination, group.message_type));
+    let totals = totals.into_iter().chain([("all".to_owned(), usage.total)]);
+    outln!();
+    print::table(
+        &[&["TOTAL"][..], &COUNTS].concat(),
+        totals.map(|(label, counts)| [label].into_iter().chain(counts.columns()).collect()),
+    );
+}

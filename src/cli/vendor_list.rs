@@ -1,0 +1,112 @@
+//! `settle --from`.
+
+use std::path::{Path, PathBuf};
+
+use super::input::{Input, unreadable};
+use super::print::{self, errln, outln};
+use super::reach::Context;
+use crate::operator::messages::vendor_list::{Finding, Settlements};
+use crate::operator::text::file::FileBytes;
+use crate::operator::{Kind, Refusal, SettleFromList};
+use crate::text::limits::UPLOAD;
+
+// Clap waives `requires` if the required argument conflicts with a given one, so the whole group excludes the ids.
+#[derive(clap::Args)]
+#[group(conflicts_with_all = ["messages", "source"], requires = "from")]
+pub struct ListArgs {
+    /// Settle from a CSV file or workbook downloaded from the vendor; - reads standard input
+    #[arg(long, value_name = "FILE", group = "fate")]
+    pub from: Option<PathBuf>,
+    /// With --from: show the matches without changing anything
+    #[arg(long)]
+    dry_run: bool,
+    /// With --from: the heading of the result column [default: detected]
+    #[arg(long, value_name = "HEADING")]
+    result_column: Option<String>,
+    /// With --from: the vendor's codes or words for success
+    #[arg(long, value_name = "VALUES", value_delimiter = ',')]
+    sent_values: Vec<String>,
+    /// With --from: the vendor's codes or words for failure
+    #[arg(long, value_name = "VALUES", value_delimiter = ',')]
+    failed_values: Vec<String>,
+    /// With --from: print JSON
+    #[arg(long)]
+    json: bool,
+}
+
+pub fn run(settings: &Path, file: &Path, args: ListArgs, note: Option<String>) -> Result<(), Refusal> {
+    let Input { reader, name, .. } = Input::open(file)?;
+    let file = FileBytes(UPLOAD.read(reader).map_err(|error| unreadable(&name, &error))?);
+    let ListArgs { dry_run, result_column, sent_values, failed_values, json, .. } = args;
+    let done = Context::load(settings)?.ask(&SettleFromList {
+        file,
+        dry_run,
+        result_column,
+        sent_values,
+        failed_values,
+        note,
+    })?;
+    if json {
+        print::json(&done)?;
+    } else {
+        print_matches(&done);
+        print_summary(&done);
+    }
+    if done.count(Finding::Unclear) > 0 {
+        let text = "some results were not understood. Name them with --sent-values and --failed-values, or choose --result-column";
+        return Err(Refusal::new(Kind::BadData, text));
+    }
+    Ok(())
+}
+
+fn print_matches(done: &Settlements) {
+    let rows = done.matches.iter().map(|one| {
+        let finding = match one.finding {
+            Finding::Sent => "SENT",
+            Finding::Failed => "FAILED",
+            Finding::Unclear => "unclear",
+            Finding::Proposed => "proposed",
+        };
+        vec![
+            one.message_id.clone(),
+            one.recipient.clone(),
+            finding.to_owned(),
+            one.row.clone(),
+            one.result.clone(),
+        ]
+    });
+    if !done.matches.is_empty() {
+        print::table(&["MESSAGE", "TO", "FINDING", "ROW", "RESULT"], rows);
+    }
+}
+
+fn print_summary(done: &Settlements) {
+    let [sent, failed, unclear, proposed] =
+        [Finding::Sent, Finding::Failed, Finding::Unclear, Finding::Proposed]
+            .map(|finding| done.count(finding));
+    let verb = if done.dry_run { "Would settle" } else { "Settled" };
+    outln!(
+        "{verb} {sent} as SENT and {failed} as FAILED. Still open: {unclear} unclear, {proposed} proposed, {} not in the list.",
+        done.absent
+    );
+    if proposed > 0 {
+        errln!(
+            "A proposal matches only by number and time. Check the row, then run `onceward settle ID --sent` or `--failed`."
+        );
+    }
+    if done.mangled_ids > 0 {
+        errln!(
+            "A spreadsheet has rounded the id in {} of {} rows. Use the file as downloaded, without saving it.",
+            done.mangled_ids,
+            done.rows
+        );
+    }
+    if !done.has_result_column {
+        errln!(
+            "No result column was recognised, so a listed message counts as sent unless its row says otherwise. See --result-column."
+        );
+    }
+    if done.absent > 0 {
+        errln!("Absence from the list does not prove that a message was not sent.");
+    }
+}

@@ -1,0 +1,62 @@
+//! What `erase` did, and what it could not reach.
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct Erased {
+    /// False for a preview.
+    pub erased: bool,
+    pub messages: u32,
+    /// Those of them that were waiting.
+    pub cancelled: u32,
+    /// False if the request has to be repeated, here or on another server.
+    pub complete: bool,
+    pub leftovers: Vec<Leftover>,
+}
+
+#[derive(PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct Leftover {
+    pub code: Remainder,
+    /// A source, a server, a count or an error, depending on the code.
+    pub detail: String,
+    pub text: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Remainder {
+    InFlight,
+    Unreachable,
+    FileBytes,
+    WaitingElsewhere,
+    OtherAgent,
+    ApplicationFile,
+    Postgres,
+    RemovedSource,
+    Keys,
+    UnknownOutcomes,
+    Copies,
+}
+
+impl Remainder {
+    pub(crate) fn needs_repeat(self) -> bool {
+        matches!(self, Self::InFlight | Self::Unreachable | Self::FileBytes | Self::WaitingElsewhere)
+    }
+
+    pub(super) fn with(self, detail: &str) -> Leftover {
+        let text = match self {
+            Self::InFlight => "Some messages are still being sent or ingested. Erase again while the agent is running.".into(),
+            Self::Unreachable => format!("An outbox cannot be reached, and its messages may still be sent ({detail}). Erase again."),
+            Self::FileBytes => format!("Deleted text may remain in the database files ({detail}). Erase again."),
+            Self::WaitingElsewhere => format!("The server {detail} has messages that it may still send. Erase there now."),
+            Self::OtherAgent => format!("The server {detail} keeps its own copies. Erase there, too."),
+            Self::ApplicationFile => format!("The application {detail} has its own tables, and its file may keep deleted text until it runs VACUUM."),
+            Self::Postgres => format!("PostgreSQL ({detail}) keeps old row versions until VACUUM FULL, and in its WAL archives."),
+            Self::RemovedSource => format!("The source {detail} was removed, so its outbox is not erased."),
+            Self::Keys => format!("Keys stay to prevent duplicates, including {detail} with the number in it."),
+            Self::UnknownOutcomes => format!("Unknown outcomes stay open ({detail}). They can be settled, but not sent again."),
+            Self::Copies => "Backups, downloaded files, notes typed by staff and the vendor's records are not erased. Opt-outs stay.".into(),
+        };
+        Leftover { code: self, detail: detail.to_owned(), text }
+    }
+}

@@ -1,0 +1,161 @@
+//! Matches the rows of a list to unsettled messages.
+
+use std::collections::{BTreeMap, HashMap};
+
+use rusqlite::Connection;
+
+use super::SettleFromList;
+use super::columns::{Columns, Role, Verdict, is_mangled, times_ms};
+use crate::clock;
+use crate::config::AgentSettings;
+use crate::inbox::listed::{self, Unsettled};
+use crate::ingest::table::{Row, Sheet};
+use crate::recipient;
+
+/// Allows for the vendor's queue and clock.
+const TOLERANCE_MS: i64 = 10 * 60_000;
+
+/// A row that concerns a message.
+pub(super) struct Evidence {
+    pub by_id: bool,
+    pub verdict: Verdict,
+    /// Such as `7` or `December!7`.
+    pub row: String,
+    pub result: String,
+}
+
+pub(super) struct Matcher<'a> {
+    request: &'a SettleFromList,
+    agent: &'a AgentSettings,
+    inbox: &'a Connection,
+    messages: &'a [Unsettled],
+    by_id: HashMap<&'a str, usize>,
+    by_recipient: HashMap<String, Vec<usize>>,
+    /// The strongest evidence, by index into `messages`.
+    pub found: BTreeMap<usize, Evidence>,
+    pub rows: u32,
+    pub mangled_ids: u32,
+}
+
+impl<'a> Matcher<'a> {
+    pub(super) fn new(
+        request: &'a SettleFromList,
+        agent: &'a AgentSettings,
+        inbox: &'a Connection,
+        messages: &'a [Unsettled],
+    ) -> Self {
+        let (mut by_id, mut by_recipient) = (HashMap::new(), HashMap::<_, Vec<_>>::new());
+        for (index, message) in messages.iter().enumerate() {
+            by_id.insert(message.message_id.as_str(), index);
+            by_id.extend(message.vendor_ref.as_deref().map(|id| (id, index)));
+            for key in recipient::keys(&message.recipient, agent.region) {
+                by_recipient.entry(key).or_default().push(index);
+            }
+        }
+        Self {
+            request,
+            agent,
+            inbox,
+            messages,
+            by_id,
+            by_recipient,
+            found: BTreeMap::new(),
+            rows: 0,
+            mangled_ids: 0,
+        }
+    }
+
+    pub(super) fn read(&mut self, sheet: &Sheet, columns: &Columns) -> rusqlite::Result<()> {
+        for row in sheet.rows().filter(|row| row.number > columns.heading_row) {
+            let (mangled, ids): (Vec<&str>, Vec<&str>) =
+                columns.ids(&row).into_iter().partition(|id| is_mangled(id));
+            self.rows += 1;
+            self.mangled_ids += u32::from(!mangled.is_empty());
+            let identified = self.identified(&row, columns, &ids)?;
+            let by_id = !identified.is_empty();
+            for index in if by_id { identified } else { self.resembling(&row, columns, &ids)? } {
+                let verdict = self.verdict(&row, columns);
+                if self.found.get(&index).is_none_or(|known| (known.by_id, known.verdict) < (by_id, verdict))
+                {
+                    let result = columns.cells(&row, Role::Result).join(" ").chars().take(40).collect();
+                    let row = format!("{}!{}", sheet.name, row.number).trim_start_matches('!').to_owned();
+                    self.found.insert(index, Evidence { by_id, verdict, row, result });
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn identified(&self, row: &Row<'_>, columns: &Columns, ids: &[&str]) -> rusqlite::Result<Vec<usize>> {
+        let mut identified = Vec::new();
+        for id in ids {
+            let Some(&index) = self.by_id.get(id) else { continue };
+            // A number can equal an id by accident, for example after losing its leading zeros.
+            let is_accident =
+                id.bytes().all(|byte| byte.is_ascii_digit()) && self.is_for_another(row, columns, index);
+            if !is_accident && listed::owners(self.inbox, id)? == 1 {
+                identified.push(index);
+            }
+        }
+        Ok(identified)
+    }
+
+    fn is_for_another(&self, row: &Row<'_>, columns: &Columns, index: usize) -> bool {
+        let cells = columns.cells(row, Role::Recipient);
+        !self.messages[index].recipient.is_empty()
+            && cells.iter().any(|text| recipient::for_sending(text, self.agent.region).is_some())
+            && !self.addressed(&cells).contains(&index)
+    }
+
+    fn addressed(&self, cells: &[&str]) -> Vec<usize> {
+        let keys = cells.iter().flat_map(|text| recipient::keys(text, self.agent.region));
+        keys.filter_map(|key| self.by_recipient.get(&key)).flatten().copied().collect()
+    }
+
+    /// The messages with the row's number and time, unless the row is known to be another message.
+    fn resembling(&self, row: &Row<'_>, columns: &Columns, ids: &[&str]) -> rusqlite::Result<Vec<usize>> {
+        let mut candidates = match columns.has(Role::Recipient) {
+            true => self.addressed(&columns.cells(row, Role::Recipient)),
+            false => self.addressed(&Vec::from_iter(
+                row.cells.iter().map(|cell| cell.text).filter(|text| (9..20).contains(&text.len())),
+            )),
+        };
+        if candidates.is_empty() {
+            return Ok(candidates);
+        }
+        for id in ids {
+            if listed::owners(self.inbox, id)? == 1 {
+                return Ok(Vec::new());
+            }
+        }
+        let times = times_ms(row, &clock::local(clock::wall_ms(), &self.agent.timezone));
+        candidates.retain(|index| {
+            let message = &self.messages[*index];
+            times
+                .iter()
+                .any(|ms| ms + TOLERANCE_MS >= message.earliest_ms && ms - TOLERANCE_MS <= message.latest_ms)
+        });
+        Ok(candidates)
+    }
+
+    fn verdict(&self, row: &Row<'_>, columns: &Columns) -> Verdict {
+        let of_cell = |text: &str| {
+            let is_among =
+                |values: &[String]| values.iter().any(|value| value.trim().eq_ignore_ascii_case(text));
+            match (is_among(&self.request.sent_values), is_among(&self.request.failed_values)) {
+                (true, true) => Verdict::Unclear,
+                (true, false) => Verdict::Succeeded,
+                (false, true) => Verdict::Failed,
+                (false, false) => Verdict::of_word(text),
+            }
+        };
+        if columns.has(Role::Result) {
+            return Verdict::of_row(&Vec::from_iter(
+                columns.cells(row, Role::Result).into_iter().map(of_cell),
+            ));
+        }
+        let words =
+            row.cells.iter().map(|cell| of_cell(cell.text)).filter(|verdict| *verdict != Verdict::Unclear);
+        Verdict::of_row(&Vec::from_iter(words.chain([Verdict::Accepted])))
+    }
+}

@@ -1,0 +1,123 @@
+//! Finds a recipient among stored spellings. Databases narrow the rows by their last four characters, and `matches` decides.
+
+use super::{Confidence, Recipient, RecipientError, Region, frozen, keys, keys_in_country, spelling, strict};
+
+/// With fewer digits, a search may mean the end of a longer number.
+const WHOLE_NUMBER_DIGITS: usize = 9;
+/// No country code or trunk prefix reaches into so few final digits.
+const NEEDLE_CHARS: usize = 6;
+
+#[derive(Clone)]
+pub(crate) struct RecipientSearch {
+    region: Region,
+    keys: Vec<String>,
+    /// The last four characters of the usual spellings.
+    tail: String,
+    /// Every match contains this once it is [`folded`].
+    needle: String,
+    /// Also match recipients that end with this, apart from punctuation.
+    suffix: Option<String>,
+}
+
+impl RecipientSearch {
+    /// For a whole recipient or the end of one, such as the last four digits.
+    pub(crate) fn new(text: &str, region: Region) -> Self {
+        let plain = unpunctuated(text);
+        let (normal, suffix) = match Recipient::parse(text, region) {
+            Ok(Recipient::Phone(phone))
+                if phone.confidence > Confidence::Possible && plain.len() >= WHOLE_NUMBER_DIGITS =>
+            {
+                (phone.e164, None)
+            }
+            Ok(Recipient::Email(address)) => (address, None),
+            _ => {
+                let plain = frozen::canonical(&plain);
+                let without_trunk = plain.strip_prefix('0').filter(|rest| rest.len() >= NEEDLE_CHARS);
+                (plain.clone(), Some(without_trunk.unwrap_or(&plain).to_owned()))
+            }
+        };
+        Self {
+            region,
+            keys: keys(text, region),
+            tail: last(&normal, 4),
+            needle: last(&folded(&normal), NEEDLE_CHARS),
+            suffix,
+        }
+    }
+
+    /// For exactly one recipient.
+    pub(crate) fn whole(text: &str, region: Region) -> Result<Self, RecipientError> {
+        let mut search = Self { suffix: None, ..Self::new(text, region) };
+        if let Recipient::Phone(phone) = strict::parse(text, region)? {
+            search.needle = last(&phone.e164, NEEDLE_CHARS);
+        }
+        Ok(search)
+    }
+
+    /// `payload` is the message's, which may name the country of the number.
+    pub(crate) fn matches(&self, recipient: &str, payload: &str) -> bool {
+        if recipient.is_empty() || !folded(recipient).contains(&self.needle) {
+            return false;
+        }
+        self.suffix
+            .as_ref()
+            .is_some_and(|suffix| !suffix.is_empty() && unpunctuated(recipient).ends_with(suffix))
+            || keys_in_country(recipient, self.region, frozen::country(payload).as_deref())
+                .iter()
+                .any(|key| self.keys.contains(key))
+    }
+
+    /// Whether a name that an application chose, such as `customer-01012345678`, contains the recipient.
+    pub(crate) fn occurs_in(&self, name: &str) -> bool {
+        let name = folded(name);
+        self.keys.iter().any(|key| {
+            let national = super::calling_code(key)
+                .filter(|_| key.starts_with('+'))
+                .map_or(&key[..], |code| &key[1 + code.len()..]);
+            let national = folded(national);
+            !national.is_empty()
+                && (name == national || (national.len() > NEEDLE_CHARS && name.contains(&national)))
+        })
+    }
+
+    #[cfg(feature = "postgres")]
+    pub(crate) fn tail(&self) -> &str {
+        &self.tail
+    }
+
+    #[cfg(feature = "postgres")]
+    pub(crate) fn needle(&self) -> &str {
+        &self.needle
+    }
+
+    /// Half-open ranges for the last four characters of a match: the tail, or some of its digits followed by other characters,
+    /// as in `56 78` and `5678 (Kim)`. They exclude the plain spellings of all other numbers.
+    pub(crate) fn tail_ranges(&self) -> Vec<[String; 2]> {
+        let tail = &self.tail;
+        let mut starts = vec![""];
+        starts.extend((1..4).flat_map(|from| (from + 1..=4).filter_map(move |to| tail.get(from..to))));
+        let mut ranges = vec![[tail.clone(), format!("{tail} ")]];
+        for start in starts {
+            ranges.push([start.to_owned(), format!("{start}0")]);
+            ranges.push([format!("{start}:"), format!("{start}{}", char::MAX)]);
+        }
+        ranges
+    }
+}
+
+fn unpunctuated(text: &str) -> String {
+    spelling::clean(text).replace(['-', ' ', '(', ')', '.'], "")
+}
+
+/// Only the ASCII letters and digits, in lower case.
+fn folded(text: &str) -> String {
+    spelling::clean(text)
+        .chars()
+        .filter(char::is_ascii_alphanumeric)
+        .map(|letter| letter.to_ascii_lowercase())
+        .collect()
+}
+
+fn last(text: &str, count: usize) -> String {
+    text.chars().skip(text.chars().count().saturating_sub(count)).collect()
+}

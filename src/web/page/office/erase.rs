@@ -1,0 +1,69 @@
+//! Erasing a customer: the number, a preview, and the result.
+
+use minijinja::context;
+use onceward_wire::Answer;
+
+use crate::operator::maintenance::erase::{Erased, Leftover, Remainder};
+use crate::operator::{Erase, Kind, Refusal, Request};
+use crate::web::page::Visit;
+
+impl Visit<'_> {
+    pub(in crate::web::page) fn erase_form(&self) -> Result<Answer, Refusal> {
+        Ok(self.whole("erase.html", context! {}))
+    }
+
+    /// The number travels only in form bodies, so it stays out of the browser's history and a proxy's log.
+    pub(in crate::web::page) fn erase(&self) -> Result<Answer, Refusal> {
+        let number = self.field("number").unwrap_or_default();
+        let request = Erase { to: number.to_owned(), confirm: self.is_confirmed() };
+        let Erased { erased, messages, cancelled, complete, leftovers } = request
+            .answer(self.operator, &self.login.who)
+            .map_err(|refusal| if refusal.kind == Kind::BadData { self.invalid_number() } else { refusal })?;
+        let leftovers = leftovers.iter().map(|leftover| {
+            let text = if self.words.ko { korean(leftover) } else { leftover.text.clone() };
+            context! { text, is_urgent => leftover.code.needs_repeat() }
+        });
+        let (leftovers, fields) =
+            (Vec::from_iter(leftovers), vec![("number", number.to_owned()), ("confirm", "yes".into())]);
+        Ok(self.whole(
+            "erase.html",
+            context! { number, erased, messages, cancelled, complete, leftovers, fields },
+        ))
+    }
+}
+
+fn korean(Leftover { code, detail, .. }: &Leftover) -> String {
+    match code {
+        Remainder::InFlight => "아직 처리 중인 메시지가 있습니다. 잠시 후 다시 삭제해 주세요.".into(),
+        Remainder::Unreachable => {
+            let source = detail.split(':').next().unwrap_or_default();
+            format!(
+                "{source}에 연결할 수 없어 그곳의 메시지는 발송될 수 있습니다. 서버 담당자에게 알리고 다시 삭제해 주세요."
+            )
+        }
+        Remainder::FileBytes => {
+            "삭제한 내용이 데이터베이스 파일에 남아 있을 수 있습니다. 다시 삭제해 주세요.".into()
+        }
+        Remainder::WaitingElsewhere => {
+            format!("{detail} 서버에 발송 대기 중인 메시지가 있습니다. 지금 그 서버에서도 삭제해 주세요.")
+        }
+        Remainder::OtherAgent => {
+            format!("{detail} 서버는 사본을 따로 보관합니다. 그 서버에서도 삭제해 주세요.")
+        }
+        Remainder::ApplicationFile => {
+            format!("{detail} 프로그램의 자체 데이터와 파일에 남은 흔적은 서버 담당자가 정리해야 합니다.")
+        }
+        Remainder::Postgres => {
+            format!("PostgreSQL({detail})에 남은 이전 기록은 서버 담당자가 정리해야 합니다.")
+        }
+        Remainder::RemovedSource => format!("연결이 해제된 {detail}의 메시지는 삭제되지 않습니다."),
+        Remainder::Keys => format!("중복 발송을 막는 키는 유지되며, 그중 {detail}개에 번호가 들어 있습니다."),
+        Remainder::UnknownOutcomes => {
+            format!("결과 미확인 {detail}건은 답변만 기록할 수 있고 다시 보낼 수 없습니다.")
+        }
+        Remainder::Copies => {
+            "백업, 내려받은 파일, 담당자 메모, 발송 업체의 기록은 삭제되지 않습니다. 수신 거부는 유지됩니다."
+                .into()
+        }
+    }
+}

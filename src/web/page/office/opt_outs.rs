@@ -1,0 +1,131 @@
+//! Finding, adding and importing opt-outs.
+
+use minijinja::context;
+use minijinja::value::Serde;
+use onceward_wire::Answer;
+
+use super::ROWS_SHOWN;
+use crate::ingest::list::{Entry, Finding, List, ListError, Options};
+use crate::operator::opt_outs::Covers;
+use crate::operator::{ImportOptOuts, Kind, ListOptOuts, Refusal, Request};
+use crate::recipient::{Recipient, strict};
+use crate::text::pattern::captures;
+use crate::web::page::Visit;
+use crate::web::page::words::say;
+
+const OPTIONS: [&str; 3] = ["column", "class", "note"];
+
+impl Visit<'_> {
+    pub(in crate::web::page) fn opt_outs(&self) -> Result<Answer, Refusal> {
+        let (number, after) =
+            (self.field("number"), self.field("after").and_then(|after| after.parse().ok()));
+        let request = ListOptOuts { recipient: number.map(Into::into), after, ..ListOptOuts::default() };
+        let page = request.answer(self.operator, &self.login.who)?;
+        // A typing error must not read as "has not opted out".
+        if page.opt_outs.is_empty() && number.is_some_and(|number| !self.is_whole(number)) {
+            return Err(self.invalid_number());
+        }
+        let rows = page
+            .opt_outs
+            .iter()
+            .map(|one| context! { since => self.words.time(one.at_ms, "%F"), entry => Serde(one) });
+        Ok(self.whole("opt_outs.html", context! { number, rows => Vec::from_iter(rows), next => page.next }))
+    }
+
+    pub(in crate::web::page) fn opt_out_form(&self, multipart: bool) -> Result<Answer, Refusal> {
+        Ok(self.whole("opt_out_form.html", context! { multipart, number => self.field("number") }))
+    }
+
+    pub(in crate::web::page) fn add_opt_out(&self) -> Result<Answer, Refusal> {
+        let number = self
+            .field("number")
+            .filter(|number| self.is_whole(number))
+            .ok_or_else(|| self.invalid_number())?;
+        let done =
+            self.opt_out_request(vec![number.to_owned()], false).answer(self.operator, &self.login.who)?;
+        if !done.bad.is_empty() {
+            return Err(self.invalid_number());
+        }
+        Ok(self.whole("opt_outs_added.html", context! { done => Serde(done) }))
+    }
+
+    pub(in crate::web::page) fn import_opt_outs(&self) -> Result<Answer, Refusal> {
+        let (file, dry_run) = (self.upload()?, !self.is_confirmed());
+        let sheets = self.sheets(&file)?;
+        let columns: Vec<String> = self
+            .field("column")
+            .into_iter()
+            .flat_map(|text| text.split(','))
+            .map(|name| name.trim().into())
+            .collect();
+        let settings = &self.operator.settings;
+        let accepts_ids = settings.destinations.iter().any(|one| one.capabilities().any_recipient);
+        let options = Options { region: settings.agent.region, columns: &columns, sheet: None, accepts_ids };
+        let list = List::new(&sheets, &options).map_err(|error| self.unusable_opt_outs(&error))?;
+        let (mut recipients, mut places, mut problems) = (Vec::new(), Vec::new(), Vec::new());
+        for Entry { place, finding } in list.entries() {
+            match finding {
+                Finding::Recipient(text) => {
+                    recipients.push(text);
+                    places.push(place);
+                }
+                Finding::Rejected(reason) => problems.push(self.rejected_opt_out(&place, &reason)),
+                Finding::Skipped => {}
+            }
+        }
+        let done = self.opt_out_request(recipients, dry_run).answer(self.operator, &self.login.who)?;
+        problems
+            .extend(done.bad.iter().map(|(index, reason)| self.rejected_opt_out(&places[*index], reason)));
+        let rejected = problems.len();
+        problems.truncate(ROWS_SHOWN);
+        let mut fields = if dry_run { file.fields() } else { Vec::new() };
+        fields.extend(OPTIONS.into_iter().filter_map(|name| Some((name, self.field(name)?.to_owned()))));
+        fields.push(("confirm", "yes".into()));
+        let has_unread = list.has_unread_numbers();
+        Ok(self.whole(
+            "opt_outs_added.html",
+            context! { done => Serde(done), dry_run, rejected, problems, has_unread, fields },
+        ))
+    }
+
+    fn is_whole(&self, text: &str) -> bool {
+        matches!(
+            strict::parse(text, self.operator.settings.agent.region),
+            Ok(Recipient::Phone(_) | Recipient::Email(_))
+        )
+    }
+
+    fn opt_out_request(&self, recipients: Vec<String>, dry_run: bool) -> ImportOptOuts {
+        let covers = Covers { class: self.field("class").unwrap_or_default().into(), ..Covers::default() };
+        ImportOptOuts { recipients, covers, note: self.field("note").map(Into::into), dry_run }
+    }
+
+    fn rejected_opt_out(&self, place: &str, reason: &str) -> String {
+        match captures!(r"^(.*)row (\d+)(?:, column (\w+))?$", place).filter(|_| self.words.ko) {
+            Some(parts) => {
+                let column = parts.get(3).map(|column| format!(" {}열", column.as_str())).unwrap_or_default();
+                format!(
+                    "{}{}행{column}: 전화번호 열에 온전한 번호가 있는지 확인해 주세요.",
+                    parts[1].replacen("sheet", "시트", 1),
+                    &parts[2]
+                )
+            }
+            None => format!("{place}: {}", reason.replace(" with --column", "")),
+        }
+    }
+
+    fn unusable_opt_outs(&self, error: &ListError) -> Refusal {
+        let text = match error {
+            ListError::Ambiguous(_) => say!(
+                self.words,
+                "Several columns have phone numbers. Enter the columns to read.",
+                "전화번호 열이 여러 개입니다. 읽을 열을 입력해 주세요."
+            ),
+            ListError::SplitNumber(_) => {
+                say!(self.words, "{error}", "번호가 여러 칸에 나뉘어 있습니다. 한 열로 합쳐 주세요.")
+            }
+            _ => say!(self.words, "{error}", "전화번호를 찾지 못했습니다. 파일과 열 제목을 확인해 주세요."),
+        };
+        Refusal::new(Kind::Usage, text)
+    }
+}

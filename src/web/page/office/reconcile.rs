@@ -1,0 +1,55 @@
+//! Settling from the vendor's list: the file, a preview, and the result.
+
+use minijinja::context;
+use minijinja::value::Serde;
+use onceward_wire::Answer;
+
+use super::ROWS_SHOWN;
+use crate::operator::messages::vendor_list::Finding;
+use crate::operator::text::file::FileBytes;
+use crate::operator::{Kind, Refusal, Request, SettleFromList};
+use crate::web::page::Visit;
+
+const OPTIONS: [&str; 3] = ["result_column", "sent_values", "failed_values"];
+const UNUSABLE_KO: &str = "이 파일은 사용할 수 없습니다. 발송 업체에서 내려받은 xlsx 또는 CSV 발송 내역인지, 결과 열 제목이 맞는지 확인해 주세요.";
+
+impl Visit<'_> {
+    pub(in crate::web::page) fn reconcile_form(&self) -> Result<Answer, Refusal> {
+        Ok(self.whole("reconcile.html", context! {}))
+    }
+
+    pub(in crate::web::page) fn reconcile(&self) -> Result<Answer, Refusal> {
+        let file = self.upload()?;
+        let values =
+            |name| self.field(name).into_iter().flat_map(|text| text.split(',')).map(Into::into).collect();
+        let request = SettleFromList {
+            file: FileBytes(file.bytes.to_vec()),
+            dry_run: !self.is_confirmed(),
+            result_column: self.field("result_column").map(Into::into),
+            sent_values: values("sent_values"),
+            failed_values: values("failed_values"),
+            note: None,
+        };
+        let mut done =
+            request.answer(self.operator, &self.login.who).map_err(|refusal| match refusal.kind {
+                Kind::BadData if self.words.ko => Refusal::new(Kind::Usage, UNUSABLE_KO),
+                _ => refusal,
+            })?;
+        let mut fields = Vec::new();
+        if done.dry_run {
+            fields = file.fields();
+            fields.extend(OPTIONS.into_iter().filter_map(|name| Some((name, self.field(name)?.to_owned()))));
+            fields.push(("confirm", "yes".into()));
+        }
+        let [sent, failed, unclear, proposed] =
+            [Finding::Sent, Finding::Failed, Finding::Unclear, Finding::Proposed]
+                .map(|finding| done.count(finding));
+        let more = done.matches.len().saturating_sub(ROWS_SHOWN);
+        done.matches.sort_by_key(|one| matches!(one.finding, Finding::Sent | Finding::Failed));
+        done.matches.truncate(ROWS_SHOWN);
+        Ok(self.whole(
+            "reconcile.html",
+            context! { done => Serde(&done), sent, failed, unclear, proposed, more, fields },
+        ))
+    }
+}

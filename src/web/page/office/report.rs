@@ -1,0 +1,64 @@
+//! The monthly report, and the chart of the last 30 days.
+
+use jiff::ToSpan;
+use minijinja::context;
+use minijinja::value::Value;
+use onceward_wire::Answer;
+
+use crate::clock;
+use crate::inbox::usage::sent_on;
+use crate::operator::messages::usage::Group;
+use crate::operator::{MonthlyReport, Refusal, Request};
+use crate::web::downloads::attachment;
+use crate::web::page::{Spreadsheet, Visit};
+
+const CHART_DAYS: i32 = 30;
+
+impl Visit<'_> {
+    pub(in crate::web::page) fn report(&self) -> Result<Answer, Refusal> {
+        let (words, request) = (self.words, MonthlyReport { month: self.field("month").map(Into::into) });
+        let usage = request.answer(self.operator, &self.login.who)?;
+        let sheet = Spreadsheet::new(&self.operator.settings, self.language());
+        if self.field("format") == Some("csv") {
+            return Ok(attachment(&usage.month, sheet.usage(&usage)));
+        }
+        let table = |heading: &str, label: fn(&Group) -> String| {
+            let rows = usage
+                .totals_by(label)
+                .into_iter()
+                .map(|(label, counts)| context! { label, counts => counts.columns().to_vec() });
+            context! { heading, rows => Vec::from_iter(rows) }
+        };
+        let tables = vec![
+            table(words.say("By destination and type", "채널·유형별"), |group| {
+                format!("{} · {}", group.destination, group.message_type)
+            }),
+            table(words.say("By kind", "종류별"), |group| group.kind.clone()),
+            table(words.say("By day", "일별"), |group| group.day.clone()),
+        ];
+        let first = request.first_day(&words.zone)?;
+        let month = |offset: i32| first.saturating_add(offset.months()).strftime("%Y-%m").to_string();
+        let period = first.strftime(words.say("%B %Y", "%Y년 %-m월")).to_string();
+        let next = Some(month(1)).filter(|next| *next <= words.time(words.now_ms, "%Y-%m"));
+        let (sent, caveats) = (usage.total.sent, sheet.caveats(&usage));
+        Ok(self.whole(
+            "report.html",
+            context! { month => month(0), previous => month(-1), next, period, sent, tables, caveats },
+        ))
+    }
+
+    /// Reads the daily counters, so its cost does not depend on the number of messages.
+    pub(in crate::web::page) fn chart(&self) -> Result<Value, Refusal> {
+        let (words, reader) = (self.words, self.operator.read()?);
+        let today = clock::local(words.now_ms, &words.zone).date();
+        let dates: Vec<_> = (1 - CHART_DAYS..=0).map(|offset| today.saturating_add(offset.days())).collect();
+        let counts =
+            dates.iter().map(|date| sent_on(&reader, &date.to_string())).collect::<Result<Vec<_>, _>>()?;
+        let (peak, total) = (counts.iter().copied().max().unwrap_or(0), counts.iter().sum::<u32>());
+        let days = dates.iter().zip(counts).map(|(date, sent)| {
+            let percent = (100 * u64::from(sent)).div_ceil(peak.max(1).into()).max(2);
+            context! { label => date.strftime(words.say("%-d %b", "%-m월 %-d일")).to_string(), sent, percent }
+        });
+        Ok(context! { days => Vec::from_iter(days), peak, total })
+    }
+}

@@ -1,0 +1,58 @@
+//! `settle --from`.
+
+use crate::support::{Done, World};
+use crate::{run, unknown};
+
+fn settle(world: &World, list: &str, flags: &[&str]) -> Done {
+    let path = world.path("list.csv");
+    std::fs::write(&path, encoding_rs::EUC_KR.encode(list).0).unwrap();
+    world.command(&[&["settle", "--from", path.to_str().unwrap()], flags].concat())
+}
+
+#[test]
+fn only_an_intact_id_settles_and_a_listed_id_is_never_sent_again() {
+    let world = World::new();
+    let keys = ["fallback", "failed", "theirs", "coded", "requeued", "rounded", "absent"];
+    for (index, key) in keys.iter().enumerate() {
+        unknown(&world, key, &format!("0105555000{index}"));
+    }
+    let references = "UPDATE inbox SET vendor_ref = CASE dedup_key WHEN 'theirs' THEN 'M77' WHEN 'absent' THEN '123456789012345000' END";
+    world.open("inbox").execute(references, []).unwrap();
+    let resend = |id| world.command(&["settle", id, "--not-sent", "--note", "asked"]).code;
+    assert_eq!(resend("ow-requeued"), 0);
+    let seoul = jiff::tz::TimeZone::get("Asia/Seoul").unwrap();
+    let now = onceward::clock::local(world.now_ms(), &seoul).strftime("%F %T").to_string();
+    let list = format!(
+        "발송 내역\n메시지 ID,수신번호,발송일시,결과\now-fallback,,,실패\now-fallback,,,성공\now-fallback,,,실패
+         ow-failed,,,전송 실패\now-failed,,,전송 실패\nM77,,,성공\now-coded,,,4400\now-requeued,,,성공
+         1.23457E+17,1055550005,{now},성공\n123456789012345000,010-5555-0006,2020-01-01 09:00,성공"
+    );
+    let statuses = || keys.map(|key| world.status(&format!("ow-{key}")));
+    let before = statuses();
+    let preview = settle(&world, &list, &["--dry-run", "--json"]);
+    let preview: serde_json::Value = serde_json::from_str(&preview.out).expect(&preview.error);
+    let findings = preview["matches"].as_array().unwrap().iter().map(|one| &one["finding"]);
+    assert_eq!(Vec::from_iter(findings), ["sent", "failed", "sent", "unclear", "sent", "proposed"]);
+    assert_eq!([&preview["absent"], &preview["mangled_ids"]], [1, 2]);
+    assert_eq!(statuses(), before);
+
+    assert_eq!(settle(&world, &list, &[]).code, 65);
+    assert_eq!(statuses(), ["SENT", "FAILED", "SENT", "ERROR", "SENT", "ERROR", "ERROR"]);
+    assert_eq!(resend("ow-coded"), 1);
+    assert_eq!(settle(&world, &list, &["--failed-values", "4400"]).code, 0);
+    assert_eq!(world.told("ow-coded"), "FAILED");
+}
+
+#[test]
+fn a_wrong_file_or_flag_changes_nothing() {
+    let world = World::new();
+    unknown(&world, "a", "01055550000");
+    let ours = run(&world, &["queue", "--csv"]).replace('\u{feff}', "");
+    for list in ["", "name\nKim", &ours] {
+        assert_eq!(settle(&world, list, &[]).code, 65, "{list}");
+    }
+    assert_eq!(settle(&world, "ow-a", &["--result-column", "missing"]).code, 65);
+    assert_eq!(settle(&world, "ow-a", &["--not-sent"]).code, 64);
+    assert_eq!(world.command(&["settle", "ow-a", "--sent", "--dry-run"]).code, 64);
+    run(&world, &["settle", "ow-a", "--not-sent", "--note", "it was in none of these lists"]);
+}
