@@ -6,6 +6,7 @@
 //! With `--nocapture`, the tests print how many worlds there are, and the shortest way to the harm that each mistake does.
 
 mod doubt;
+mod failover;
 mod mistakes;
 mod order;
 mod protocol;
