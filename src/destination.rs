@@ -259,9 +259,12 @@ impl Destination {
         self.account.restore(state, has_reports, now);
     }
 
-    /// Since when it has been unreachable, or its account in trouble.
+    /// Since when it has been unreachable, in account trouble, or returning only unknown outcomes.
     pub(crate) fn down_since(&self) -> Option<Instant> {
-        self.link.closed_since().into_iter().chain(self.account.breaker.closed_since()).min()
+        [&self.link, &self.account.breaker, &self.answers]
+            .into_iter()
+            .filter_map(CircuitBreaker::closed_since)
+            .min()
     }
 
     /// How it is.

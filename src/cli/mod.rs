@@ -25,6 +25,7 @@ mod print;
 pub mod reach;
 mod report;
 mod reschedule;
+mod resend;
 mod run;
 mod sandbox;
 mod schema;
@@ -47,7 +48,10 @@ use crate::operator::{CreateLogin, Kind, Metrics, Pause, Refusal, Resume};
 /// What most people need, in the order in which they need it. The other commands are in the long help.
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Set up", &["init", "check", "run", "demo"]),
-    ("Messages", &["enqueue", "queue", "show", "hold", "release", "cancel", "reschedule", "settle"]),
+    (
+        "Messages",
+        &["enqueue", "queue", "show", "hold", "release", "cancel", "reschedule", "settle", "resend"],
+    ),
     ("Flow", &["status", "pause", "resume", "drain", "events", "page"]),
     ("Data", &["backup", "restore", "adopt", "migrate", "source", "suppress"]),
 ];
@@ -95,6 +99,8 @@ enum Command {
     Reschedule(reschedule::Args),
     /// Record the outcome of ERROR messages, after checking with the vendor
     Settle(messages::SettleArgs),
+    /// Send a copy of messages that provably never reached the customer
+    Resend(resend::Args),
     /// Show the sending status, the backlog and what needs attention
     Status(flow::StatusArgs),
     /// Pause sending to one destination or to all
@@ -194,6 +200,7 @@ impl Command {
             Self::Cancel(args) => messages::cancel(&context()?, args),
             Self::Reschedule(args) => reschedule::run(&context()?, args),
             Self::Settle(args) => messages::settle(path, args),
+            Self::Resend(args) => resend::run(&context()?, args),
             Self::Status(args) => flow::status(&context()?, &args),
             Self::Pause(request) => flow::change(&context()?, &request),
             Self::Resume(request) => flow::change(&context()?, &request),

@@ -7,6 +7,7 @@ mod destination;
 mod events;
 mod limits;
 pub(crate) mod reader;
+mod route;
 mod sample;
 pub(crate) mod secret;
 mod sections;
@@ -25,13 +26,14 @@ pub(crate) use self::events::EventWebhookSettings;
 pub use self::limits::LimitSettings;
 pub use self::reader::{Key, Problem};
 use self::reader::{Notes, Section};
+pub use self::route::{Fallback, Route};
 pub(crate) use self::sample::Preset;
 pub use self::sample::{SAMPLE_PASSWORD_FILE, sample};
 pub use self::secret::Secret;
 use self::secret::Secrets;
 pub use self::sections::{
     AgentSettings, AlertSettings, ListenSettings, RelaySettings, Repeat, RetentionSettings, RetrySettings,
-    Route, SourceSettings, WindowSettings,
+    SourceSettings, WindowSettings,
 };
 use self::values::whole;
 pub use self::values::{Rate, parse_duration};
@@ -59,6 +61,8 @@ pub struct Settings {
     pub destinations: Vec<DestinationSettings>,
     /// `[[route]]`
     pub routes: Vec<Route>,
+    /// The fallbacks of those routes that have one.
+    pub fallbacks: Vec<Fallback>,
     /// `[[template]]`
     pub(crate) templates: Vec<crate::content::Template>,
     /// `[[source]]`
@@ -203,9 +207,11 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         names.push(read.as_ref().map_or(String::new(), |destination| destination.name.clone()));
         destinations.extend(read);
     }
-    let mut routes = Vec::new();
+    let (mut routes, mut fallbacks) = (Vec::new(), Vec::new());
     for section in root.tables("route") {
-        routes.push(Route::read(section, &names, &routes));
+        let route = Route::read(&section, &names, &routes);
+        fallbacks.extend(Fallback::read(&section, &route, &names, &destinations));
+        routes.push(route);
     }
     let mut sources = Vec::new();
     for section in root.tables("source") {
@@ -219,6 +225,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         limits: LimitSettings::read(root.table("limits")),
         destinations,
         routes,
+        fallbacks,
         templates: content::templates(&root),
         sources,
         advertising: WindowSettings::read(root.table("class").table("ADVERTISING")),

@@ -9,7 +9,7 @@ use jiff::tz::TimeZone;
 use toml::de::DeValue;
 
 use super::destination::proxy;
-use super::reader::{Section, nearest, wrong};
+use super::reader::Section;
 use super::secret::{Secret, Secrets};
 use super::values::{
     duration, list, path, size, text, time_of_day, unless_empty, url, whole, yes_or_no, zone,
@@ -113,38 +113,6 @@ impl RetrySettings {
             }
         };
         Self { quick: repeat("quick", "2", "'1s'"), later: repeat("later", "3", "'10m'") }
-    }
-}
-
-/// `[[route]]`: the first one that matches decides.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Route {
-    /// A kind; `*` stands for any text.
-    pub kind: String,
-    /// Name of a destination.
-    pub destination: String,
-}
-
-impl Route {
-    /// `above` are the routes before this one.
-    pub(super) fn read(section: Section<'_>, destinations: &[String], above: &[Self]) -> Self {
-        let kind = section.required("kind", "\"GRADE_*\"", some_text);
-        let destination = section.required("destination", "\"bizppurio\"", |value| {
-            let name = some_text(value)?;
-            // A destination without a name is a mistake of its own.
-            if destinations.contains(&name) || destinations.iter().any(String::is_empty) {
-                return Ok(name);
-            }
-            let hint = nearest(&name, destinations.iter().map(String::as_str))
-                .map(|near| format!("; did you mean {near}?"));
-            let expected = format!("the name of a [[destination]]: {}", destinations.join(", "));
-            Err(wrong(value, &expected) + &hint.unwrap_or_default())
-        });
-        if let Some(first) = above.iter().find(|route| route.kind == "*" || route.kind == kind) {
-            section
-                .problem("kind", format!("is unreachable: the earlier route {:?} matches first", first.kind));
-        }
-        Self { kind, destination }
     }
 }
 

@@ -8,6 +8,7 @@ use crossbeam_channel::Sender;
 #[cfg(debug_assertions)]
 use crossbeam_channel::TryRecvError;
 
+use super::failover::FailoverDemand;
 use super::feed_signal::FeedSignal;
 use super::opt_outs::OptOutSync;
 use super::request_gate::RequestGate;
@@ -104,6 +105,7 @@ pub enum WriteError {
 pub struct ToDispatcher {
     pub(super) events: Sender<Event>,
     pub(crate) health: Health,
+    pub(crate) failover_demand: FailoverDemand,
     pub(crate) feed: Arc<FeedSignal>,
     pub(crate) opt_outs: Arc<OptOutSync>,
     pub(crate) requests: RequestGate,
@@ -116,6 +118,7 @@ impl ToDispatcher {
             events,
             opt_outs: Arc::new(opt_outs),
             health: Health::default(),
+            failover_demand: FailoverDemand::default(),
             requests: RequestGate::default(),
             feed: Arc::default(),
             trouble: Arc::default(),

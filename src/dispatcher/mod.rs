@@ -7,6 +7,7 @@
 
 mod epoch;
 mod events;
+mod failover;
 mod feed_signal;
 mod opt_outs;
 mod outcome;
@@ -24,6 +25,7 @@ use crossbeam_channel::{Receiver, Sender, unbounded};
 
 use self::epoch::Epoch;
 pub use self::events::{Event, FinishedRequest, SourcePermission, ToDispatcher, Write, WriteError};
+use self::failover::Failover;
 use self::opt_outs::OptOutSync;
 use self::plan::{Claim, Plan, Planner};
 pub(crate) use self::request_gate::RequestProgress;
@@ -109,6 +111,7 @@ pub struct Dispatcher {
     /// When that was done last, and what the clock said.
     last_housekeeping: Option<(Instant, Now)>,
     epoch: Option<Epoch>,
+    failover: Failover,
     next_turn: Instant,
 }
 
@@ -163,6 +166,7 @@ impl Dispatcher {
             trouble: Some(Trouble::new(mono)),
             last_housekeeping: None,
             epoch,
+            failover: Failover::new(settings, handle.failover_demand.clone()),
             next_turn: mono,
         };
         Ok((dispatcher, handle))
@@ -299,11 +303,13 @@ impl Dispatcher {
         let paused = turn.paused()?;
         // Until `adopt`, if this is a copy.
         plan.may_send &= inbox::needs_adopt(&turn)?.is_none();
-        for at in 0..plan.destinations.len() {
-            let destination = &mut plan.destinations[at];
+        for destination in &mut plan.destinations {
             destination.paused = paused.iter().any(|name| name == "ALL" || name == destination.name.as_str());
+        }
+        self.failover.run(&planner, plan)?;
+        for at in 0..plan.destinations.len() {
             if plan.may_send && housekeeping {
-                turn.park_unreachable(&destination.name)?;
+                turn.park_unreachable(&plan.destinations[at].name)?;
             }
             if plan.may_send {
                 planner.assign_workers(at, plan)?;

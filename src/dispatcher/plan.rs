@@ -11,7 +11,7 @@ use crate::db;
 use crate::destination::{Destination, Permit, State};
 use crate::health::{Health, Thread};
 use crate::inbox::limits::Limiter;
-use crate::inbox::{DestinationState, Turn, Waiting, opt_outs};
+use crate::inbox::{DestinationState, Turn, Waiting, opt_outs, resend};
 use crate::lifecycle::Status;
 use crate::message::{LogPosition, Message, Outcome};
 use crate::policy::consent;
@@ -209,9 +209,11 @@ impl Planner<'_> {
                 return self.turn.stop_retries(id, Status::Pending, Some(&cause.to_string())).map(|()| None);
             }
         };
+        if let Some(reason) = resend::superseded(self.turn, &waiting.source, &waiting.message)? {
+            return self.end(id, Status::Cancelled, &reason).map(|()| None);
+        }
         let Some(waiting) = self.ensure_rendered(waiting)? else { return Ok(None) };
-        let is_timed_by_arrival =
-            !self.now.trusted && self.epoch.vouches_for(&waiting, self.turn.taken_at_ms(id)?, self.now.ms);
+        let is_timed_by_arrival = self.is_timed_by_arrival(&waiting)?;
         let opt_outs = opt_outs::of_recipient(self.turn, &waiting.message, self.region)?;
         if let Some(reason) = consent::judge_at(self.rules.policy.settings(), &opt_outs, &waiting.message) {
             return self.end(id, Status::Skipped, &reason).map(|()| None);
@@ -256,7 +258,17 @@ impl Planner<'_> {
         self.turn.move_on(id, Status::Pending, status, Some(reason)).map(drop)
     }
 
-    fn judge(&self, message: &Message, destination: &Destination, is_timed_by_arrival: bool) -> Verdict {
+    pub(super) fn is_timed_by_arrival(&self, waiting: &Waiting) -> rusqlite::Result<bool> {
+        Ok(!self.now.trusted
+            && self.epoch.vouches_for(waiting, self.turn.taken_at_ms(waiting.id)?, self.now.ms))
+    }
+
+    pub(super) fn judge(
+        &self,
+        message: &Message,
+        destination: &Destination,
+        is_timed_by_arrival: bool,
+    ) -> Verdict {
         if let Some(wait) = destination.kind_waits(&message.kind, self.mono) {
             let reason = ReasonCode::KindWaits
                 .with(format_args!("recent messages of kind {} had unknown outcomes", message.kind));

@@ -3,6 +3,7 @@
 use super::Job;
 use super::plan::{Plan, Planner};
 use crate::destination::Destination;
+use crate::inbox::failover::may_have_moved_unrecorded;
 use crate::inbox::{Signal, Waiting};
 use crate::lifecycle::Status;
 use crate::message::{MessageId, Outcome};
@@ -129,7 +130,11 @@ impl Planner<'_> {
         answer: Option<&LookedUp>,
     ) -> rusqlite::Result<()> {
         let never_received = answer.is_some_and(|found| found.status == Status::Pending);
-        let is_believed = destination.finish_look_up(id, never_received, self.mono);
+        // This vendor's "never received" says nothing about a fallback.
+        let may_be_elsewhere =
+            self.rules.policy.settings().neutral_destination(destination.name.as_str()).is_some()
+                && may_have_moved_unrecorded(self.turn, id)?;
+        let is_believed = destination.finish_look_up(id, never_received, self.mono) && !may_be_elsewhere;
         self.attempt("record a lookup", |turn| match answer {
             Some(found) if is_believed || !never_received => turn.settle_by_lookup(id, message_id, found),
             _ => turn.look_up_later(id),

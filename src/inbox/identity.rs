@@ -115,6 +115,13 @@ pub fn needs_adopt(inbox: &Connection) -> rusqlite::Result<Option<String>> {
     note(inbox, "held")
 }
 
+/// Whether a row already existed at the last `adopt`. Part of its history, such as a failover or a resend, may then be missing.
+pub(crate) fn predates_adoption(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
+    inbox
+        .prepare_cached("SELECT 1 FROM meta WHERE key = 'adopted up to' AND ?1 <= CAST(value AS INTEGER)")?
+        .exists([id])
+}
+
 /// Marks an inbox as a copy: nothing is taken over or sent until `adopt`. The first reason stays. Returns whether this is the first.
 pub fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bool> {
     Ok(inbox.execute("INSERT OR IGNORE INTO meta VALUES ('held', ?1)", [why])? > 0)
@@ -160,6 +167,10 @@ impl Turn<'_> {
             begun.map_err(|error| db::other(format!("cannot write the witness file: {error}")))?;
         }
         self.execute("DELETE FROM meta WHERE key = 'held'", [])?;
+        self.execute(
+            "INSERT OR REPLACE INTO meta SELECT 'adopted up to', coalesce(max(id), 0) FROM inbox",
+            [],
+        )?;
         Ok(())
     }
 }

@@ -19,6 +19,7 @@ mod epoch;
 pub(crate) mod erase;
 mod erasure;
 pub(crate) mod events;
+pub(crate) mod failover;
 mod identity;
 mod keys;
 pub mod ledger;
@@ -34,6 +35,7 @@ mod record;
 mod rendered;
 mod reports;
 pub(crate) mod requests;
+pub(crate) mod resend;
 mod retention;
 mod sharing;
 mod signal;
@@ -58,10 +60,12 @@ pub use self::claim::NextStatus;
 pub use self::counters::taken_over;
 pub use self::destinations::DestinationState;
 pub(crate) use self::doubt::is_in_doubt;
+pub(crate) use self::due::queue_heads;
 pub use self::due::{Waiting, next_due_ms};
 pub(crate) use self::epoch::last_row;
 pub(crate) use self::erasure::Erasure;
 pub use self::events::EventWebhookStatus;
+pub(crate) use self::identity::predates_adoption;
 pub use self::identity::{
     Witness, agent_id, mark_as_copy, needs_adopt, new_agent_id, path, set_agent_id, witness_dir,
 };

@@ -48,6 +48,7 @@ pub(crate) use self::messages::export::{ExportMessages, ExportNumbers};
 pub(crate) use self::messages::over_limit::{ChangeOverLimit, Limit};
 pub use self::messages::queue::Queue;
 pub(crate) use self::messages::reschedule::Reschedule;
+pub(crate) use self::messages::resend::Resend;
 pub use self::messages::settle::{Fate, Settle};
 pub use self::messages::show::Show;
 pub(crate) use self::messages::usage::MonthlyReport;
@@ -116,7 +117,7 @@ macro_rules! requests {
     };
 }
 requests! {
-    GetStatus Queue Show Change Reschedule Settle Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
+    GetStatus Queue Show Change Reschedule Settle Resend Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
     Enqueue ListSources AddSourceTable RemoveSource Adopt Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase

@@ -1,10 +1,16 @@
 //! Which destination a kind goes to: the first route that matches. `*` stands for any text.
 
-use crate::config::Route;
+use crate::config::{Fallback, Route, Settings};
 
 /// The destination of a kind, if a route names one.
 pub fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str> {
     routes.iter().find(|route| matches(&route.kind, kind)).map(|route| route.destination.as_str())
+}
+
+/// The fallback of a kind's route, if it has one.
+pub(crate) fn fallback<'a>(settings: &'a Settings, kind: &str) -> Option<&'a Fallback> {
+    let route = settings.routes.iter().find(|route| matches(&route.kind, kind))?;
+    settings.fallbacks.iter().find(|fallback| fallback.route == *route)
 }
 
 fn matches(pattern: &str, text: &str) -> bool {

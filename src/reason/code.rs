@@ -157,6 +157,8 @@ codes! {
     // Cancelling and rescheduling
     /// The application cancelled the message.
     Withdrawn = "WITHDRAWN",
+/// A copy from `resend` was cancelled, because its original was delivered after all.
+OriginalDelivered = "ORIGINAL_DELIVERED",
     /// A request to cancel or reschedule came after the message was, or may have been, passed to the vendor.
     AlreadyStarted = "ALREADY_STARTED",
     /// A message that ended without being sent cannot be rescheduled.

@@ -202,7 +202,9 @@ impl Relay {
         if self.sharing.is_none() {
             return Ok(Vec::new());
         }
-        inbox::busy(&self.inbox, &self.context.enough, clock::wall_ms()).map_err(wrong)
+        let mut busy = inbox::busy(&self.inbox, &self.context.enough, clock::wall_ms()).map_err(wrong)?;
+        busy.retain(|name| !self.context.dispatcher.failover_demand.contains(name));
+        Ok(busy)
     }
 
     /// Whether the workers have enough to do. The outbox hears of changes soon in any case, and gives what can only expire.

@@ -1,9 +1,11 @@
 //! What vendors say after a request, on the real program: reports, account trouble, lookups and opt-outs.
 
 mod account;
+mod failover;
 mod lookups;
 mod matching;
 mod opt_outs;
+mod resend;
 #[path = "../support/mod.rs"]
 mod support;
 

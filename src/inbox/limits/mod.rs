@@ -102,7 +102,7 @@ impl<'a> Limiter<'a> {
     fn exceeded(&self, admission: &Admission, message: &Message) -> rusqlite::Result<Option<String>> {
         let Admission { at_ms, recipient, recipient_seq, .. } = *admission;
         if let Some(window) = self.limits.same_text
-            && !message.dedup_key.ends_with("#resend")
+            && !message.dedup_key.ends_with(super::resend::KEY_SUFFIX)
             && self.is_repeat(admission, window)?
         {
             return Ok(Some(

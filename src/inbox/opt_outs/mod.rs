@@ -148,6 +148,15 @@ pub(crate) fn of_recipient(
     for key in consent::keys(message, region) {
         scopes.extend(with_key(inbox, &key)?.iter().map(|entry| entry.row.identity.scope()));
     }
+    if !scopes.is_empty() {
+        // After a failover, the opt-outs of both destinations apply.
+        let former = super::failover::former_destinations(inbox, &message.message_id)?;
+        for scope in
+            scopes.iter_mut().filter(|scope| former.iter().any(|name| scope.covers_destination(name)))
+        {
+            scope.destination.clear();
+        }
+    }
     Ok(scopes)
 }
 

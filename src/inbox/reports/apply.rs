@@ -177,6 +177,7 @@ impl Turn<'_> {
         .execute(params![subject.id, delivery, change])?;
         if noted == 1 && delivery == Delivery::Delivered {
             self.count(&subject.destination, "DELIVERED", 1);
+            self.cancel_copies(&subject.message_id)?;
         }
         self.stop_awaiting_report(subject.id)
     }

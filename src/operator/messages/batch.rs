@@ -11,7 +11,7 @@ use crate::operator::text::words;
 use crate::operator::{Filter, Kind, Operator, Refusal};
 
 /// Messages of one turn: other events wait for it.
-const BATCH: usize = 256;
+pub(super) const BATCH: usize = 256;
 /// An answer names no more messages that were left as they were.
 const REFUSED_MAX: usize = 100;
 const RETRIES_STOPPED: &str = "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`";
@@ -169,7 +169,7 @@ impl Changed {
         self.refused.truncate(REFUSED_MAX);
     }
 
-    fn refuse(&mut self, name: &str, unknown: bool, why: String) {
+    pub(super) fn refuse(&mut self, name: &str, unknown: bool, why: String) {
         self.left += 1;
         if self.refused.len() < REFUSED_MAX {
             self.refused.push(Unchanged { message: name.to_owned(), unknown, why });

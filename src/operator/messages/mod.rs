@@ -14,6 +14,7 @@ pub(crate) mod over_limit;
 pub(crate) mod queue;
 mod report_check;
 pub(crate) mod reschedule;
+pub(crate) mod resend;
 pub(crate) mod settle;
 pub(crate) mod show;
 pub(crate) mod story;

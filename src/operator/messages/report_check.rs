@@ -1,14 +1,16 @@
 //! Before a person sends a message that may have been sent already: the vendor may have a report or a record of it.
 
 use std::cell::RefCell;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use crate::adapter;
 use crate::adapter::contract::Queries;
 use crate::config::DestinationSettings;
+use crate::inbox::failover::may_have_moved_unrecorded;
 use crate::inbox::{self, LookupFindings, Record};
 use crate::operator::{Operator, Refusal};
+use crate::policy::route;
 use crate::reason;
 use crate::worker::Fetcher;
 
@@ -33,10 +35,27 @@ impl<'a> ReportCheck<'a> {
         Self { operator, fetched: RefCell::default(), lookups: RefCell::default() }
     }
 
-    /// Fails if the vendor had the message, or cannot be asked.
+    /// Fails if a vendor had the message, or cannot be asked.
     pub(super) fn allows_resend(&self, record: &Record) -> Result<(), String> {
+        let known = self.resemblances(record).map_err(|refusal| refusal.text)?;
+        let destinations = self.possible_destinations(record).map_err(|refusal| refusal.text)?;
+        destinations.into_iter().try_for_each(|name| self.check_at(name, record, known))
+    }
+
+    fn possible_destinations<'r>(&'r self, record: &'r Record) -> Result<BTreeSet<&'r str>, Refusal> {
+        let mut names = BTreeSet::from([record.message.destination.as_str()]);
+        if let Some(fallback) = route::fallback(&self.operator.settings, &record.message.kind)
+            && may_have_moved_unrecorded(&*self.operator.read()?, record.id)?
+        {
+            names.extend([fallback.route.destination.as_str(), &fallback.destination]);
+        }
+        Ok(names)
+    }
+
+    /// Stores the reports that are waiting at a destination's vendor.
+    pub(super) fn fetch_reports(&self, name: &str) -> Result<(), String> {
         let settings = &self.operator.settings;
-        let destination = settings.destination(record.message.destination.as_str());
+        let destination = settings.destination(name);
         // A destination that is no longer in the settings may have been renamed to any of the others.
         let pollers = settings.destinations.iter().filter(|one| one.polls_for(destination.unwrap_or(one)));
         for name in pollers.map(|poller| &poller.name) {
@@ -48,9 +67,18 @@ impl<'a> ReportCheck<'a> {
             };
             self.fetched.borrow_mut().entry(name.clone()).or_insert_with(fetch).clone()?;
         }
+        Ok(())
+    }
+
+    /// `known` is the number of similar messages that the person has seen already.
+    fn check_at(&self, name: &str, record: &Record, known: usize) -> Result<(), String> {
+        self.fetch_reports(name)?;
         self.has_no_report(record)?;
-        let Some(destination) = destination.filter(|one| one.capabilities().lookup) else { return Ok(()) };
-        let known = self.resemblances(record).map_err(|refusal| refusal.text)?;
+        let Some(destination) =
+            self.operator.settings.destination(name).filter(|one| one.capabilities().lookup)
+        else {
+            return Ok(());
+        };
         let looked_up = self.look_up(destination, record.id);
         // Lookup rules cannot tell a failure from an unclear response, so neither stops a person.
         if destination.capabilities().never_received_after.is_none() {

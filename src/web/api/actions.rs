@@ -7,7 +7,7 @@ use serde::Deserialize;
 use super::route::Handler;
 use super::{Call, Route};
 use crate::operator::messages::batch::Changed;
-use crate::operator::{Action, Change, Fate, Kind, Refusal, Settle};
+use crate::operator::{Action, Change, Fate, Kind, Refusal, Resend, Settle};
 use crate::web::ask::json;
 
 /// The options of an action.
@@ -43,6 +43,9 @@ pub(super) fn routes() -> Vec<Route> {
         route("POST /v1/messages/{id}/settle", "settleMessage", settle)
             .summary("Settle a message whose outcome is unknown")
             .body::<Settlement>(),
+        route("POST /v1/messages/{id}/resend", "resendMessage", resend)
+            .summary("Queue a copy of a message that provably failed")
+            .body::<Fields>(),
     ]
 }
 
@@ -69,6 +72,11 @@ fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
         dry_run: false,
         note,
     })?)
+}
+
+fn resend(call: &Call<'_>) -> Result<Answer, Refusal> {
+    let Fields { note, source, .. } = call.fields()?;
+    changed(call.ask(&Resend { messages: vec![call.subject()], source, note, ..Resend::default() })?)
 }
 
 fn settle(call: &Call<'_>) -> Result<Answer, Refusal> {

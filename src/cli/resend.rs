@@ -1,0 +1,55 @@
+//! `resend`.
+
+use super::filter::Filters;
+use super::ids;
+use super::reach::Context;
+use crate::operator::{Filter, Kind, Refusal, Resend};
+
+#[derive(clap::Args)]
+#[command(after_help = "\
+A message is resent only if the vendor has refused it, or has reported a final failure on every channel.
+The copy has the original's key followed by #resend, so repeating the command adds nothing.
+
+Examples:
+  onceward resend ORDER_READY:7
+  onceward resend --undelivered --since 2h --dry-run")]
+pub(super) struct Args {
+    /// Message ids or keys; - reads them from standard input, one per line
+    #[arg(conflicts_with = "all")]
+    messages: Vec<String>,
+    /// Apply to all failed and undelivered messages that match the filters; implied by any filter
+    #[arg(long)]
+    all: bool,
+    #[command(flatten)]
+    filters: Filters,
+    /// Filter by source (the name of an outbox)
+    #[arg(long, value_name = "NAME")]
+    source: Option<String>,
+    /// Show what would be resent without changing anything
+    #[arg(long)]
+    dry_run: bool,
+    /// Confirm --all when it has no filter
+    #[arg(long)]
+    yes: bool,
+    /// Reason, recorded in the audit log
+    #[arg(long, value_name = "TEXT")]
+    note: Option<String>,
+}
+
+pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
+    let filter = args.filters.build(args.source.clone(), &context.settings.agent.timezone)?;
+    let has_filter = filter != Filter { source: args.source.clone(), ..Filter::default() };
+    let all = (args.all || has_filter).then_some(filter);
+    let request =
+        Resend { messages: Vec::new(), all, source: args.source, dry_run: args.dry_run, note: args.note };
+    if args.all && !has_filter && !args.dry_run && !args.yes {
+        let plan = context.ask(&Resend { dry_run: true, ..request.clone() })?;
+        if plan.changed > 0 {
+            return Err(Refusal::new(
+                Kind::Usage,
+                format!("{} Add a filter such as --since, or confirm with --yes", plan.text),
+            ));
+        }
+    }
+    ids::apply(args.messages, |messages| context.ask(&Resend { messages, ..request.clone() }))
+}

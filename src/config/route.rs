@@ -1,0 +1,88 @@
+//! `[[route]]`: the destination of each kind of message, and its fallback.
+
+use std::time::Duration;
+
+use toml::de::DeValue;
+
+use super::DestinationSettings;
+use super::reader::{Section, nearest, wrong};
+use super::sections::some_text;
+use super::values::duration;
+
+/// `[[route]]`: the first one that matches decides.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Route {
+    /// A kind; `*` stands for any text.
+    pub kind: String,
+    /// Name of a destination.
+    pub destination: String,
+}
+
+/// The keys `fallback` and `fallback_after` of a route.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct Fallback {
+    /// The route that has this fallback.
+    pub route: Route,
+    /// The destination that takes over.
+    pub destination: String,
+    /// How long the route's own destination must have been down.
+    pub after: Duration,
+}
+
+impl Route {
+    /// `above` are the routes before this one.
+    pub(super) fn read(section: &Section<'_>, destinations: &[String], above: &[Self]) -> Self {
+        let kind = section.required("kind", "\"GRADE_*\"", some_text);
+        let destination =
+            section.required("destination", "\"bizppurio\"", |value| destination_name(value, destinations));
+        if let Some(first) = above.iter().find(|route| route.kind == "*" || route.kind == kind) {
+            section
+                .problem("kind", format!("is unreachable: the earlier route {:?} matches first", first.kind));
+        }
+        Self { kind, destination }
+    }
+}
+
+impl Fallback {
+    pub(super) fn read(
+        section: &Section<'_>,
+        route: &Route,
+        names: &[String],
+        destinations: &[DestinationSettings],
+    ) -> Option<Self> {
+        let destination = section.optional("fallback", "", |value| destination_name(value, names));
+        let after = section.get("fallback_after", "'5m'", duration("0s", "7d"));
+        if section.has("fallback_after") && !section.has("fallback") {
+            section.problem("fallback_after", "has no effect without fallback");
+        }
+        let destination = destination?;
+        if destination == route.destination {
+            section.problem("fallback", "must differ from the route's destination");
+        }
+        let mut both =
+            destinations.iter().filter(|one| one.name == destination || one.name == route.destination);
+        if let Some(plain) = both.find(|one| one.capabilities().neutral.is_none()) {
+            section.problem(
+                "fallback",
+                format!(
+                    "moves only neutral messages, so the destination {} needs payload = \"neutral\"",
+                    plain.name
+                ),
+            );
+        }
+        Some(Self { route: route.clone(), destination, after })
+    }
+}
+
+fn destination_name(value: &DeValue<'_>, destinations: &[String]) -> Result<String, String> {
+    let name = some_text(value)?;
+    // A destination without a name is a mistake of its own.
+    if destinations.contains(&name) || destinations.iter().any(String::is_empty) {
+        return Ok(name);
+    }
+    let hint =
+        nearest(&name, destinations.iter().map(String::as_str)).map(|near| format!("; did you mean {near}?"));
+    let expected = format!("the name of a [[destination]]: {}", destinations.join(", "));
+    Err(wrong(value, &expected) + &hint.unwrap_or_default())
+}

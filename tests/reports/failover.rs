@@ -1,0 +1,158 @@
+//! Failover between two separate vendors, each with its own ledger.
+
+use std::time::Duration;
+
+use onceward_sandbox::{Options, Sandbox};
+
+use crate::support::{World, wait};
+use crate::{SMS, state};
+
+const BIZPPURIO: &str = "type = 'bizppurio'\nurl = 'http://VENDOR'\naccount = 'branch'\npassword = 'file:password'\nfrom = '0212345678'\nrate = ''";
+const HTTP: &str =
+    "type = 'http'\nurl = 'http://VENDOR/send'\npayload = 'neutral'\nbody = '{\"text\": {{ text }}}'";
+
+/// The route goes to `first`, which is the world's vendor, and falls back to the returned one.
+fn two_vendors(first: &str, after: &str) -> (World, Sandbox) {
+    let second = Sandbox::start(Options::default()).expect("starts");
+    let world = World::with(&format!(
+        "[[destination]]\nname = 'first'\n{first}\n
+         [[destination]]\nname = 'second'\ntype = 'solapi'\nurl = 'http://{}'\napi_key = 'K'\napi_secret = 'file:password'
+         from = '0212345678'\nrate = ''",
+        second.address()
+    ));
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
+    let route = format!("destination = 'first'\nfallback = 'second'\nfallback_after = '{after}'");
+    world.write("onceward.toml", &settings.replace("destination = 'gateway'", &route));
+    (world, second)
+}
+
+fn insert(world: &World, key: &str, payload: &str, to: &str) -> String {
+    world.insert_with(key, &[("payload", &format!("'{payload}'")), ("recipient", &format!("'{to}'"))])
+}
+
+fn text(world: &World, key: &str) -> String {
+    insert(world, key, SMS, "01000000001")
+}
+
+/// Returns after the dispatcher has seen all earlier messages.
+fn let_turns_pass(world: &World, key: &str) {
+    let id = world.insert_with(key, &[("destination", "'gateway'"), ("expires_at_ms", "1")]);
+    wait("the marker expires", || world.status(&id) == "EXPIRED");
+}
+
+#[test]
+fn neutral_messages_move_after_the_delay_and_not_during_a_pause() {
+    let (world, second) = two_vendors(BIZPPURIO, "5m");
+    world.vendor.refuse(true).expect("closed");
+    let native =
+        insert(&world, "native", r#"{"type":"sms","content":{"sms":{"message":"hello"}}}"#, "01000000001");
+    let neutral = text(&world, "neutral");
+    let opted_out = [("first", "01000000002"), ("second", "01000000003")]
+        .map(|(name, to)| (name, to, insert(&world, to, SMS, to)));
+    let _agent = world.start();
+    wait("the first vendor is down", || state(&world, "first") == "CLOSED");
+    let_turns_pass(&world, "before the delay");
+    assert_eq!(world.command(&["pause", "first"]).code, 0);
+    world.skip(Duration::from_secs(301));
+    let_turns_pass(&world, "during the pause");
+    assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox WHERE destination = 'second'"), Some(0));
+    for (name, to, _) in &opted_out {
+        assert_eq!(world.command(&["suppress", "add", to, "--dest", name]).code, 0);
+    }
+
+    assert_eq!(world.command(&["resume", "first"]).code, 0);
+    world.ends(&neutral, "SENT", 0);
+    opted_out.iter().for_each(|(.., id)| world.ends(id, "SKIPPED", 0));
+    world.vendor.refuse(false).expect("open");
+    world.skip(Duration::from_secs(61));
+    world.ends(&native, "SENT", 1);
+    world.ends(&text(&world, "after the recovery"), "SENT", 1);
+    assert_eq!(second.ledger().order(), [neutral]);
+}
+
+#[test]
+fn a_message_in_doubt_stays() {
+    let (world, second) = two_vendors(
+        &format!("{HTTP}\nidempotency_header = 'Idempotency-Key'\nclose_after_unknown = 1"),
+        "0s",
+    );
+    world.faults(&["reset,accepted=yes"]);
+    let doubtful = text(&world, "doubtful");
+    let _agent = world.start();
+    wait("the first vendor is down", || state(&world, "first") == "CLOSED");
+    let later = text(&world, "later");
+    world.ends(&later, "SENT", 0);
+    assert_eq!((world.status(&doubtful).as_str(), second.ledger().order()), ("PENDING", vec![later]));
+}
+
+#[test]
+fn when_both_are_down_the_backlog_stays_and_moved_messages_return() {
+    let (world, second) = two_vendors(HTTP, "0s");
+    world.vendor.refuse(true).and(second.refuse(true)).expect("closed");
+    let ids: Vec<String> = (0..30).map(|number| text(&world, &number.to_string())).collect();
+    let _agent = world.start();
+    wait("both are down", || state(&world, "first") == "CLOSED" && state(&world, "second") == "CLOSED");
+    assert!(world.ask::<i64>("inbox", "SELECT count(*) FROM inbox WHERE destination = 'second'") <= Some(10));
+    world.vendor.refuse(false).expect("open");
+    wait("all are sent", || world.count("SENT") == 30);
+    assert!(ids.iter().all(|id| world.requests(id) == 1));
+}
+
+#[test]
+fn after_a_restore_release_asks_the_fallback_too() {
+    let (world, second) = two_vendors(HTTP, "0s");
+    let backup = world.path("backup").display().to_string();
+    world.vendor.refuse(true).expect("closed");
+    let id = text(&world, "a");
+    assert_eq!(world.command(&["backup", &backup]).code, 0);
+    let agent = world.start();
+    world.ends(&id, "SENT", 0);
+    agent.stop();
+    std::fs::remove_dir_all(world.path("state/outbox"))
+        .and(std::fs::create_dir(world.path("state/outbox")))
+        .expect("emptied");
+    for command in [&["restore", &backup][..], &["adopt"]] {
+        let done = world.command(command);
+        assert_eq!(done.code, 0, "{}", done.text());
+    }
+    assert_eq!(world.status(&id), "HELD");
+    assert_eq!(world.command(&["release", &id]).code, 1);
+    assert_eq!((world.status(&id).as_str(), second.ledger().counts(&id).arrived), ("SENT", 1));
+}
+
+#[test]
+fn no_message_arrives_twice_when_the_first_vendor_fails_midway_and_the_agent_is_killed() {
+    let seed = fastrand::u64(..);
+    println!("seed {seed}");
+    let mut random = fastrand::Rng::with_seed(seed);
+    let (world, second) = two_vendors(BIZPPURIO, "0s");
+    let fill = "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2000)
+                INSERT INTO outbox (dedup_key, kind, recipient, payload) SELECT 'k' || i, 'K', printf('0100001%04d', i), ?1 FROM n";
+    world.open("outbox").execute(fill, [SMS]).expect("inserted");
+    world.faults(&["after=900,reset,accepted=yes"]);
+    let arrived = || world.vendor.ledger().totals().arrived + second.ledger().totals().arrived;
+    let mut kills = 0;
+    while arrived() < 1_700 {
+        let (agent, goal) = (world.launch(&[]), arrived() + random.u64(1..200));
+        wait("messages flow", || arrived() >= goal);
+        agent.kill();
+        kills += 1;
+        if arrived() > 1_200 {
+            world.vendor.refuse(true).expect("closed");
+        }
+    }
+    let _agent = world.start();
+    wait("all have finished", || world.count("SENT") + world.count("ERROR") == 2_000);
+    let rows = crate::support::rows_as_text(&world.open("inbox"), "SELECT message_id, status FROM inbox")
+        .expect("readable");
+    for (id, status) in rows.lines().filter_map(|row| row.split_once('|')) {
+        let arrivals = world.requests(id) + second.ledger().counts(id).arrived;
+        assert!(
+            arrivals == 1 || arrivals == 0 && status == "ERROR",
+            "{id} is {status} and arrived {arrivals} times"
+        );
+    }
+    let moved = second.ledger().totals().arrived;
+    println!("{kills} kills, {moved} through the fallback, {} ERROR", world.count("ERROR"));
+    assert!(moved > 500);
+}

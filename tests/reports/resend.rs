@@ -1,0 +1,104 @@
+//! `resend` copies a message only with the vendor's proof of failure, and only once.
+
+use crate::support::{World, wait};
+use crate::{SMS, WEBHOOK, insert, report, send, world};
+
+const UNDELIVERED: u16 = 4410;
+const DELIVERED: u16 = 4100;
+
+fn copy_of(world: &World, key: &str) -> Option<String> {
+    world.ask("inbox", &format!("SELECT message_id FROM inbox WHERE dedup_key = '{key}#resend'"))
+}
+
+#[track_caller]
+fn succeeds(world: &World, arguments: &[&str]) -> String {
+    let done = world.command(arguments);
+    assert_eq!(done.code, 0, "{}", done.text());
+    done.out
+}
+
+#[test]
+fn only_proven_failures_are_copied_and_only_once() {
+    let world = world(WEBHOOK);
+    let _agent = world.start();
+    let failing = |key, fault, status| {
+        world.faults(&[fault]);
+        let id = insert(&world, key, SMS);
+        wait(key, || world.status(&id) == status);
+        id
+    };
+    failing("refused", "code=2000", "FAILED");
+    failing("by hand", "reset", "ERROR");
+    succeeds(&world, &["settle", "by hand", "--failed"]);
+    let retried = failing("retried", "reset", "ERROR");
+    world.faults(&["code=2000"]);
+    succeeds(&world, &["settle", "retried", "--not-sent", "--note", "a guess"]);
+    wait("the retry is refused", || world.status(&retried) == "FAILED");
+    world.faults(&[]);
+    send(&world, "no report", SMS);
+    report(&world, &send(&world, "undelivered", SMS), UNDELIVERED);
+    report(&world, &send(&world, "uncertain", SMS), 7305);
+    let open =
+        send(&world, "open fallback", r#"{"text":"hello","alimtalk":{"template":"t","text":"hello"}}"#);
+    crate::post(&world, &serde_json::json!({"MSGID": open, "REFKEY": open, "MEDIA": "AT", "RESULT": 7308}));
+
+    assert!(world.command(&["resend", "--all", "--dry-run"]).out.starts_with("2 messages"));
+    assert_eq!(world.command(&["resend", "--all"]).code, 64);
+    assert_eq!(copy_of(&world, "refused"), None);
+    for _ in 0..2 {
+        world.command(&["resend", "--since", "1h"]);
+        for key in ["refused", "undelivered"] {
+            let copy = copy_of(&world, key).expect("a copy");
+            wait("the copy is sent", || world.status(&copy) == "SENT");
+            report(&world, &copy, UNDELIVERED);
+            succeeds(&world, &["resend", key]);
+            assert_eq!(world.requests(&copy), 1);
+            assert!(succeeds(&world, &["show", key]).contains(&copy));
+        }
+    }
+    for key in ["by hand", "retried", "no report", "uncertain", "open fallback"] {
+        assert_eq!(world.command(&["resend", key]).code, 1, "{key}");
+    }
+    assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox WHERE dedup_key GLOB '*#resend'"), Some(2));
+    succeeds(&world, &["check", "--ledger"]);
+}
+
+#[test]
+fn a_late_delivery_cancels_a_copy_that_waits_or_needs_a_retry() {
+    let world = world(WEBHOOK);
+    let _agent = world.start();
+    let [waits, retries] = ["waits", "retries"].map(|key| send(&world, key, SMS));
+    report(&world, &waits, UNDELIVERED);
+    report(&world, &retries, UNDELIVERED);
+
+    world.faults(&["reset"]);
+    succeeds(&world, &["resend", "retries"]);
+    let copy = copy_of(&world, "retries").expect("a copy");
+    world.ends(&copy, "ERROR", 1);
+    report(&world, &retries, DELIVERED);
+    succeeds(&world, &["settle", &copy, "--not-sent", "--note", "asked"]);
+    world.ends(&copy, "CANCELLED", 1);
+
+    succeeds(&world, &["pause"]);
+    succeeds(&world, &["resend", "waits"]);
+    report(&world, &waits, DELIVERED);
+    world.ends(&copy_of(&world, "waits").expect("a copy"), "CANCELLED", 0);
+}
+
+#[test]
+fn a_restore_does_not_let_the_copy_go_out_again() {
+    let world = world(WEBHOOK);
+    let backup = world.path("backup").display().to_string();
+    let agent = world.start();
+    report(&world, &send(&world, "a", SMS), UNDELIVERED);
+    succeeds(&world, &["backup", &backup]);
+    succeeds(&world, &["resend", "a"]);
+    let copy = copy_of(&world, "a").expect("a copy");
+    world.ends(&copy, "SENT", 1);
+    agent.stop();
+    succeeds(&world, &["restore", &backup]);
+    succeeds(&world, &["adopt"]);
+    let _agent = world.start();
+    succeeds(&world, &["resend", "a"]);
+    world.ends(&copy, "HELD", 1);
+}
