@@ -74,7 +74,7 @@ fn script(page: &str, root: &str) -> String {
                 serde_json::from_str::<serde_json::Value>(text).expect("the example is valid JSON");
                 continue;
             }
-            "text" | "ini" => continue,
+            "text" | "ini" | "nginx" => continue,
             other => panic!("what is a block of {other:?}?"),
         };
         script += &format!("{program} <<'END'\n{text}END\n");

@@ -51,6 +51,7 @@ sources | {} | source list --json |
 opt_outs | {} | suppress list --json | GET /v1/opt-outs
 report | {} | report --json | GET /v1/usage
 report | {"month":"13"} | report --month 13 | GET /v1/usage?month=13 | /report?month=13
+logins | {} | logins list --json
 ledger | {} | check --ledger --json | 
 "#;
 
@@ -97,6 +98,7 @@ add_source | {"name":"shop","path":"FOLDER/shop.db","table":"sms"} | source add 
 remove_source | {"name":"shop"} | source remove shop | 
 settle_from_list | {"file":"b3ctdW5rbm93bg=="} | settle --from FOLDER/list.csv | POST /v1/settlements {"file":"b3ctdW5rbm93bg=="} | /reconcile file_base64=b3ctdW5rbm93bg&confirm=yes
 erase | {"to":"01000000001","confirm":true} | erase --to 01000000001 --yes | POST /v1/erasures {"to":"01000000001","confirm":true} | /erase number=01000000001&confirm=yes
+revoke_logins | {"ids":["nothing"]} | logins revoke nothing
 adopt | {} | adopt | 
 purge | {} | purge | 
 "#;

@@ -1,4 +1,4 @@
-//! `status`, `pause`, `resume`, `page` and `drain`.
+//! `status`, `pause`, `resume` and `drain`.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::operator::destinations::status::{AGES_S, DestinationStatus};
 use crate::operator::health::status::Overview;
 use crate::operator::sources::status::SourceStatus;
 use crate::operator::text::words;
-use crate::operator::{CreateLogin, GetStatus, Kind, Refusal, Request};
+use crate::operator::{GetStatus, Kind, Refusal, Request};
 
 /// How often `drain` looks.
 const LOOK: Duration = Duration::from_millis(200);
@@ -106,18 +106,6 @@ fn by_age(overview: &Overview) {
 /// Pauses, or ends a pause.
 pub fn change(context: &Context, request: &impl Request<Answer = Flow>) -> Result<(), Refusal> {
     outln!("{}", context.ask(request)?.text);
-    Ok(())
-}
-
-/// Prints a link that opens the page. The link alone goes to standard output, for scripts.
-pub fn page(context: &Context, request: &CreateLogin) -> Result<(), Refusal> {
-    let link = context.ask(request)?;
-    outln!("{}", link.url);
-    let address = link.url.split('/').nth(2).unwrap_or_default();
-    let port = address.rsplit(':').next().unwrap_or_default();
-    errln!(
-        "The link works once and expires in 10 minutes. To open it from another computer, first run: ssh -L {port}:{address} THIS_SERVER"
-    );
     Ok(())
 }
 

@@ -17,11 +17,13 @@ mod import;
 mod init;
 mod input;
 mod logging;
+mod logins;
 mod manual;
 mod messages;
 mod opt_outs;
 mod payload;
 mod print;
+mod qr;
 pub mod reach;
 mod report;
 mod reschedule;
@@ -52,7 +54,7 @@ const GROUPS: [(&str, &[&str]); 4] = [
         "Messages",
         &["enqueue", "queue", "show", "hold", "release", "cancel", "reschedule", "settle", "resend"],
     ),
-    ("Flow", &["status", "pause", "resume", "drain", "events", "page"]),
+    ("Flow", &["status", "pause", "resume", "drain", "events", "page", "logins"]),
     ("Data", &["backup", "restore", "adopt", "migrate", "source", "suppress"]),
 ];
 
@@ -111,6 +113,9 @@ enum Command {
     Drain(flow::DrainArgs),
     /// Print a one-time login link for the web page
     Page(CreateLogin),
+    /// List and revoke logins for the web page
+    #[command(subcommand)]
+    Logins(logins::Command),
     /// Back up both databases; the agent can keep running
     Backup(data::BackupArgs),
     /// Restore both databases from a backup; stop the agent first
@@ -205,7 +210,8 @@ impl Command {
             Self::Pause(request) => flow::change(&context()?, &request),
             Self::Resume(request) => flow::change(&context()?, &request),
             Self::Drain(args) => flow::drain(&context()?, &args),
-            Self::Page(request) => flow::page(&context()?, &request),
+            Self::Page(request) => logins::page(&context()?, &request),
+            Self::Logins(command) => logins::run(&context()?, command),
             Self::Backup(args) => data::backup(path, &args),
             Self::Restore(args) => data::restore(path, &args),
             Self::Adopt => data::adopt(&context()?),

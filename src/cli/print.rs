@@ -32,6 +32,11 @@ pub fn error_line(text: &str) {
     eprintln!("{}", plain(text));
 }
 
+/// Prints to standard error in colours that do not depend on the terminal's theme.
+pub fn white_on_black(text: &str) {
+    eprintln!("{}", console::style(plain(text)).for_stderr().color256(231).on_color256(16));
+}
+
 /// Prints text that already ends with a line break.
 pub fn document(text: &str) {
     print!("{}", plain(text));

@@ -8,6 +8,7 @@ use jiff::civil::Time;
 use jiff::tz::TimeZone;
 use toml::de::DeValue;
 
+use super::PublicUrl;
 use super::destination::proxy;
 use super::reader::Section;
 use super::secret::{Secret, Secrets};
@@ -219,6 +220,8 @@ pub struct ListenSettings {
     pub http: Option<SocketAddr>,
     /// Lets programs use the API over `http`.
     pub token: Option<Secret>,
+    /// The address of a TLS proxy that forwards to `http`.
+    pub public_url: Option<PublicUrl>,
 }
 
 impl ListenSettings {
@@ -230,11 +233,19 @@ impl ListenSettings {
             16.. => Ok(()),
             _ => Err("is too short, expected at least 16 characters".into()),
         };
-        Self {
+        let listen = Self {
             socket: section.get("socket", "'/run/onceward/onceward.sock'", path(secrets.beside)),
             http: section.get("http", "''", unless_empty(loopback)),
             token: section.get("token", "''", unless_empty(secrets.get(long))),
+            public_url: section.get("public_url", "''", unless_empty(PublicUrl::read)),
+        };
+        if listen.public_url.is_some() && listen.http.is_none() && section.are_sound(&["http"]) {
+            section.problem(
+                "public_url",
+                "requires an address for the proxy to forward to. Set http = \"127.0.0.1:7780\"",
+            );
         }
+        listen
     }
 }
 

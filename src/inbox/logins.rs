@@ -58,6 +58,11 @@ pub(crate) fn login_id(link_digest: &str) -> String {
 }
 
 impl Turn<'_> {
+    pub(crate) fn remove_login(&self, id: &str) -> rusqlite::Result<()> {
+        let sql = "DELETE FROM page_login WHERE coalesce(id, substr(digest, 1, length(?1))) = ?1";
+        self.execute(sql, [id]).map(drop)
+    }
+
     pub(crate) fn allow_sending_lists(&self, digest: &str) -> rusqlite::Result<()> {
         self.execute("UPDATE page_login SET may_send_lists = 1 WHERE digest = ?1", [digest]).map(drop)
     }
@@ -98,4 +103,17 @@ pub(crate) fn find_login(
         .prepare_cached("SELECT * FROM page_login WHERE digest = ?1 AND until_ms > ?2")?
         .query_row(params![digest, now_ms], StoredLogin::read)
         .optional()
+}
+
+/// All unexpired links and sessions.
+pub(crate) fn list(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<StoredLogin>> {
+    inbox
+        .prepare_cached("SELECT * FROM page_login WHERE until_ms > ?1 ORDER BY until_ms DESC")?
+        .query_map([now_ms], StoredLogin::read)?
+        .collect()
+}
+
+/// For a backup, whose restore must not revive a login that has been revoked since.
+pub(crate) fn remove_all(inbox: &Connection) -> rusqlite::Result<()> {
+    inbox.execute("DELETE FROM page_login", []).map(drop)
 }

@@ -27,6 +27,7 @@ use rusqlite::Connection;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+pub(crate) use self::access::logins::{ListLogins, RevokeLogins};
 pub use self::access::page::{CreateLogin, OpenPage};
 #[doc(hidden)]
 pub use self::compat::*;
@@ -123,6 +124,7 @@ requests! {
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
     #[cfg(feature = "postgres")] Reassign
     #[cfg(feature = "postgres")] ImportKeys
+    ListLogins RevokeLogins
 }
 
 impl Operator {

@@ -33,7 +33,9 @@ impl Token {
         if !head.header("Host").is_some_and(|host| self.is_us(host))
             || !origin.is_none_or(|host| self.is_us(host))
         {
-            return Err(Answer::text(421, "The Host header does not match this listener's address.\n"));
+            let text = "The Host header does not match this listener's address. \
+                        Behind a proxy, set [listen] public_url and forward the Host header unchanged.\n";
+            return Err(Answer::text(421, text));
         }
         // The page has logins of its own.
         if page::is_at(head.path()) || matches!(head.path(), "/healthz" | "/readyz") {

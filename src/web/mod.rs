@@ -9,6 +9,7 @@ mod ask;
 mod downloads;
 mod guard;
 mod page;
+mod proxy;
 mod uploads;
 
 use std::io;
@@ -183,9 +184,7 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, door: &Door) -> io::Result<()
                 Ok(slot) => slot,
                 Err(answer) => return connection.refuse(&answer),
             };
-            if let Some(token) = &token
-                && let Err(answer) = token.admits(&head)
-            {
+            if let Err(answer) = shared.admit(&head, token.as_ref()) {
                 drop(slot);
                 return connection.refuse(&answer);
             }
@@ -214,6 +213,14 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, door: &Door) -> io::Result<()
 }
 
 impl Shared {
+    /// `token` is `None` on the Unix socket.
+    fn admit(&self, head: &Head, token: Option<&Token>) -> Result<(), Answer> {
+        match proxy::public_url(&self.operator, head) {
+            Some(url) => proxy::admit(url, head),
+            None => token.map_or(Ok(()), |token| token.admits(head)),
+        }
+    }
+
     fn answer(&self, head: &Head, body: &[u8], who: &str, on_socket: bool) -> Answer {
         let _ = crate::kill::point("api-before-answer");
         match head.path().strip_prefix("/v1/ask/") {

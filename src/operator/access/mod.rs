@@ -1,4 +1,5 @@
 //! Who is asking: logins for the page, and user names for the audit log.
 
+pub(crate) mod logins;
 pub(crate) mod page;
 pub(crate) mod who;

@@ -13,6 +13,12 @@ const LINK_MS: i64 = 10 * 60_000;
 /// A browser stays logged in for so long.
 pub const BROWSER_MS: i64 = 30 * 86_400_000;
 
+/// The path of a link to the loopback address, which logs in as soon as it is opened.
+pub(crate) const LOCAL_LINK: &str = "/login/";
+/// The path of a link to the public address. Chat previews and QR scanners fetch these, so logging in takes a button.
+pub(crate) const PUBLIC_LINK: &str = "/sign-in/";
+const NAME_LENGTH_MAX: usize = 60;
+
 /// A link that logs one browser in.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]
@@ -34,6 +40,26 @@ pub struct CreateLogin {
     #[arg(long)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub send_lists: bool,
+    /// Person or device that the login is for; shown in the list of logins and in the audit log
+    #[arg(long)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// Link to the loopback address even if a public URL is configured
+    #[arg(long)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub local: bool,
+}
+
+impl CreateLogin {
+    /// Includes the creator, so that a chosen name cannot impersonate another user in the audit log.
+    fn audit_name(&self, creator: &str) -> Result<String, Refusal> {
+        let Some(name) = self.name.as_deref().map(str::trim) else { return Ok(creator.to_owned()) };
+        if !(1..=NAME_LENGTH_MAX).contains(&name.chars().count()) || name.contains(char::is_control) {
+            let text = format!("--name must be one line of 1 to {NAME_LENGTH_MAX} characters");
+            return Err(Refusal::new(Kind::Usage, text));
+        }
+        Ok(format!("{name} ({creator})"))
+    }
 }
 
 /// The answer to [`OpenPage`] and [`CreateLogin`].
@@ -67,7 +93,7 @@ impl Request for CreateLogin {
         })?;
         let code = random::<16>();
         let link = digest_of(&code);
-        let login = Login { who: who.to_owned(), may_act: !self.read_only };
+        let login = Login { who: self.audit_name(who)?, may_act: !self.read_only };
         let send_lists = self.send_lists;
         operator.write(move |turn| {
             turn.add_login_link(&link, &login, turn.now_ms + LINK_MS)?;
@@ -76,7 +102,11 @@ impl Request for CreateLogin {
             }
             Ok(())
         })?;
-        Ok(Link { url: format!("http://{address}/login/{code}") })
+        let url = match &operator.settings.listen.public_url {
+            Some(public) if !self.local => format!("{public}{PUBLIC_LINK}{code}"),
+            _ => format!("http://{address}{LOCAL_LINK}{code}"),
+        };
+        Ok(Link { url })
     }
 }
 
@@ -88,6 +118,12 @@ impl Operator {
         let opened =
             self.write(move |turn| turn.open_login_link(&link, &browser, turn.now_ms + BROWSER_MS))?;
         Ok(opened.then_some(cookie))
+    }
+
+    /// Looks a link up without using it.
+    pub(crate) fn unused_link(&self, code: &str) -> Result<Option<StoredLogin>, Refusal> {
+        let found = logins::find_login(&*self.read()?, &digest_of(code), clock::wall_ms())?;
+        Ok(found.filter(|login| login.is_link))
     }
 
     /// The session of the browser that has this cookie.

@@ -138,7 +138,9 @@ fn copy_database(from: &Path, to: &Path) -> Result<(), Refusal> {
 
 fn mark_as_copy(path: &Path, why: &str) -> Result<(), Refusal> {
     let inbox = db::open(path, Use::Application)?;
-    inbox::mark_as_copy(&inbox, why).map(drop).map_err(|error| DbError::new(path, error).into())
+    inbox::mark_as_copy(&inbox, why)
+        .and_then(|_| inbox::logins::remove_all(&inbox))
+        .map_err(|error| DbError::new(path, error).into())
 }
 
 /// Fails while a program has the database open: what it wrote later would be lost. A damaged one is used by nobody.

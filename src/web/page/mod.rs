@@ -8,6 +8,7 @@ mod download;
 mod home;
 mod icons;
 mod list;
+mod login;
 mod many;
 mod office;
 mod reasons;
@@ -26,9 +27,10 @@ use onceward_wire::{Answer, Head};
 pub(crate) use self::spreadsheets::{Language, Spreadsheet};
 pub(super) use self::upload::is_upload;
 use self::words::Words;
+use super::proxy;
 use crate::clock;
 use crate::inbox::StoredLogin;
-use crate::operator::access::page::{BROWSER_MS, digest_of};
+use crate::operator::access::page::digest_of;
 use crate::operator::health::status::Overview;
 use crate::operator::{Action, GetStatus, Kind, Operator, Refusal, Request};
 
@@ -58,6 +60,9 @@ const PAGES: &[(&str, Handler, Handler)] = &[
     ("/download", |visit| visit.download(false), |visit| visit.download(true)),
     ("/message", |visit| visit.story(false), |visit| visit.story(true)),
     ("/settle", |visit| visit.ask(), |visit| visit.settle()),
+    ("/logins", |visit| visit.logins(), |visit| visit.nothing()),
+    ("/revoke", |visit| visit.ask_to_revoke(), |visit| visit.revoke()),
+    ("/logout", |visit| visit.ask_to_log_out(), |visit| visit.log_out()),
     ("/stop", |visit| visit.ask_to_stop(), |visit| visit.stop()),
     ("/start", |visit| visit.ask_to_start(), |visit| visit.start()),
     ("/hold", |visit| visit.ask(), |visit| visit.change(Action::Hold)),
@@ -70,7 +75,7 @@ const PAGES: &[(&str, Handler, Handler)] = &[
 /// Whether a path belongs to the page.
 pub fn is_at(path: &str) -> bool {
     PAGES.iter().map(|page| page.0).chain(FILES.map(|file| file.0)).any(|known| known == path)
-        || path.starts_with("/login/")
+        || login::link_code(path).is_some()
 }
 
 /// Answers a browser.
@@ -89,25 +94,25 @@ pub fn answer(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
 fn page(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
     let zone = operator.settings.agent.timezone.clone();
     let words = Words { ko: speaks_korean(head), zone, now_ms: clock::wall_ms() };
-    let answer = match (head.path().strip_prefix("/login/"), cookie(head, &cookie_name(head))) {
-        // A chat that looks at the link for a preview must not use it up.
-        (Some(code), _) if head.method != "HEAD" => log_in(operator, head, code, &words),
+    let answer = match (login::link_code(head.path()), login::session_cookie(operator, head)) {
+        (Some(code), _) => login::open_link(operator, head, code, &words),
         (None, Some(cookie)) => match operator.session(cookie) {
             Ok(Some(login)) => {
                 Visit::new(operator, head, body, &words, login, cookie).and_then(|visit| visit.answer())
             }
-            Ok(None) => Ok(stranger(&words)),
+            Ok(None) => Ok(login::required(&words)),
             Err(refusal) => Err(refusal),
         },
-        _ => Ok(stranger(&words)),
+        _ => Ok(login::required(&words)),
     };
     let answer = answer.unwrap_or_else(|refusal| {
         let title = words.say("That could not be done.", "처리하지 못했습니다.");
-        alone(&words, refusal.kind.codes().1, title, &words.refusal(&refusal), came_from(head))
+        alone(&words, refusal.kind.codes().1, title, &words.refusal(&refusal), came_from(operator, head))
     });
     match head.parameter("lang") {
         Some(lang) if lang == "ko" || lang == "en" => {
-            answer.header("Set-Cookie", &format!("lang={lang}; Path=/; SameSite=Strict; Max-Age=31536000"))
+            let attributes = login::cookie_attributes(operator, head);
+            answer.header("Set-Cookie", &format!("lang={lang}; {attributes}; Max-Age=31536000"))
         }
         _ => answer,
     }
@@ -128,40 +133,19 @@ fn cookie<'a>(head: &'a Head, name: &str) -> Option<&'a str> {
     cookies.find(|(found, _)| *found == name).map(|(_, value)| value)
 }
 
-/// Browsers share cookies between ports, and whoever looks after several branches has a tunnel to each.
-fn cookie_name(head: &Head) -> String {
-    let port = head.header("Host").and_then(|host| host.rsplit_once(':')).map_or("80", |(_, port)| port);
-    format!("onceward-{port}")
-}
-
-fn log_in(operator: &Operator, head: &Head, code: &str, words: &Words) -> Result<Answer, Refusal> {
-    let Some(cookie) = operator.open_link(code)? else { return Ok(stranger(words)) };
-    // Not a redirect: after one from another site, as a chat, the browser would keep the cookie back.
-    let page = render("welcome.html", words, context! {});
-    let name = cookie_name(head);
-    let age_s = BROWSER_MS / 1_000;
-    let cookie = format!("{name}={cookie}; Path=/; HttpOnly; SameSite=Strict; Max-Age={age_s}");
-    Ok(html(200, page).header("Set-Cookie", &cookie))
-}
-
-fn stranger(words: &Words) -> Answer {
-    let title = words.say("You need a sign-in link.", "접속 링크가 필요합니다.");
-    let text = words.say(
-        "Run `onceward page` on the server, and open the link that it prints. Each link works once.",
-        "서버에서 `onceward page`를 실행하고 표시되는 링크를 열어 주세요. 링크는 한 번만 쓸 수 있습니다.",
-    );
-    alone(words, 401, title, text, None)
-}
-
 /// A page that says one thing, for whoever is not logged in or when nothing else works.
 fn alone(words: &Words, status: u16, title: &str, text: &str, back: Option<&str>) -> Answer {
     html(status, render("said.html", words, context! { title, text, back }))
 }
 
 /// The page of ours on which a form was sent.
-fn came_from(head: &Head) -> Option<&str> {
-    let path = head.header("Referer")?.strip_prefix("http://")?.strip_prefix(head.header("Host")?)?;
+fn came_from<'a>(operator: &Operator, head: &'a Head) -> Option<&'a str> {
+    let path = head.header("Referer")?.strip_prefix(&proxy::origin(operator, head))?;
     (path.starts_with('/') && !path.starts_with("//")).then_some(path)
+}
+
+fn is_same_origin(operator: &Operator, head: &Head) -> bool {
+    head.header("Origin").is_none_or(|origin| origin == proxy::origin(operator, head))
 }
 
 fn html(status: u16, text: String) -> Answer {
@@ -221,16 +205,23 @@ impl<'a> Visit<'a> {
 
     /// Lets a form in that was sent from this page by somebody who may act.
     fn check_form(&self) -> Result<(), Refusal> {
-        let host = self.head.header("Host").unwrap_or_default();
-        let from_here = self.head.header("Origin").is_none_or(|origin| origin == format!("http://{host}"));
-        let text = if !from_here || self.field("token") != Some(&self.token) {
-            self.words.say("Reload the page and try again.", "페이지를 새로 열고 다시 시도해 주세요.")
-        } else if !self.login.may_act {
-            self.words.say("You have view-only access.", "조회 권한만 있습니다.")
-        } else {
+        if !is_same_origin(self.operator, self.head) || self.field("token") != Some(&self.token) {
+            let text =
+                self.words.say("Reload the page and try again.", "페이지를 새로 열고 다시 시도해 주세요.");
+            return Err(Refusal::new(Kind::NotPermitted, text));
+        }
+        if self.head.path() == "/logout" { Ok(()) } else { self.require_changes() }
+    }
+
+    /// Refuses a read-only login.
+    fn require_changes(&self) -> Result<(), Refusal> {
+        if self.login.may_act {
             return Ok(());
-        };
-        Err(Refusal::new(Kind::NotPermitted, text))
+        }
+        Err(Refusal::new(
+            Kind::NotPermitted,
+            self.words.say("You have view-only access.", "조회 권한만 있습니다."),
+        ))
     }
 
     /// Refuses a login that may not send to a list.
@@ -311,6 +302,8 @@ fn render(template: &str, words: &Words, values: Value) -> String {
         for (name, text) in [
             ("frame.html", include_str!("frame.html")),
             ("welcome.html", include_str!("welcome.html")),
+            ("login.html", include_str!("login.html")),
+            ("logins.html", include_str!("logins.html")),
             ("said.html", include_str!("said.html")),
             ("search.html", include_str!("search.html")),
             ("home.html", include_str!("home.html")),

@@ -8,7 +8,7 @@ use memchr::memmem;
 use onceward_wire::Head;
 
 use super::words::say;
-use super::{Visit, cookie, cookie_name, is_at};
+use super::{Visit, is_at, login};
 use crate::ingest::table::{self, Sheet};
 use crate::operator::{Kind, Operator, Refusal};
 use crate::text::limits::UPLOAD;
@@ -83,7 +83,7 @@ pub(in crate::web) fn is_upload(operator: &Operator, head: &Head) -> bool {
     let is_signed_in = |cookie| matches!(operator.login(cookie), Ok(Some(_)));
     is_at(head.path())
         && boundary(head).is_some()
-        && cookie(head, &cookie_name(head)).is_some_and(is_signed_in)
+        && login::session_cookie(operator, head).is_some_and(is_signed_in)
 }
 
 impl Visit<'_> {

@@ -1,0 +1,69 @@
+//! `page` and `logins`.
+
+use super::print::{self, errln, outln};
+use super::qr;
+use super::reach::Context;
+use crate::inbox::StoredLogin;
+use crate::operator::text::words;
+use crate::operator::{CreateLogin, ListLogins, Refusal, RevokeLogins};
+
+#[derive(clap::Subcommand)]
+pub(super) enum Command {
+    /// List logged-in browsers and unused links
+    List {
+        /// Print JSON
+        #[arg(long)]
+        json: bool,
+    },
+    /// End logins immediately
+    Revoke(RevokeLogins),
+}
+
+/// Prints a login link. Only the link goes to standard output, for scripts.
+pub(super) fn page(context: &Context, request: &CreateLogin) -> Result<(), Refusal> {
+    let url = context.ask(request)?.url;
+    outln!("{url}");
+    errln!("The link works once and expires in 10 minutes.");
+    match url.strip_prefix("http://").and_then(|rest| rest.split('/').next()) {
+        Some(address) => {
+            let port = address.rsplit(':').next().unwrap_or_default();
+            errln!("To open it from another computer, first run: ssh -L {port}:{address} THIS_SERVER");
+            if !request.local {
+                errln!(
+                    "For a QR code that a phone can open, set public_url under [listen] and restart the agent."
+                );
+            }
+        }
+        None => qr::lines(&url).iter().for_each(|line| print::white_on_black(line)),
+    }
+    Ok(())
+}
+
+pub(super) fn run(context: &Context, command: Command) -> Result<(), Refusal> {
+    match command {
+        Command::List { json: true } => print::json(&context.ask(&ListLogins {})?)?,
+        Command::List { json: false } => list(context, &context.ask(&ListLogins {})?.logins),
+        Command::Revoke(request) => {
+            let revoked = context.ask(&request)?.logins;
+            outln!("Revoked {}.", words::count(revoked.len() as u32, "login", "logins"));
+        }
+    }
+    Ok(())
+}
+
+fn list(context: &Context, logins: &[StoredLogin]) {
+    if logins.is_empty() {
+        return outln!("There are no logins. Create one with `onceward page`.");
+    }
+    let row = |login: &StoredLogin| {
+        let rights = match (login.may_act, login.may_send_lists) {
+            (false, _) => "view",
+            (true, false) => "view, change",
+            (true, true) => "view, change, send lists",
+        };
+        let state = if login.is_link { "unused link" } else { "logged in" };
+        let expires = print::time(login.expires_at_ms, &context.settings.agent.timezone);
+        vec![login.id.clone(), login.who.clone(), rights.into(), state.into(), expires]
+    };
+    print::table(&["ID", "WHO", "RIGHTS", "STATE", "EXPIRES"], logins.iter().map(row));
+}

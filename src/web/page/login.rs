@@ -1,0 +1,147 @@
+//! Signing in and out, the session cookie, and the list of logins.
+
+use minijinja::{Value, context};
+use onceward_wire::{Answer, Head};
+
+use super::words::{Words, say};
+use super::{Visit, alone, cookie, go_to, html, is_same_origin, render};
+use crate::inbox::StoredLogin;
+use crate::operator::access::page::{BROWSER_MS, LOCAL_LINK, PUBLIC_LINK};
+use crate::operator::{ListLogins, Operator, Refusal, Request, RevokeLogins};
+use crate::web::proxy;
+
+pub(super) fn link_code(path: &str) -> Option<&str> {
+    path.strip_prefix(LOCAL_LINK).or_else(|| path.strip_prefix(PUBLIC_LINK))
+}
+
+pub(super) fn session_cookie<'a>(operator: &Operator, head: &'a Head) -> Option<&'a str> {
+    cookie(head, &cookie_name(operator, head))
+}
+
+/// Browsers share cookies between ports, and an administrator of several branches has a tunnel to each.
+/// The prefix `__Host-` keeps sibling domains and plain HTTP from setting the cookie.
+fn cookie_name(operator: &Operator, head: &Head) -> String {
+    let port = head.header("Host").and_then(|host| host.rsplit_once(':')).map(|(_, port)| port);
+    match proxy::public_url(operator, head) {
+        Some(_) => format!("__Host-onceward-{}", port.unwrap_or("443")),
+        None => format!("onceward-{}", port.unwrap_or("80")),
+    }
+}
+
+pub(super) fn cookie_attributes(operator: &Operator, head: &Head) -> String {
+    let secure = if proxy::public_url(operator, head).is_some() { "; Secure" } else { "" };
+    format!("Path=/; HttpOnly; SameSite=Strict{secure}")
+}
+
+fn set_session(operator: &Operator, head: &Head, value: &str, lifetime_ms: i64) -> String {
+    let (name, attributes) = (cookie_name(operator, head), cookie_attributes(operator, head));
+    format!("{name}={value}; {attributes}; Max-Age={}", lifetime_ms / 1_000)
+}
+
+pub(super) fn open_link(
+    operator: &Operator,
+    head: &Head,
+    code: &str,
+    words: &Words,
+) -> Result<Answer, Refusal> {
+    // Reading first keeps strangers from causing commits.
+    let Some(link) = operator.unused_link(code)? else { return Ok(invalid_link(words)) };
+    if !is_deliberate(operator, head) {
+        let values = context! { step => "in", login => describe(&link, words) };
+        return Ok(html(200, render("login.html", words, values)));
+    }
+    let Some(cookie) = operator.open_link(code)? else { return Ok(invalid_link(words)) };
+    // Not a redirect: if the navigation began on another site, the browser would withhold the cookie.
+    let page = html(200, render("welcome.html", words, context! {}));
+    Ok(page.header("Set-Cookie", &set_session(operator, head, &cookie, BROWSER_MS)))
+}
+
+/// Whether this request may use up the link. Scripts rely on a plain GET of a loopback link.
+fn is_deliberate(operator: &Operator, head: &Head) -> bool {
+    let is_local = head.path().starts_with(LOCAL_LINK) && proxy::public_url(operator, head).is_none();
+    let is_prefetch =
+        ["Sec-Purpose", "Purpose", "X-Purpose", "X-Moz"].iter().any(|name| head.header(name).is_some());
+    match head.method.as_str() {
+        "POST" => is_same_origin(operator, head),
+        "GET" => is_local && !is_prefetch,
+        _ => false,
+    }
+}
+
+fn invalid_link(words: &Words) -> Answer {
+    let title = words.say("This link is used or has expired.", "이미 사용했거나 만료된 링크입니다.");
+    let text = words.say(
+        "A link works once, within 10 minutes. If you have not used it, tell your administrator and ask for a new one.",
+        "링크는 10분 안에 한 번만 쓸 수 있습니다. 사용한 적이 없다면 서버 담당자에게 알리고 새 링크를 받아 주세요.",
+    );
+    html(401, render("said.html", words, context! { title, text, offers_home => true }))
+}
+
+pub(super) fn required(words: &Words) -> Answer {
+    let title = words.say("You need a sign-in link.", "접속 링크가 필요합니다.");
+    let text = words.say(
+        "Run `onceward page` on the server, and open the link that it prints. Each link works once.",
+        "서버에서 `onceward page`를 실행하고 표시되는 링크를 열어 주세요. 링크는 한 번만 쓸 수 있습니다.",
+    );
+    // A browser that followed a link from another site has withheld its cookie, and sends it on the next click.
+    html(401, render("said.html", words, context! { title, text, offers_home => true }))
+}
+
+fn describe(login: &StoredLogin, words: &Words) -> Value {
+    let rights = match (login.may_act, login.may_send_lists) {
+        (false, _) => words.say("Can only view", "조회만 가능"),
+        (true, false) => words.say("Can view and make changes", "조회, 변경 가능"),
+        (true, true) => words.say("Can view, make changes and send to a list", "조회, 변경, 명단 발송 가능"),
+    };
+    let state = if login.is_link {
+        let at = words.at(login.expires_at_ms);
+        say!(words, "Unused link, valid until {at}", "사용 전 링크, {at}까지 유효")
+    } else {
+        let at = words.at(login.expires_at_ms - BROWSER_MS);
+        say!(words, "Signed in {at}", "{at} 로그인")
+    };
+    context! { id => login.id.as_str(), who => login.who.as_str(), rights, state }
+}
+
+impl Visit<'_> {
+    pub(super) fn ask_to_log_out(&self) -> Result<Answer, Refusal> {
+        Ok(self.whole("login.html", context! { step => "out", login => describe(&self.login, self.words) }))
+    }
+
+    pub(super) fn log_out(&self) -> Result<Answer, Refusal> {
+        self.operator.log_out(&self.login)?;
+        let title = self.words.say("You are signed out.", "로그아웃했습니다.");
+        let text = self.words.say(
+            "To sign in again, ask your administrator for a link.",
+            "다시 접속하려면 서버 담당자에게 링크를 요청해 주세요.",
+        );
+        let cookie = set_session(self.operator, self.head, "", 0);
+        Ok(alone(self.words, 200, title, text, None).header("Set-Cookie", &cookie))
+    }
+
+    pub(super) fn logins(&self) -> Result<Answer, Refusal> {
+        let logins: Vec<Value> = self.all_logins()?.iter().map(|login| describe(login, self.words)).collect();
+        Ok(self.whole("logins.html", context! { logins, own => self.login.id.as_str() }))
+    }
+
+    pub(super) fn ask_to_revoke(&self) -> Result<Answer, Refusal> {
+        match self.all_logins()?.iter().find(|login| Some(login.id.as_str()) == self.field("login")) {
+            Some(login) => {
+                Ok(self
+                    .whole("login.html", context! { step => "revoke", login => describe(login, self.words) }))
+            }
+            None => Ok(go_to("/logins")),
+        }
+    }
+
+    pub(super) fn revoke(&self) -> Result<Answer, Refusal> {
+        let ids = vec![self.field("login").unwrap_or_default().to_owned()];
+        RevokeLogins { ids, all: false }.answer(self.operator, &self.login.who)?;
+        Ok(go_to("/logins"))
+    }
+
+    fn all_logins(&self) -> Result<Vec<StoredLogin>, Refusal> {
+        self.require_changes()?;
+        Ok(ListLogins {}.answer(self.operator, &self.login.who)?.logins)
+    }
+}
