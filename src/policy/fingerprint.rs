@@ -43,6 +43,13 @@ pub fn tells_apart(a: &str, b: &str) -> bool {
     a != b && version(a).is_some() && version(a) == version(b)
 }
 
+/// The key that a conflicting message was inserted with. The inbox stores such a message as `KEY#FINGERPRINT`.
+pub(crate) fn original_key(stored_key: &str) -> Option<&str> {
+    let (key, suffix) = stored_key.rsplit_once('#')?;
+    let [b'0'..=b'9', b':', hash @ ..] = suffix.as_bytes() else { return None };
+    (hash.len() == 32 && hash.iter().all(u8::is_ascii_hexdigit)).then_some(key)
+}
+
 /// Lower-case hex digits.
 pub(crate) fn hex(bytes: &[u8]) -> String {
     let digit = |value: u8| char::from_digit(u32::from(value), 16).unwrap_or('0');

@@ -9,6 +9,7 @@ use crate::ingest::render;
 use crate::lifecycle::Status;
 use crate::operator::text::words;
 use crate::operator::{Filter, Kind, Operator, Refusal};
+use crate::policy::fingerprint;
 
 /// Messages of one turn: other events wait for it.
 pub(super) const BATCH: usize = 256;
@@ -33,6 +34,9 @@ pub struct Changed {
     /// Number of released messages that may have been sent before a restore or by another copy: these customers may get them twice.
     #[serde(default)]
     pub may_repeat: u32,
+    /// Number of released messages that reuse the key of another message. Only the page shows it.
+    #[serde(skip)]
+    pub conflicts: u32,
     /// Number of further matches in outboxes, unchanged because the agent has not taken them over. At most a thousand.
     #[serde(default)]
     pub in_outboxes: u32,
@@ -108,6 +112,8 @@ impl Changes<'_> {
         let plan = (self.plan)(record).map_err(|why| done.refuse(name, false, why)).ok()?;
         let may_repeat = plan.to == Status::Pending && words::may_be_sent(record.reason.as_deref());
         done.may_repeat += u32::from(may_repeat);
+        let is_conflict = fingerprint::original_key(&record.message.dedup_key).is_some();
+        done.conflicts += u32::from(plan.to == Status::Pending && is_conflict);
         Some(plan)
     }
 
@@ -165,6 +171,7 @@ impl Changed {
         self.left += batch.left;
         self.retries_stopped += batch.retries_stopped;
         self.may_repeat += batch.may_repeat;
+        self.conflicts += batch.conflicts;
         self.refused.extend(batch.refused);
         self.refused.truncate(REFUSED_MAX);
     }

@@ -27,7 +27,8 @@ impl Visit<'_> {
         let what = format!("{} · {}", label(one), words.day_at(one.created_at_ms));
         let (then, back) = (full_stop(&words.waits(&free, &self.overview)), self.message_at(&one.message_id));
         let (to, fate) = (one.recipient.as_str(), self.field("fate"));
-        Ok(self.whole("one.html", context! { path, fate, to, what, reason, then, back }))
+        let conflict = if matches!(path, "/release" | "/now") { self.conflict(one, false)? } else { None };
+        Ok(self.whole("one.html", context! { conflict, path, fate, to, what, reason, then, back }))
     }
 
     pub(super) fn ask_to_stop(&self) -> Result<Answer, Refusal> {

@@ -6,8 +6,9 @@ use onceward_wire::Answer;
 use serde::Serialize;
 
 use super::Visit;
+use super::conflict::is_conflict;
 use super::list::states_of;
-use super::words::{full_stop, label, say};
+use super::words::{full_stop, say};
 use crate::inbox::Load;
 use crate::lifecycle::Status;
 use crate::operator::messages::change::can_go;
@@ -40,7 +41,8 @@ struct Row {
     time: String,
     id: String,
     to: String,
-    what: String,
+    kind: String,
+    is_conflict: bool,
     can_go: bool,
 }
 
@@ -129,7 +131,8 @@ impl Visit<'_> {
                     cause.can_go |= can_go;
                     cause.rows.push(Row {
                         time: words.at(message.created_at_ms),
-                        what: label(&message),
+                        is_conflict: is_conflict(&message),
+                        kind: message.kind,
                         id: message.message_id,
                         to: message.recipient,
                         can_go,

@@ -3,7 +3,7 @@
 use minijinja::context;
 use onceward_wire::Answer;
 
-use super::words::{full_stop, label, say};
+use super::words::{full_stop, say};
 use super::{Visit, encoded, go_to};
 use crate::lifecycle::Status;
 use crate::operator::messages::queue::Summary;
@@ -54,7 +54,7 @@ impl Visit<'_> {
         let rows = page.messages.iter().filter(|one| states.is_empty() || states.contains(&one.status));
         let rows = rows.map(|one| {
             let (icon, state) = words.state(one.status, one.delivery.as_deref());
-            context! { url => self.message_at(&one.message_id), time => words.day_at(one.created_at_ms), icon, state, what => label(one),
+            context! { url => self.message_at(&one.message_id), time => words.day_at(one.created_at_ms), icon, state, kind => one.kind.as_str(),
                        to => one.recipient.as_str(), calls => one.status.needs_a_person(),
                        happened => words.happened(one, &self.overview) }
         });

@@ -26,7 +26,7 @@ impl Visit<'_> {
         let (all, who) = (Some(self.kept(action)?), &self.login.who);
         let counted =
             Change { action, all, dry_run: true, ..Change::default() }.answer(self.operator, who)?;
-        let Changed { changed: count, left, may_repeat, as_of, .. } = counted;
+        let Changed { changed: count, left, may_repeat, conflicts, as_of, .. } = counted;
         let first =
             Queue { filter: self.kept(action)?, after: None, limit: STEP }.answer(self.operator, who)?;
         let kinds: BTreeSet<&str> = first.messages.iter().map(|one| one.kind.as_str()).collect();
@@ -36,7 +36,8 @@ impl Visit<'_> {
         let cancels = action == Action::Cancel;
         let (fields, back) = ([("as_of", as_of.unwrap_or(0)), ("of", count.into())], self.list_at());
         let values = context! { count, cancels, left, kinds, then, back, fields => fields.to_vec() };
-        Ok(self.whole("many.html", context! { may_repeat => !cancels && may_repeat > 0, ..values }))
+        Ok(self
+            .whole("many.html", context! { may_repeat => !cancels && may_repeat > 0, conflicts, ..values }))
     }
 
     /// One step, and how far it is.

@@ -4,6 +4,7 @@
 //! Who looks has opened a link of `onceward page`. Whatever changes something is a form with a token, sent from this page.
 
 mod act;
+mod conflict;
 mod download;
 mod home;
 mod icons;
@@ -304,6 +305,7 @@ fn render(template: &str, words: &Words, values: Value) -> String {
             ("welcome.html", include_str!("welcome.html")),
             ("login.html", include_str!("login.html")),
             ("logins.html", include_str!("logins.html")),
+            ("original.html", include_str!("original.html")),
             ("said.html", include_str!("said.html")),
             ("search.html", include_str!("search.html")),
             ("home.html", include_str!("home.html")),

@@ -43,6 +43,7 @@ impl Visit<'_> {
                 asked => words.time(asked, words.say("%-d %b, %H:%M:%S", "%-m월 %-d일 %H:%M:%S")),
                 can_release => can("release"), can_cancel => can("cancel"), can_hold => can("hold"),
                 can_reschedule => can("reschedule"),
+                conflict => self.conflict(one, reveal)?,
                 steps => self.steps(&story),
             },
         ))
@@ -138,6 +139,11 @@ impl Visit<'_> {
 
     fn action(&self, action: &AuditEntry) -> Step<'static> {
         let words = self.words;
+        if let ("FAILOVER", Some(from), Some(to)) = (action.did.as_str(), &action.before, &action.after) {
+            let text = say!(words, "Moved from {from} to {to}", "{from} 채널에서 {to} 채널로 전환");
+            let why = say!(words, "{from} was unavailable.", "{from} 채널을 사용할 수 없었습니다.");
+            return (action.at_ms, "skip", text, vec![why]);
+        }
         let answer = match action.after.as_deref() {
             Some("SENT") => words.say("Sent", "발송했음"),
             Some("PENDING") => words.say("Never received", "받은 적 없음"),
@@ -152,6 +158,7 @@ impl Visit<'_> {
                 say!(words, "recorded the vendor’s answer: {answer}", "업체 답변 기록: {answer}")
             }
             "ERASE" => say!(words, "erased the number and text", "번호와 내용 삭제"),
+            "RESEND" => say!(words, "decided to send it again", "재발송하기로 결정"),
             "SHOW" => say!(words, "viewed the number and text", "번호와 내용 확인"),
             other => other.to_owned(),
         };
@@ -169,7 +176,7 @@ impl Visit<'_> {
 }
 
 /// What the customer reads, as far as one can tell: the first text in a payload that has such a name.
-fn text_in(payload: &serde_json::Value) -> Option<&str> {
+pub(super) fn text_in(payload: &serde_json::Value) -> Option<&str> {
     let all = payload.as_object()?;
     let named = ["message", "text"].iter().find_map(|name| all.get(*name)?.as_str());
     named.or_else(|| all.values().find_map(text_in))

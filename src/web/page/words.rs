@@ -11,6 +11,7 @@ use crate::operator::health::status::Overview;
 use crate::operator::messages::queue::Summary;
 use crate::operator::text::words;
 use crate::operator::{Kind, Refusal};
+use crate::policy::fingerprint::original_key;
 use crate::reason::ReasonCode;
 
 /// One of two texts, with values in them. Both languages stand side by side, as in the templates.
@@ -30,7 +31,8 @@ pub fn full_stop(text: &str) -> String {
 /// What tells a message from others to the same customer. Most keys begin with the kind.
 pub fn label(message: &Summary) -> String {
     let Summary { kind, dedup_key, .. } = message;
-    if dedup_key.starts_with(kind.as_str()) { dedup_key.clone() } else { format!("{kind} {dedup_key}") }
+    let dedup_key = original_key(dedup_key).unwrap_or(dedup_key);
+    if dedup_key.starts_with(kind.as_str()) { dedup_key.to_owned() } else { format!("{kind} {dedup_key}") }
 }
 
 /// One language at one moment.

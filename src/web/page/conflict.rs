@@ -1,0 +1,77 @@
+//! A message that reuses a key with different content. Sending it does not replace the original, so the page shows both.
+
+use minijinja::{Value, context};
+
+use super::Visit;
+use super::story::text_in;
+use crate::lifecycle::Status;
+use crate::operator::messages::queue::Summary;
+use crate::operator::messages::show::Story;
+use crate::operator::text::words::may_be_sent;
+use crate::operator::{Kind, Refusal, Request, Show};
+use crate::policy::fingerprint::original_key;
+use crate::reason::ReasonCode;
+
+/// The key has no fingerprint if the original never reached this agent.
+pub(super) fn is_conflict(message: &Summary) -> bool {
+    original_key(&message.dedup_key).is_some() || message.reason_code == Some(ReasonCode::OtherContent)
+}
+
+impl Visit<'_> {
+    /// The original and a warning, if `message` is a conflict that can still be sent. `reveal` is audited.
+    pub(super) fn conflict(&self, message: &Summary, reveal: bool) -> Result<Option<Value>, Refusal> {
+        if !is_conflict(message) || !matches!(message.status, Status::Held | Status::Parked | Status::Pending)
+        {
+            return Ok(None);
+        }
+        let original = self.original(message, reveal)?;
+        let warning = self.conflict_warning(original.as_ref().map(|story| &story.message));
+        Ok(Some(context! { warning, original => original.map(|story| self.describe_original(&story)) }))
+    }
+
+    fn original(&self, message: &Summary, reveal: bool) -> Result<Option<Story>, Refusal> {
+        let Some(key) = original_key(&message.dedup_key) else { return Ok(None) };
+        let show = Show { message: key.to_owned(), source: Some(message.source.clone()), reveal };
+        match show.answer(self.operator, &self.login.who) {
+            Err(refusal) if refusal.kind == Kind::NotFound => Ok(None),
+            story => story.map(Some),
+        }
+    }
+
+    fn describe_original(&self, Story { message, details, .. }: &Story) -> Value {
+        let (icon, state) = self.words.state(message.status, message.delivery.as_deref());
+        let payload = details.payload.as_deref().filter(|_| !details.wiped);
+        let json = payload.and_then(|payload| serde_json::from_str(payload).ok());
+        let final_text = details.texts.first().map(|first| first.text.as_str());
+        context! {
+            icon, state, url => self.message_at(&message.message_id), to => message.recipient.as_str(),
+            kind => message.kind.as_str(), time => self.words.day_at(message.created_at_ms),
+            text => final_text.or_else(|| json.as_ref().and_then(text_in)).or(payload),
+        }
+    }
+
+    fn conflict_warning(&self, original: Option<&Summary>) -> &'static str {
+        let certain = original.filter(|original| !may_be_sent(original.reason.as_deref()));
+        match certain.map(|original| original.status) {
+            Some(Status::Sent | Status::Sending) => self.words.say(
+                "The original has been sent. If you send this one too, both will have gone out.",
+                "원본은 이미 발송되었습니다. 이 메시지도 보내면 둘 다 발송됩니다.",
+            ),
+            Some(Status::Pending) => self.words.say(
+                "If you send this one, both will go out. To replace the original, cancel it first.",
+                "이 메시지를 보내면 둘 다 발송됩니다. 원본 대신 보내려면 원본을 먼저 취소해 주세요.",
+            ),
+            Some(Status::Held | Status::Parked) => self.words.say(
+                "The original can still be sent, and then both will go out. To replace it, cancel it first.",
+                "보류 중인 원본까지 보내면 둘 다 발송됩니다. 원본 대신 보내려면 원본을 먼저 취소해 주세요.",
+            ),
+            Some(Status::Failed | Status::Skipped | Status::Expired | Status::Cancelled) => {
+                self.words.say("The original was not sent.", "원본은 발송되지 않았습니다.")
+            }
+            Some(Status::Error) | None => self.words.say(
+                "The original may have been sent. If you send this one too, both may go out.",
+                "원본이 이미 발송되었을 수 있습니다. 이 메시지도 보내면 둘 다 발송될 수 있습니다.",
+            ),
+        }
+    }
+}
