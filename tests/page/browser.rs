@@ -4,6 +4,7 @@ use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::{Value, json};
 
 pub struct Browser {
@@ -14,7 +15,7 @@ pub struct Browser {
 }
 
 impl Browser {
-    /// With a window as wide as a phone.
+    /// With a window as wide as the narrowest phone.
     pub fn start() -> Self {
         let mut driver = Command::new("chromedriver")
             .arg("--port=0")
@@ -51,12 +52,12 @@ impl Browser {
             flags.push("--no-sandbox".into()); // Chromium refuses root otherwise
         }
         let mut browser = Self { driver, http, session, _profile: profile };
-        let options = json!({ "capabilities": { "alwaysMatch": { "timeouts": { "implicit": 20_000 }, "goog:chromeOptions": { "args": flags } } } });
+        let options = json!({ "capabilities": { "alwaysMatch": { "acceptInsecureCerts": true, "timeouts": { "implicit": 20_000 }, "goog:chromeOptions": { "args": flags } } } });
         let id = browser.command("", options)["sessionId"].as_str().expect("a session").to_owned();
         browser.session = format!("{}/{id}", browser.session);
         browser.set(
             "setDeviceMetricsOverride",
-            json!({ "width": 390, "height": 844, "deviceScaleFactor": 1, "mobile": true }),
+            json!({ "width": 320, "height": 844, "deviceScaleFactor": 1, "mobile": true }),
         );
         browser
     }
@@ -74,6 +75,13 @@ impl Browser {
     /// Sets something of the devtools' `Emulation`.
     pub fn set(&self, what: &str, values: Value) {
         self.command("/goog/cdp/execute", json!({ "cmd": format!("Emulation.{what}"), "params": values }));
+    }
+
+    /// The whole page as a PNG file.
+    pub fn screenshot(&self) -> Vec<u8> {
+        let request = json!({ "cmd": "Page.captureScreenshot", "params": { "captureBeyondViewport": true } });
+        let picture = self.command("/goog/cdp/execute", request);
+        BASE64_STANDARD.decode(picture["data"].as_str().expect("a picture")).expect("base64")
     }
 
     pub fn open(&self, url: &str) {

@@ -8,20 +8,20 @@ use crate::{Page, support};
 /// Breaks out of text, attributes and addresses, wherever it is not escaped.
 const HOSTILE: &str = "'\"><script>x</script>";
 
-struct Answer {
-    status: u16,
-    head: String,
-    body: String,
+pub struct Answer {
+    pub status: u16,
+    pub head: String,
+    pub body: String,
 }
 
 /// What a browser that is logged in sends with each request.
-struct Browser<'a> {
+pub struct Browser<'a> {
     page: &'a Page,
-    headers: String,
+    pub headers: String,
 }
 
 impl Page {
-    fn ask(&self, request: &str, headers: &str, form: &str) -> Answer {
+    pub fn ask(&self, request: &str, headers: &str, form: &str) -> Answer {
         let mut stream = TcpStream::connect(self.address).expect("it listens");
         let (host, length) = (self.address, form.len());
         let head =
@@ -34,7 +34,7 @@ impl Page {
         Answer { status, head: head.to_owned(), body: body.to_owned() }
     }
 
-    fn log_in(&self, arguments: &[&str]) -> Browser<'_> {
+    pub fn log_in(&self, arguments: &[&str]) -> Browser<'_> {
         let link = self.link(arguments);
         self.ask(&format!("HEAD {link}"), "", ""); // as for a preview
         let answer = self.ask(&format!("GET {link}"), "", "");
@@ -44,14 +44,14 @@ impl Page {
 }
 
 impl Browser<'_> {
-    fn get(&self, path: &str) -> String {
+    pub fn get(&self, path: &str) -> String {
         let answer = self.page.ask(&format!("GET {path}"), &self.headers, "");
         assert_eq!(answer.status, 200, "{path}: {}", answer.body);
         answer.body
     }
 
     /// Sends a form with the token that stands in the forms of this browser's pages.
-    fn post(&self, path: &str, fields: &str) -> Answer {
+    pub fn post(&self, path: &str, fields: &str) -> Answer {
         self.post_from("", path, fields)
     }
 

@@ -4,7 +4,12 @@
 mod support;
 
 mod browser;
+mod conflicts;
 mod html;
+mod layout;
+mod logins;
+mod nginx;
+mod proxy;
 mod seen;
 
 use std::net::{SocketAddr, TcpListener};

@@ -4,6 +4,7 @@ use serde_json::json;
 
 use crate::Page;
 use crate::browser::Browser;
+use crate::layout::{faults, screens};
 use crate::support::wait;
 
 /// Breaks out of text, attributes and addresses, wherever it is not escaped. Both the picture and the script make `hit` known.
@@ -15,15 +16,6 @@ const ENTER: &str = "\u{e007}";
 const STATES: [&str; 10] =
     ["PENDING", "SENDING", "SENT", "FAILED", "ERROR", "HELD", "PARKED", "SKIPPED", "EXPIRED", "CANCELLED"];
 
-/// What is too wide, or too small for a finger.
-const MISFITS: &str = "[...document.querySelectorAll('body *')].filter(one => {
-    const box = one.getBoundingClientRect();
-    if (!box.width || one.closest('.unseen')) return false;
-    const isSmall = one.matches('button:not(.link), .button, input:not([type=checkbox])') && box.height < 44;
-    return box.left < 0 || box.right > innerWidth || isSmall || one.scrollWidth > one.clientWidth + 1 && one.clientWidth > 0
-        && getComputedStyle(one).overflowX === 'hidden';
-}).map(one => one.outerHTML.slice(0, 200))";
-
 /// Whether a page that has been open for a while shows what it would show if it were opened now.
 const IS_FRESH: &str = "(() => {
     const request = new XMLHttpRequest();
@@ -34,14 +26,14 @@ const IS_FRESH: &str = "(() => {
 })()";
 
 impl Page {
-    fn browser(&self) -> Browser {
+    pub fn browser(&self) -> Browser {
         let browser = Browser::start();
-        self.visit(&browser, &self.link(&[]));
+        self.visit(&browser, &self.link(&["--send-lists"]));
         wait("the login has led to the first page", || browser.is("document.querySelector('#needs')"));
         browser
     }
 
-    fn visit(&self, browser: &Browser, path: &str) {
+    pub fn visit(&self, browser: &Browser, path: &str) {
         browser.open(&format!("http://{}{path}", self.address));
     }
 }
@@ -83,10 +75,14 @@ fn every_page_fits_a_phone_and_nothing_that_others_wrote_runs() {
         .expect("written");
     let browser = page.browser();
     let evil = "%27%22%3E%3Cimg%20id=hit%20src=x%20onerror=hit=1%3E";
-    let mut paths: Vec<String> =
-        ["/", "/list", "/list?show=held", "/stop", "/start", "/release?show=HELD", "/cancel?show=HELD"]
-            .map(Into::into)
-            .into();
+    let mut paths: Vec<String> = screens().map(|path| format!("{path}?id=PENDING")).collect();
+    paths.extend(
+        ["/list?show=held", "/release?show=HELD", "/cancel?show=HELD", "/login/used"].map(Into::into),
+    );
+    paths.push(page.link(&["--name", "<img id=hit>"]).replace("/login/", "/sign-in/"));
+    paths.push(format!("/revoke?login={}", page.login_id("<img")));
+    let conflict = page.conflict_with("SENT");
+    paths.extend(["/message", "/release"].map(|path| format!("{path}?id={conflict}")));
     paths.extend(
         [
             "/list?q=",
@@ -118,18 +114,6 @@ fn every_page_fits_a_phone_and_nothing_that_others_wrote_runs() {
     });
     wrong.extend(faults(&browser, "the text of a message"));
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-}
-
-/// What is wrong with the page that the browser shows.
-fn faults(browser: &Browser, path: &str) -> Vec<String> {
-    let mut faults: Vec<String> = serde_json::from_value(browser.ask(MISFITS)).expect("texts");
-    if !browser.is("document.querySelector('h1')?.innerText") {
-        faults.push("has no first line".into());
-    }
-    if browser.is("typeof hit !== 'undefined'") {
-        faults.push("something broke out".into());
-    }
-    faults.iter().map(|fault| format!("{path}: {fault}")).collect()
 }
 
 #[test]
@@ -238,6 +222,7 @@ fn everything_can_be_done_without_javascript_and_by_keyboard_alone() {
 fn an_open_page_does_not_disturb_and_survives_a_restart() {
     let mut page = Page::with(|world| world.faults(&["status=500"]));
     let browser = page.browser();
+    assert_eq!(faults(&browser, "all is well"), [""; 0]);
     // As if the page had just come to the front: it looks at once.
     let look = || browser.ask("document.dispatchEvent(new Event('visibilitychange'))");
     let fail = |key: &str| page.world.ends(&page.world.insert(key), "ERROR", 1);
@@ -308,6 +293,7 @@ fn an_open_page_does_not_disturb_and_survives_a_restart() {
     page.agent.terminate();
     page.agent.wait_for_end();
     wait("the page says that nobody answers", || !look().is_null() && browser.is(lost));
+    assert_eq!(faults(&browser, "no response"), [""; 0]);
     page.agent = page.world.start();
     wait("it is back, and says so", || {
         !look().is_null() && !browser.is(lost) && browser.is("!document.querySelector('#back').hidden")
