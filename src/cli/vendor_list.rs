@@ -91,7 +91,7 @@ fn print_summary(done: &Settlements) {
     );
     if proposed > 0 {
         errln!(
-            "A proposal matches only by number and time. Check the row, then run `onceward settle ID --sent` or `--failed`."
+            "A proposal matches by number, not by id. Check the row, then run `onceward settle ID --sent` or `--failed`."
         );
     }
     if done.mangled_ids > 0 {

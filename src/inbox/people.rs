@@ -51,7 +51,8 @@ impl Turn<'_> {
                     "UPDATE inbox SET destination = coalesce(?3, destination), attempts = 0,
                                       due_ms = CASE WHEN not_before_ms <= created_at_ms THEN min(created_at_ms, ?5)
                                                     WHEN ?4 THEN ?5 ELSE not_before_ms END
-                      WHERE id = ?1 AND status = ?2 AND fingerprint IS NULL",
+                      WHERE id = ?1 AND status = ?2 AND fingerprint IS NULL
+                        AND NOT (status = 'ERROR' AND EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id))",
                 )?
                 .execute(params![id, from, change.destination, change.at_once, self.now_ms])?;
             if found == 0 {

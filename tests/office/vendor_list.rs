@@ -44,7 +44,7 @@ fn only_an_intact_id_settles_and_a_listed_id_is_never_sent_again() {
 }
 
 #[test]
-fn a_wrong_file_or_flag_changes_nothing() {
+fn a_wrong_file_a_wrong_flag_or_a_proposal_changes_nothing() {
     let world = World::new();
     unknown(&world, "a", "01055550000");
     let ours = run(&world, &["queue", "--csv"]).replace('\u{feff}', "");
@@ -54,5 +54,6 @@ fn a_wrong_file_or_flag_changes_nothing() {
     assert_eq!(settle(&world, "ow-a", &["--result-column", "missing"]).code, 65);
     assert_eq!(settle(&world, "ow-a", &["--not-sent"]).code, 64);
     assert_eq!(world.command(&["settle", "ow-a", "--sent", "--dry-run"]).code, 64);
+    assert!(settle(&world, "to,time\n010-5555-0000,46381.6", &[]).out.contains("1 proposed"));
     run(&world, &["settle", "ow-a", "--not-sent", "--note", "it was in none of these lists"]);
 }

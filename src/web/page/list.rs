@@ -142,8 +142,8 @@ impl Visit<'_> {
         }
         let hint = say!(
             words,
-            "Nothing was sent to this number in the last {days} days.",
-            "최근 {days}일 동안 이 번호로 보낸 메시지가 없습니다."
+            "Nothing was sent to this number in the last {days} days. Erased messages are not searched.",
+            "최근 {days}일 동안 이 번호로 보낸 메시지가 없습니다. 삭제한 고객의 메시지는 검색되지 않습니다."
         );
         (words.say("No message found.", "메시지가 없습니다."), hint)
     }

@@ -119,7 +119,7 @@ impl Columns {
         row.cells
             .iter()
             .filter(is_id)
-            .map(|cell| cell.text.trim_start_matches(['=', '"', '\'']).trim_end_matches('"'))
+            .map(|cell| cell.text.trim_start_matches(['=', '"', '\'']).trim_end_matches(['"', '\0']))
             .collect()
     }
 }

@@ -129,6 +129,10 @@ impl<'a> Matcher<'a> {
             }
         }
         let times = times_ms(row, &clock::local(clock::wall_ms(), &self.agent.timezone));
+        // "Not in the list" would invite a resend, so a time that cannot be read rules nothing out.
+        if times.is_empty() {
+            return Ok(candidates);
+        }
         candidates.retain(|index| {
             let message = &self.messages[*index];
             times
