@@ -50,6 +50,8 @@ fn search_and_erase_find_every_spelling_and_nobody_else() {
         world.insert_with(&key.to_string(), &[("recipient", &format!("'{to}'")), LATER]);
     }
     assert_eq!(found(&world, NUMBER), 6, "in the outbox");
+    let _agent = world.start();
+    wait("they are ingested", || world.count("PENDING") == 9);
     assert_eq!(world.command(&ERASE[..3]).code, 64);
     assert_eq!(world.command(&["erase", "--to", "4321", "--yes"]).code, 65);
     assert_eq!([NUMBER, "+821077774321", "kim@example.com"].map(|to| found(&world, to)), [6, 6, 1]);
