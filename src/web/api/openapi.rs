@@ -95,13 +95,18 @@ impl Writer {
 
     fn parameter(&mut self, route: &Route, Parameter { name, description, schema }: &Parameter) -> Value {
         let is_in_path = route.path.contains(&format!("{{{name}}}"));
-        json!({
+        let mut parameter = json!({
             "name": name,
             "in": if is_in_path { "path" } else { "query" },
             "required": is_in_path,
             "description": description,
             "schema": generate(*schema, &mut self.inputs),
-        })
+        });
+        // The name alone means true.
+        if parameter["schema"]["type"] == "boolean" {
+            parameter["allowEmptyValue"] = true.into();
+        }
+        parameter
     }
 
     fn responses(&mut self, route: &Route) -> Value {
