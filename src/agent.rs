@@ -65,11 +65,9 @@ impl Agent {
         if sends && !settings.with_secrets {
             return Err(StartError::Settings("the settings were loaded without their secrets".into()));
         }
-        #[cfg(not(feature = "postgres"))]
-        if !settings.sources.is_empty() {
-            return Err(StartError::Settings(
-                "[[source]]: this program was built without PostgreSQL support".into(),
-            ));
+        for source in &settings.sources {
+            crate::outbox::shared::connect(source)
+                .map_err(|error| StartError::Settings(format!("[[source]] {error}")))?;
         }
         let state_dir = &settings.agent.state_dir;
         let lock = Lock::take(state_dir)?;

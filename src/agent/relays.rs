@@ -14,7 +14,7 @@ use crate::config::Settings;
 use crate::dispatcher::ToDispatcher;
 use crate::health::{CRASHED, Thread};
 use crate::inbox::{self, Inbox};
-use crate::outbox::sqlite::{self, SqliteOutbox};
+use crate::outbox::sqlite::SqliteOutbox;
 use crate::outbox::waker::{Waker, Wakers};
 use crate::outbox::{self, Outbox, Source};
 use crate::reason::ReasonCode;
@@ -119,13 +119,8 @@ impl Relays {
     }
 
     fn open(&self, source: &Source, agent: &str, waker: &Waker) -> Result<Box<dyn Outbox>, StartError> {
-        #[cfg(feature = "postgres")]
         if let Some(shared) = self.settings.sources.iter().find(|shared| shared.name == source.name) {
-            use outbox::postgres::{PostgresOutbox, Server, name_there};
-            let (server, keys) = (Server::new(shared), self.settings.retention.keys);
-            let (agent, own) = (name_there(agent, &source.name), sqlite::own_path(&self.state_dir));
-            let outbox = PostgresOutbox::new(server, agent, own, waker.clone(), keys);
-            return Ok(Box::new(outbox.with_opt_out_index(&self.settings.agent)));
+            return Ok(outbox::shared::connect(shared)?.into_outbox(agent, &self.settings, waker.clone()));
         }
         Ok(Box::new(SqliteOutbox::new(source.clone(), agent, waker.clone())))
     }

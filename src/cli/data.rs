@@ -12,10 +12,8 @@ use crate::operator::text::words;
 use crate::operator::{
     AddSourceTable, Adopt, Kind, ListSources, Migrate, MigrationScript, Purge, Refusal, RemoveSource,
 };
-#[cfg(feature = "postgres")]
 use crate::operator::{ImportKeys, Reassign};
-#[cfg(feature = "postgres")]
-use crate::outbox::postgres::people::SharingAgent;
+use crate::outbox::shared::SharingAgent;
 
 /// What to do with outboxes.
 #[derive(clap::Subcommand)]
@@ -38,10 +36,8 @@ pub enum Source {
         json: bool,
     },
     /// Take over the messages of a permanently lost agent in a shared PostgreSQL outbox
-    #[cfg(feature = "postgres")]
     Reassign(Reassign),
     /// Copy the deduplication keys of a source into a PostgreSQL outbox, when an application moves there
-    #[cfg(feature = "postgres")]
     ImportKeys(ImportKeys),
     /// Stop reading an outbox; its database file is not changed
     Remove(RemoveSource),
@@ -57,9 +53,7 @@ pub fn source(context: &Context, what: Source) -> Result<(), Refusal> {
             outln!("{}", context.ask(&AddSourceTable { name, path, table })?);
         }
         Source::Remove(request) => outln!("{}", context.ask(&request)?),
-        #[cfg(feature = "postgres")]
         Source::Reassign(request) => outln!("{}", context.ask(&request)?),
-        #[cfg(feature = "postgres")]
         Source::ImportKeys(request) => outln!("{}", context.ask(&request)?),
         Source::List { json } => list(context, json)?,
     }
@@ -72,7 +66,6 @@ fn list(context: &Context, json: bool) -> Result<(), Refusal> {
         return print::json(&sources);
     }
     print::table(&["OUTBOX", "STATE", "QUEUED", "LOCATION", "REASON"], sources.iter().map(source_row));
-    #[cfg(feature = "postgres")]
     for source in sources.iter().filter(|source| !source.agents.is_empty()) {
         outln!("\nAgents that share {}:", source.name);
         print::table(&["AGENT", "SEEN", "HAS", "OLDEST", "VERSION"], source.agents.iter().map(agent_row));
@@ -80,7 +73,6 @@ fn list(context: &Context, json: bool) -> Result<(), Refusal> {
     Ok(())
 }
 
-#[cfg(feature = "postgres")]
 fn agent_row(one: &SharingAgent) -> Vec<String> {
     let id = if one.is_this { format!("{} (this one)", one.id) } else { one.id.clone() };
     let seen = one.seen_at_ms.map_or_else(|| "given up".to_owned(), print::ago);

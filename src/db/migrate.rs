@@ -43,7 +43,6 @@ pub(crate) const OUTBOX: Store = Store {
 
 /// Version 1 of each kind of outbox, for drift detection.
 pub(crate) const OUTBOX_INITIAL: &str = include_str!("migrations/outbox/0001_initial.sql");
-#[cfg(feature = "postgres")]
 pub(crate) const POSTGRES_INITIAL: &str = include_str!("migrations/postgres/0001_initial.sql");
 
 /// Applies only to `outbox.db`, because applications' files have no opt-outs. Running it again repairs the triggers.

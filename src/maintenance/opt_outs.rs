@@ -12,6 +12,7 @@ use crate::db::migrate::OUTBOX;
 use crate::db::{DbError, Use};
 use crate::dispatcher::ToDispatcher;
 use crate::inbox::opt_outs::reported::{ReportedOptOut, Step};
+use crate::outbox::shared;
 use crate::outbox::sqlite::put::force_sync_on_commit;
 use crate::outbox::suppress::{BATCH, rows};
 use crate::recipient::{self, Region};
@@ -65,9 +66,8 @@ impl OptOutCopier {
     }
 
     fn replicate(&self, batch: &[ReportedOptOut]) -> Result<(), DbError> {
-        #[cfg(feature = "postgres")]
         for source in &self.sources {
-            let mut server = crate::outbox::postgres::Server::new(source);
+            let mut server = shared::connect(source)?;
             for group in batch.chunk_by(|one, next| one.scope == next.scope && one.note == next.note) {
                 let forms: Vec<String> = group
                     .iter()

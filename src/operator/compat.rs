@@ -107,7 +107,6 @@ pub mod settle {
     pub use crate::operator::messages::settle::{Fate, Settle};
 }
 
-#[cfg(feature = "postgres")]
 #[doc(hidden)]
 pub mod sharing {
     pub use crate::operator::sources::sharing::Reassign;

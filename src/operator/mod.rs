@@ -59,9 +59,7 @@ pub use self::opt_outs::{AddOptOuts, ListOptOuts, RemoveOptOuts};
 pub use self::refusal::{Kind, Refusal};
 pub(crate) use self::sources::AddSourceTable;
 pub use self::sources::adopt::{Adopt, Adopted};
-#[cfg(feature = "postgres")]
 pub(crate) use self::sources::import_keys::ImportKeys;
-#[cfg(feature = "postgres")]
 pub use self::sources::sharing::Reassign;
 pub use self::sources::{AddSource, ListSources, RemoveSource};
 use crate::config::{DEFAULT_PATH, Settings};
@@ -102,15 +100,15 @@ pub struct Operator {
 
 /// Each request has a line here, so that it can be asked for by its name.
 macro_rules! requests {
-    ($($(#[$when:meta])? $request:ident)*) => {
+    ($($request:ident)*) => {
         /// The names of all requests.
-        pub const REQUESTS: &[&str] = &[$($(#[$when])? $request::NAME),*];
+        pub const REQUESTS: &[&str] = &[$($request::NAME),*];
 
         impl Operator {
             /// Answers a request of the local API: its name and its JSON.
             pub fn answer(&self, name: &str, request: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {
                 match name {
-                    $($(#[$when])? $request::NAME => self.answer_json::<$request>(request, who),)*
+                    $($request::NAME => self.answer_json::<$request>(request, who),)*
                     _ => Err(Refusal::not_found(format!("unknown request {name:?}"))),
                 }
             }
@@ -122,8 +120,7 @@ requests! {
     Enqueue ListSources AddSourceTable RemoveSource Adopt Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
-    #[cfg(feature = "postgres")] Reassign
-    #[cfg(feature = "postgres")] ImportKeys
+    Reassign ImportKeys
     ListLogins RevokeLogins
 }
 

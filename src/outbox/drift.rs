@@ -13,7 +13,6 @@ const LISTED: usize = 5;
 
 /// In the order of creation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[cfg_attr(not(feature = "postgres"), allow(dead_code))]
 pub(crate) enum Kind {
     Table,
     Column,

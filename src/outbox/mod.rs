@@ -1,11 +1,12 @@
 //! Where programs insert their messages. A relay works with any [`Outbox`]: it looks, exchanges and waits. `sqlite.rs` has
-//! those that belong to one agent, `postgres.rs` those that several agents share.
+//! those that belong to one agent, `shared/` the interface to those that several agents share.
 
 pub(crate) mod drift;
 pub mod opt_outs;
 #[cfg(feature = "postgres")]
 pub mod postgres;
 pub(crate) mod requests;
+pub(crate) mod shared;
 pub mod sqlite;
 pub mod suppress;
 pub mod waker;

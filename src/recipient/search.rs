@@ -80,12 +80,10 @@ impl RecipientSearch {
         })
     }
 
-    #[cfg(feature = "postgres")]
     pub(crate) fn tail(&self) -> &str {
         &self.tail
     }
 
-    #[cfg(feature = "postgres")]
     pub(crate) fn needle(&self) -> &str {
         &self.needle
     }

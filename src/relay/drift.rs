@@ -3,8 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::requests::inbox_failed;
-use super::{BATCH, Relay};
+use super::{BATCH, Link, inbox_failed};
 use crate::clock;
 use crate::inbox::{self, Arrival, InitialStatus, Record};
 use crate::ingest::route;
@@ -18,12 +17,14 @@ const REFRESH: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub(super) struct DriftState {
     is_suspended: bool,
+    /// A suspension has discarded the rows that were still to be marked PUBLISHED.
+    pub(super) has_dropped_claims: bool,
     next_refresh: Option<Instant>,
     /// Drift that does not stop sending.
     pub(super) notice: Option<String>,
 }
 
-impl Relay {
+impl Link {
     /// Suspends the source and fails while its schema has drifted.
     pub(super) fn check_schema(&mut self) -> Result<(), String> {
         let drift = self.outbox.drift().map_err(|error| error.source_reason())?;
@@ -39,7 +40,7 @@ impl Relay {
             self.drift.is_suspended = true;
             // A repair can change row ids and keys. Rows that are still PUBLISHING are ingested again.
             self.taken.clear();
-            self.set_joined(None);
+            self.drift.has_dropped_claims = true;
         }
         self.drift.notice = drift.reason(&self.source.name);
         if let Some(reason) = self.drift.notice.take_if(|_| drift.stops_sending()) {

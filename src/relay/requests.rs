@@ -1,26 +1,28 @@
 //! Carries requests to cancel or reschedule to the dispatcher, and their answers back. Each round handles one batch, so that a backlog of
 //! requests does not keep new messages waiting.
 
-use super::Relay;
+use super::{Link, inbox_failed};
 use crate::db::DbError;
 use crate::dispatcher::RequestProgress;
 use crate::inbox::requests::{Answer, OutboxRequest, revision};
 use crate::inbox::{self, StatusChange};
 use crate::outbox::requests::{RequestTable, Selection};
 use crate::outbox::{Look, Row};
-use crate::reason::ReasonCode;
 use crate::{clock, kill};
 
 /// Requests per round.
 const BATCH: u32 = 256;
 
-impl Relay {
+impl Link {
     /// Looks into the outbox and answers its requests. After a failure, its scheduled messages wait.
-    pub(super) fn look_and_answer(&mut self) -> Result<Look, String> {
+    pub(super) fn look_and_answer(
+        &mut self,
+        may_answer: impl FnOnce(&mut Self, &Look) -> bool,
+    ) -> Result<Look, String> {
         let began = RequestProgress::Read { wall_ms: clock::wall_ms(), mono: clock::mono() };
         let look = self.check_schema().and_then(|()| {
             let look = self.outbox.look().map_err(|error| error.source_reason())?;
-            if self.has_joined(&look) {
+            if may_answer(self, &look) {
                 self.answer_requests(began)?;
             }
             Ok(look)
@@ -102,8 +104,4 @@ impl Relay {
     ) -> Result<T, String> {
         self.outbox.requests().map_or(Ok(T::default()), work).map_err(|error| error.source_reason())
     }
-}
-
-pub(super) fn inbox_failed(error: rusqlite::Error) -> String {
-    ReasonCode::InboxFailed.with(format_args!("inbox.db: {error}"))
 }

@@ -5,15 +5,13 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use crate::config::{DestinationSettings, Settings, SourceSettings};
-use crate::db::migrate::{Migrations, OUTBOX, POSTGRES};
+use crate::db::migrate::{Migrations, OUTBOX};
 use crate::db::{DbError, Use};
 use crate::inbox;
 use crate::operator::destinations::obstacle::{Obstacles, PRACTICE};
 use crate::operator::{Operator, Refusal, Request};
 use crate::outbox::drift::Drift;
-#[cfg(feature = "postgres")]
-use crate::outbox::postgres::Server;
-use crate::outbox::{OWN, sqlite};
+use crate::outbox::{OWN, shared, sqlite};
 use crate::policy::opt_out_validity::Defect;
 use crate::reason::{self, ReasonCode};
 use crate::{adapter, alert, clock, disk};
@@ -129,7 +127,6 @@ impl Request for Check {
         }
         let known = inbox::sources(&reader)?;
         drop(reader);
-        #[cfg(feature = "postgres")]
         for source in read.iter().flat_map(|settings| &settings.sources) {
             shared_source(&mut verdicts, source);
             let known = known.iter().find(|known| known.name == source.name && operator.dispatcher.is_some());
@@ -299,13 +296,17 @@ fn destination(
 }
 
 /// Tests the connection to a shared outbox.
-#[cfg(feature = "postgres")]
 fn shared_source(verdicts: &mut Verdicts, source: &SourceSettings) {
     let what = format!("source {}", source.name);
     let begun = clock::mono();
-    let mut server = Server::new(source);
+    let mut server = match shared::connect(source) {
+        Ok(server) => server,
+        Err(error) => return verdicts.add(Grade::Bad, &what, error.to_string()),
+    };
     let drift = match server.drift() {
-        Ok(drift) if drift.stops_sending() => return verdicts.schema(&source.name, &drift, &POSTGRES),
+        Ok(drift) if drift.stops_sending() => {
+            return verdicts.schema(&source.name, &drift, server.migrations());
+        }
         Ok(drift) => drift,
         Err(error) => return verdicts.add(Grade::Bad, &what, error.to_string()),
     };
@@ -318,7 +319,7 @@ fn shared_source(verdicts: &mut Verdicts, source: &SourceSettings) {
                 &what,
                 format!("{}: connected and ran a transaction in {ms} ms", source.url),
             );
-            verdicts.schema(&source.name, &drift, &POSTGRES);
+            verdicts.schema(&source.name, &drift, server.migrations());
             match server.never_due() {
  Ok(ids) if ids.is_empty() => {}
  Ok(ids) => verdicts.add(Grade::Bad, &what, format!("not_before_ms is not in epoch milliseconds in these rows of onceward.outbox: {}. Correct or delete them", ids.join(", "))),

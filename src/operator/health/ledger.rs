@@ -63,7 +63,6 @@ impl Request for Ledger {
                 waiting::page(path.as_ref(), after, PAGE).map_err(|error| error.to_string())
             })?;
         }
-        #[cfg(feature = "postgres")]
         for shared in &operator.settings.sources {
             late += compare(&reader, &shared.name, &mut findings, |after| {
                 operator.ask_shared(shared, |server, this| server.page(this, after, PAGE))

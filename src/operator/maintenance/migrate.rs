@@ -5,12 +5,10 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use crate::db::DbError;
-use crate::db::migrate::{OUTBOX, POSTGRES};
+use crate::db::migrate::OUTBOX;
 use crate::inbox::{self, By};
 use crate::operator::{Kind, Operator, Refusal, Request};
 use crate::outbox::drift::Drift;
-#[cfg(feature = "postgres")]
-use crate::outbox::postgres;
 use crate::outbox::sqlite::migrate::Migration;
 use crate::outbox::{OWN, Source, sqlite};
 
@@ -38,8 +36,7 @@ struct Target {
 
 enum Location {
     File(PathBuf),
-    #[cfg(feature = "postgres")]
-    Postgres,
+    Shared,
 }
 
 impl Request for Migrate {
@@ -54,7 +51,6 @@ impl Request for Migrate {
             let migrated = target.migrate(operator, who);
             let is_current = migrated.is_ok();
             results.push(migrated);
-            #[cfg(feature = "postgres")]
             if self.refuse_old_agents && is_current {
                 results.push(target.refuse_old_agents(operator, who));
             }
@@ -80,11 +76,9 @@ impl Request for MigrationScript {
         };
         let script = match &target.location {
             Location::File(path) => target.with_file(operator, path, |migration| migration.script())?,
-            #[cfg(feature = "postgres")]
-            Location::Postgres => {
+            Location::Shared => {
                 let (mut server, _) = operator.connect(&target.name)?;
-                let fence = if self.0.refuse_old_agents { postgres::migrate::REFUSE_OLD_AGENTS } else { "" };
-                postgres::migrate::script(&server.drift()?) + fence
+                server.migration_script(self.0.refuse_old_agents)?
             }
         };
         Ok(if script.is_empty() { format!("-- {} is up to date.\n", target.name) } else { script })
@@ -97,9 +91,8 @@ impl Migrate {
         let mut targets: Vec<Target> = files
             .map(|source| Target { name: source.name, location: Location::File(source.path.into()) })
             .collect();
-        #[cfg(feature = "postgres")]
         for source in &operator.settings.sources {
-            targets.push(Target { name: source.name.clone(), location: Location::Postgres });
+            targets.push(Target { name: source.name.clone(), location: Location::Shared });
         }
         if let Some(name) = &self.source {
             if targets.iter().all(|target| target.name != *name) {
@@ -128,8 +121,9 @@ impl Target {
             Location::File(path) => {
                 (self.with_file(operator, path, |migration| migration.run())?, OUTBOX.migrations.latest())
             }
-            #[cfg(feature = "postgres")]
-            Location::Postgres => (self.migrate_shared(operator)?, POSTGRES.latest()),
+            Location::Shared => {
+                (self.migrate_shared(operator)?, operator.connect(name)?.0.migrations().latest())
+            }
         };
         let previous = drift.version;
         let change = match (drift.is_empty(), previous == latest) {
@@ -153,7 +147,6 @@ impl Target {
         Ok(work(&Migration { path, source, agent: &inbox::agent_id(&reader)?, table, is_known: &is_known })?)
     }
 
-    #[cfg(feature = "postgres")]
     fn migrate_shared(&self, operator: &Operator) -> Result<Drift, Refusal> {
         let (server, _) = operator.connect(&self.name)?;
         let mut server = server.with_patience(crate::operator::sources::sharing::LONG);
@@ -184,15 +177,13 @@ impl Target {
                     advice += "\nAnother agent may have sent from this file. Run `onceward adopt` to resume sending.";
                 }
             }
-            #[cfg(feature = "postgres")]
-            Location::Postgres => {
+            Location::Shared => {
                 advice += "\nIf tables were recreated, grant the application its privileges again."
             }
         }
         Ok(advice)
     }
 
-    #[cfg(feature = "postgres")]
     fn refuse_old_agents(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let (mut server, _) = operator.connect(&self.name)?;
         server.refuse_old_agents()?;

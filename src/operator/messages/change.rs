@@ -84,7 +84,6 @@ impl Request for Change {
                         " At least {more} still in an outbox and unchanged. Run this again in a moment, or delete the rows from the outbox."
                     );
                 }
-                #[cfg(feature = "postgres")]
                 if self.stops() && narrower.states.contains(&Status::Pending) {
                     let fetched = operator.fetch_all(&narrower, self.dry_run, &mut changed);
                     match self.dry_run {
@@ -108,7 +107,6 @@ impl Request for Change {
             (None, [_, ..]) => {
                 let (mut names, mut changed) = (self.messages.clone(), Changed::default());
                 let source = self.source.as_deref();
-                #[cfg(feature = "postgres")]
                 if self.stops() {
                     operator.fetch_named(&mut names, source, self.dry_run, &mut changed)?;
                 }

@@ -7,8 +7,7 @@ use crate::inbox::{self, By, Record};
 use crate::lifecycle::Status;
 use crate::operator::text::words;
 use crate::operator::{Filter, Kind, Operator, Refusal, Request};
-#[cfg(feature = "postgres")]
-use crate::outbox::postgres::people::Among;
+use crate::outbox::shared::Among;
 use crate::outbox::sqlite::waiting;
 
 const PAGE_ROWS: u32 = 5_000;
@@ -126,7 +125,6 @@ impl ExportMessages {
                 rows.push(ExportRow { message, message_type: None, vendor_code: None, vendor_ref: None });
             }
         }
-        #[cfg(feature = "postgres")]
         self.add_shared(operator, &mut rows)?;
         if rows.len() > OUTBOX_ROWS_MAX as usize {
             let text =
@@ -137,7 +135,6 @@ impl ExportMessages {
     }
 
     /// As in `queue`, other agents' messages are included in a search for a recipient or key.
-    #[cfg(feature = "postgres")]
     fn add_shared(&self, operator: &Operator, rows: &mut Vec<ExportRow>) -> Result<(), Refusal> {
         let filter = &self.filter;
         let among = if filter.to.is_some() || filter.key.is_some() { Among::All } else { Among::Waiting };

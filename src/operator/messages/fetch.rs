@@ -9,8 +9,7 @@ use crate::db::DbError;
 use crate::inbox::{self, Filter};
 use crate::operator::text::words;
 use crate::operator::{Kind, Operator, Refusal};
-use crate::outbox::postgres::Server;
-use crate::outbox::postgres::people::{Among, SharedRow};
+use crate::outbox::shared::{Among, SharedRow, SharedStore};
 use crate::reason::legacy;
 
 /// So many messages are fetched at once.
@@ -20,7 +19,7 @@ const ARRIVAL: Duration = Duration::from_secs(5);
 const TICK: Duration = Duration::from_millis(20);
 
 /// Finds messages in a shared outbox, for the agent of this name.
-type Find<'a> = dyn FnMut(&mut Server, &str) -> Result<Vec<SharedRow>, DbError> + 'a;
+type Find<'a> = dyn FnMut(&mut dyn SharedStore, &str) -> Result<Vec<SharedRow>, DbError> + 'a;
 
 impl Operator {
     /// Any server may send what waits in a shared outbox. So that a person can stop it, this agent fetches it first, on hold: here all
@@ -119,7 +118,7 @@ impl Operator {
             clock::mono().saturating_duration_since(last) > ARRIVAL
         };
         loop {
-            let rows = find(&mut server, &this)?;
+            let rows = find(server.as_mut(), &this)?;
             let is_last = rows.len() < FETCH_MAX as usize;
             let mut ids = Vec::new();
             for row in rows {

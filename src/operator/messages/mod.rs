@@ -5,7 +5,6 @@ pub(crate) mod change;
 pub(crate) mod enqueue;
 pub(crate) mod events;
 pub(crate) mod export;
-#[cfg(feature = "postgres")]
 mod fetch;
 pub(crate) mod known;
 pub(crate) mod lines;

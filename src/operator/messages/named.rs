@@ -7,8 +7,7 @@ use crate::kill;
 use crate::message::Message;
 use crate::operator::text::words;
 use crate::operator::{Kind, Operator, Refusal};
-#[cfg(feature = "postgres")]
-use crate::outbox::postgres::people::SharedRow;
+use crate::outbox::shared::SharedRow;
 use crate::outbox::sqlite::waiting;
 
 /// What is said of a copied inbox that does not have a message.
@@ -54,7 +53,6 @@ impl Operator {
                 Err(error) => text += &format!(". Cannot search {}: {error}", words::outbox(&one.name)),
             }
         }
-        #[cfg(feature = "postgres")]
         for shared in self.shared_named(source) {
             match self.ask_shared(shared, |server, this| server.find(name, this)) {
                 Ok(Some(row)) => {

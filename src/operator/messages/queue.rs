@@ -13,8 +13,7 @@ use crate::message::Message;
 use crate::operator::opt_outs::verdict;
 use crate::operator::text::words;
 use crate::operator::{Filter, Operator, Refusal, Request};
-#[cfg(feature = "postgres")]
-use crate::outbox::postgres::people::{Among, SharedRow};
+use crate::outbox::shared::{Among, SharedRow};
 use crate::outbox::sqlite::waiting;
 use crate::policy::{consent, number};
 use crate::reason::{self, ReasonCode};
@@ -116,12 +115,10 @@ impl Request for Queue {
             }
         }
         // What other servers have is searched only for a customer or an event.
-        #[cfg(feature = "postgres")]
         let among = match self.filter.to.is_some() || self.filter.key.is_some() {
             true => Among::All,
             false => Among::Waiting,
         };
-        #[cfg(feature = "postgres")]
         if self.after.is_none() && (may_wait || among == Among::All) {
             self.look_into_shared(operator, among, limit, &mut page, &mut recipients);
         }
@@ -200,7 +197,6 @@ impl Queue {
     }
 
     /// What other agents have, and what waits for any of them.
-    #[cfg(feature = "postgres")]
     fn look_into_shared(
         &self,
         operator: &Operator,

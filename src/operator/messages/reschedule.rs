@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 
 use super::batch::Changed;
-#[cfg(feature = "postgres")]
 use super::named::Found;
 use crate::inbox::requests::{Decision, RESCHEDULE, VALID_TIMES};
 use crate::inbox::{self, By};
@@ -54,19 +53,16 @@ impl Reschedule {
             return Err(Refusal::in_field(Kind::BadData, "not_before_ms", text));
         }
         let by = By { who: who.to_owned(), did: RESCHEDULE, note: self.note.clone() };
-        #[cfg(feature = "postgres")]
+        let found = operator.find(&*operator.read()?, &self.message, source)?;
+        if let Found::InOutbox(message, source, _)
+        | Found::Elsewhere(inbox::Record { message, source, .. }, _) = found
+            && operator.settings.sources.iter().any(|shared| shared.name == source)
         {
-            let found = operator.find(&*operator.read()?, &self.message, source)?;
-            if let Found::InOutbox(message, source, _)
-            | Found::Elsewhere(inbox::Record { message, source, .. }, _) = found
-                && operator.settings.sources.iter().any(|shared| shared.name == source)
-            {
-                let decision = self.ask_shared_outbox(operator, &source, &message.dedup_key)?;
-                if decision == Decision::Applied {
-                    operator.write(move |turn| turn.audit(&by, message.message_id.as_str(), None, None))?;
-                }
-                return Ok(decision);
+            let decision = self.ask_shared_outbox(operator, &source, &message.dedup_key)?;
+            if decision == Decision::Applied {
+                operator.write(move |turn| turn.audit(&by, message.message_id.as_str(), None, None))?;
             }
+            return Ok(decision);
         }
         let id = operator.find_taken(&*operator.read()?, &self.message, source)?.id;
         let decision = operator.write(move |turn| {
@@ -79,7 +75,6 @@ impl Reschedule {
     }
 
     /// Inserts a request for a message that this agent does not own, and waits up to five seconds for the answer.
-    #[cfg(feature = "postgres")]
     fn ask_shared_outbox(&self, operator: &Operator, source: &str, key: &str) -> Result<Decision, Refusal> {
         let (mut server, _) = operator.connect(source)?;
         let Some(request) = server.request_reschedule(key, self.not_before_ms)? else {

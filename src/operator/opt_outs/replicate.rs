@@ -61,7 +61,6 @@ fn publish(
     let mut channels = BTreeSet::from([scope.channel.as_str(), &standard]);
     channels.extend(channel::members(&standard));
     let mut first_ms = None;
-    #[cfg(feature = "postgres")]
     for source in &operator.settings.sources {
         let published = operator.ask_shared(source, |server, _| {
             channels.iter().try_fold(0, |_, &channel| {

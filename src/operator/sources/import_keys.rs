@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::status;
 use crate::inbox::{self, By};
 use crate::operator::{Kind, Operator, Refusal, Request};
-use crate::outbox::postgres::keys::ImportCounts;
+use crate::outbox::shared::ImportCounts;
 
 /// Keys per transaction.
 const BATCH: u32 = 256;

@@ -1,9 +1,7 @@
 //! `source`: outboxes in applications' own SQLite files. A running agent serves what is listed, from the next second on.
 
 pub(crate) mod adopt;
-#[cfg(feature = "postgres")]
 pub(crate) mod import_keys;
-#[cfg(feature = "postgres")]
 pub(crate) mod sharing;
 pub(crate) mod status;
 
@@ -17,8 +15,6 @@ use super::{Kind, Operator, Refusal, Request};
 use crate::config::SourceSettings;
 use crate::db::DbError;
 use crate::inbox::{self, By};
-#[cfg(feature = "postgres")]
-use crate::outbox::postgres::Server;
 use crate::outbox::sqlite::install::{Installed, install_as};
 use crate::outbox::{self, OWN};
 
@@ -221,10 +217,10 @@ impl Request for ListSources {
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Vec<SourceStatus>, Refusal> {
         #[allow(unused_mut, reason = "only PostgreSQL has more to tell")]
         let mut sources = status::sources(operator, &*operator.read()?)?;
-        #[cfg(feature = "postgres")]
         for shared in &operator.settings.sources {
             if let Some(source) = sources.iter_mut().find(|source| source.name == shared.name) {
-                source.agents = operator.ask_shared(shared, Server::agents).unwrap_or_default();
+                source.agents =
+                    operator.ask_shared(shared, |server, this| server.agents(this)).unwrap_or_default();
             }
         }
         Ok(sources)

@@ -12,8 +12,7 @@ use crate::inbox::{self, By};
 use crate::ingest::route;
 use crate::operator::text::words;
 use crate::operator::{Kind, Operator, Refusal, Request};
-use crate::outbox::postgres::people::{Reassigned, SharedRow, SharingAgent};
-use crate::outbox::postgres::{Server, name_there};
+use crate::outbox::shared::{self, Reassigned, SharedRow, SharedStore, SharingAgent, name_there};
 
 /// People wait this long for an outbox.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -107,7 +106,7 @@ impl Operator {
     pub(in crate::operator) fn ask_shared<T>(
         &self,
         source: &SourceSettings,
-        ask: impl FnOnce(&mut Server, &str) -> Result<T, DbError>,
+        ask: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,
     ) -> Result<T, String> {
         let (name, begun) = (&source.name, clock::mono());
         let silent = || self.silent.lock().unwrap_or_else(PoisonError::into_inner);
@@ -116,7 +115,7 @@ impl Operator {
         }
         let ask = || {
             let (server, this) = self.connect(name)?;
-            Ok(ask(&mut server.with_patience(PATIENCE), &this)?)
+            Ok(ask(server.with_patience(PATIENCE).as_mut(), &this)?)
         };
         ask().map_err(|refusal: Refusal| {
             let now = clock::mono();
@@ -136,13 +135,13 @@ impl Operator {
     }
 
     /// A connection to a shared outbox, with passwords, and the name that this agent has there.
-    pub(in crate::operator) fn connect(&self, name: &str) -> Result<(Server, String), Refusal> {
+    pub(in crate::operator) fn connect(&self, name: &str) -> Result<(Box<dyn SharedStore>, String), Refusal> {
         let settings = self.settings_with_secrets()?;
         let source = settings.sources.iter().find(|source| source.name == name);
         let source =
             source.ok_or_else(|| Refusal::not_found(format!("the settings have no [[source]] {name:?}")))?;
         Ok((
-            Server::new(source).in_region(settings.agent.region),
+            shared::connect(source)?.in_region(settings.agent.region),
             name_there(&inbox::agent_id(&*self.read()?)?, name),
         ))
     }

@@ -8,8 +8,7 @@ use crate::inbox::{self, Load, SourceState};
 use crate::operator::{Operator, Refusal};
 use crate::outbox;
 use crate::outbox::drift::Drift;
-#[cfg(feature = "postgres")]
-use crate::outbox::postgres::people::SharingAgent;
+use crate::outbox::shared::SharingAgent;
 use crate::outbox::sqlite::{self, waiting};
 use crate::reason::{Reason, ReasonCode};
 
@@ -41,7 +40,6 @@ pub struct SourceStatus {
     /// When the first of them is due, UTC milliseconds.
     pub next_ms: Option<i64>,
     /// The agents that share it. Only `source list` asks for them.
-    #[cfg(feature = "postgres")]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub agents: Vec<SharingAgent>,
 }
@@ -70,7 +68,6 @@ impl SourceStatus {
             oldest_ms,
             later,
             next_ms,
-            #[cfg(feature = "postgres")]
             agents: Vec::new(),
         }
     }
@@ -98,10 +95,6 @@ pub(in crate::operator) fn sources(
         }
     }
     for mut source in listed.into_iter().filter(|source| outbox::is_shared(&source.path)) {
-        let waiting =
-            Err(ReasonCode::SourceRemoved
-                .with(source.reason.as_deref().unwrap_or("it is not in the settings")));
-        #[cfg(feature = "postgres")]
         let waiting = match operator.settings.sources.iter().find(|shared| shared.name == source.name) {
             Some(shared) => operator
                 .ask_shared(shared, |server, this| {
@@ -113,9 +106,9 @@ pub(in crate::operator) fn sources(
                     Ok(load)
                 })
                 .map_err(|why| ReasonCode::SourceUnusable.with(why)),
-            None => waiting,
+            None => Err(ReasonCode::SourceRemoved
+                .with(source.reason.as_deref().unwrap_or("it is not in the settings"))),
         };
-        #[cfg(feature = "postgres")]
         if may_be_stale(operator, &source)
             && let Some(shared) = operator.settings.sources.iter().find(|shared| shared.name == source.name)
             && let Ok(drift) = operator.ask_shared(shared, |server, _| server.drift())

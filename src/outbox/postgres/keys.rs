@@ -6,6 +6,7 @@ use super::insert::commit_durably;
 use super::{BEGIN, Server};
 use crate::db::DbError;
 use crate::inbox::{MAY_BE_SENT, Record};
+use crate::outbox::shared::ImportCounts;
 
 /// The content of a wiped message is unknown and equals nothing, so a repeat of its event is HELD.
 const INSERT_KEYS: &str = "
@@ -21,17 +22,6 @@ const COUNT_CLAIMED: &str = "
     SELECT count(*) FROM onceward.outbox AS row JOIN unnest($1, $2) AS old (dedup_key, message_id) USING (dedup_key)
      WHERE (status IN ('SENT', 'ERROR') OR status IN ('PUBLISHING', 'PUBLISHED') AND reason IS NULL)
        AND row.message_id <> old.message_id";
-
-/// What an import has found.
-#[derive(Clone, Copy, Default, Debug)]
-pub(crate) struct ImportCounts {
-    pub(crate) total: u64,
-    pub(crate) added: u64,
-    /// Events that the application had already inserted again, and that no agent had claimed yet.
-    pub(crate) held: u64,
-    /// The same, but claimed: the import came too late for them.
-    pub(crate) claimed: u64,
-}
 
 impl Server {
     /// Imports one batch in one transaction, and adds to `counts`. Repeating it changes nothing.

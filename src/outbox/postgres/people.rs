@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use tokio_postgres::types::{ToSql, Type};
 
 use super::erase::may_match;
@@ -11,6 +10,7 @@ use crate::config::Route;
 use crate::db::DbError;
 use crate::inbox::{Filter, Load, Record};
 use crate::lifecycle::Status;
+pub use crate::outbox::shared::{Among, Reassigned, SharedRow, SharingAgent};
 use crate::outbox::sqlite::waiting::OutboxPage;
 use crate::reason::{self, ReasonCode};
 
@@ -34,58 +34,6 @@ const ODD_TAILS: &str = "WITH RECURSIVE known (tail) AS (
 
 /// So long after it was seen last, an agent begins no more requests, however the clocks differ a little.
 const QUIET: Duration = Duration::from_secs(45);
-
-/// A message as its row tells it.
-#[derive(Clone, Debug)]
-pub struct SharedRow {
-    /// What is known here. PENDING: it has not ended, and waits for no person.
-    pub record: Record,
-    /// Which agent has it. None: it still waits for one.
-    pub agent: Option<String>,
-}
-
-/// An agent that shares the outbox.
-#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct SharingAgent {
-    /// Its id.
-    pub id: String,
-    /// Whether it is the one that asks.
-    pub is_this: bool,
-    /// Its program's version.
-    pub version: String,
-    /// When it was last seen, by the server's clock, UTC milliseconds. None: its messages were given to another agent.
-    pub seen_at_ms: Option<i64>,
-    /// So many messages are with it, and not finished or in ERROR.
-    pub holds: i64,
-    /// Since when the oldest of them, UTC milliseconds.
-    pub since_ms: Option<i64>,
-}
-
-/// Where to search.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Among {
-    /// All that this agent does not have, newest first.
-    All,
-    /// What no agent has, newest first.
-    Waiting,
-    /// The same, oldest first.
-    WaitingInLine,
-}
-
-/// What was given to another agent.
-pub enum Reassigned {
-    /// So it was done.
-    Done {
-        /// So many may have been sent, and become ERROR.
-        doubtful: u64,
-        /// So many were never claimed, as far as the server remembers. They become HELD.
-        held: u64,
-        /// So many go out.
-        free: u64,
-    },
-    /// The agent was seen so many seconds ago, and it has to be so many.
-    TooEarly(i64, i64),
-}
 
 impl Server {
     /// What no agent has yet. Of each kind at most so many are counted.

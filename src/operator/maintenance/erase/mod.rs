@@ -2,7 +2,6 @@
 //! interrupted run has stopped the messages and is completed by running it again.
 
 mod outcome;
-#[cfg(feature = "postgres")]
 mod shared;
 mod sweep;
 

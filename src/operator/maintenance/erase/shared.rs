@@ -6,8 +6,7 @@ use crate::inbox;
 use crate::operator::Refusal;
 use crate::operator::sources::sharing::LONG;
 use crate::operator::text::words;
-use crate::outbox::postgres::Server;
-use crate::outbox::postgres::people::SharedRow;
+use crate::outbox::shared::{SharedRow, SharedStore};
 use crate::reason::legacy;
 
 impl Sweep<'_> {
@@ -32,13 +31,18 @@ impl Sweep<'_> {
             }
         }
         if self.writes && !reachable.is_empty() {
-            self.finish_rows(&mut server, &this, &reachable)?;
+            self.finish_rows(server.as_mut(), &this, &reachable)?;
             server.wipe(&reachable)?;
         }
         Ok(reachable.len())
     }
 
-    fn finish_rows(&self, server: &mut Server, this: &str, rows: &[SharedRow]) -> Result<(), Refusal> {
+    fn finish_rows(
+        &self,
+        server: &mut dyn SharedStore,
+        this: &str,
+        rows: &[SharedRow],
+    ) -> Result<(), Refusal> {
         let open = rows.iter().filter(|row| !row.record.status.is_finished());
         let ids: Vec<String> = open.map(|row| row.record.message.message_id.to_string()).collect();
         // A running agent ingests unclaimed rows on hold. A later pass cancels them in the inbox, which gives each its event.

@@ -62,7 +62,6 @@ impl<'a> Sweep<'a> {
             let source = Source { name: file.name, path: file.path.into() };
             found += self.file(&source).unwrap_or_else(|refusal| self.unreachable(&source.name, &refusal));
         }
-        #[cfg(feature = "postgres")]
         for source in &operator.settings.sources {
             found +=
                 self.shared(&source.name).unwrap_or_else(|refusal| self.unreachable(&source.name, &refusal));

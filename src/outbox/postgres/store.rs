@@ -1,0 +1,150 @@
+//! PostgreSQL as a [`SharedStore`]. The SQL is in the files beside this one.
+
+use std::time::Duration;
+
+use super::{PostgresOutbox, Server, migrate, name_there};
+use crate::config::{Route, Settings};
+use crate::db::DbError;
+use crate::db::migrate::{Migrations, POSTGRES};
+use crate::inbox::requests::Decision;
+use crate::inbox::{Filter, Load, Record};
+use crate::outbox::Outbox;
+use crate::outbox::drift::Drift;
+use crate::outbox::shared::{Among, ImportCounts, Reassigned, SharedRow, SharedStore, SharingAgent};
+use crate::outbox::sqlite::own_path;
+use crate::outbox::sqlite::waiting::OutboxPage;
+use crate::outbox::waker::Waker;
+use crate::policy::consent::OptOut;
+use crate::recipient::{RecipientSearch, Region};
+
+impl SharedStore for Server {
+    fn with_patience(self: Box<Self>, timeout: Duration) -> Box<dyn SharedStore> {
+        Box::new(Server::with_patience(*self, timeout))
+    }
+
+    fn in_region(self: Box<Self>, region: Region) -> Box<dyn SharedStore> {
+        Box::new(Server::in_region(*self, region))
+    }
+
+    fn into_outbox(self: Box<Self>, agent: &str, settings: &Settings, waker: Waker) -> Box<dyn Outbox> {
+        let (agent, own) = (name_there(agent, &self.settings.name), own_path(&settings.agent.state_dir));
+        let outbox = PostgresOutbox::new(*self, agent, own, waker, settings.retention.keys);
+        Box::new(outbox.with_opt_out_index(&settings.agent))
+    }
+
+    fn migrations(&self) -> &'static Migrations {
+        &POSTGRES
+    }
+
+    fn migration_script(&mut self, refuses_old_agents: bool) -> Result<String, DbError> {
+        let fence = if refuses_old_agents { migrate::REFUSE_OLD_AGENTS } else { "" };
+        Ok(migrate::script(&self.drift()?) + fence)
+    }
+
+    fn drift(&mut self) -> Result<Drift, DbError> {
+        Server::drift(self)
+    }
+
+    fn migrate(&mut self, drift: &Drift) -> Result<(), DbError> {
+        Server::migrate(self, drift)
+    }
+
+    fn refuse_old_agents(&mut self) -> Result<(), DbError> {
+        Server::refuse_old_agents(self)
+    }
+
+    fn check(&mut self) -> Result<Vec<&'static str>, DbError> {
+        Server::check(self)
+    }
+
+    fn waiting(&mut self, most: u32) -> Result<Load, DbError> {
+        Server::waiting(self, most)
+    }
+
+    fn never_due(&mut self) -> Result<Vec<String>, DbError> {
+        Server::never_due(self)
+    }
+
+    fn claimed_keys(&mut self, this: &str, limit: u32) -> Result<Vec<String>, DbError> {
+        Server::claimed_keys(self, this, limit)
+    }
+
+    fn find(&mut self, name: &str, this: &str) -> Result<Option<SharedRow>, DbError> {
+        Server::find(self, name, this)
+    }
+
+    fn free(&mut self, names: &[String], this: &str) -> Result<Vec<SharedRow>, DbError> {
+        Server::free(self, names, this)
+    }
+
+    fn search(
+        &mut self,
+        filter: &Filter,
+        routes: &[Route],
+        this: &str,
+        most: u32,
+        among: Among,
+    ) -> Result<Vec<SharedRow>, DbError> {
+        Server::search(self, filter, routes, this, most, among)
+    }
+
+    fn page(&mut self, this: &str, after: i64, most: u32) -> Result<OutboxPage, DbError> {
+        Server::page(self, this, after, most)
+    }
+
+    fn fetch(&mut self, ids: &[String], this: &str, reason: &str) -> Result<Vec<String>, DbError> {
+        Server::fetch(self, ids, this, reason)
+    }
+
+    fn request_reschedule(&mut self, key: &str, not_before_ms: i64) -> Result<Option<i64>, DbError> {
+        Server::request_reschedule(self, key, not_before_ms)
+    }
+
+    fn decision(&mut self, request: i64) -> Result<Option<Decision>, DbError> {
+        Server::decision(self, request)
+    }
+
+    fn import_keys(&mut self, records: &[Record], counts: &mut ImportCounts) -> Result<(), DbError> {
+        Server::import_keys(self, records, counts)
+    }
+
+    fn tell_opt_outs(
+        &mut self,
+        recipients: &[&str],
+        covers: &OptOut,
+        note: Option<&str>,
+        opt_in: bool,
+    ) -> Result<i64, DbError> {
+        Server::tell_opt_outs(self, recipients, covers, note, opt_in)
+    }
+
+    fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError> {
+        Server::agents(self, this)
+    }
+
+    fn reassign(
+        &mut self,
+        from: &str,
+        to: &str,
+        last_seen: &str,
+        longest: Duration,
+    ) -> Result<Reassigned, DbError> {
+        Server::reassign(self, &from.to_owned(), &to.to_owned(), last_seen, longest)
+    }
+
+    fn rows_of_customer(
+        &mut self,
+        customer: &RecipientSearch,
+        this: &str,
+    ) -> Result<Vec<SharedRow>, DbError> {
+        Server::rows_of_customer(self, customer, this)
+    }
+
+    fn finish_own(&mut self, record: &Record, this: &str) -> Result<(), DbError> {
+        Server::finish_own(self, record, this)
+    }
+
+    fn wipe(&mut self, rows: &[SharedRow]) -> Result<(), DbError> {
+        Server::wipe(self, rows)
+    }
+}

@@ -1,0 +1,98 @@
+//! Everything that the rest of the program asks of a shared database.
+
+use std::time::Duration;
+
+use super::{Among, ImportCounts, Reassigned, SharedRow, SharingAgent};
+use crate::config::{Route, Settings};
+use crate::db::DbError;
+use crate::db::migrate::Migrations;
+use crate::inbox::requests::Decision;
+use crate::inbox::{Filter, Load, Record};
+use crate::outbox::Outbox;
+use crate::outbox::drift::Drift;
+use crate::outbox::sqlite::waiting::OutboxPage;
+use crate::outbox::waker::Waker;
+use crate::policy::consent::OptOut;
+use crate::recipient::{RecipientSearch, Region};
+
+/// A connection to a shared outbox. Each change is one durable transaction. `this` is the caller's [`name_there`](super::name_there).
+pub(crate) trait SharedStore: Send {
+    /// Sets the timeout of each call.
+    fn with_patience(self: Box<Self>, timeout: Duration) -> Box<dyn SharedStore>;
+    /// Sets the region in which searches read phone numbers.
+    fn in_region(self: Box<Self>, region: Region) -> Box<dyn SharedStore>;
+    /// The view of the relay of the agent with this id.
+    fn into_outbox(self: Box<Self>, agent: &str, settings: &Settings, waker: Waker) -> Box<dyn Outbox>;
+
+    /// The format versions of this kind of database.
+    fn migrations(&self) -> &'static Migrations;
+    /// The SQL that [`Self::migrate`], and optionally [`Self::refuse_old_agents`], would run.
+    fn migration_script(&mut self, refuses_old_agents: bool) -> Result<String, DbError>;
+
+    /// How the schema differs from the expected one.
+    fn drift(&mut self) -> Result<Drift, DbError>;
+    /// Repairs drift and migrates to the latest version.
+    fn migrate(&mut self, drift: &Drift) -> Result<(), DbError>;
+    /// Refuses agents older than this one from now on. Fails while one is registered.
+    fn refuse_old_agents(&mut self) -> Result<(), DbError>;
+    /// Tries a transaction, and returns warnings about durability.
+    fn check(&mut self) -> Result<Vec<&'static str>, DbError>;
+
+    /// Counts unclaimed messages, up to `most` of each kind.
+    fn waiting(&mut self, most: u32) -> Result<Load, DbError>;
+    /// Some rows whose due time is not in epoch milliseconds.
+    fn never_due(&mut self) -> Result<Vec<String>, DbError>;
+    /// The keys that this agent has claimed and may not have ingested yet.
+    fn claimed_keys(&mut self, this: &str, limit: u32) -> Result<Vec<String>, DbError>;
+    /// The message with this id or key.
+    fn find(&mut self, name: &str, this: &str) -> Result<Option<SharedRow>, DbError>;
+    /// The unclaimed messages with these ids or keys.
+    fn free(&mut self, names: &[String], this: &str) -> Result<Vec<SharedRow>, DbError>;
+    /// The matching messages that this agent does not have.
+    fn search(
+        &mut self,
+        filter: &Filter,
+        routes: &[Route],
+        this: &str,
+        most: u32,
+        among: Among,
+    ) -> Result<Vec<SharedRow>, DbError>;
+    /// The next page of this agent's rows.
+    fn page(&mut self, this: &str, after: i64, most: u32) -> Result<OutboxPage, DbError>;
+
+    /// Claims rows so that this agent ingests them on hold. Returns the ids that are on their way to it.
+    fn fetch(&mut self, ids: &[String], this: &str, reason: &str) -> Result<Vec<String>, DbError>;
+    /// Inserts a request, and returns its row. `None` if the outbox needs a migration.
+    fn request_reschedule(&mut self, key: &str, not_before_ms: i64) -> Result<Option<i64>, DbError>;
+    /// The answer to that request, once there is one.
+    fn decision(&mut self, request: i64) -> Result<Option<Decision>, DbError>;
+    /// Adds the keys of another source.
+    fn import_keys(&mut self, records: &[Record], counts: &mut ImportCounts) -> Result<(), DbError>;
+    /// Publishes opt-outs, or with `opt_in` their removal. Returns the database's time.
+    fn tell_opt_outs(
+        &mut self,
+        recipients: &[&str],
+        covers: &OptOut,
+        note: Option<&str>,
+        opt_in: bool,
+    ) -> Result<i64, DbError>;
+
+    /// The agents that share the outbox.
+    fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError>;
+    /// Gives the messages of a lost agent to another one. `longest` is the longest request timeout.
+    fn reassign(
+        &mut self,
+        from: &str,
+        to: &str,
+        last_seen: &str,
+        longest: Duration,
+    ) -> Result<Reassigned, DbError>;
+
+    /// Every row of one customer.
+    fn rows_of_customer(&mut self, customer: &RecipientSearch, this: &str)
+    -> Result<Vec<SharedRow>, DbError>;
+    /// Writes the final status of one of this agent's rows.
+    fn finish_own(&mut self, record: &Record, this: &str) -> Result<(), DbError>;
+    /// Cancels those of these rows that are unclaimed, and redacts the finished ones.
+    fn wipe(&mut self, rows: &[SharedRow]) -> Result<(), DbError>;
+}
