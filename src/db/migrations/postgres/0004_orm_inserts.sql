@@ -17,3 +17,9 @@ BEGIN
   RETURN NEW;
 END $$;
 CREATE TRIGGER outbox_defaults BEFORE INSERT ON onceward.outbox FOR EACH ROW EXECUTE FUNCTION onceward.outbox_defaults();
+
+-- Agents that do not own the tables, applications and backups get the privileges on requests that they have on messages.
+EXECUTE (
+  SELECT coalesce(string_agg(format('GRANT %s ON onceward.outbox_request TO %s;', privilege_type,
+                                    CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END), ' '), '')
+    FROM pg_class, aclexplode(relacl) WHERE oid = 'onceward.outbox'::regclass AND grantee <> relowner);
