@@ -45,6 +45,8 @@ impl App {
     /// Runs a program in the folder, and returns its output. It must succeed.
     #[track_caller]
     pub fn run(&self, command: &mut Command) -> String {
+        // Otherwise every run compiles its framework again.
+        command.env_remove("PYTHONDONTWRITEBYTECODE");
         let output = command.current_dir(self.folder.path()).output().expect("the program is installed");
         let [out, error] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
         assert!(output.status.success(), "{command:?}\n{out}{error}");

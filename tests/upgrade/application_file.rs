@@ -95,3 +95,14 @@ fn sql_prints_an_equivalent_script_and_changes_nothing() {
     rows.assert_survives_in(&shop);
     assert_upgrade_completes(&world);
 }
+
+#[test]
+fn a_drifted_file_is_repaired_and_migrated_in_one_step() {
+    let world = fixture::world();
+    let shop = world.path("shop.db");
+    execute(&shop, "DROP TRIGGER outbox_delete");
+    assert!(Current.refuses(&world, &["check"]).contains("missing trigger outbox_delete"));
+    Current.run(&world, &["migrate", "shop"]);
+    assert_equals_fresh(&world);
+    assert_upgrade_completes(&world);
+}

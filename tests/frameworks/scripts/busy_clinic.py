@@ -31,7 +31,7 @@ def work(seed):
     rng, in_time = random.Random(seed), []
 
     def soon():
-        return datetime.now(UTC) + timedelta(seconds=rng.uniform(0, 0.4))
+        return datetime.now(UTC) + timedelta(seconds=rng.uniform(0, rng.choice([0.1, 0.4, 2])))
 
     def is_before(due):
         return datetime.now(UTC) < due - timedelta(milliseconds=1)
