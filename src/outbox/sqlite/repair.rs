@@ -22,8 +22,14 @@ pub(super) fn statements(file: &OutboxFile) -> Result<String> {
     for version in 1..=latest {
         ours.extend(shape::of(&shape::reference(file.table(), version)?)?);
     }
+    // An untyped column of an earlier format behaves like a BLOB column, so it is not among the differences.
+    let meta = file.table().rename("outbox_meta");
+    let is_meta_untyped = shape::columns(file, &meta)?.iter().any(|column| column.declared_type.is_empty());
     let needs_rebuild = |table: &str| {
-        drift.objects().any(|one| one.table == table && matches!(one.kind, Kind::Column | Kind::Unique))
+        (is_meta_untyped && table == meta)
+            || drift
+                .objects()
+                .any(|one| one.table == table && matches!(one.kind, Kind::Column | Kind::Unique))
     };
     let is_table = |one: &Definition| one.object.kind == Kind::Table;
     let (tables, attached): (Vec<_>, Vec<_>) = shape::definitions(&fresh)?.into_iter().partition(is_table);

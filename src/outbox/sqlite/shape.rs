@@ -16,7 +16,7 @@ pub(super) struct Definition {
 
 pub(super) struct Column {
     pub(super) name: String,
-    declared_type: String,
+    pub(super) declared_type: String,
     pub(super) is_required: bool,
     pub(super) is_primary_key: bool,
     pub(super) default: Option<String>,
