@@ -135,7 +135,7 @@ fn a_second_agent_repeats_nothing_that_was_inserted_without_the_triggers() {
 fn a_claimed_message_whose_row_was_deleted_is_held() {
     let (server, app) = documented_setup();
     server.sql(&(insert(OUTBOX, "deleted", "first") + &insert(OUTBOX, "kept", "first")));
-    app.faults(&["status=429,retry_after=600"]);
+    app.faults(&["status=429,retry_after=1"]);
     let _agent = app.start();
     wait("both are claimed", || server.count("PUBLISHED") == 2);
     server.sql(&format!(
@@ -145,10 +145,6 @@ fn a_claimed_message_whose_row_was_deleted_is_held() {
     server.sql(&app.onceward("migrate shop --sql"));
     wait("one is held", || app.count("HELD") == 1);
     app.faults(&[]);
-    wait("the other is sent", || {
-        app.command(&["resume"]);
-        app.command(&["release", "--now", "kept"]);
-        server.count("SENT") == 1
-    });
+    wait("the other is sent", || server.count("SENT") == 1);
     assert_eq!(app.vendor.ledger().totals().accepted, 1);
 }
