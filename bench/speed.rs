@@ -4,6 +4,7 @@
 mod cpu;
 mod folder;
 mod latency;
+mod lists;
 mod opt_outs;
 #[path = "../tests/support/postgres.rs"]
 mod postgres;
@@ -294,6 +295,7 @@ fn main() {
         ("million", million),
         ("history", history),
         ("idle", idle),
+        ("lists", lists::run),
         ("opt-outs", opt_outs::run),
         ("shared", shared::run),
     ];

@@ -46,6 +46,9 @@ status | {"destination":"gateway","by_age":true} | status --json gateway --by-ag
 status | {"destination":"nothing"} | status --json nothing | GET /v1/status?destination=nothing
 events | {"limit":3} |  | GET /v1/events?limit=3
 events | {"after":"nothing"} | events --after nothing | GET /v1/events?after=nothing
+batches | {} | batch --json | GET /v1/batches
+batch | {"name":"nothing"} | batch --json nothing | GET /v1/batches/nothing
+queue | {"filter":{"key":"batch:flu:*"}} | queue --json --batch flu | GET /v1/messages?batch=flu | /list?batch=flu
 metrics | {} | metrics | GET /metrics
 sources | {} | source list --json | 
 opt_outs | {} | suppress list --json | GET /v1/opt-outs
@@ -85,6 +88,8 @@ pause | {"destination":"gateway"} | pause gateway | POST /v1/destinations/gatewa
 pause | {"destination":"nothing"} | pause nothing | POST /v1/destinations/nothing/pause | /stop?to=nothing
 resume | {} | resume | POST /v1/destinations/ALL/resume | /start
 resume | {"destination":"gateway"} | resume gateway | POST /v1/destinations/gateway/resume | /start?to=gateway
+preview_list | {"file":"","options":{"batch":"flu","text":"Hi"}} | send /dev/null --batch flu --text Hi | POST /v1/batches?batch=flu&text=Hi
+send_list | {"list":{"file":"","options":{"batch":"flu","text":"Hi"}},"confirmation":"x"} | send /dev/null --batch flu --text Hi --confirm x | POST /v1/batches?batch=flu&text=Hi&confirm=x
 probe | {"destination":"gateway"} |  | POST /v1/destinations/gateway/probe
 enqueue | {"messages":[{"dedup_key":"new","kind":"K","recipient":"1","payload":{}}]} | enqueue --key new --kind K --to 1 --payload {} | POST /v1/messages {"dedup_key":"new","kind":"K","recipient":"1","payload":{}}
 enqueue | {"messages":[{"dedup_key":"new","kind":"K","recipient":"2","payload":{}}]} | enqueue --key new --kind K --to 2 --payload {} | POST /v1/messages {"dedup_key":"new","kind":"K","recipient":"2","payload":{}}

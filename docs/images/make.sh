@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes the screenshots of the web page, for a small shop with a mock vendor. Needs chromium, sqlite3 and a Korean font.
+# Takes the screenshots of the web page, for a small shop with a mock vendor. Needs chromium, curl, sqlite3 and a Korean font.
 #   docs/images/make.sh [PROGRAM] [FOLDER]
 set -euo pipefail
 [ -n "$(fc-list :charset=ac00)" ] || { echo "No Korean font found. Install one, such as Pretendard." >&2; exit 1; }
@@ -48,3 +48,18 @@ for language in en ko; do
   shot "story-$language" "/message?id=$unknown" $language 1200 1060
   shot "phone-$language" / $language 390 844
 done
+
+# The preview of a list is the response to an upload, so it is saved and opened as a file.
+fetch() { curl -fsS -b cookies -c cookies "$@"; }
+fetch "$("$program" page --send-lists 2>/dev/null)" >/dev/null
+fetch -O http://127.0.0.1:7781/style.css
+token=$(fetch http://127.0.0.1:7781/send | sed -n 's/.*name="token" value="\([^"]*\).*/\1/p' | sort -u)
+"$program" suppress add 010-2000-0007 010-2000-0019 >/dev/null
+preview() { # LANGUAGE BATCH HEADINGS NAME VISIT TEXT
+  { echo "$3"; for n in $(seq 1 120) 42; do printf '%s%d,010-2000-%04d,%s\n' "$4" "$n" "$n" "$5"; done; } >list.csv
+  fetch "http://127.0.0.1:7781/send?lang=$1" -F "token=$token" -F file=@list.csv -F "batch=$2" -F "text=$6" -F destination=sms -F 'at=tomorrow 09:00' |
+    sed 's,/style.css,style.css,' >preview.html
+  browser --user-data-dir="$(profile "$1")" --window-size=1200,920 --screenshot="$out/list-$1.png" "file://$work/preview.html"
+}
+preview en eye-tests Name,Phone,Visit 'Customer ' '5 Jan at 10:30' '#{Name}, your eye test is on #{Visit}. Please bring your glasses.'
+preview ko 시력검사 이름,휴대폰,예약일 고객 '1월 5일 10:30' '#{이름}님, #{예약일} 시력 검사 예약이 있습니다. 쓰시던 안경을 가져와 주세요.'

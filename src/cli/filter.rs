@@ -3,6 +3,7 @@
 use jiff::tz::TimeZone;
 
 use crate::lifecycle::Status;
+use crate::operator::lists::BatchName;
 use crate::operator::text::moment::{Towards, moment};
 use crate::operator::{Filter, Refusal};
 
@@ -18,6 +19,9 @@ pub struct Filters {
     /// Filter by deduplication key, including conflicting messages; * is a wildcard
     #[arg(long)]
     key: Option<String>,
+    /// Filter by batch (the name given to `send`)
+    #[arg(long, value_name = "NAME", conflicts_with = "key")]
+    pub batch: Option<String>,
     /// Filter by kind; * is a wildcard
     #[arg(long)]
     kind: Option<String>,
@@ -43,7 +47,7 @@ impl Filters {
             source,
             states: self.state,
             to: self.to,
-            key: self.key,
+            key: self.batch.as_deref().map(BatchName::pattern).transpose()?.or(self.key),
             kind: self.kind,
             destination: self.dest,
             as_of: None,

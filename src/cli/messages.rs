@@ -282,7 +282,8 @@ fn change_over_limit(
     ids::report(context.ask(&request)?)
 }
 
-fn change(context: &Context, action: Action, args: ChangeArgs, is_sure: bool) -> Result<(), Refusal> {
+fn change(context: &Context, action: Action, mut args: ChangeArgs, is_sure: bool) -> Result<(), Refusal> {
+    args.all |= args.filters.batch.is_some() && args.messages.is_empty();
     let filter = args.filters.build(args.source.clone(), &context.settings.agent.timezone)?;
     let is_everything = filter == Filter::default();
     let narrows = filter != Filter { source: args.source.clone(), ..Filter::default() };

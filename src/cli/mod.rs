@@ -16,6 +16,7 @@ mod ids;
 mod import;
 mod init;
 mod input;
+mod lists;
 mod logging;
 mod logins;
 mod manual;
@@ -52,7 +53,19 @@ const GROUPS: [(&str, &[&str]); 4] = [
     ("Set up", &["init", "check", "run", "demo"]),
     (
         "Messages",
-        &["enqueue", "queue", "show", "hold", "release", "cancel", "reschedule", "settle", "resend"],
+        &[
+            "enqueue",
+            "send",
+            "batch",
+            "queue",
+            "show",
+            "hold",
+            "release",
+            "cancel",
+            "reschedule",
+            "settle",
+            "resend",
+        ],
     ),
     ("Flow", &["status", "pause", "resume", "drain", "events", "page", "logins"]),
     ("Data", &["backup", "restore", "adopt", "migrate", "source", "suppress"]),
@@ -85,6 +98,10 @@ enum Command {
     Demo(demo::Args),
     /// Queue one message, or many from a file
     Enqueue(enqueue::Args),
+    /// Send a message to each row of a spreadsheet
+    Send(lists::SendArgs),
+    /// Show the progress of lists that were queued with `send`
+    Batch(lists::BatchArgs),
     /// List messages
     Queue(messages::QueueArgs),
     /// Show a message's status, history and available actions
@@ -197,6 +214,8 @@ impl Command {
             Self::Run => run::run(path),
             Self::Demo(args) => demo::run(&args),
             Self::Enqueue(args) => enqueue::run(path, args),
+            Self::Send(args) => lists::send(path, &args),
+            Self::Batch(args) => lists::batch(&context()?, args),
             Self::Queue(args) => messages::queue(&context()?, args),
             Self::Show(args) => messages::show(&context()?, &args),
             Self::Events(args) => events::run(&context()?, &args),
@@ -247,7 +266,6 @@ fn suggest(error: &mut clap::Error) {
     let meant = match given.as_str() {
         "stop" => "pause",
         "start" => "resume",
-        "send" => "enqueue",
         "list" => "queue",
         "retry" => "release",
         _ => return,

@@ -33,7 +33,7 @@ impl Template {
         find(templates, &neutral_fields(payload)?.text("template").ok()??).ok()
     }
 
-    fn fill(&self, values: &variables::Variables) -> Result<Neutral, ContentError> {
+    pub(crate) fn fill(&self, values: &variables::Variables) -> Result<Neutral, ContentError> {
         let names = self.variable_names();
         let missing: Vec<String> = names.into_iter().filter(|name| !values.contains_key(name)).collect();
         if !missing.is_empty() {

@@ -6,6 +6,7 @@
 mod account;
 mod adopt;
 mod alerts;
+pub(crate) mod batches;
 mod changes;
 mod claim;
 mod clean_stop;

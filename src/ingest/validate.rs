@@ -39,7 +39,7 @@ pub(super) fn priority(number: Option<i64>) -> Result<u8, FieldError> {
 }
 
 /// A key or a kind.
-pub(super) fn name(field: &str, text: &str) -> Result<(), FieldError> {
+pub(crate) fn name(field: &str, text: &str) -> Result<(), FieldError> {
     require(
         (1..=TEXT_CHARS_MAX).contains(&text.chars().count()),
         field,

@@ -8,6 +8,7 @@ pub(crate) mod access;
 mod compat;
 pub(crate) mod destinations;
 pub(crate) mod health;
+pub(crate) mod lists;
 pub(crate) mod maintenance;
 pub(crate) mod messages;
 pub mod opt_outs;
@@ -38,6 +39,7 @@ use self::health::count::LastCount;
 pub use self::health::ledger::Ledger;
 pub use self::health::metrics::Metrics;
 pub use self::health::status::GetStatus;
+use self::lists::{ListBatches, PreviewList, SendList, ShowBatch};
 pub(crate) use self::maintenance::erase::Erase;
 pub(crate) use self::maintenance::migrate::{Migrate, MigrationScript};
 pub use self::maintenance::purge::{Purge, Purged};
@@ -122,6 +124,7 @@ requests! {
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
     Reassign ImportKeys
     ListLogins RevokeLogins
+    PreviewList SendList ListBatches ShowBatch
 }
 
 impl Operator {

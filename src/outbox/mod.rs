@@ -1,6 +1,7 @@
 //! Where programs insert their messages. A relay works with any [`Outbox`]: it looks, exchanges and waits. `sqlite.rs` has
 //! those that belong to one agent, `shared/` the interface to those that several agents share.
 
+pub(crate) mod batches;
 pub(crate) mod drift;
 pub mod opt_outs;
 #[cfg(feature = "postgres")]
@@ -138,6 +139,11 @@ pub trait Outbox: Send {
     /// The maximum number of rows and of status changes in the next exchange, if this outbox needs short transactions now.
     fn batch_limit(&self) -> Option<u32> {
         None
+    }
+    /// Only for a shared outbox: stores the definitions of batches that it does not have, each under its key.
+    #[doc(hidden)]
+    fn share_batches(&mut self, _definitions: &[(String, String)]) -> Result<(), DbError> {
+        Ok(())
     }
     /// Deletes some of the rows that ended before then. True if there may be more.
     fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError>;

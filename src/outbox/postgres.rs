@@ -7,6 +7,7 @@
 //!
 //! All of it works behind PgBouncer in transaction mode: nothing outlives a transaction, and statements have no names.
 
+mod batches;
 mod compare;
 mod drift;
 mod erase;
@@ -155,6 +156,10 @@ impl Outbox for PostgresOutbox {
                 )),
             },
         }
+    }
+
+    fn share_batches(&mut self, definitions: &[(String, String)]) -> Result<(), DbError> {
+        if definitions.is_empty() { Ok(()) } else { self.server.define_batches(definitions) }
     }
 
     fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError> {

@@ -4,6 +4,7 @@
 //! copies a backup over it. Its journal mode stays as the application has it.
 
 pub mod adopt;
+pub(crate) mod batches;
 mod claim;
 pub(crate) mod drift;
 pub(crate) mod erase;

@@ -21,6 +21,12 @@ pub(crate) const WORKBOOK_PART: Limit = Limit(64 << 20);
 pub(crate) const MESSAGE_FILE: Limit = Limit(16 << 30);
 /// Cells in a table.
 pub(crate) const CELLS: usize = 10_000_000;
+/// Cells in a workbook that the agent itself reads.
+pub(crate) const UPLOADED_CELLS: usize = 2_000_000;
+/// The text of those cells, and the workbook's shared strings.
+pub(crate) const UPLOADED_TEXT: Limit = Limit(24 << 20);
+/// The styles of such a workbook.
+pub(crate) const UPLOADED_STYLES: Limit = Limit(4 << 20);
 /// Columns in a table, as in Excel.
 pub(crate) const COLUMNS: u32 = 16_384;
 

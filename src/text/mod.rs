@@ -6,5 +6,6 @@ pub(crate) mod limits;
 pub(crate) mod lines;
 pub(crate) mod normalize;
 pub(crate) mod pattern;
+pub(crate) mod remark;
 pub(crate) mod spreadsheet;
 pub(crate) mod time;

@@ -14,7 +14,13 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 const CONCURRENT_MAX: usize = 2;
 
 /// The API paths that take a file.
-const LARGE: &[&str] = &["/v1/settlements", "/v1/ask/settle_from_list"];
+const LARGE: &[&str] = &[
+    "/v1/batches",
+    "/v1/ask/preview_list",
+    "/v1/ask/send_list",
+    "/v1/settlements",
+    "/v1/ask/settle_from_list",
+];
 
 /// Each large request in progress holds a clone.
 #[derive(Clone, Default)]

@@ -117,6 +117,24 @@ impl Browser {
         id.expect("an element").to_owned()
     }
 
+    /// Clicks, and returns the CSV file that the browser saves.
+    pub fn download(&self, selector: &str) -> String {
+        let folder = tempfile::tempdir().expect("a folder");
+        let behavior = json!({ "behavior": "allow", "downloadPath": folder.path() });
+        self.command(
+            "/goog/cdp/execute",
+            json!({ "cmd": "Browser.setDownloadBehavior", "params": behavior }),
+        );
+        self.click(selector);
+        let saved = || {
+            let mut files = folder.path().read_dir().ok()?.flatten().map(|file| file.path());
+            let file = files.find(|file| file.extension().is_some_and(|extension| extension == "csv"))?;
+            std::fs::read_to_string(file).ok().filter(|text| !text.is_empty())
+        };
+        crate::support::wait("the file is saved", || saved().is_some());
+        saved().expect("saved")
+    }
+
     /// Presses keys one after another, wherever the focus is.
     pub fn press(&self, keys: &str) {
         let each = |key: char| {

@@ -7,6 +7,7 @@ mod browser;
 mod conflicts;
 mod html;
 mod layout;
+mod lists;
 mod logins;
 mod nginx;
 mod proxy;

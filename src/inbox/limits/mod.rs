@@ -224,3 +224,11 @@ pub(crate) fn held(
         })?
         .collect()
 }
+
+/// The number of messages that were counted after a time of the wall clock. Zero if that clock was never trusted.
+pub(crate) fn admitted_since(inbox: &Connection, wall_ms: i64) -> rusqlite::Result<u32> {
+    let clock = note(inbox, CLOCK_NOTE)?.and_then(|json| serde_json::from_str::<SteadyClock>(&json).ok());
+    let Some(offset_ms) = clock.and_then(|clock| clock.wall_offset_ms) else { return Ok(0) };
+    inbox
+        .query_row("SELECT count(*) FROM admission WHERE at_ms > ?1", [wall_ms + offset_ms], |row| row.get(0))
+}

@@ -20,7 +20,7 @@ pub(super) struct Layout<'a> {
 /// A column's heading, and how many cells of each kind are below it.
 #[derive(Default)]
 pub(super) struct Column<'a> {
-    title: Option<&'a str>,
+    pub(super) title: Option<&'a str>,
     pub(super) heading: Option<Heading>,
     cells: usize,
     /// Anything that may be meant as a phone number.
@@ -77,6 +77,10 @@ impl Column<'_> {
 
 impl<'a> Layout<'a> {
     pub(super) fn of(sheet: &'a Sheet, region: Region) -> Self {
+        Self::of_first_rows(sheet, region, usize::MAX)
+    }
+
+    pub(super) fn of_first_rows(sheet: &'a Sheet, region: Region, count: usize) -> Self {
         let mut layout = Self { sheet, heading_row: 0, columns: BTreeMap::new() };
         if let Some(row) = heading_row(sheet, region).or_else(|| guess_heading_row(sheet, region)) {
             layout.heading_row = row.number;
@@ -86,7 +90,7 @@ impl<'a> Layout<'a> {
                 layout.columns.insert(cell.column, column);
             }
         }
-        for row in sheet.rows() {
+        for row in sheet.rows().take(count) {
             for cell in row.cells {
                 let column = layout.columns.entry(cell.column).or_default();
                 if row.number > layout.heading_row {

@@ -3,6 +3,7 @@
 mod cell;
 mod heading;
 mod layout;
+pub(crate) mod mailing;
 mod select;
 
 use self::cell::{Content, has_words};

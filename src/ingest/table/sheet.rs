@@ -1,9 +1,10 @@
 //! A sheet in memory. Only cells with content are stored, so one cell in a far corner costs nothing extra.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
 
-use crate::text::limits::{self, invalid};
+use crate::text::limits::{self, Limit, invalid};
 
 #[derive(Default)]
 pub(crate) struct Sheet {
@@ -11,6 +12,8 @@ pub(crate) struct Sheet {
     pub(crate) name: String,
     /// Rows that were dropped because they exceed the line limit.
     pub(crate) overlong_rows: Vec<u32>,
+    /// Hidden rows with content, if the reader has left them out.
+    pub(crate) hidden_rows: BTreeSet<u32>,
     text: String,
     cells: Vec<StoredCell>,
 }
@@ -28,6 +31,12 @@ pub(crate) struct Row<'a> {
     pub(crate) cells: Vec<Cell<'a>>,
 }
 
+impl<'a> Row<'a> {
+    pub(crate) fn text_in(&self, column: u32) -> Option<&'a str> {
+        self.cells.iter().find(|cell| cell.column == column).map(|cell| cell.text)
+    }
+}
+
 #[derive(Clone, Copy)]
 pub(crate) struct Cell<'a> {
     /// From 0.
@@ -37,20 +46,32 @@ pub(crate) struct Cell<'a> {
 }
 
 /// The size of all sheets of a file so far.
-#[derive(Default)]
 pub(super) struct Usage {
     cells: usize,
     bytes: u64,
+    cell_limit: usize,
+    text_limit: Limit,
+}
+
+impl Default for Usage {
+    fn default() -> Self {
+        Self { cells: 0, bytes: 0, cell_limit: limits::CELLS, text_limit: limits::TABLE_FILE }
+    }
 }
 
 impl Usage {
+    /// For a workbook that the agent reads within its own memory limit.
+    pub(super) fn in_agent() -> Self {
+        Self { cell_limit: limits::UPLOADED_CELLS, text_limit: limits::UPLOADED_TEXT, ..Self::default() }
+    }
+
     pub(super) fn add(&mut self, cells: usize, bytes: usize) -> io::Result<()> {
         self.cells = self.cells.saturating_add(cells);
         self.bytes += bytes as u64;
-        if self.cells > limits::CELLS {
-            return Err(invalid(format!("the table is too large: the limit is {} cells", limits::CELLS)));
+        if self.cells > self.cell_limit {
+            return Err(invalid(format!("the table is too large: the limit is {} cells", self.cell_limit)));
         }
-        limits::TABLE_FILE.check("the text in the table", self.bytes)
+        self.text_limit.check("the text in the table", self.bytes)
     }
 }
 
@@ -76,11 +97,21 @@ impl Sheet {
     }
 
     pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'_>> {
+        self.rows_from(0)
+    }
+
+    pub(super) fn is_sorted(&self) -> bool {
+        self.cells.is_sorted_by_key(|cell| cell.row)
+    }
+
+    /// The rows with this number or a higher one.
+    pub(crate) fn rows_from(&self, number: u32) -> impl Iterator<Item = Row<'_>> {
+        let start = self.cells.partition_point(|cell| cell.row < number);
         let cell = |stored: &StoredCell| Cell {
             column: stored.column,
             text: &self.text[stored.text.start as usize..stored.text.end as usize],
         };
-        let rows = self.cells.chunk_by(|a, b| a.row == b.row);
+        let rows = self.cells[start..].chunk_by(|a, b| a.row == b.row);
         rows.map(move |cells| Row { number: cells[0].row, cells: cells.iter().map(cell).collect() })
     }
 }

@@ -14,11 +14,12 @@ pub(super) fn read_xlsx(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
 }
 
 pub(super) fn read_xls(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
-    catch_unwind(|| check_xls_area(bytes).and_then(|()| xls_sheets(bytes))).map_err(unreadable)?
+    catch_unwind(|| check_xls_area(&xls_records(bytes)?, Usage::default()).and_then(|()| xls_sheets(bytes)))
+        .map_err(unreadable)?
 }
 
 /// The library's errors name its internals and may quote cells.
-fn unreadable<E>(_: E) -> io::Error {
+pub(super) fn unreadable<E>(_: E) -> io::Error {
     invalid(
         "the file is damaged, password-protected or not an Excel workbook. Save it as xlsx or CSV, without a password",
     )
@@ -89,7 +90,7 @@ fn display(value: &Data) -> String {
 }
 
 /// Checks the declared sizes, then decompresses each part without storing it, because a declared size can be wrong.
-fn check_unpacked_size(bytes: &[u8]) -> io::Result<()> {
+pub(super) fn check_unpacked_size(bytes: &[u8]) -> io::Result<()> {
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(unreadable)?;
     let (mut total, mut chunk) = (0_u64, Vec::new());
     for index in 0..archive.len() {
@@ -112,20 +113,23 @@ fn check_unpacked_size(bytes: &[u8]) -> io::Result<()> {
     Ok(())
 }
 
+pub(super) fn xls_records(bytes: &[u8]) -> io::Result<Vec<u8>> {
+    let mut file = cfb::CompoundFile::open(Cursor::new(bytes)).map_err(unreadable)?;
+    let stream = file.open_stream("Workbook").or_else(|_| file.open_stream("Book")).map_err(unreadable)?;
+    limits::TABLE_FILE.read(stream).map_err(unreadable)
+}
+
 /// The library allocates the whole rectangle around the cells of each xls sheet, however few they are.
-fn check_xls_area(bytes: &[u8]) -> io::Result<()> {
+pub(super) fn check_xls_area(records: &[u8], mut usage: Usage) -> io::Result<()> {
     const END_OF_SHEET: usize = 0x000a;
     const ROW_OF_NUMBERS: usize = 0x00bd;
     /// Formula, RString, LabelSst, Number, Label, BoolErr and RK records, which start with a row and a column.
     const CELLS: [usize; 7] = [0x0006, 0x00d6, 0x00fd, 0x0203, 0x0204, 0x0205, 0x027e];
 
-    let mut file = cfb::CompoundFile::open(Cursor::new(bytes)).map_err(unreadable)?;
-    let stream = file.open_stream("Workbook").or_else(|_| file.open_stream("Book")).map_err(unreadable)?;
-    let records = limits::TABLE_FILE.read(stream).map_err(unreadable)?;
     let word = |at: usize| {
         records.get(at..at + 2).map_or(0, |word| usize::from(u16::from_le_bytes([word[0], word[1]])))
     };
-    let (mut at, mut rows, mut columns, mut usage) = (0, 0_usize, 0, Usage::default());
+    let (mut at, mut rows, mut columns) = (0, 0_usize, 0);
     while at < records.len() {
         let (kind, end) = (word(at), at + 4 + word(at + 2));
         if kind == ROW_OF_NUMBERS || CELLS.contains(&kind) {

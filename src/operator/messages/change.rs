@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::batch::{Changed, Changes};
 use super::queue::nothing_matches;
 use super::report_check::ReportCheck;
+use super::stop_batch::stop_in_outbox;
 use crate::adapter::{Unfit, fitness};
 use crate::clock;
 use crate::config::Settings;
@@ -76,8 +77,11 @@ impl Request for Change {
                 states.retain(|status| filter.states().is_none_or(|wanted| wanted.contains(status)));
                 let mut narrower = Filter { states, ..filter.clone() };
                 // Outboxes first: what is taken over meanwhile is found in the inbox then.
-                let in_outboxes = count_in_outboxes(&narrower, operator, who)?;
-                let mut changed = Changed { in_outboxes, ..Changed::default() };
+                let stopped = stop_in_outbox(operator, self, &narrower, &changes.by)?;
+                let in_outboxes =
+                    if stopped.is_some() { 0 } else { count_in_outboxes(&narrower, operator, who)? };
+                let mut changed =
+                    Changed { in_outboxes, changed: stopped.unwrap_or(0), ..Changed::default() };
                 if in_outboxes > 0 {
                     let more = words::count(in_outboxes, "message was", "messages were");
                     changed.text = format!(

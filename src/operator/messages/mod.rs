@@ -16,6 +16,7 @@ pub(crate) mod reschedule;
 pub(crate) mod resend;
 pub(crate) mod settle;
 pub(crate) mod show;
+mod stop_batch;
 pub(crate) mod story;
 pub(crate) mod usage;
 pub(crate) mod vendor_list;

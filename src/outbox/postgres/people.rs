@@ -18,7 +18,7 @@ use crate::reason::{self, ReasonCode};
 pub const REASSIGNED: &str = "REASSIGNED:";
 
 /// How a message stands, as far as its row tells: see [`reason_in_outbox`](crate::inbox::reason_in_outbox).
-const STATUS: &str = "CASE WHEN status NOT IN ('PUBLISHING', 'PUBLISHED') THEN status
+pub(super) const STATUS: &str = "CASE WHEN status NOT IN ('PUBLISHING', 'PUBLISHED') THEN status
                            WHEN status = 'PUBLISHING' OR reason IS NULL THEN 'PENDING'
                            WHEN reason ~ '^(HOLD|ROW_CHANGED|OTHER_CONTENT|ADOPTED|MAY_BE_SENT):' THEN 'HELD' ELSE 'PARKED' END";
 

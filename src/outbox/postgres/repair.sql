@@ -18,7 +18,8 @@ UPDATE onceward.outbox AS o
 INSERT INTO onceward.outbox_key (dedup_key)
 SELECT dedup_key FROM onceward.outbox AS o WHERE NOT EXISTS (SELECT FROM onceward.outbox_key AS k WHERE k.dedup_key = o.dedup_key);
 UPDATE onceward.outbox_key AS k SET content = 'unknown', deleted_ms = onceward.now_ms()
- WHERE deleted_ms IS NULL AND NOT EXISTS (SELECT FROM onceward.outbox AS o WHERE o.dedup_key = k.dedup_key);
+ WHERE deleted_ms IS NULL AND content IS NULL -- not the definition of a batch
+   AND NOT EXISTS (SELECT FROM onceward.outbox AS o WHERE o.dedup_key = k.dedup_key);
 -- Without this row nothing is claimed. The agents treat the unknown identity like a failover.
 IF NOT EXISTS (SELECT FROM onceward.server) THEN
   INSERT INTO onceward.server (id, since) VALUES ('', clock_timestamp());

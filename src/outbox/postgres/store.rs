@@ -6,8 +6,10 @@ use super::{PostgresOutbox, Server, migrate, name_there};
 use crate::config::{Route, Settings};
 use crate::db::DbError;
 use crate::db::migrate::{Migrations, POSTGRES};
+use crate::inbox::batches::{Member, MemberQuery};
 use crate::inbox::requests::Decision;
 use crate::inbox::{Filter, Load, Record};
+use crate::message::Message;
 use crate::outbox::Outbox;
 use crate::outbox::drift::Drift;
 use crate::outbox::shared::{Among, ImportCounts, Reassigned, SharedRow, SharedStore, SharingAgent};
@@ -30,6 +32,30 @@ impl SharedStore for Server {
         let (agent, own) = (name_there(agent, &self.settings.name), own_path(&settings.agent.state_dir));
         let outbox = PostgresOutbox::new(*self, agent, own, waker, settings.retention.keys);
         Box::new(outbox.with_opt_out_index(&settings.agent))
+    }
+
+    fn has_all_keys(&mut self) -> Result<bool, DbError> {
+        Server::has_all_keys(self)
+    }
+
+    fn batch_definitions(&mut self) -> Result<Vec<String>, DbError> {
+        Server::batch_definitions(self)
+    }
+
+    fn define_batches(&mut self, definitions: &[(String, String)]) -> Result<(), DbError> {
+        Server::define_batches(self, definitions)
+    }
+
+    fn batch_members(
+        &mut self,
+        query: MemberQuery<'_>,
+        visit: &mut dyn FnMut(Member),
+    ) -> Result<(), DbError> {
+        Server::batch_members(self, query, visit)
+    }
+
+    fn insert_into_batch(&mut self, messages: &[Message]) -> Result<u32, DbError> {
+        Server::insert_into_batch(self, messages)
     }
 
     fn migrations(&self) -> &'static Migrations {

@@ -6,8 +6,10 @@ use super::{Among, ImportCounts, Reassigned, SharedRow, SharingAgent};
 use crate::config::{Route, Settings};
 use crate::db::DbError;
 use crate::db::migrate::Migrations;
+use crate::inbox::batches::{Member, MemberQuery};
 use crate::inbox::requests::Decision;
 use crate::inbox::{Filter, Load, Record};
+use crate::message::Message;
 use crate::outbox::Outbox;
 use crate::outbox::drift::Drift;
 use crate::outbox::sqlite::waiting::OutboxPage;
@@ -23,6 +25,18 @@ pub(crate) trait SharedStore: Send {
     fn in_region(self: Box<Self>, region: Region) -> Box<dyn SharedStore>;
     /// The view of the relay of the agent with this id.
     fn into_outbox(self: Box<Self>, agent: &str, settings: &Settings, waker: Waker) -> Box<dyn Outbox>;
+
+    /// False after a failover or restore, until every agent has put back the keys that the database lost.
+    fn has_all_keys(&mut self) -> Result<bool, DbError>;
+    /// The definitions of all batches, as JSON.
+    fn batch_definitions(&mut self) -> Result<Vec<String>, DbError>;
+    /// Stores definitions by their keys. The first definition of a batch stays.
+    fn define_batches(&mut self, definitions: &[(String, String)]) -> Result<(), DbError>;
+    /// Visits every key of a batch, including those whose rows were deleted.
+    fn batch_members(&mut self, query: MemberQuery<'_>, visit: &mut dyn FnMut(Member))
+    -> Result<(), DbError>;
+    /// Inserts the messages whose keys are new, and counts them. A known key never becomes a conflict.
+    fn insert_into_batch(&mut self, messages: &[Message]) -> Result<u32, DbError>;
 
     /// The format versions of this kind of database.
     fn migrations(&self) -> &'static Migrations;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{Lease, Membership};
 use crate::inbox;
-use crate::outbox::Compared;
+use crate::outbox::{Compared, batches};
 use crate::reason::ReasonCode;
 use crate::relay::{BATCH, Link, inbox_failed};
 
@@ -33,6 +33,9 @@ impl Membership {
         }
         let name = source.clone();
         link.write(move |turn| turn.stop_retries_from(&name))?;
+        let definitions =
+            batches::to_share(&link.inbox, &link.context.state_dir, &source).map_err(inbox_failed)?;
+        link.outbox.share_batches(&definitions).map_err(|error| error.source_reason())?;
         if self.runs.is_empty() {
             self.runs = link.write(|turn| turn.begin_run())?;
         }

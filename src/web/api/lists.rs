@@ -6,6 +6,7 @@ use super::call::{bad_parameter, number, unknown_parameter};
 use super::route::Handler;
 use super::{Call, Route};
 use crate::lifecycle::Status;
+use crate::operator::lists::BatchName;
 use crate::operator::messages::queue::Page;
 use crate::operator::text::moment::{Towards, moment};
 use crate::operator::{Queue, Refusal};
@@ -31,6 +32,7 @@ fn filtered(endpoint: &'static str, operation_id: &'static str, handler: Handler
         .parameter::<String>("source", "Only this source.")
         .parameter::<String>("to", "Only this recipient, or numbers that end in these digits.")
         .parameter::<String>("key", "Only this deduplication key. A trailing `*` matches any text.")
+        .parameter::<String>("batch", "Only this batch. Excludes `key`.")
         .parameter::<String>("kind", "Only this kind.")
         .parameter::<String>("dest", "Only this destination.")
         .parameter::<String>("since", "Only messages since this time, such as `2h` or `2026-01-31`.")
@@ -65,6 +67,10 @@ fn parse(call: &Call<'_>, others: &[&str]) -> Result<Queue, Refusal> {
             "source" => filter.source = text,
             "to" => filter.to = text,
             "key" => filter.key = text,
+            "batch" if call.text("key").is_some() => {
+                return Err(bad_parameter(&name, "cannot be combined with key"));
+            }
+            "batch" => filter.key = Some(BatchName::pattern(&value)?),
             "kind" => filter.kind = text,
             "dest" => filter.destination = text,
             "since" => filter.since_ms = Some(moment(&value, Towards::Past, zone)?),

@@ -4,6 +4,7 @@
 //! builds the same request as the command of the same name.
 
 mod actions;
+mod batches;
 mod call;
 mod destinations;
 mod events;
@@ -35,6 +36,7 @@ static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         ("Messages", actions::routes()),
         ("Messages", reschedule::routes()),
         ("Limits", limits::routes()),
+        ("Batches", batches::routes()),
         ("Events", events::routes()),
         ("Opt-outs", opt_outs::routes()),
         ("Office", office::routes()),

@@ -6,6 +6,7 @@ use onceward_wire::Answer;
 use super::words::{full_stop, say};
 use super::{Visit, encoded, go_to};
 use crate::lifecycle::Status;
+use crate::operator::lists::BatchName;
 use crate::operator::messages::queue::Summary;
 use crate::operator::{Filter, Queue, Refusal, Request};
 use crate::policy::number;
@@ -104,7 +105,7 @@ impl Visit<'_> {
         let next = page.next.map(|next| format!("/list?{}&after={next}", self.meant("", show)));
         Ok(self.whole(
             "list.html",
-            context! { title => first, second, tabs, rows, number, next, days, hint => missing.map(|(_, hint)| hint), remarks,
+            context! { title => first, batch => self.field("batch"), second, tabs, rows, number, next, days, hint => missing.map(|(_, hint)| hint), remarks,
             query => self.meant("", show), many => many_go.then(|| self.meant("", show)), is_shared => is_number && page.recipients > 1,
             destination => destination.map(|one| {
                 context! { name => one.name.as_str(), state => full_stop(&words.destination(one).1),
@@ -118,13 +119,15 @@ impl Visit<'_> {
         let states = states_of(self.shown());
         let undelivered = self.shown() == "undelivered";
         let destination = self.field("to").map(str::to_owned);
+        // An invalid name matches no key.
+        let batch = self.field("batch").map(|name| BatchName::pattern(name).unwrap_or_default());
         let Some(q) = self.field("q") else {
-            return Filter { states, undelivered, destination, ..Filter::default() };
+            return Filter { states, undelivered, destination, key: batch, ..Filter::default() };
         };
         let digits = q.chars().filter(char::is_ascii_digit).count();
         let is_number = digits >= 4 && q.chars().all(|c| c.is_ascii_digit() || "+-(). ".contains(c));
         let is_number = is_number || recipient::for_sending(q, self.operator.settings.agent.region).is_some();
-        let (to, key) = if is_number { (Some(q.to_owned()), None) } else { (None, Some(q.to_owned())) };
+        let (to, key) = if is_number { (Some(q.to_owned()), batch) } else { (None, Some(q.to_owned())) };
         Filter { states, to, key, destination, ..Filter::default() }
     }
 
@@ -139,6 +142,10 @@ impl Visit<'_> {
             let first = words
                 .say("This is not a phone number, key or reference.", "전화번호나 키, 참조 번호가 아닙니다.");
             return (first, hint.to_owned());
+        }
+        if let Some(batch) = self.field("batch") {
+            let hint = say!(words, "Only the list {batch} was searched.", "{batch} 명단에서만 찾았습니다.");
+            return (words.say("No message found.", "메시지가 없습니다."), hint);
         }
         let hint = say!(
             words,

@@ -9,6 +9,7 @@ mod download;
 mod home;
 mod icons;
 mod list;
+mod lists;
 mod login;
 mod many;
 mod office;
@@ -59,6 +60,8 @@ const PAGES: &[(&str, Handler, Handler)] = &[
     ("/opt-outs/add", |visit| visit.opt_out_form(false), |visit| visit.add_opt_out()),
     ("/opt-outs/import", |visit| visit.opt_out_form(true), |visit| visit.import_opt_outs()),
     ("/download", |visit| visit.download(false), |visit| visit.download(true)),
+    ("/send", |visit| visit.ask_for_list(), |visit| visit.send_list()),
+    ("/batches", |visit| visit.batches(), |visit| visit.change_batch()),
     ("/message", |visit| visit.story(false), |visit| visit.story(true)),
     ("/settle", |visit| visit.ask(), |visit| visit.settle()),
     ("/logins", |visit| visit.logins(), |visit| visit.nothing()),
@@ -271,7 +274,8 @@ impl<'a> Visit<'a> {
     /// A message (none: a list) as part of an address, with the list that it is in: so each page knows the way back.
     fn meant(&self, id: &str, show: &str) -> String {
         let given = |name| self.field(name).unwrap_or_default();
-        let parts = [("id", id), ("q", given("q")), ("to", given("to")), ("show", show)];
+        let parts =
+            [("id", id), ("batch", given("batch")), ("q", given("q")), ("to", given("to")), ("show", show)];
         let parts = parts.into_iter().filter(|(_, value)| !value.is_empty());
         let parts: Vec<_> = parts.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
         parts.join("&")
@@ -318,6 +322,12 @@ fn render(template: &str, words: &Words, values: Value) -> String {
             ("opt_out_form.html", include_str!("office/opt_out_form.html")),
             ("opt_outs_added.html", include_str!("office/opt_outs_added.html")),
             ("download.html", include_str!("download.html")),
+            ("lists/batch.html", include_str!("lists/batch.html")),
+            ("lists/batches.html", include_str!("lists/batches.html")),
+            ("lists/change.html", include_str!("lists/change.html")),
+            ("lists/preview.html", include_str!("lists/preview.html")),
+            ("lists/rows.html", include_str!("lists/rows.html")),
+            ("lists/send.html", include_str!("lists/send.html")),
             ("story.html", include_str!("story.html")),
             ("ask.html", include_str!("ask.html")),
             ("one.html", include_str!("one.html")),

@@ -1,0 +1,128 @@
+//! Excel's number formats, with the Korean parts that the library lacks.
+
+use calamine::Data;
+use ssfmt::{DateSystem, FormatOptions, Locale, NumberFormat};
+
+use crate::recipient::Region;
+
+/// What Excel shows for a value that does not fit its format.
+const UNPRINTABLE: &str = "#####";
+/// Serial numbers of the years 1900 to 9999.
+const DATES: std::ops::Range<f64> = 0.0..2_958_466.0;
+/// A tenth of a millisecond in days. A computed 10:00 is often stored as 09:59:59.99999.
+const ROUNDING_MARGIN: f64 = 1e-4 / 86_400.0;
+
+pub(super) struct CellFormat {
+    /// `None` if the format code is invalid.
+    parsed: Option<NumberFormat>,
+    is_general: bool,
+    options: FormatOptions,
+}
+
+impl CellFormat {
+    pub(super) fn new(id: u32, code: Option<&str>, region: Region, is_1904: bool) -> Self {
+        let code = code.or(ssfmt::format_code_from_id(id)).unwrap_or("General");
+        let code = regional(id, code, region).unwrap_or(code);
+        let date_system = if is_1904 { DateSystem::Date1904 } else { DateSystem::Date1900 };
+        Self {
+            parsed: NumberFormat::parse(&with_standard_weekdays(code)).ok(),
+            is_general: code.eq_ignore_ascii_case("General") || code == "@",
+            options: FormatOptions { date_system, locale: locale(code) },
+        }
+    }
+
+    pub(super) fn show(&self, value: &Data) -> String {
+        let shown = match value {
+            Data::Int(number) => self.show_number(*number as f64),
+            Data::Float(number) => self.show_number(*number),
+            Data::DateTime(time) => self.show_number(time.as_f64()),
+            Data::DateTimeIso(text) => self.serial_number(text).and_then(|number| self.show_number(number)),
+            Data::Bool(value) => Some(value.to_string().to_uppercase()),
+            Data::String(text) => Some(self.show_text(text)),
+            other => Some(other.to_string()),
+        };
+        shown.unwrap_or_else(|| UNPRINTABLE.to_owned())
+    }
+
+    fn show_text(&self, text: &str) -> String {
+        match self.parsed.as_ref().map(NumberFormat::sections) {
+            // Such as `@"님"`. The library looks for a text section only in the fourth place.
+            Some([.., last]) if !self.is_general && !text.is_empty() && last.has_text_placeholder() => {
+                NumberFormat::from_sections(vec![last.clone(); 4]).format_text(text, &self.options)
+            }
+            _ => text.to_owned(),
+        }
+    }
+
+    fn show_number(&self, mut number: f64) -> Option<String> {
+        // Excel would abbreviate a long phone or order number as 8.21E+11.
+        if self.is_general && number.fract() == 0.0 {
+            return Some(number.to_string());
+        }
+        let format = self.parsed.as_ref()?;
+        if format.is_date_format() {
+            number = DATES.contains(&number).then_some(number + ROUNDING_MARGIN)?;
+        }
+        format.try_format(number, &self.options).ok()
+    }
+
+    /// Strict Open XML stores dates and times as ISO text.
+    fn serial_number(&self, text: &str) -> Option<f64> {
+        let epoch = match self.options.date_system {
+            DateSystem::Date1900 => "1899-12-30",
+            DateSystem::Date1904 => "1904-01-01",
+        };
+        let parse = |text: &str| text.trim_end_matches('Z').parse::<jiff::civil::DateTime>().ok();
+        let time = parse(text).or_else(|| parse(&format!("{epoch}T{text}")))?;
+        Some(time.duration_since(parse(epoch)?).as_secs_f64() / 86_400.0)
+    }
+}
+
+/// The formats that a file names without defining them (ECMA-376, 18.8.30).
+fn regional(id: u32, code: &str, region: Region) -> Option<&'static str> {
+    let starts_with = |tags: [&str; 2]| tags.iter().any(|tag| code.starts_with(tag));
+    Some(match (id, region.as_str()) {
+        (14, "US") => "m/d/yyyy",
+        (22, "US") => "m/d/yyyy h:mm",
+        (22, _) => "yyyy-mm-dd h:mm",
+        (27 | 36 | 50 | 57, "KR") => r#"yyyy"年" mm"月" dd"日""#,
+        (28 | 29 | 51 | 54 | 58, "KR") => "mm-dd",
+        (30, "KR") => "mm-dd-yy",
+        (31, "KR") => r#"yyyy"년" mm"월" dd"일""#,
+        (32, "KR") => r#"h"시" mm"분""#,
+        (33, "KR") => r#"h"시" mm"분" ss"초""#,
+        (32, _) => "h:mm",
+        (33, _) => "h:mm:ss",
+        (14 | 27..=36 | 50..=58, _) => "yyyy-mm-dd",
+        (_, "KR") if starts_with(["[$-F800]", "[$-x-sysdate]"]) => r#"yyyy"년" m"월" d"일" aaaa"#,
+        (_, "KR") if starts_with(["[$-F400]", "[$-x-systime]"]) => "[$-412]AM/PM h:mm:ss",
+        _ => return None,
+    })
+}
+
+/// Korean Excel writes the weekday as `aaa` or `aaaa`.
+fn with_standard_weekdays(code: &str) -> String {
+    let convert = |(index, part): (usize, &str)| match index % 2 {
+        0 => ["aaaa", "AAAA", "aaa", "AAA"]
+            .iter()
+            .fold(part.to_owned(), |part, weekday| part.replace(weekday, &"d".repeat(weekday.len()))),
+        _ => part.to_owned(),
+    };
+    code.split('"').enumerate().map(convert).collect::<Vec<_>>().join("\"")
+}
+
+fn locale(code: &str) -> Locale {
+    let (mut locale, code) = (Locale::en_us(), code.to_lowercase());
+    let is_korean = code.contains("412]") || code.contains("-ko-kr");
+    if is_korean {
+        (locale.am_string, locale.pm_string) = ("오전", "오후");
+        locale.month_names_short = ["1", "2", "3", "4", "5", "6", "7", "8", "9", "10", "11", "12"];
+        locale.month_names_full =
+            ["1월", "2월", "3월", "4월", "5월", "6월", "7월", "8월", "9월", "10월", "11월", "12월"];
+    }
+    if is_korean || code.contains("aaa") {
+        locale.day_names_short = ["일", "월", "화", "수", "목", "금", "토"];
+        locale.day_names_full = ["일요일", "월요일", "화요일", "수요일", "목요일", "금요일", "토요일"];
+    }
+    locale
+}

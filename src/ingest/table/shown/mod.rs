@@ -1,0 +1,29 @@
+//! Reads a table as a spreadsheet shows it: with number formats applied, and without hidden sheets and rows.
+
+mod format;
+mod xls;
+mod xlsx;
+
+use std::io;
+use std::panic::catch_unwind;
+
+use calamine::{SheetType, SheetVisible};
+
+use super::workbook::unreadable;
+use super::{Sheet, XLS, XLSX, delimited};
+use crate::recipient::Region;
+use crate::text::limits;
+
+/// `region` decides the formats that Excel takes from the computer's settings, such as the short date.
+pub(crate) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
+    limits::UPLOAD.check("the file", bytes.len() as u64)?;
+    match bytes.get(..4) {
+        Some(XLSX) => catch_unwind(|| xlsx::read(bytes, region)).map_err(unreadable)?,
+        Some(XLS) => catch_unwind(|| xls::read(bytes, region)).map_err(unreadable)?,
+        _ => Ok(vec![delimited::read(bytes)?]),
+    }
+}
+
+fn is_visible(sheet: &calamine::Sheet) -> bool {
+    sheet.typ == SheetType::WorkSheet && sheet.visible == SheetVisible::Visible
+}

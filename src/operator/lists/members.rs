@@ -1,0 +1,59 @@
+//! The messages that a batch already has: the union of its outbox and the inbox, because either may have lost some.
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hasher};
+
+use super::key::RowKey;
+use super::store;
+use crate::inbox::batches::{self, Member, MemberQuery};
+use crate::lifecycle::Status;
+use crate::operator::{Operator, Refusal};
+use crate::outbox::OWN;
+
+pub(super) type Members = BTreeMap<RowKey, Known>;
+
+/// A [`Member`] in a few bytes.
+pub(super) struct Known {
+    pub(super) status: Option<Status>,
+    pub(super) content: Option<u64>,
+    pub(super) not_before_ms: i64,
+    pub(super) is_undelivered: bool,
+}
+
+impl Known {
+    pub(super) fn may_still_go(&self) -> bool {
+        matches!(self.status, Some(Status::Pending | Status::Held | Status::Parked))
+    }
+}
+
+pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) -> Result<Members, Refusal> {
+    let mut members = Members::new();
+    let mut add = |Member { key, status, payload, not_before_ms, is_undelivered }| {
+        let content = payload.as_deref().map(content_hash);
+        let known = Known { status, content, not_before_ms: not_before_ms.unwrap_or(0), is_undelivered };
+        members.extend(RowKey::parse(&key).map(|key| (key, known)));
+    };
+    if source != OWN {
+        store::open(operator, source)?.members(query, &mut add)?;
+    }
+    store::open(operator, OWN)?.members(query, &mut add)?;
+    // Last, because it has the latest status.
+    batches::members(&*operator.read()?, query, &mut add)?;
+    Ok(members)
+}
+
+/// For comparisons within one request. It is never stored.
+pub(super) fn content_hash(payload: &str) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    hasher.write(payload.as_bytes());
+    hasher.finish()
+}
+
+/// The most common send time of the unsent messages. It follows a rescheduled batch, but not one rescheduled message.
+pub(super) fn usual_time(members: &Members) -> Option<i64> {
+    let mut counts = BTreeMap::<i64, u32>::new();
+    for known in members.values().filter(|known| known.may_still_go()) {
+        *counts.entry(known.not_before_ms).or_default() += 1;
+    }
+    counts.into_iter().max_by_key(|(_, count)| *count).map(|(time_ms, _)| time_ms)
+}

@@ -1,0 +1,109 @@
+//! Sending to a list, and following or stopping its batch.
+
+use onceward_wire::Answer;
+use schemars::{JsonSchema, json_schema};
+use serde::Deserialize;
+
+use super::call::unknown_parameter;
+use super::route::{Content, Handler};
+use super::{Call, Route};
+use crate::operator::lists::{BatchName, Batches, ListBatches, ListOptions, ListReport, Progress, ShowBatch};
+use crate::operator::messages::batch::Changed;
+use crate::operator::{Action, Change, Filter, Refusal};
+use crate::web::ask::json;
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+struct Body {
+    /// Only count the messages.
+    dry_run: bool,
+    /// Recorded in the audit log.
+    note: Option<String>,
+}
+
+pub(super) fn routes() -> Vec<Route> {
+    let action =
+        |route: Route| route.body::<Body>().returns::<Changed>(200, "The number of changed messages.");
+    vec![
+        upload_route(),
+        Route::new("GET /v1/batches", "listBatches", |call| call.reply(&ListBatches {}))
+            .summary("List batches, newest first")
+            .returns::<Batches>(200, "All batches."),
+        named("GET /v1/batches/{batch}", "getBatch", |call| call.reply(&ShowBatch { name: call.subject() }))
+            .summary("Get the progress of a batch")
+            .returns::<Progress>(200, "The batch's messages, counted by status."),
+        action(named("POST /v1/batches/{batch}/hold", "holdBatch", |call| change(call, Action::Hold)))
+            .summary("Put the queued messages of a batch on hold"),
+        action(named("POST /v1/batches/{batch}/release", "releaseBatch", |call| {
+            change(call, Action::Release)
+        }))
+        .summary("Release the held messages of a batch"),
+        action(named("POST /v1/batches/{batch}/cancel", "cancelBatch", |call| change(call, Action::Cancel)))
+            .summary("Cancel the unsent messages of a batch"),
+    ]
+}
+
+fn named(endpoint: &'static str, operation_id: &'static str, handler: Handler) -> Route {
+    Route::new(endpoint, operation_id, handler)
+        .parameter::<String>("batch", "The name of the batch.")
+        .refuses(404, "The batch does not exist.")
+}
+
+fn upload_route() -> Route {
+    Route::new("POST /v1/batches", "sendList", upload)
+        .summary("Preview a list, or queue its new rows")
+        .parameter::<String>("batch", "Required. Uploads under the same name never send a row twice.")
+        .parameter::<String>("template", "A template from the settings. Either this or `text` is required.")
+        .parameter::<String>("text", "The text, in which `#{heading}` stands for a column.")
+        .parameter::<String>("subject", "The subject for `text`.")
+        .parameter::<String>("at", "The send time, such as `tomorrow 09:00`.")
+        .parameter::<String>("key_column", "The column that tells apart rows with the same number.")
+        .parameter::<String>("column", "The phone column, if there are several.")
+        .parameter::<String>("sheet", "The sheet, if several have phone numbers.")
+        .parameter::<bool>("advertising", "Send as advertising.")
+        .parameter::<String>("kind", "The kind of the messages: `LIST` by default.")
+        .parameter::<String>("dest", "The destination, instead of the one that the routes select.")
+        .parameter::<String>("confirm", "`confirmation` of the preview. Without it, nothing is queued.")
+        .body_as(Content {
+            media_type: "application/octet-stream",
+            description: "A CSV, xlsx or xls file.",
+            schema: |_| json_schema!({"type": "string", "format": "binary"}),
+        })
+        .returns::<ListReport>(200, "The preview, or the result if `queued` is set.")
+        .refuses(409, "The preview is outdated, or the batch does not allow this upload.")
+        .returns_text(413, "The file is too large.")
+        .returns::<ListReport>(422, "Rows are invalid.")
+        .refuses(422, "The file or an option is invalid.")
+        .returns_text(503, "")
+}
+
+fn upload(call: &Call<'_>) -> Result<Answer, Refusal> {
+    let (mut options, mut confirmation) = (ListOptions::default(), None);
+    for (name, value) in call.head.parameters() {
+        let text = Some(value.to_string());
+        match &*name {
+            "batch" => options.batch = value.into_owned(),
+            "template" => options.template = text,
+            "text" => options.text = text,
+            "subject" => options.subject = text,
+            "at" => options.at = text,
+            "key_column" => options.key_column = text,
+            "column" => options.column = text,
+            "sheet" => options.sheet = text,
+            "advertising" => options.advertising = call.flag(&name)?,
+            "kind" => options.kind = text,
+            "dest" => options.destination = text,
+            "confirm" => confirmation = text,
+            _ => return Err(unknown_parameter(&name)),
+        }
+    }
+    let report = options.upload(call.operator, call.body, confirmation.as_deref(), call.who)?;
+    Ok(json(if report.invalid == 0 { 200 } else { 422 }, &report))
+}
+
+fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {
+    let Body { dry_run, note } = call.fields()?;
+    let batch = ShowBatch { name: call.subject() }.find(call.operator)?;
+    let filter = Filter { key: Some(BatchName::pattern(&batch.name)?), ..Filter::default() };
+    call.reply(&Change { action, all: Some(filter), dry_run, note, ..Change::default() })
+}

@@ -1,0 +1,4 @@
+//! Sending to a list, and following its batch.
+
+mod progress;
+mod send;

@@ -1,0 +1,88 @@
+//! The list of batches, one batch's progress, and actions on all its messages.
+
+use minijinja::context;
+use minijinja::value::Serde;
+use onceward_wire::Answer;
+
+use crate::lifecycle::Status;
+use crate::operator::lists::{BatchName, ListBatches, ShowBatch};
+use crate::operator::{Action, Change, Filter, Kind, Refusal, Request};
+use crate::web::page::{Visit, encoded, go_to};
+
+impl Visit<'_> {
+    pub(in crate::web::page) fn batches(&self) -> Result<Answer, Refusal> {
+        match (self.field("batch"), self.field("do")) {
+            (None, _) => {
+                let batches = ListBatches {}.answer(self.operator, &self.login.who)?.batches;
+                Ok(self.whole("lists/batches.html", context! { batches => Serde(batches) }))
+            }
+            (Some(batch), None) => self.progress(batch),
+            (Some(batch), Some(action)) => self.ask_about_batch(batch, action),
+        }
+    }
+
+    pub(in crate::web::page) fn change_batch(&self) -> Result<Answer, Refusal> {
+        let Some(batch) = self.field("batch") else { return self.nothing() };
+        let change = self.batch_change(batch)?;
+        let changed = change.answer(self.operator, &self.login.who)?;
+        let remaining = self.stoppable(batch, change.action)?;
+        let mark = if remaining + changed.left > 0 { "&partly=1" } else { "" };
+        Ok(go_to(&format!("{}{mark}", address(batch))))
+    }
+
+    fn ask_about_batch(&self, batch: &str, action: &str) -> Result<Answer, Refusal> {
+        let change = self.batch_change(batch)?;
+        let facts = if change.action == Action::Release {
+            let plan = Change { dry_run: true, ..change }.answer(self.operator, &self.login.who)?;
+            // A release must not cover a message that is held after the question, for example by a limit.
+            let fields = vec![("as_of", plan.as_of.unwrap_or(0))];
+            context! { fields, count => plan.changed, may_repeat => plan.may_repeat }
+        } else {
+            context! { count => self.stoppable(batch, change.action)? }
+        };
+        Ok(self.whole("lists/change.html", context! { batch, action, back => address(batch), ..facts }))
+    }
+
+    /// The messages on all servers that an action is meant to stop.
+    fn stoppable(&self, batch: &str, action: Action) -> Result<u32, Refusal> {
+        let counts = ShowBatch { name: batch.to_owned() }.answer(self.operator, &self.login.who)?.counts;
+        Ok(match action {
+            Action::Hold => counts.waiting,
+            Action::Cancel => counts.waiting + counts.held,
+            Action::Release | Action::ReleaseNow => 0,
+        })
+    }
+
+    fn progress(&self, batch: &str) -> Result<Answer, Refusal> {
+        let progress = ShowBatch { name: batch.to_owned() }.answer(self.operator, &self.login.who)?;
+        let states = Status::ALL.into_iter().filter_map(|status| {
+            let (count, (icon, name)) =
+                (*progress.states.get(status.as_str())?, self.words.state(status, None));
+            Some(context! { count, icon, name, status => status.as_str() })
+        });
+        let values = context! {
+            states => Vec::from_iter(states),
+            batch => Serde(&progress),
+            query => format!("batch={}", encoded(&progress.batch.name)),
+            stopped => self.words.all_stopped(&self.overview),
+            partly => self.field("partly").is_some(),
+        };
+        Ok(self.whole("lists/batch.html", values))
+    }
+
+    fn batch_change(&self, batch: &str) -> Result<Change, Refusal> {
+        let action = match self.field("do") {
+            Some("hold") => Action::Hold,
+            Some("release") => Action::Release,
+            Some("cancel") => Action::Cancel,
+            _ => return Err(Refusal::new(Kind::Usage, "the action must be hold, release or cancel")),
+        };
+        let as_of = self.field("as_of").and_then(|as_of| as_of.parse().ok());
+        let filter = Filter { key: Some(BatchName::pattern(batch)?), as_of, ..Filter::default() };
+        Ok(Change { action, all: Some(filter), ..Change::default() })
+    }
+}
+
+fn address(batch: &str) -> String {
+    format!("/batches?batch={}", encoded(batch))
+}

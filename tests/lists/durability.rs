@@ -1,0 +1,102 @@
+//! Whatever happens between two uploads, the second one repeats no message.
+
+use std::time::Duration;
+
+use crate::support::World;
+use crate::{clinic, codes, edit_settings, patients, says, send, upload, wait_until_sent};
+
+/// With the first three patients sent, and the agent stopped.
+fn after_first_upload() -> World {
+    let world = clinic("");
+    let agent = world.start();
+    send(&world, &patients(0..3), &[]);
+    wait_until_sent(&world, 3);
+    agent.stop();
+    world
+}
+
+fn lose(world: &World, database: &str) {
+    std::fs::remove_dir_all(world.path(&format!("state/{database}"))).expect("removed");
+    for command in ["init", "adopt"] {
+        says(&world.command(&[command]), 0, "");
+    }
+}
+
+#[test]
+fn an_upload_continues_after_a_crash() {
+    let (world, csv) = (clinic(""), patients(0..210));
+    let mut agent = world.start_with(&[("KILL_AT", "list-after-chunk")]);
+    says(&upload(&world, &csv, &["--yes", "--at", "2h"]), 69, "did not respond");
+    agent.wait_for_end();
+    says(&upload(&world, &csv, &["--yes", "--at", "2h"]), 0, "200 already queued, 10 new");
+    assert_eq!(world.ask("outbox", "SELECT count(*) FROM outbox GROUP BY not_before_ms"), Some(210));
+}
+
+#[test]
+fn either_database_is_enough() {
+    for database in ["inbox", "outbox"] {
+        let world = after_first_upload();
+        lose(&world, database);
+        says(&upload(&world, &patients(0..4), &["--yes"]), 0, "3 already sent, 1 new");
+    }
+}
+
+#[test]
+fn a_backup_from_before_the_last_upload_closes_the_batch() {
+    let world = clinic("");
+    let folder = |name: &str| world.path(name).display().to_string();
+    for (name, count) in [("none", 1), ("some", 2), ("all", 2)] {
+        says(&world.command(&["backup", &folder(name)]), 0, "");
+        send(&world, &patients(0..count), &[]);
+    }
+    for (name, code, text) in
+        [("none", 1, "history is missing"), ("some", 1, "history is missing"), ("all", 0, "2 on hold, 1 new")]
+    {
+        says(&world.command(&["restore", &folder(name)]), 0, "");
+        says(&world.command(&["adopt"]), 0, "");
+        says(&upload(&world, &patients(0..3), &["--yes"]), code, text);
+    }
+    assert_eq!(codes(&send(&world, &patients(0..4), &[])["warnings"]), ["ON_HOLD", "RESTORED"]);
+}
+
+#[test]
+fn erased_and_wiped_rows_stay_known_until_the_batch_is_too_old() {
+    let (world, day) = (after_first_upload(), Duration::from_secs(86_400));
+    says(&world.command(&["erase", "--to", "010-2000-0001", "--yes"]), 0, "");
+    says(&upload(&world, &patients(0..3), &["--yes"]), 0, "3 already sent, 0 new");
+    for days in [1, 40] {
+        world.skip(day * days);
+        says(&world.command(&["purge"]), 0, "");
+    }
+    assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox WHERE recipient = ''"), Some(3));
+    says(&upload(&world, &patients(0..3), &["--yes"]), 0, "3 already sent, 0 new");
+    world.skip(day * 400);
+    says(&upload(&world, &patients(0..3), &["--yes"]), 1, "older than");
+}
+
+#[test]
+fn a_changed_region_does_not_reinterpret_numbers() {
+    let world = after_first_upload();
+    edit_settings(&world, "[agent]", "[agent]\nregion = 'CN'");
+    assert_eq!(codes(&send(&world, &patients(0..1), &[])["problems"]), ["2 REGION_CHANGED"]);
+    says(&upload(&world, &patients(0..3).replace(",010", ",+82-10"), &["--yes"]), 0, "3 already sent, 0 new");
+}
+
+/// The expected key is from Python's `hmac`. If this fails, an upgrade would send stored batches again.
+#[test]
+fn the_stored_format_and_the_derivation_of_keys_never_change() {
+    let world = clinic("");
+    let definition = serde_json::json!({
+        "name": "flu", "secret": "known", "source": "outbox", "host": "a", "region": "KR", "key_column": "Name",
+        "created_at_ms": world.now_ms(), "revision": 2,
+    });
+    world
+        .open("outbox")
+        .execute("INSERT INTO outbox_meta VALUES ('batch:flu', ?1)", [definition.to_string()])
+        .expect("stored");
+    send(&world, "Name,Phone\n0Ａ  b,010-2000-0001", &[]);
+    assert_eq!(
+        world.ask("outbox", "SELECT dedup_key FROM outbox"),
+        Some("batch:flu:902366555d13681ce0e2-84654ac928ed".to_owned())
+    );
+}
