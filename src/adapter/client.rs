@@ -4,7 +4,7 @@
 //! request was handed to a connection: `guard.rs` counts them. An error alone does not tell: the same reset or timeout comes
 //! before and after the request.
 
-mod date;
+pub(crate) mod date;
 mod guard;
 mod reasons;
 mod resolver;

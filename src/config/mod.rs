@@ -6,6 +6,7 @@ mod content;
 mod destination;
 mod events;
 mod limits;
+pub(crate) mod postgres_url;
 mod public_url;
 pub(crate) mod reader;
 mod route;

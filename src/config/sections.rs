@@ -10,6 +10,7 @@ use toml::de::DeValue;
 
 use super::PublicUrl;
 use super::destination::proxy;
+use super::postgres_url::{NOT_A_URL, PostgresUrl};
 use super::reader::Section;
 use super::secret::{Secret, Secrets};
 use super::values::{
@@ -141,22 +142,11 @@ impl SourceSettings {
     pub(super) fn read(section: Section<'_>, secrets: Secrets<'_>, above: &[Self]) -> Self {
         // Errors do not repeat it: it may hold a password.
         let address = |value: &DeValue<'_>| {
-            let url = value.as_str().unwrap_or_default();
-            let rest = url.strip_prefix("postgres://").or_else(|| url.strip_prefix("postgresql://"));
-            let rest = rest.ok_or("is not a URL like \"postgres://onceward@db.example.com/shop\"")?;
-            let user = rest.split_once('@').map_or("", |(user, _)| user);
-            if user.contains(':') || rest.contains("password=") {
-                return Err("contains a password; use password = \"credential:NAME\" instead".to_owned());
-            }
-            #[cfg(feature = "postgres")]
-            url.parse::<tokio_postgres::Config>().map_err(|error| match url.contains("sslmode=verify") {
-                true => {
-                    "has an unsupported sslmode; use sslmode=require, which verifies certificate and host name"
-                        .into()
-                }
-                false => format!("cannot be used: {error}"),
-            })?;
-            Ok(url.to_owned())
+            value
+                .as_str()
+                .filter(|url| !url.is_empty())
+                .map(str::to_owned)
+                .ok_or_else(|| NOT_A_URL.to_owned())
         };
         let source = Self {
             name: section.required(
@@ -170,6 +160,12 @@ impl SourceSettings {
             password: section.get("password", "''", unless_empty(secrets.get(|_| Ok(())))),
             ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
         };
+        if section.are_sound(&["url", "ca_file"])
+            && !source.url.is_empty()
+            && let Err(problem) = PostgresUrl::validate_setting(&source.url, source.ca_file.as_deref())
+        {
+            section.problem("url", problem);
+        }
         if above.iter().any(|other| other.name == source.name && !other.name.is_empty()) {
             section.problem("name", format!("is {:?}, which another source already uses", source.name));
         }

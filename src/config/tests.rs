@@ -76,7 +76,7 @@ fn each_mistake_is_one_problem() {
         (5, "[retention]\nbodies = '401d'", "[retention].bodies"),
         (5, "[[route]]\nkind = 'A'", "[[route]].destination"),
         (5, "[[source]]\nname = 's'\nurl = 'postgres://u:hunter2@h/d'", "[[source]].url"),
-        (5, "[[source]]\nname = 's'\nurl = 'postgres://u@h/d?sslmode=verify-full'", "[[source]].url"),
+        (5, "[[source]]\nname = 's'\nurl = 'postgres://u@h/d?sslmode=verify'", "[[source]].url"),
         (4, "timeout = '301s'", "[[destination]].timeout"),
         (4, "connect_timeout = '16s'", "[[destination]].connect_timeout"),
         (4, "rate = 20", "[[destination]].rate"),

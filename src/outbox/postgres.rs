@@ -51,7 +51,7 @@ const POLL: Duration = Duration::from_millis(250);
 
 /// Begins a transaction that is on disk once it is committed, and that the server ends if we vanish. Nobody else's functions or
 /// operators come in between.
-const BEGIN: &str = "BEGIN; SET LOCAL synchronous_commit = on; SET LOCAL statement_timeout = '10s';
+const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL synchronous_commit = on; SET LOCAL statement_timeout = '10s';
                      SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL search_path = pg_catalog, pg_temp";
 
 /// This agent is listed, this is its latest start, and it has compared its messages with this server.

@@ -429,8 +429,7 @@ fn an_agent_with_a_wrong_clock_leaves_the_messages_to_others() {
     );
     // Nobody synchronises the other one's clock. But it shows the same as the server's, so deadlines can be kept.
     worlds[1].write("steady", "300000");
-    let settings = std::fs::read_to_string(worlds[1].path("onceward.toml")).expect("settings");
-    worlds[1].write("onceward.toml", &settings.replace("@127.0.0.1", "@127.0.0.2")); // as from another machine
+    worlds[1].set_clock_off(1); // as on another machine
     let right = worlds[1].start();
     wait("all are sent", || server.count("SENT") == 20);
     assert_eq!(worlds[1].count("SENT"), 20);

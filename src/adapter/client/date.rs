@@ -46,6 +46,6 @@ impl Client {
 }
 
 /// Only an address of this machine can be bound. Nothing is sent.
-fn is_own_address(address: IpAddr) -> bool {
+pub(crate) fn is_own_address(address: IpAddr) -> bool {
     address.is_loopback() || UdpSocket::bind((address, 0)).is_ok()
 }

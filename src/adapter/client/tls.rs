@@ -60,6 +60,14 @@ impl Tls {
 
 /// Trusts the certificates in this file, or those that the system trusts.
 pub fn config(ca_file: Option<&Path>) -> Result<ClientConfig, String> {
+    let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .map_err(|error| error.to_string())?;
+    Ok(config.dangerous().with_custom_certificate_verifier(verifier(ca_file)?).with_no_client_auth())
+}
+
+/// Reports a wrong host name only for a certificate that is otherwise valid.
+pub(crate) fn verifier(ca_file: Option<&Path>) -> Result<Arc<dyn ServerCertVerifier>, String> {
     let trusted = ca_file.map_or_else(system_certificates, file_certificates)?;
     let mut roots = RootCertStore::empty();
     let (usable, _) = roots.add_parsable_certificates(trusted.iter().cloned());
@@ -73,14 +81,10 @@ pub fn config(ca_file: Option<&Path>) -> Result<ClientConfig, String> {
         });
     }
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let authorities = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider.clone())
+    let authorities = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider)
         .build()
         .map_err(|error| format!("the CA certificates cannot be used: {error}"))?;
-    let verifier = Arc::new(Verifier { authorities, trusted });
-    let config = ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .map_err(|error| error.to_string())?;
-    Ok(config.dangerous().with_custom_certificate_verifier(verifier).with_no_client_auth())
+    Ok(Arc::new(Verifier { authorities, trusted }))
 }
 
 fn file_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {

@@ -97,7 +97,11 @@ impl Server {
     pub(super) fn rows_with_keys(&mut self, keys: &[&str]) -> Result<Vec<Row>, DbError> {
         let sql = format!("SELECT {MESSAGE} FROM onceward.outbox WHERE dedup_key = ANY ($1)");
         self.run(async |client| {
-            client.query_typed(&sql, &[(&keys, Type::TEXT_ARRAY)]).await?.iter().map(read).collect()
+            super::server::statement(client, &sql, &[(&keys, Type::TEXT_ARRAY)])
+                .await?
+                .iter()
+                .map(read)
+                .collect()
         })
     }
 }

@@ -26,10 +26,10 @@ impl PostgresOutbox {
         let me =
             [(&self.agent as _, Type::TEXT), (&self.run as _, Type::TEXT), (&self.beat as _, Type::INT8)];
         let sql = "SELECT * FROM onceward.look($1, $2, $3)";
-        let row = self.server.run(async |client| client.query_typed_one(sql, &me).await)?;
+        let row = self.server.query(sql, &me)?.remove(0);
         self.beat = row.get("beat");
         self.has_right_clock = (clock::wall_ms() - row.get::<_, i64>("now_ms")).abs() < APART_MS;
-        if row.get("is_remote") {
+        if self.server.has_own_clock || !self.has_right_clock {
             clock::compared(self.has_right_clock); // else it is the same clock
         }
         let opt_outs = row.get::<_, Option<i64>>("last_opt_out").map(|last| (row.get("this_server"), last));

@@ -6,7 +6,7 @@ use crate::db::migrate::POSTGRES;
 use crate::outbox::drift::Drift;
 
 const PREAMBLE: &str = "\
-BEGIN;
+BEGIN ISOLATION LEVEL READ COMMITTED;
 SET LOCAL synchronous_commit = on;
 SET LOCAL lock_timeout = '5s';
 SET LOCAL search_path = pg_catalog, pg_temp;

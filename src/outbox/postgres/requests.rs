@@ -20,9 +20,7 @@ const OWN: &str = "
 impl RequestTable for PostgresOutbox {
     fn unanswered(&mut self, selection: Selection<'_>) -> Result<Vec<OutboxRequest>, DbError> {
         let any = "SELECT id FROM onceward.outbox_request WHERE result IS NULL ORDER BY id LIMIT 1";
-        if !self.has_request_table()?
-            || self.server.run(async |client| client.query_typed_opt(any, &[]).await)?.is_none()
-        {
+        if !self.has_request_table()? || self.server.query(any, &[])?.is_empty() {
             return Ok(Vec::new());
         }
         match selection {

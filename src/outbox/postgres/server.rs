@@ -1,17 +1,23 @@
 //! The connection to a PostgreSQL server. Gives up on one that does not answer, and connects anew after every error.
 
+mod connect;
+mod errors;
+mod stagger;
+mod tls;
+mod verifier;
+
+use std::net::IpAddr;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use tokio::io::{AsyncRead, AsyncWrite};
+use futures_util::future::join3;
 use tokio::runtime::{Builder, Runtime};
-use tokio_postgres::config::SslMode;
-use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{AsyncMessage, Client, Config, Connection, NoTls, Row, Socket};
-use tokio_postgres_rustls::MakeRustlsConnect;
+use tokio_postgres::{Client, Row};
 
-use crate::adapter::client::{tls, tls_reason};
+use self::connect::{Session, connect};
+use self::errors::{in_words, no_response};
+use crate::adapter::client::date::is_own_address;
 use crate::clock;
 use crate::config::SourceSettings;
 use crate::db::DbError;
@@ -31,7 +37,9 @@ pub struct Server {
     /// For searches by recipient.
     pub(super) region: Region,
     runtime: Option<Runtime>,
-    client: Option<Client>,
+    session: Option<Session>,
+    /// Whether the database runs on another machine, as of the last version check.
+    pub(super) has_own_clock: bool,
     /// The format version, as of the last successful check.
     version: u32,
     next_version_check: Instant,
@@ -55,7 +63,8 @@ impl Server {
             patience: PATIENCE,
             region: Region::KOREA,
             runtime: None,
-            client: None,
+            session: None,
+            has_own_clock: false,
             version: 0,
             next_version_check: clock::mono(),
             last_comparison: None,
@@ -82,7 +91,9 @@ impl Server {
         let longest = self.patience.as_millis() / 2;
         self.run(async |client| {
             client
-                .batch_execute(&format!("BEGIN READ ONLY; SET LOCAL statement_timeout = {longest}"))
+                .batch_execute(&format!(
+                    "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL statement_timeout = {longest}"
+                ))
                 .await?;
             let rows = client.query_typed(sql, values).await?;
             client.batch_execute("COMMIT").await?;
@@ -90,12 +101,22 @@ impl Server {
         })
     }
 
+    /// Runs one statement in its own transaction, in one round trip.
+    pub(super) fn query(
+        &mut self,
+        sql: &str,
+        values: &[(&(dyn ToSql + Sync), Type)],
+    ) -> Result<Vec<Row>, DbError> {
+        self.run(async |client| statement(client, sql, values).await)
+    }
+
     /// Does a piece of work on the connection. After an error nothing of an open transaction stays.
+    ///
+    /// Unless it reads only the system catalogs, `work` must start with [`super::BEGIN`], which sets the isolation level.
     pub(super) fn run<T>(
         &mut self,
         work: impl AsyncFnOnce(&Client) -> Result<T, tokio_postgres::Error>,
     ) -> Result<T, DbError> {
-        let known = self.client.take().filter(|client| !client.is_closed());
         let runtime = match self.runtime.take() {
             Some(runtime) => runtime,
             None => Builder::new_current_thread()
@@ -103,34 +124,53 @@ impl Server {
                 .build()
                 .map_err(|error| self.error(error.to_string()))?,
         };
-        let (settings, patience) = (&self.settings, self.patience);
-        let checks_version = known.is_none() || self.next_version_check <= clock::mono();
-        let work = async {
-            let client = match known {
-                Some(client) => client,
-                None => connect(settings).await?,
-            };
-            if checks_version {
-                let stored = stored_version(&client).await.map_err(|error| in_words(&error))?;
-                self.version = POSTGRES.supported(stored.as_deref())?;
-                self.next_version_check = clock::mono() + VERSION_EVERY;
-            }
-            let done = work(&client).await.map_err(|error| in_words(&error))?;
-            Ok::<_, String>((done, client))
-        };
-        // The timer is made inside, where there is a runtime.
-        let done = runtime.block_on(async { tokio::time::timeout(patience, work).await });
+        let done = runtime.block_on(self.run_in_session(work));
         self.runtime = Some(runtime);
         // Drift may be the cause of an error.
-        self.last_comparison.take_if(|_| !matches!(done, Ok(Ok(_))));
-        match done {
-            Ok(Ok((done, client))) => {
-                self.client = Some(client);
-                Ok(done)
+        self.last_comparison.take_if(|_| done.is_err());
+        done.map_err(|what| self.error(what))
+    }
+
+    async fn run_in_session<T>(
+        &mut self,
+        work: impl AsyncFnOnce(&Client) -> Result<T, tokio_postgres::Error>,
+    ) -> Result<T, String> {
+        let timeout = self.patience;
+        let deadline = tokio::time::Instant::now() + timeout;
+        let open = self.session.take().filter(|session| !session.client.is_closed());
+        let is_check_due = open.is_none() || self.next_version_check <= clock::mono();
+        let session = match open {
+            Some(session) => session,
+            None => connect(&self.settings, timeout).await?,
+        };
+        let work = async {
+            if is_check_due {
+                self.inspect(&session).await?;
             }
-            Ok(Err(what)) => Err(self.error(what)),
-            Err(_) => Err(self.error(format!("did not respond within {} s", patience.as_secs()))),
-        }
+            work(&session.client).await.map_err(|error| in_words(&error))
+        };
+        let done = tokio::time::timeout_at(deadline, work).await.map_err(|_| no_response(timeout))??;
+        self.session = Some(session);
+        Ok(done)
+    }
+
+    /// Reads the format version and the server's address. Behind a pooler, even the address can change within a session.
+    async fn inspect(&mut self, session: &Session) -> Result<(), String> {
+        let sql = "SELECT pg_catalog.to_regclass('onceward.schema_version') IS NOT NULL AS has_version,
+                          pg_catalog.inet_server_addr() AS address";
+        let row = statement(&session.client, sql, &[]).await.map_err(|error| in_words(&error))?.remove(0);
+        self.has_own_clock =
+            is_another_machine(session.peer, row.get("address"), is_own_address) || clock::is_set_by_a_test();
+        let stored: String = if row.get("has_version") {
+            // Version 2 added the table. If it is empty, that is reported as drift.
+            let sql = "SELECT coalesce(pg_catalog.max(version), 2)::text FROM onceward.schema_version";
+            statement(&session.client, sql, &[]).await.map_err(|error| in_words(&error))?[0].get(0)
+        } else {
+            "1".into()
+        };
+        self.version = POSTGRES.supported(Some(stored.as_str()))?;
+        self.next_version_check = clock::mono() + VERSION_EVERY;
+        Ok(())
     }
 
     /// The format version of the shared outbox.
@@ -146,73 +186,48 @@ impl Server {
     }
 }
 
-async fn stored_version(client: &Client) -> Result<Option<String>, tokio_postgres::Error> {
-    let is_first = "SELECT pg_catalog.to_regclass('onceward.schema_version') IS NULL";
-    if client.query_typed_one(is_first, &[]).await?.try_get(0)? {
-        return Ok(Some("1".into()));
-    }
-    // Version 2 added the table. If it is empty, that is reported as drift.
-    client
-        .query_typed_one(
-            "SELECT coalesce(pg_catalog.max(version), 2)::text FROM onceward.schema_version",
-            &[],
-        )
-        .await?
-        .try_get(0)
+/// Runs one statement at READ COMMITTED, whatever the database's default. A pooler would not keep a session setting, so the statement
+/// gets a transaction, which is pipelined: the driver sends requests in the order in which they are first polled.
+pub(super) async fn statement(
+    client: &Client,
+    sql: &str,
+    values: &[(&(dyn ToSql + Sync), Type)],
+) -> Result<Vec<Row>, tokio_postgres::Error> {
+    let begin = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '10s'";
+    let (begun, rows, committed) =
+        join3(client.batch_execute(begin), client.query_typed(sql, values), client.batch_execute("COMMIT"))
+            .await;
+    let rows = begun.and(rows)?;
+    committed.map(|()| rows)
 }
 
-/// Runs a connection. When its wait for a synchronous standby is cancelled, PostgreSQL only warns and reports the commit as successful.
-/// Closing the connection at that warning makes the commit an error.
-async fn drive<T: AsyncRead + AsyncWrite + Unpin>(mut connection: Connection<Socket, T>) {
-    while let Some(Ok(message)) = std::future::poll_fn(|context| connection.poll_message(context)).await {
-        if matches!(message, AsyncMessage::Notice(notice) if notice.routine() == Some("SyncRepWaitForLSN")) {
-            return;
+/// `peer` is where the agent connected, and `server` is where PostgreSQL accepted the connection. A pooler may be between them.
+/// A local peer may lead to a container, which reads this machine's clock.
+fn is_another_machine(peer: Option<IpAddr>, server: Option<IpAddr>, is_own: fn(IpAddr) -> bool) -> bool {
+    let leads_back_here = server.is_some_and(|address| !address.is_loopback() && is_own(address));
+    peer.is_some_and(|address| !is_own(address)) && !leads_back_here
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pooler_does_not_hide_where_the_database_runs() {
+        let is_own = |address: IpAddr| address.is_loopback() || address == IpAddr::from([192, 0, 2, 1]);
+        for (peer, server, expected) in [
+            ("192.0.2.2", "192.0.2.2", true),
+            ("192.0.2.2", "127.0.0.1", true), // a pooler beside the database
+            ("192.0.2.2", "socket", true),
+            ("192.0.2.2", "192.0.2.1", false), // a remote pooler, and the database on this machine
+            ("127.0.0.1", "192.0.2.2", false),
+            ("socket", "socket", false),
+        ] {
+            assert_eq!(
+                is_another_machine(peer.parse().ok(), server.parse().ok(), is_own),
+                expected,
+                "{peer} {server}"
+            );
         }
-    }
-}
-
-async fn connect(settings: &SourceSettings) -> Result<Client, String> {
-    let mut config: Config = settings.url.parse().map_err(|error| in_words(&error))?;
-    if let Some(password) = &settings.password {
-        config.password(password.reveal());
-    }
-    config
-        .application_name("onceward")
-        .connect_timeout(Duration::from_secs(5))
-        .tcp_user_timeout(PATIENCE)
-        .keepalives_idle(PATIENCE);
-    // "prefer" would trust anybody who says that there is no TLS. So it is asked for, or it is not there.
-    if config.get_ssl_mode() == SslMode::Require {
-        let tls = MakeRustlsConnect::new(tls::config(settings.ca_file.as_deref())?);
-        let (client, connection) = config.connect(tls).await.map_err(|error| in_words(&error))?;
-        tokio::spawn(drive(connection));
-        Ok(client)
-    } else {
-        let (client, connection) = config.connect(NoTls).await.map_err(|error| in_words(&error))?;
-        tokio::spawn(drive(connection));
-        Ok(client)
-    }
-}
-
-/// What is wrong, and what to do. Details are left out: they may repeat a row.
-fn in_words(error: &tokio_postgres::Error) -> String {
-    if let Some(said) = error.as_db_error() {
-        return match *said.code() {
-            SqlState::INVALID_SCHEMA_NAME | SqlState::UNDEFINED_TABLE | SqlState::UNDEFINED_FUNCTION => {
-                "has no tables for Onceward. Create them with `onceward schema --postgres | psql -1 DATABASE`"
-                    .into()
-            }
-            SqlState::LOCK_NOT_AVAILABLE => {
-                "the agent is blocked by an uncommitted transaction that changed or deleted outbox rows"
-                    .into()
-            }
-            _ => said.message().to_owned(),
-        };
-    }
-    let cause = std::error::Error::source(error);
-    match cause.and_then(|cause| tls_reason(cause.downcast_ref()?)).or_else(|| cause.map(ToString::to_string))
-    {
-        Some(cause) => format!("{error}: {cause}"),
-        None => error.to_string(),
     }
 }
