@@ -52,6 +52,8 @@ pub const DEFAULT_PATH: &str = "/etc/onceward/onceward.toml";
 pub struct Settings {
     /// Where they were read.
     pub file: PathBuf,
+    /// The same file as it was named. If that path is relative, so are the paths that the settings derive from it.
+    pub(crate) file_as_named: PathBuf,
     /// `[agent]`
     pub agent: AgentSettings,
     /// `[relay]`
@@ -183,7 +185,7 @@ fn read(path: &Path, text: &str, with_secrets: bool) -> (Settings, Vec<Problem>)
     let (settings, problems) = read_text(text, secrets);
     // The agent reads them again when somebody asks for a check.
     let file = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    (Settings { file, ..settings }, problems)
+    (Settings { file, file_as_named: path.to_owned(), ..settings }, problems)
 }
 
 fn read_text(text: &str, secrets: Secrets<'_>) -> (Settings, Vec<Problem>) {
@@ -222,6 +224,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     }
     Settings {
         file: PathBuf::new(),
+        file_as_named: PathBuf::new(),
         agent,
         relay: RelaySettings::read(root.table("relay")),
         retry: RetrySettings::read(root.table("retry")),

@@ -173,7 +173,7 @@ impl Check {
             );
             verdicts.add(Grade::Warning, "agent", text);
         }
-        match Settings::load_with_secrets(&old.file) {
+        match Settings::load_with_secrets(&old.file_as_named) {
             Ok(new) => {
                 if is_running && new != **old {
                     let text = "the settings or secrets have changed. Restart the agent to apply them";
