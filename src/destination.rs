@@ -4,6 +4,7 @@
 mod account;
 mod breaker;
 mod polls;
+mod unavailable;
 mod unknown;
 
 use std::sync::Arc;
@@ -51,6 +52,8 @@ pub struct Destination {
     timeout: Duration,
     /// It has asked us to slow down: until when, and in which words.
     slow_until: Option<(Instant, String)>,
+    /// Since when every response has been a refusal with status 503.
+    unavailable_since: Option<Instant>,
     /// It cannot be reached, or refuses the login. Tried by connecting and logging in, so that no message is risked.
     link: CircuitBreaker,
     /// Too many unknown outcomes in a row. Tried with one message, each time of another kind.
@@ -108,6 +111,7 @@ impl Destination {
             next_start: now + gap, // many restarts do not exceed the rate either
             timeout: settings.timeout,
             slow_until: None,
+            unavailable_since: None,
             link: CircuitBreaker::default(),
             answers,
             close_after_unknown: settings.close_after_unknown,
@@ -196,7 +200,11 @@ impl Destination {
         self.account.finish(began, outcome, now);
         let mut pause = slow_down;
         match outcome {
-            Outcome::Accepted { .. } | Outcome::Rejected { .. } => self.succeeded(kind, now),
+            Outcome::Accepted { .. } => {
+                self.polls.count_accepted();
+                self.succeeded(kind, now);
+            }
+            Outcome::Rejected { .. } => self.succeeded(kind, now),
             Outcome::Unknown { reason, .. } => self.learn_unknown(kind, began, reason, now),
             Outcome::NotSent { kind: why, reason, .. } => {
                 self.answers.learn_nothing(began, now);
@@ -259,11 +267,12 @@ impl Destination {
         self.account.restore(state, has_reports, now);
     }
 
-    /// Since when it has been unreachable, in account trouble, or returning only unknown outcomes.
+    /// Since when it has been unreachable, unavailable, in account trouble, or returning only unknown outcomes.
     pub(crate) fn down_since(&self) -> Option<Instant> {
         [&self.link, &self.account.breaker, &self.answers]
             .into_iter()
             .filter_map(CircuitBreaker::closed_since)
+            .chain(self.unavailable_since)
             .min()
     }
 

@@ -8,6 +8,7 @@ use super::memory::Lasting;
 use crate::clock;
 use crate::config::Settings;
 use crate::disk;
+use crate::inbox::failover::ActiveFailover;
 use crate::inbox::{self, EventWebhookStatus};
 use crate::message::DestinationName;
 use crate::reason::{self, Reason, ReasonCode};
@@ -61,14 +62,19 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
             why => add(format!("The outbox {name} cannot be used"), why.unwrap_or(source.state), A_WHILE),
         }
     }
+    for failover in ActiveFailover::read_all(inbox)? {
+        add(failover.headline(), format!("{} is down. See `onceward status`", failover.from), AT_ONCE);
+    }
     let destinations = inbox::destinations(inbox)?;
     for name in settings.destinations.iter().map(|destination| &destination.name) {
         if let Some(known) = destinations.iter().find(|known| known.name == *name) {
             let reason = Reason::parse(known.reason.as_deref().unwrap_or_default());
             if known.state == "CLOSED" {
+                let has_fallback = settings.fallbacks.iter().any(|one| one.route.destination == *name);
+                let exception = if has_fallback { ", except those that fail over" } else { "" };
                 add(
                     format!("{name} is closed"),
-                    format!("{}. Its messages stay queued", reason.detail),
+                    format!("{}. Its messages stay queued{exception}", reason.detail),
                     if reason.code.is_about_the_account() { AT_ONCE } else { A_WHILE },
                 );
             } else if reason.code == ReasonCode::KindWaits {

@@ -11,6 +11,8 @@ pub(crate) struct Capabilities {
     pub any_recipient: bool,
     /// Interval at which the account's reports are polled.
     pub poll_reports: Option<Duration>,
+    /// The vendor accepts messages without credit and tells only in their reports, so each second until the next poll can cost messages.
+    pub accepts_without_credit: bool,
     /// Polling removes reports at the vendor, so an account can have only one poller.
     pub polling_consumes: bool,
     /// Reports can be requested by the vendor's ids.
@@ -56,6 +58,12 @@ pub(crate) struct Idempotency {
 impl Capabilities {
     pub fn poll_balance(&self) -> Option<Duration> {
         self.balance.then_some(Duration::from_secs(60))
+    }
+
+    /// The shortest interval between polls for reports, used while many messages are being accepted.
+    pub fn poll_reports_early(&self) -> Option<Duration> {
+        let every = self.poll_reports.filter(|_| self.accepts_without_credit)?;
+        Some((every / 6).max(Duration::from_secs(1)).min(every))
     }
 
     /// How often a worker has to check whether anything is due for polling.

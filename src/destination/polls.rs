@@ -8,6 +8,8 @@ use crate::config::{DestinationSettings, FollowUp};
 
 /// Longest pause after reports could not be fetched.
 const FETCH_PAUSE_MAX: Duration = Duration::from_secs(600);
+/// So many accepted messages bring the next poll forward. A trickle does not, because vendors may block frequent polls.
+const EARLY_AFTER_ACCEPTED: u32 = 10;
 /// Pause after a lookup has failed, or none was due.
 const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
 /// Stands for the message of a lookup whose caller did not name it. No row has this id.
@@ -47,13 +49,33 @@ struct Fetching {
     /// None while a worker is at it.
     next: Option<Instant>,
     trouble: Option<String>,
+    early_interval: Option<Duration>,
+    /// How far `next` may be brought forward. None after a failure.
+    earliest: Option<Instant>,
+    /// Since the last fetch started.
+    accepted: u32,
+}
+
+impl Fetching {
+    fn due(&self) -> Option<Instant> {
+        let early = self.earliest.filter(|_| self.accepted >= EARLY_AFTER_ACCEPTED);
+        self.next.map(|next| early.map_or(next, |early| early.min(next)))
+    }
 }
 
 impl Polls {
     pub(super) fn new(settings: &DestinationSettings, now: Instant) -> Self {
         let can = settings.capabilities();
         let (every, believed_after) = (can.poll_interval(), can.never_received_after);
-        let reports = every.map(|every| Fetching { every, pause: every, next: Some(now), trouble: None });
+        let reports = every.map(|every| Fetching {
+            every,
+            pause: every,
+            next: Some(now),
+            trouble: None,
+            early_interval: can.poll_reports_early(),
+            earliest: None,
+            accepted: 0,
+        });
         Self {
             reports,
             believed_after,
@@ -73,8 +95,14 @@ impl Polls {
         self.message_since_poll = true;
     }
 
+    pub(super) fn count_accepted(&mut self) {
+        if let Some(reports) = &mut self.reports {
+            reports.accepted = reports.accepted.saturating_add(1);
+        }
+    }
+
     fn next_fetch(&self) -> Option<Instant> {
-        self.reports.as_ref()?.next
+        self.reports.as_ref()?.due()
     }
 
     fn in_flight(&self) -> usize {
@@ -122,8 +150,9 @@ impl Destination {
     /// Takes a worker to fetch reports, if it is time.
     pub fn start_fetch(&mut self, now: Instant) -> bool {
         let Some(reports) = &mut self.polls.reports else { return false };
-        let is_time = reports.next.take_if(|next| *next <= now).is_some();
+        let is_time = reports.due().is_some_and(|due| due <= now);
         if is_time {
+            (reports.next, reports.accepted) = (None, 0);
             self.polls.fetched_last = true;
             self.start_poll(now);
         }
@@ -145,6 +174,7 @@ impl Destination {
             }
         };
         reports.next = Some(now + pause);
+        reports.earliest = reports.early_interval.filter(|_| outcome.is_ok()).map(|interval| now + interval);
         reports.trouble = outcome.err().map(|refused| refused.reason.clone());
     }
 

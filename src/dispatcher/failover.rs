@@ -3,18 +3,19 @@
 //! A turn moves only as many messages as the other destination can start at once. The backlog therefore stays where it is, and returns
 //! to normal as soon as its own destination recovers.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use super::FinishedRequest;
 use super::plan::{Plan, Planner};
 use crate::config::{Fallback, Settings};
 use crate::content::Rendered;
 use crate::destination::{Destination, Permit};
-use crate::inbox::failover::{QueuePosition, former_destinations};
+use crate::inbox::failover::{ActiveFailover, QueuePosition, former_destinations};
 use crate::inbox::{self, Waiting};
 use crate::ingest::render;
-use crate::message::{DestinationName, Message};
+use crate::message::{DestinationName, Message, NotSentKind, Outcome};
 use crate::policy::{Verdict, route};
 
 /// Messages that one turn examines per direction.
@@ -43,7 +44,8 @@ struct Direction {
     /// By urgency: the last message that could not move.
     skipped: HashMap<i64, QueuePosition>,
     rescan_at: Option<Instant>,
-    is_logged: bool,
+    /// A message has moved during the current outage.
+    has_moved: bool,
 }
 
 impl FailoverDemand {
@@ -64,7 +66,7 @@ impl Failover {
                 is_return,
                 skipped: HashMap::new(),
                 rescan_at: None,
-                is_logged: false,
+                has_moved: false,
             }))
         };
         Self { directions: settings.fallbacks.iter().filter_map(both_directions).flatten().collect(), demand }
@@ -83,6 +85,40 @@ impl Failover {
         *self.demand.0.lock().unwrap_or_else(PoisonError::into_inner) = demand;
         Ok(())
     }
+
+    pub(super) fn active(&self, destinations: &[Destination]) -> BTreeSet<ActiveFailover> {
+        self.directions
+            .iter()
+            .filter(|direction| direction.has_moved && !direction.is_return)
+            .map(|direction| (&destinations[direction.from], &destinations[direction.to]))
+            .filter(|(from, to)| !from.paused && !to.paused && to.down_since().is_none())
+            .map(|(from, to)| ActiveFailover { from: from.name.to_string(), to: to.name.to_string() })
+            .collect()
+    }
+}
+
+impl Planner<'_> {
+    /// While a vendor refuses everything with status 503, a message that has a fallback must not use up its attempts there. The
+    /// returned outcome replaces the refusal.
+    pub(super) fn spare_for_failover(
+        &self,
+        destination: &mut Destination,
+        done: &FinishedRequest,
+    ) -> rusqlite::Result<Option<Outcome>> {
+        let (reply, settings) = (&done.finished.reply, self.rules.policy.settings());
+        if destination.track_availability(reply, self.mono)
+            && let Outcome::NotSent { kind: NotSentKind::Refused, code, reason, proof } =
+                reply.outcome.clone()
+            && let Some(fallback) = route::fallback(settings, &done.kind)
+            && [fallback.route.destination.as_str(), &fallback.destination]
+                .contains(&destination.name.as_str())
+            && render::is_neutral(settings, &self.turn.input(done.id)?)
+        {
+            destination.pause_while_unavailable(self.mono);
+            return Ok(Some(Outcome::NotSent { kind: NotSentKind::Postponed, code, reason, proof }));
+        }
+        Ok(None)
+    }
 }
 
 /// How many messages a destination can start now.
@@ -100,7 +136,7 @@ impl Direction {
         let from = &destinations[self.from];
         let after = if self.is_return { Duration::ZERO } else { self.fallback.after };
         let is_down = from.down_since().is_some_and(|since| now.saturating_duration_since(since) >= after);
-        self.is_logged &= is_down;
+        self.has_moved &= is_down;
         // A destination that is due for a trial message keeps its messages for this turn.
         if is_down && !from.paused && free_slots(from, now) == 0 {
             free_slots(&destinations[self.to], now)
@@ -138,7 +174,7 @@ impl Direction {
                     Some(rendered) => {
                         turn.fail_over(&waiting, to, &rendered)?;
                         plan.more = true; // if the claim skips it, no outcome would start the next turn
-                        if !std::mem::replace(&mut self.is_logged, true) {
+                        if !std::mem::replace(&mut self.has_moved, true) {
                             log::warn!(
                                 "{from} is down: neutral messages of the route {:?} go to {to}",
                                 self.fallback.route.kind

@@ -307,6 +307,9 @@ impl Dispatcher {
             destination.paused = paused.iter().any(|name| name == "ALL" || name == destination.name.as_str());
         }
         self.failover.run(&planner, plan)?;
+        if housekeeping {
+            turn.show_failovers(&self.failover.active(&plan.destinations))?;
+        }
         for at in 0..plan.destinations.len() {
             if plan.may_send && housekeeping {
                 turn.park_unreachable(&plan.destinations[at].name)?;

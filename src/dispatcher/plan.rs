@@ -105,7 +105,8 @@ impl Planner<'_> {
         let destination = &mut plan.destinations[done.destination];
         let reply = &done.finished.reply;
         let own_fault = destination.account.attribute(done.id, done.began, &done.finished);
-        let outcome = own_fault.as_ref().unwrap_or(&reply.outcome);
+        let spared = self.spare_for_failover(destination, done)?;
+        let outcome = own_fault.as_ref().or(spared.as_ref()).unwrap_or(&reply.outcome);
         destination.finish_message(&done.kind, done.began, outcome, reply.pause, self.mono);
         destination.forget_look_ups(done.id);
         let unknown = match self.workers[done.destination].vendor.deduplicates() {

@@ -1,12 +1,36 @@
 //! Moving a waiting message to another destination. Each move is a row in `audit`, with the two destinations as `before` and `after`.
 
+use std::collections::BTreeSet;
+
 use rusqlite::{Connection, OptionalExtension, params};
+use serde::{Deserialize, Serialize};
 
 use super::due::{read_waiting, waiting_columns};
-use super::{By, Turn, Waiting};
+use super::{By, Turn, Waiting, note, set_note};
 use crate::content::Rendered;
 use crate::db::{Lossy, NamedRow};
 use crate::message::{DestinationName, MessageId};
+
+/// A key in `meta`.
+const ACTIVE: &str = "failovers";
+
+/// A failover that is under way, for `status` and alerts.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct ActiveFailover {
+    pub(crate) from: String,
+    pub(crate) to: String,
+}
+
+impl ActiveFailover {
+    /// Out of date while the agent is stopped.
+    pub(crate) fn read_all(inbox: &Connection) -> rusqlite::Result<BTreeSet<Self>> {
+        Ok(note(inbox, ACTIVE)?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+    }
+
+    pub(crate) fn headline(&self) -> String {
+        format!("Neutral messages for {} are failing over to {}", self.from, self.to)
+    }
+}
 
 /// A place among a destination's messages of one urgency.
 #[derive(Clone, Copy)]
@@ -39,6 +63,24 @@ pub(crate) fn may_have_moved_unrecorded(inbox: &Connection, id: i64) -> rusqlite
 }
 
 impl Turn<'_> {
+    pub(crate) fn show_failovers(&self, active: &BTreeSet<ActiveFailover>) -> rusqlite::Result<()> {
+        if ActiveFailover::read_all(self)? == *active {
+            return Ok(());
+        }
+        set_note(self, ACTIVE, &serde_json::json!(active).to_string())
+    }
+
+    /// Whether a message has moved between two different vendor accounts, away from this destination's.
+    pub(super) fn has_left_account(&self, id: i64, destination: &DestinationName) -> rusqlite::Result<bool> {
+        self.prepare_cached(
+            "SELECT 1 FROM inbox WHERE id = ?1
+                AND EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id AND did = 'FAILOVER' AND before = ?2)
+                AND NOT EXISTS (SELECT 1 FROM vendor_account AS former JOIN vendor_account AS present USING (account)
+                                 WHERE former.destination = ?2 AND present.destination = inbox.destination)",
+        )?
+        .exists(params![id, destination])
+    }
+
     /// The next due message of this urgency.
     pub(crate) fn due_after(
         &self,

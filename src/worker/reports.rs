@@ -74,8 +74,9 @@ impl Fetcher {
         };
         let (can, mut timers) =
             (&self.capabilities, self.timers.lock().unwrap_or_else(PoisonError::into_inner));
+        let interval = can.poll_reports_early().or(can.poll_reports);
         let results = [
-            timers.reports.run(can.poll_reports, || Ok(self.fetch_page(queries, dispatcher)?.more)),
+            timers.reports.run(interval, || Ok(self.fetch_page(queries, dispatcher)?.more)),
             can.follow_up.map_or(Ok(false), |rule| self.follow_up(queries, rule, dispatcher)),
             timers.opt_outs.run(can.poll_opt_outs, || self.fetch_opt_outs(queries, dispatcher)),
             timers

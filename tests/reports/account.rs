@@ -51,6 +51,32 @@ fn an_empty_balance_stops_sending_until_a_trial_is_delivered() {
 }
 
 #[test]
+fn many_accepted_messages_bring_the_next_poll_forward() {
+    let world = world("{ poll = '1h' }");
+    let _agent = world.start();
+    (0..12).for_each(|number| drop(send(&world, &number.to_string(), SMS)));
+    world.vendor.set_balance(0);
+    send(&world, "burned", SMS);
+    assert_eq!(state(&world, "biz"), "OPEN");
+    world.skip(Duration::from_secs(601));
+    wait("the empty balance is noticed", || state(&world, "biz") == "CLOSED");
+}
+
+#[test]
+fn check_notices_a_new_password_and_nothing_else_with_a_relative_config() {
+    let world = world(WEBHOOK);
+    let mut run = std::process::Command::new(env!("CARGO_BIN_EXE_onceward"));
+    run.args(["run", "--config", "onceward.toml"]).current_dir(world.path(""));
+    let _agent = world.spawn(run);
+    send(&world, "a", SMS);
+    wait("it listens", || world.path("socket").exists());
+    let has_changed = || world.command(&["check"]).text().contains("have changed");
+    assert!(!has_changed());
+    std::fs::write(world.path("password"), "another-secret-that-is-long").expect("written");
+    assert!(has_changed());
+}
+
+#[test]
 fn a_wrong_key_uses_no_attempts_and_never_looks_ready() {
     let world = World::new();
     world.faults(&["status=401"]);

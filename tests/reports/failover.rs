@@ -5,7 +5,7 @@ use std::time::Duration;
 use onceward_sandbox::{Options, Sandbox};
 
 use crate::support::{World, wait};
-use crate::{SMS, state};
+use crate::{SECRET, SMS, WEBHOOK, report, state};
 
 const BIZPPURIO: &str = "type = 'bizppurio'\nurl = 'http://VENDOR'\naccount = 'branch'\npassword = 'file:password'\nfrom = '0212345678'\nrate = ''";
 const HTTP: &str =
@@ -68,6 +68,45 @@ fn neutral_messages_move_after_the_delay_and_not_during_a_pause() {
     world.ends(&native, "SENT", 1);
     world.ends(&text(&world, "after the recovery"), "SENT", 1);
     assert_eq!(second.ledger().order(), [neutral]);
+}
+
+#[test]
+fn a_vendor_that_answers_only_503_is_down_and_the_failover_is_shown() {
+    const SHOWN: &str = "Neutral messages for first are failing over to second";
+    for fault in ["status=503", "status=503,retry_after=1"] {
+        let (world, second) = two_vendors(&format!("{HTTP}\nnot_sent = {{ status = [503] }}"), "1m");
+        world.faults(&[fault]);
+        let id = text(&world, "a");
+        let agent = world.start();
+        wait("it is retried", || world.ask::<i64>("inbox", "SELECT count(*) FROM attempt") >= Some(2));
+        assert_eq!(second.ledger().totals().arrived, 0);
+        world.skip(Duration::from_secs(61));
+        wait("it moves", || world.status(&id) == "SENT");
+        wait("status says so", || world.command(&["status"]).text().contains(SHOWN));
+        world.skip(Duration::from_secs(10));
+        wait("the alert says so", || agent.log().contains(SHOWN));
+
+        world.faults(&[]);
+        world.ends(&text(&world, "after the recovery"), "SENT", 1);
+        wait("it is over", || !world.command(&["status"]).text().contains(SHOWN));
+        assert_eq!(second.ledger().order(), [id]);
+    }
+}
+
+#[test]
+fn a_failure_report_from_the_first_vendor_proves_nothing_about_the_fallback() {
+    let (world, _second) = two_vendors(&format!("{BIZPPURIO}\nreports = {WEBHOOK}"), "0s");
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
+    let settings = settings.replace("'first'", "'biz'").replace("api_key", "reports = 'off'\napi_key");
+    world.write("onceward.toml", &settings);
+    std::fs::write(world.path("password"), SECRET).expect("written");
+    world.vendor.refuse(true).expect("closed");
+    let id = text(&world, "a");
+    let _agent = world.start();
+    world.ends(&id, "SENT", 0);
+    report(&world, &id, 9070);
+    assert!(world.command(&["resend", &id]).text().contains("the customer may have it"));
+    assert_eq!(state(&world, "second"), "OPEN");
 }
 
 #[test]

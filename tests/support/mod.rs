@@ -275,13 +275,18 @@ impl World {
 
     /// The same without waiting.
     pub fn launch(&self, variables: &[(&str, &str)]) -> Agent {
-        let log = self.path("log");
-        let mut file = File::options().create(true).append(true).open(&log).expect("opens");
-        let begins_at = std::io::Seek::seek(&mut file, std::io::SeekFrom::End(0)).expect("a file") as usize;
         let mut command = self.program(&["run"]);
         for (name, value) in variables {
             command.env(format!("ONCEWARD_{name}"), value);
         }
+        self.spawn(command)
+    }
+
+    /// Runs a command as the agent, with this world's log.
+    pub fn spawn(&self, mut command: Command) -> Agent {
+        let log = self.path("log");
+        let mut file = File::options().create(true).append(true).open(&log).expect("opens");
+        let begins_at = std::io::Seek::seek(&mut file, std::io::SeekFrom::End(0)).expect("a file") as usize;
         Agent { child: command.stdout(Stdio::null()).stderr(file).spawn().expect("it runs"), log, begins_at }
     }
 

@@ -86,6 +86,7 @@ impl Adapter for BizPpurioSettings {
                 Reports::Poll(every) => Some(every),
                 Reports::Off | Reports::Webhook(_) => None,
             },
+            accepts_without_credit: true,
             polling_consumes: true,
             webhook,
             follow_up: webhook.then_some(MISSED_WEBHOOK),

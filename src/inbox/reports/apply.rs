@@ -24,6 +24,7 @@ struct Subject {
 }
 
 struct StoredReport {
+    destination: DestinationName,
     delivery: Option<Delivery>,
     failed_channel: Option<String>,
     text: String,
@@ -45,7 +46,13 @@ impl Turn<'_> {
     /// Brings a message in line with its reports. Returns whether its status changed.
     pub(in crate::inbox) fn apply_reports(&self, id: i64) -> rusqlite::Result<bool> {
         let subject = self.subject(id)?;
-        let reports = self.stored_reports(&subject.message_id)?;
+        let mut reports = self.stored_reports(&subject.message_id)?;
+        for report in reports.iter_mut().filter(|report| report.destination != subject.destination) {
+            // A failure at the first vendor proves nothing about the fallback's request, or about its account.
+            if self.has_left_account(id, &report.destination)? {
+                (report.failed_channel, report.account_trouble) = (None, false);
+            }
+        }
         let last = |delivery| reports.iter().rfind(|report| report.delivery == Some(delivery));
         let Some(decisive) = last(Delivery::Delivered).or(last(Delivery::Undelivered)).or(reports.last())
         else {
@@ -125,10 +132,10 @@ impl Turn<'_> {
 
     fn stored_reports(&self, message_id: &MessageId) -> rusqlite::Result<Vec<StoredReport>> {
         self.prepare_cached(
-            "SELECT delivery, failed_channel, coalesce(text, '') AS text, account_trouble, opt_out FROM report
+            "SELECT destination, delivery, failed_channel, coalesce(text, '') AS text, account_trouble, opt_out FROM report
               WHERE message_id = ?1 ORDER BY id",
         )?
-        .query_map([message_id], |row| from_row!(row => StoredReport { delivery, failed_channel, text, account_trouble, opt_out }))?
+        .query_map([message_id], |row| from_row!(row => StoredReport { destination, delivery, failed_channel, text, account_trouble, opt_out }))?
         .collect()
     }
 

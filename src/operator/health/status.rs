@@ -142,6 +142,10 @@ impl Request for GetStatus {
             sources,
         };
         (overview.text, overview.remarks) = tell(&overview, &stops, &obstacles, now_ms);
+        if stops.is_empty() {
+            let failovers = inbox::failover::ActiveFailover::read_all(&reader)?;
+            overview.remarks.extend(failovers.iter().map(|failover| format!("{}.", failover.headline())));
+        }
         for status in &mut overview.destinations {
             let Some(destination) = settings.destination(&status.name) else { continue };
             let facts = inbox::AccountFacts::read(&reader, destination)?;
