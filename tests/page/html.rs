@@ -221,3 +221,28 @@ fn a_low_balance_and_a_resemblance_are_shown() {
         browser.get(&format!("/message?id={id}")).contains("SM0000")
     });
 }
+
+#[test]
+fn a_refused_message_is_resent_once_even_by_a_double_click() {
+    let page = Page::with(|world| world.faults(&["status=400"]));
+    let id = page.world.insert("A");
+    page.world.ends(&id, "FAILED", 0);
+    page.world.faults(&[]);
+    let browser = page.log_in(&[]);
+    assert!(browser.get("/message?id=A").contains("/resend?"));
+    assert!(!page.log_in(&["--read-only"]).get("/message?id=A").contains("/resend?"));
+    for _ in 0..2 {
+        assert_eq!(browser.post("/resend", "id=A").status, 303);
+    }
+    support::wait("the copy is sent", || page.world.count("SENT") == 1);
+    assert_eq!(page.world.ask("inbox", "SELECT count(*) FROM inbox"), Some(2));
+
+    let moved =
+        "INSERT INTO audit SELECT NULL, 0, 'agent', 'FAILOVER', message_id, 'main', 'spare', NULL FROM inbox";
+    page.world.open("inbox").execute_batch(moved).expect("written");
+    for query in ["A&lang=en", "A&lang=ko", "A%23resend&lang=en", "A%23resend&lang=ko"] {
+        let html = browser.get(&format!("/message?id={query}"));
+        assert!(html.contains("spare"), "{html}");
+        assert!(["/resend?", "RESEND", "COPY", "FAILOVER"].iter().all(|raw| !html.contains(raw)), "{html}");
+    }
+}

@@ -15,6 +15,7 @@ mod many;
 mod office;
 mod reasons;
 mod reschedule;
+mod resend;
 mod spreadsheets;
 mod story;
 mod upload;
@@ -71,6 +72,7 @@ const PAGES: &[(&str, Handler, Handler)] = &[
     ("/start", |visit| visit.ask_to_start(), |visit| visit.start()),
     ("/hold", |visit| visit.ask(), |visit| visit.change(Action::Hold)),
     ("/release", |visit| visit.ask(), |visit| visit.change(Action::Release)),
+    ("/resend", |visit| visit.ask(), |visit| visit.resend()),
     ("/now", |visit| visit.ask(), |visit| visit.change(Action::ReleaseNow)),
     ("/cancel", |visit| visit.ask(), |visit| visit.change(Action::Cancel)),
     ("/reschedule", |visit| visit.reschedule_form(None), |visit| visit.reschedule()),

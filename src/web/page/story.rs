@@ -4,8 +4,8 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use super::Visit;
 use super::words::{full_stop, say};
+use super::{Visit, resend};
 use crate::inbox::{Attempt, AuditEntry};
 use crate::lifecycle::Status;
 use crate::operator::messages::show::Story;
@@ -43,6 +43,7 @@ impl Visit<'_> {
                 asked => words.time(asked, words.say("%-d %b, %H:%M:%S", "%-m월 %-d일 %H:%M:%S")),
                 can_release => can("release"), can_cancel => can("cancel"), can_hold => can("hold"),
                 can_reschedule => can("reschedule"),
+                can_resend => self.can_resend(one)?, copy => resend::copy_id(&story), copy_of => resend::original_id(&story),
                 conflict => self.conflict(one, reveal)?,
                 steps => self.steps(&story),
             },
@@ -159,6 +160,7 @@ impl Visit<'_> {
             }
             "ERASE" => say!(words, "erased the number and text", "번호와 내용 삭제"),
             "RESEND" => say!(words, "decided to send it again", "재발송하기로 결정"),
+            "COPY" => say!(words, "created this copy to send it again", "재발송 메시지로 등록"),
             "SHOW" => say!(words, "viewed the number and text", "번호와 내용 확인"),
             other => other.to_owned(),
         };

@@ -1,0 +1,42 @@
+//! Sends a copy of a message that provably did not reach the customer.
+
+use onceward_wire::Answer;
+
+use super::{Visit, go_to};
+use crate::lifecycle::Status;
+use crate::operator::messages::queue::Summary;
+use crate::operator::messages::show::Story;
+use crate::operator::{Kind, Refusal, Request, Resend, Show};
+
+/// The ID of the copy that was made of this message.
+pub(super) fn copy_id(story: &Story) -> Option<&str> {
+    story.audit.iter().find(|entry| entry.did == "RESEND")?.after.as_deref()
+}
+
+/// The ID of the message that this one is a copy of.
+pub(super) fn original_id(story: &Story) -> Option<&str> {
+    story.audit.iter().find(|entry| entry.did == "COPY")?.before.as_deref()
+}
+
+impl Visit<'_> {
+    pub(super) fn can_resend(&self, message: &Summary) -> Result<bool, Refusal> {
+        if !matches!(message.status, Status::Failed | Status::Sent) || message.agent.is_some() {
+            return Ok(false);
+        }
+        let request =
+            Resend { messages: vec![message.message_id.clone()], dry_run: true, ..Resend::default() };
+        Ok(request.answer(self.operator, &self.login.who)?.changed > 0)
+    }
+
+    /// Leads to the copy, also if an earlier click has made it.
+    pub(super) fn resend(&self) -> Result<Answer, Refusal> {
+        let (id, who) = (self.field("id").unwrap_or_default(), &self.login.who);
+        let changed =
+            Resend { messages: vec![id.to_owned()], ..Resend::default() }.answer(self.operator, who)?;
+        if let Some(refused) = changed.refused.first() {
+            return Err(Refusal::new(Kind::Conflict, refused.why.clone()));
+        }
+        let story = Show { message: id.to_owned(), ..Show::default() }.answer(self.operator, who)?;
+        Ok(go_to(&self.message_at(copy_id(&story).unwrap_or(id))))
+    }
+}
