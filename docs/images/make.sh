@@ -44,7 +44,7 @@ for language in en ko; do
 done
 unknown=$("$program" sql "SELECT message_id FROM inbox WHERE status = 'ERROR' LIMIT 1" | tail -1 | tr -d ' ')
 for language in en ko; do
-  shot "home-$language" / $language 1200 1190
+  shot "home-$language" / $language 1200 1530
   shot "story-$language" "/message?id=$unknown" $language 1200 1060
   shot "phone-$language" / $language 390 844
 done
