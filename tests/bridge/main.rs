@@ -14,6 +14,7 @@ mod parked;
 #[path = "../support/postgres.rs"]
 mod postgres;
 mod rabbitmq;
+mod restore;
 #[path = "../support/mod.rs"]
 mod support;
 

@@ -12,6 +12,7 @@ use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::uri::{AMQPScheme, AMQPUri};
 use lapin::{BasicProperties, Channel, Confirmation, Connection, ConnectionProperties, ErrorKind};
 use onceward::config::Secret;
+use onceward_bridge::Result;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::timeout;
 
@@ -19,9 +20,6 @@ use crate::tls::Tls;
 
 /// Timeout of one operation. Connecting and publishing together stay below the agent's timeout of 15 s.
 const TIMEOUT: Duration = Duration::from_secs(5);
-
-/// Callers handle every error alike: log it and reconnect.
-pub type Result<T> = std::result::Result<T, Box<dyn Error + Send + Sync>>;
 
 /// The broker's connection settings.
 pub struct Broker {

@@ -10,7 +10,6 @@
 mod broker;
 mod publish;
 mod queues;
-mod receiver;
 mod take;
 mod tls;
 
@@ -20,11 +19,11 @@ use std::path::PathBuf;
 use clap::error::ErrorKind;
 use clap::{ArgGroup, CommandFactory, Parser};
 use onceward::config::Secret;
+use onceward_bridge::receiver::Receiver;
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 
 use crate::broker::Broker;
-use crate::receiver::Receiver;
 
 /// Carries messages between RabbitMQ and Onceward
 #[derive(Parser)]
@@ -45,9 +44,15 @@ struct Settings {
     /// The agent's socket
     #[arg(long, value_name = "PATH", default_value = "/run/onceward/onceward.sock")]
     socket: PathBuf,
-    /// CA certificates to trust instead of the system's
+    /// CA certificates to trust instead of the system's, for both the broker and the database
     #[arg(long, value_name = "PATH")]
     ca_file: Option<PathBuf>,
+    /// CA certificates for the broker only. Overrides --ca-file
+    #[arg(long, value_name = "PATH")]
+    broker_ca_file: Option<PathBuf>,
+    /// CA certificates for the database only. Overrides --ca-file
+    #[arg(long, value_name = "PATH", requires = "outbox")]
+    outbox_ca_file: Option<PathBuf>,
     /// Listen on this address, such as 127.0.0.1:7781, and publish the agent's requests to RabbitMQ
     #[arg(long, value_name = "ADDRESS")]
     listen: Option<SocketAddr>,
@@ -56,7 +61,8 @@ struct Settings {
 fn main() {
     let settings = Settings::parse();
     let wrong = |text: String| -> ! { Settings::command().error(ErrorKind::ValueValidation, text).exit() };
-    let broker = Broker::new(&settings.broker, settings.ca_file.as_deref());
+    let broker =
+        Broker::new(&settings.broker, settings.broker_ca_file.as_deref().or(settings.ca_file.as_deref()));
     let broker: &Broker = Box::leak(Box::new(broker.unwrap_or_else(|why| wrong(format!("--broker: {why}")))));
     // A thread that has died must not be missed: systemd starts all anew.
     let tell = std::panic::take_hook();
@@ -76,7 +82,7 @@ fn main() {
     if let Some(queue) = settings.take {
         let mut receiver = match settings.outbox {
             None => Receiver::Agent(settings.socket),
-            Some(address) => Receiver::postgres(&address, settings.ca_file),
+            Some(address) => Receiver::postgres(&address, settings.outbox_ca_file.or(settings.ca_file)),
         };
         std::thread::spawn(move || take::run(broker, &mut receiver, &queue));
     }

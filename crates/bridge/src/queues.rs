@@ -4,8 +4,10 @@ use std::sync::Once;
 
 use lapin::protocol::AMQPSoftError;
 use lapin::types::{AMQPValue, ShortString};
+use onceward_bridge::Result;
+use onceward_bridge::receiver::Identity;
 
-use crate::broker::{Broker, Link, Result, refusal};
+use crate::broker::{Broker, Link, refusal};
 
 /// Effectively unlimited. Inspecting a message counts as a delivery, and RabbitMQ 4 drops it after 20 redeliveries by default.
 /// The value -1 disables the limit on RabbitMQ 4, but makes RabbitMQ 3 drop a message on its first requeue.
@@ -20,10 +22,10 @@ pub struct Queues {
 }
 
 /// Reserves `queue` for one receiver, and declares the queues that are missing.
-pub fn set_up(broker: &Broker, link: &Link, queue: &str, receiver_id: &str) -> Result<Queues> {
+pub fn set_up(broker: &Broker, link: &Link, queue: &str, receiver: &Identity) -> Result<Queues> {
     let name = |suffix: &str| ShortString::try_new(format!("{queue}{suffix}"));
     let (queue, parked) = (name("")?, name(".parked")?);
-    reserve_for_receiver(broker, link, receiver_id, &name(".agent")?)?;
+    reserve_for_receiver(broker, link, receiver, &name(".agent")?)?;
     declare_parked(broker, link, &parked)?;
     // A message is also parked after 100 redeliveries. At-least-once dead-lettering survives the failure of a broker node.
     let limits = [
@@ -86,12 +88,14 @@ fn declare_if_missing(
 
 /// Only the receiver that stored a message can deduplicate its redelivery; another receiver would send it again. So a queue
 /// belongs to one receiver: its id is an argument of a queue that stays empty, and nobody can declare that one with another id.
-fn reserve_for_receiver(broker: &Broker, link: &Link, id: &str, mark: &ShortString) -> Result<()> {
+fn reserve_for_receiver(broker: &Broker, link: &Link, receiver: &Identity, mark: &ShortString) -> Result<()> {
+    let Identity { id, changes_when } = receiver;
     let arguments = [("x-dead-letter-exchange", text("")), ("x-dead-letter-routing-key", text(id))];
     broker.declare(link, mark, Some(&arguments)).map_err(|error| match refusal(&*error) {
         Some(AMQPSoftError::PRECONDITIONFAILED) => format!(
-            "the queue is reserved for another agent or database. To move it, stop the other bridge and delete the queue {mark} \
-             ({error})"
+            "the queue is reserved for an outbox with a different identity than this one ({id}). {changes_when}. If this outbox \
+             replaces the previous one, and nothing consumes into that one any more, delete the empty queue {mark}. Otherwise use a \
+             separate queue ({error})"
         )
         .into(),
         _ => error,

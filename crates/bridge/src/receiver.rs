@@ -1,4 +1,4 @@
-//! Who gets the messages of a queue.
+//! The outbox that stores the messages of a queue or topic.
 
 use std::path::{Path, PathBuf};
 
@@ -10,7 +10,17 @@ use onceward::operator::{Enqueue, GetStatus, Refusal, Request};
 use onceward::outbox::postgres::Server;
 use serde_json::value::to_raw_value;
 
-use crate::broker::Result;
+use crate::Result;
+use crate::body::Parsed;
+
+/// Distinguishes one outbox from another. Only the outbox that stored a message can deduplicate its redelivery.
+#[derive(Clone)]
+pub struct Identity {
+    /// Stored in brokers, so its format must not change.
+    pub id: String,
+    /// A sentence that tells an operator what gives this kind of outbox a new id.
+    pub changes_when: &'static str,
+}
 
 /// It has a message on disk before it says so, and knows it when it comes again.
 pub enum Receiver {
@@ -28,16 +38,32 @@ impl Receiver {
         Self::Postgres(Box::new(Server::new(&settings)))
     }
 
-    /// Tells one from another.
-    pub fn id(&mut self) -> Result<String> {
-        match self {
-            Self::Agent(socket) => Ok(ask(socket, &GetStatus::default())?.agent),
-            Self::Postgres(server) => Ok(server.id().map_err(in_words)?),
-        }
+    /// Asks the outbox for its identity.
+    pub fn identity(&mut self) -> Result<Identity> {
+        Ok(match self {
+            Self::Agent(socket) => Identity {
+                id: ask(socket, &GetStatus::default())?.agent,
+                changes_when: "An agent gets a new identity when its state directory is replaced, or restored and adopted",
+            },
+            Self::Postgres(server) => Identity {
+                id: server.id().map_err(in_words)?,
+                changes_when: "A PostgreSQL database gets a new identity after a dump and restore, pg_upgrade or a rename",
+            },
+        })
     }
 
-    /// Hands messages over. Says of each why it can never be sent, if that is so.
-    pub fn put(&mut self, new: &Enqueue) -> Result<Vec<Option<String>>> {
+    /// Stores the valid messages durably. Returns, for each entry of `batch`, the reason if it can never be sent.
+    pub fn store(&mut self, batch: &[Parsed]) -> Result<Vec<Option<String>>> {
+        let valid = Enqueue { messages: batch.iter().flatten().cloned().collect() };
+        let mut rejections = self.put(&valid)?.into_iter();
+        let rejection = |parsed: &Parsed| match parsed {
+            Ok(_) => rejections.next().expect("one for each message"),
+            Err(reason) => Some(reason.clone()),
+        };
+        Ok(batch.iter().map(rejection).collect())
+    }
+
+    fn put(&mut self, new: &Enqueue) -> Result<Vec<Option<String>>> {
         match self {
             Self::Agent(socket) => {
                 let wrong = |put| match put {

@@ -1,7 +1,6 @@
 //! From a queue to its receiver. A message is acknowledged once it is on disk there, or once it is parked: a message that can never be
 //! sent goes to QUEUE.parked, with the reason in a header, and keeps no other back.
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::Duration;
 
@@ -9,21 +8,15 @@ use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions};
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::{BasicProperties, Consumer};
-use onceward::operator::enqueue::NewMessage;
-use onceward::operator::{Enqueue, lines};
-use onceward_wire::BODY_BYTES_MAX;
-use serde_json::value::{RawValue, to_raw_value};
+use onceward_bridge::Result;
+use onceward_bridge::body::{self, BYTES_MAX, MESSAGES_MAX, Parsed};
+use onceward_bridge::receiver::Receiver;
 use tokio::time::timeout;
 use tokio_stream::StreamExt;
 
-use crate::broker::{Broker, Link, Published, Result};
+use crate::broker::{Broker, Link, Published};
 use crate::queues::{self, Queues};
-use crate::receiver::Receiver;
 
-/// Most messages in one commit.
-const MESSAGES_MAX: u16 = 200;
-/// A batch ends once it is so large. No message may be larger: its payload has at most 64 KiB.
-const BYTES_MAX: usize = BODY_BYTES_MAX / 4;
 const PAUSE: Duration = Duration::from_secs(5);
 
 /// Takes for ever, over one connection after another.
@@ -42,9 +35,9 @@ pub fn run(broker: &Broker, receiver: &mut Receiver, queue: &str) {
 
 /// Takes until the connection breaks. What was not acknowledged then comes again, and the receiver knows it.
 fn take(broker: &Broker, receiver: &mut Receiver, queue: &str) -> Result<Infallible> {
-    let id = receiver.id()?;
+    let identity = receiver.identity()?;
     let mut link = broker.connect()?;
-    let Queues { queue, parked } = queues::set_up(broker, &link, queue, &id)?;
+    let Queues { queue, parked } = queues::set_up(broker, &link, queue, &identity)?;
     broker.wait(link.channel.basic_qos(MESSAGES_MAX, BasicQosOptions::default()))?;
     let (options, none) = (BasicConsumeOptions::default(), FieldTable::default());
     let mut messages =
@@ -52,12 +45,9 @@ fn take(broker: &Broker, receiver: &mut Receiver, queue: &str) -> Result<Infalli
     eprintln!("{queue}: taking its messages");
     loop {
         let batch = broker.block_on(next_batch(&mut messages))?;
-        let read: Vec<_> = batch.iter().map(read).collect();
-        let good = Enqueue { messages: read.iter().flatten().cloned().collect() };
-        let mut put = hand_over(receiver, &good).into_iter();
-        for (message, read) in batch.iter().zip(read) {
-            let wrong = read.map_or_else(Some, |_| put.next().expect("one for each message"));
-            if let Some(why) = wrong {
+        let parsed: Vec<_> = batch.iter().map(parse).collect();
+        for (message, rejection) in batch.iter().zip(hand_over(receiver, &parsed)) {
+            if let Some(why) = rejection {
                 park(broker, &mut link, &parked, message, &why)?;
             }
         }
@@ -83,31 +73,16 @@ async fn next_batch(messages: &mut Consumer) -> Result<Vec<Delivery>> {
     if batch.is_empty() { Err("RabbitMQ cancelled the consumer".into()) } else { Ok(batch) }
 }
 
-/// What a message says. If it has no `dedup_key`, the id that its publisher gave it tells repeats apart.
-fn read(message: &Delivery) -> std::result::Result<NewMessage, String> {
-    if message.data.len() > BYTES_MAX {
-        return Err(format!("the body is too long: the limit is {} KiB", BYTES_MAX >> 10));
-    }
-    let body = message.data.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&message.data);
-    let mut fields: BTreeMap<String, Box<RawValue>> =
-        serde_json::from_slice(body).map_err(|_| "the body is not a JSON object in UTF-8")?;
-    if !fields.contains_key("dedup_key") {
-        let id = message.properties.message_id().as_ref().filter(|id| !id.is_empty());
-        let id =
-            id.ok_or("there is neither a message_id nor a dedup_key, so the message cannot be deduplicated")?;
-        fields.insert("dedup_key".into(), to_raw_value(id.as_str()).expect("text is JSON"));
-    }
-    let new = lines::read(&serde_json::to_string(&fields).expect("JSON stays JSON"))
-        .map_err(|bad| bad.to_string())?;
-    new.validate().map(|()| new)
+fn parse(message: &Delivery) -> Parsed {
+    body::parse_with_id(&message.data, message.properties.message_id().as_ref().map(ShortString::as_str))
 }
 
 /// Tries until the messages are there. They stay with us meanwhile: a queue counts how often it gives one out, and drops or
 /// parks it in the end.
-fn hand_over(receiver: &mut Receiver, new: &Enqueue) -> Vec<Option<String>> {
+fn hand_over(receiver: &mut Receiver, batch: &[Parsed]) -> Vec<Option<String>> {
     let mut failures = 0;
     loop {
-        let error = match receiver.put(new) {
+        let error = match receiver.store(batch) {
             Ok(put) => return put,
             Err(error) => error,
         };
