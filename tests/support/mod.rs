@@ -233,7 +233,7 @@ impl World {
 
     /// The program with these settings and clocks.
     pub fn program(&self, arguments: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_onceward"));
+        let mut command = Command::new(programs::onceward());
         command.args(arguments).arg("--config").arg(self.path("onceward.toml")).stdin(Stdio::null());
         for (variable, file) in
             [("CLOCK_FILE", "clock"), ("SKIPPED_FILE", "skipped"), ("CLOCK_STEADY_FILE", "steady")]

@@ -78,8 +78,7 @@ impl Server {
         let data = folder();
         run(as_postgres("cp").args(["-a", "--reflink=auto"]).arg(template().join(".")).arg(&data));
         let server = Self::launch(data);
-        let schema = concat!(env!("CARGO_MANIFEST_DIR"), "/schema.postgres.sql");
-        server.sql(&std::fs::read_to_string(schema).expect("the schema"));
+        server.sql(include_str!("../../schema.postgres.sql"));
         server.pass_a_minute();
         server
     }

@@ -2,6 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
+/// The agent. Cargo builds it only for the tests of its own package, so those of other packages need `cargo build` first.
+#[track_caller]
+pub fn onceward() -> PathBuf {
+    if let Some(path) = option_env!("CARGO_BIN_EXE_onceward") {
+        return path.into();
+    }
+    let path = std::env::current_exe().expect("the test's path").with_file_name("../onceward");
+    assert!(path.exists(), "run `cargo build` first");
+    path
+}
+
 /// Fails the test unless it runs as root.
 #[track_caller]
 pub fn require_root() {

@@ -1,0 +1,186 @@
+//! From a topic to the outbox: verify the group, store a batch, park its invalid records, and only then commit.
+//!
+//! Failures and rebalances have one remedy. The batch is dropped, the partitions pause, and consuming resumes at the committed
+//! offsets. The outbox deduplicates what it has already stored.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use onceward_bridge::body::{BYTES_MAX, MESSAGES_MAX};
+use onceward_bridge::receiver::{Identity, Receiver};
+use rdkafka::Message;
+use rdkafka::message::OwnedMessage;
+
+use crate::error::{Error, OutageLog, RETRY_INTERVAL, Result, cannot};
+use crate::group::{Group, POLL_TIMEOUT, Polled};
+use crate::offsets::Offsets;
+use crate::park::Parker;
+use crate::record;
+use crate::settings::{ConsumeSettings, Settings};
+
+/// Asking an agent for its identity counts its backlog, so the answer is cached until this time has passed or something fails.
+const IDENTITY_TTL: Duration = Duration::from_secs(5);
+
+pub fn run(settings: &Settings, consume: &ConsumeSettings, stop: &AtomicBool) -> Result<()> {
+    let mut member = Member {
+        topic: &consume.topic,
+        group: Group::new(&settings.kafka, consume)?,
+        receiver: consume.receiver(&settings.socket),
+        identity: None,
+        parker: Parker::new(&settings.kafka, consume.parked_topic()),
+        owned: Vec::new(),
+        partition_count: 0,
+        state: State::Idle,
+        outage: OutageLog::new(&consume.topic),
+    };
+    // A misconfigured member stops here, before it causes a rebalance.
+    member.starting_offsets().map(drop).or_else(|error| member.pause(error))?;
+    member.group.join()?;
+    while !stop.load(Ordering::Relaxed) {
+        member.step().or_else(|error| member.pause(error))?;
+    }
+    Ok(())
+}
+
+struct Member<'a> {
+    topic: &'a str,
+    group: Group,
+    receiver: Receiver,
+    identity: Option<(Identity, Instant)>,
+    parker: Parker,
+    owned: Vec<i32>,
+    partition_count: i32,
+    state: State,
+    outage: OutageLog,
+}
+
+enum State {
+    /// Waits for an assignment.
+    Idle,
+    Paused {
+        until: Instant,
+    },
+    Fetching {
+        committed: Offsets,
+        since: Instant,
+    },
+}
+
+#[derive(Default)]
+struct Batch {
+    records: Vec<OwnedMessage>,
+    bytes: usize,
+    /// What to commit once the records are stored.
+    next: Offsets,
+}
+
+impl Member<'_> {
+    fn step(&mut self) -> Result<()> {
+        let mut batch = self.next_batch()?;
+        match &mut self.state {
+            State::Fetching { committed, since } => {
+                batch.next.retain(|partition, next| committed.get(partition) != Some(next));
+                committed.extend(&batch.next); // a failure discards this state
+                if !batch.next.is_empty() {
+                    return self.deliver(&batch);
+                }
+                if since.elapsed() > RETRY_INTERVAL {
+                    self.outage.succeeded(); // an idle topic has no delivery that would end the outage
+                }
+                Ok(())
+            }
+            State::Paused { until } if *until <= Instant::now() => self.resume(),
+            State::Paused { .. } | State::Idle => Ok(()),
+        }
+    }
+
+    fn deliver(&mut self, batch: &Batch) -> Result<()> {
+        // Checked for each batch, because a commit would conceal that the offsets were deleted along with the topic.
+        let binding = self.group.commits(self.partition_count)?.verify(&self.identity()?)?;
+        let parsed: Vec<_> = batch.records.iter().map(record::parse).collect();
+        let rejections = self.receiver.store(&parsed).map_err(cannot("use the outbox"))?;
+        for (record, rejection) in batch.records.iter().zip(rejections) {
+            if let Some(reason) = rejection {
+                self.parker.park(record, &reason)?;
+            }
+        }
+        self.group.commit(&batch.next, &binding)?;
+        self.parker.forget_before(&batch.next);
+        self.outage.succeeded();
+        Ok(())
+    }
+
+    /// Waits briefly for a record, and adds those that have already arrived.
+    fn next_batch(&mut self) -> Result<Batch> {
+        let mut batch = Batch::default();
+        while batch.records.len() < MESSAGES_MAX.into() && batch.bytes < BYTES_MAX {
+            match self.group.poll(if batch.next.is_empty() { POLL_TIMEOUT } else { Duration::ZERO })? {
+                Polled::Nothing => break,
+                Polled::Record(record) => {
+                    batch.next.insert(record.partition(), record.offset() + 1);
+                    batch.bytes += record.payload().map_or(0, <[u8]>::len);
+                    batch.records.push(record);
+                }
+                // An offset before a transaction marker would be out of range once retention deletes the marker.
+                Polled::End { partition, offset } => {
+                    batch.next.insert(partition, offset);
+                }
+                Polled::Assigned(partitions) => {
+                    eprintln!("{}: assigned partitions {partitions:?}", self.topic);
+                    self.owned = partitions;
+                    self.state = State::Paused { until: Instant::now() };
+                    return Ok(Batch::default());
+                }
+                Polled::Revoked => {
+                    self.state = State::Idle;
+                    return Ok(Batch::default());
+                }
+            }
+        }
+        Ok(batch)
+    }
+
+    /// Pauses after a transient error, and returns a fatal one.
+    fn pause(&mut self, error: Error) -> Result<()> {
+        let Error::Transient(cause) = error else { return Err(error) };
+        self.outage.failed(cause);
+        self.identity = None;
+        if matches!(self.state, State::Idle) {
+            return Ok(());
+        }
+        self.state = State::Paused { until: Instant::now() + RETRY_INTERVAL };
+        self.group.pause()
+    }
+
+    fn resume(&mut self) -> Result<()> {
+        let committed = self.starting_offsets()?;
+        self.group.fetch_from(&committed)?;
+        self.state = State::Fetching { committed, since: Instant::now() };
+        Ok(())
+    }
+
+    /// Verifies the group, and returns where the owned partitions continue.
+    fn starting_offsets(&mut self) -> Result<Offsets> {
+        let identity = self.identity()?;
+        // A broker's metadata can be older than the assignment.
+        let assigned_count = self.owned.iter().max().map_or(0, |last| last + 1);
+        self.partition_count = self.group.partition_count()?.max(assigned_count);
+        let commits = self.group.commits(self.partition_count)?;
+        commits.verify(&identity)?;
+        let start = |&partition: &i32| {
+            Ok((partition, commits.resume_at(partition, &self.group.available(partition)?)?))
+        };
+        self.owned.iter().map(start).collect()
+    }
+
+    fn identity(&mut self) -> Result<Identity> {
+        if let Some((identity, read_at)) = &self.identity
+            && read_at.elapsed() < IDENTITY_TTL
+        {
+            return Ok(identity.clone());
+        }
+        let identity = self.receiver.identity().map_err(cannot("use the outbox"))?;
+        self.identity = Some((identity.clone(), Instant::now()));
+        Ok(identity)
+    }
+}

@@ -1,0 +1,181 @@
+//! Membership in a consumer group, and the requests about its offsets.
+//!
+//! Owning a partition and fetching it are separate. A rebalance leaves every partition paused until [`Group::fetch_from`] names its
+//! offset, so librdkafka never chooses one.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::sync::Mutex;
+use std::time::Duration;
+
+use rdkafka::client::NativeClient;
+use rdkafka::config::RDKafkaLogLevel;
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext, DefaultConsumerContext};
+use rdkafka::error::{KafkaError, RDKafkaErrorCode};
+use rdkafka::message::OwnedMessage;
+use rdkafka::types::RDKafkaRespErr;
+use rdkafka::{ClientContext, Offset, TopicPartitionList};
+
+use crate::error::{Error, Result, cannot};
+use crate::offsets::{Binding, CHOOSE_AGAIN, Commit, Commits, Offsets};
+use crate::properties::{self, Properties};
+use crate::settings::ConsumeSettings;
+
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long to wait for a record before checking for a shutdown or a rebalance.
+pub const POLL_TIMEOUT: Duration = Duration::from_millis(200);
+
+pub struct Group {
+    consumer: BaseConsumer<Rebalances>,
+    topic: String,
+}
+
+pub enum Polled {
+    Nothing,
+    Record(OwnedMessage),
+    /// The partition has no more records for now. `offset` is also past any trailing transaction markers.
+    End {
+        partition: i32,
+        offset: i64,
+    },
+    /// This member now owns these partitions, which are paused.
+    Assigned(Vec<i32>),
+    /// This member owns no partitions until the next assignment.
+    Revoked,
+}
+
+impl Group {
+    /// Does not join the group yet.
+    pub fn new(properties: &Properties, settings: &ConsumeSettings) -> Result<Self> {
+        let consumer = properties.consumer(&settings.group).create_with_context(Rebalances::default());
+        Ok(Self { consumer: consumer.map_err(properties::unusable)?, topic: settings.topic.clone() })
+    }
+
+    pub fn join(&self) -> Result<()> {
+        self.consumer.subscribe(&[&self.topic]).map_err(cannot("join the group"))
+    }
+
+    /// Must be called while paused too, or the member loses its partitions.
+    pub fn poll(&self, timeout: Duration) -> Result<Polled> {
+        let polled = self.consumer.poll(timeout);
+        if let Some(rebalance) = self.consumer.context().latest.lock().expect("not poisoned").take() {
+            return Ok(rebalance);
+        }
+        match polled {
+            None => Ok(Polled::Nothing),
+            Some(Ok(record)) => Ok(Polled::Record(record.detach())),
+            Some(Err(KafkaError::PartitionEOF(partition))) => self.end_of(partition),
+            Some(Err(KafkaError::MessageConsumption(RDKafkaErrorCode::AutoOffsetReset))) => {
+                Err(Error::Fatal(format!(
+                    "an offset is out of range: records were deleted before they were consumed, or the topic was truncated or \
+                 re-created. {CHOOSE_AGAIN}"
+                )))
+            }
+            Some(Err(error)) => Err(cannot("consume")(error)),
+        }
+    }
+
+    fn end_of(&self, partition: i32) -> Result<Polled> {
+        let positions = self.consumer.position().map_err(cannot("read the consumer's position"))?;
+        Ok(match positions.find_partition(&self.topic, partition).map(|entry| entry.offset()) {
+            Some(Offset::Offset(offset)) => Polled::End { partition, offset },
+            _ => Polled::Nothing,
+        })
+    }
+
+    pub fn fetch_from(&self, offsets: &Offsets) -> Result<()> {
+        self.consumer.assign(&self.list(offsets)).map_err(cannot("assign partitions"))
+    }
+
+    /// Stops fetching, and discards prefetched records. The member keeps its partitions.
+    pub fn pause(&self) -> Result<()> {
+        self.fetch_from(&Offsets::new())
+    }
+
+    pub fn partition_count(&self) -> Result<i32> {
+        let metadata = self
+            .consumer
+            .fetch_metadata(Some(&self.topic), REQUEST_TIMEOUT)
+            .map_err(cannot("reach Kafka"))?;
+        let error = match metadata.topics().first().map(|topic| (topic.error(), topic.partitions().len())) {
+            Some((None, count @ 1..)) => return Ok(count as i32),
+            Some((Some(error), _)) => error.into(),
+            _ => RDKafkaErrorCode::UnknownTopic,
+        };
+        Err(cannot(format!("read the topic {}", self.topic))(error))
+    }
+
+    /// The offsets at which consuming can start: from the oldest record to the end.
+    pub fn available(&self, partition: i32) -> Result<RangeInclusive<i64>> {
+        let watermarks = self.consumer.fetch_watermarks(&self.topic, partition, REQUEST_TIMEOUT);
+        let (first, end) =
+            watermarks.map_err(cannot(format!("read the offsets of partition {partition}")))?;
+        Ok(first..=end)
+    }
+
+    /// The committed offsets of all partitions, including those of other members.
+    pub fn commits(&self, partition_count: i32) -> Result<Commits> {
+        let failed = cannot("read the group's offsets");
+        let mut partitions = TopicPartitionList::new();
+        partitions.add_partition_range(&self.topic, 0, partition_count - 1);
+        let committed = self.consumer.committed_offsets(partitions, REQUEST_TIMEOUT).map_err(&failed)?;
+        let mut commits = BTreeMap::new();
+        for entry in committed.elements() {
+            entry.error().map_err(&failed)?;
+            if let Offset::Offset(offset) = entry.offset() {
+                let binding = serde_json::from_str(entry.metadata()).ok();
+                commits.insert(entry.partition(), Commit { offset, binding });
+            }
+        }
+        let commits = Commits(commits);
+        match commits.known_partitions() {
+            // Another member already consumes partitions that were added since the count was read.
+            Some(known) if known > partition_count => self.commits(known),
+            _ => Ok(commits),
+        }
+    }
+
+    pub fn commit(&self, offsets: &Offsets, binding: &Binding) -> Result<()> {
+        let metadata = serde_json::to_string(binding).expect("a binding is JSON");
+        let list = self.list(offsets);
+        for mut entry in list.elements() {
+            entry.set_metadata(&metadata);
+        }
+        self.consumer.commit(&list, CommitMode::Sync).map_err(cannot("commit offsets"))
+    }
+
+    fn list(&self, offsets: &Offsets) -> TopicPartitionList {
+        let mut list = TopicPartitionList::new();
+        for (&partition, &offset) in offsets {
+            list.add_partition_offset(&self.topic, partition, Offset::Offset(offset))
+                .expect("an offset is not negative");
+        }
+        list
+    }
+}
+
+/// Receives librdkafka's rebalance callbacks, which run inside [`Group::poll`].
+#[derive(Default)]
+struct Rebalances {
+    latest: Mutex<Option<Polled>>,
+}
+
+impl ClientContext for Rebalances {
+    fn log(&self, _level: RDKafkaLogLevel, _facility: &str, text: &str) {
+        eprintln!("librdkafka consumer: {text}");
+    }
+}
+
+impl ConsumerContext for Rebalances {
+    fn rebalance(&self, client: &NativeClient, kind: RDKafkaRespErr, partitions: &mut TopicPartitionList) {
+        let change = if kind == RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
+            // `elements` must not be called on an empty list, whose pointer can be null.
+            let entries = if partitions.count() == 0 { Vec::new() } else { partitions.elements() };
+            Polled::Assigned(entries.iter().map(|entry| entry.partition()).collect())
+        } else {
+            Polled::Revoked
+        };
+        *self.latest.lock().expect("not poisoned") = Some(change);
+        DefaultConsumerContext.rebalance(client, kind, &mut TopicPartitionList::new());
+    }
+}

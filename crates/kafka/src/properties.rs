@@ -1,0 +1,156 @@
+//! librdkafka's configuration: the properties that an operator may set, and those that the guarantees depend on.
+//!
+//! Operators' properties are checked against an allowlist, because librdkafka has aliases and gains properties with each release.
+
+use std::collections::BTreeMap;
+
+use rdkafka::ClientConfig;
+use rdkafka::config::RDKafkaLogLevel;
+use rdkafka::error::KafkaError;
+use serde::Deserialize;
+use toml::{Table, Value};
+
+use crate::error::Error;
+
+const ALLOWED_PREFIXES: &[&str] = &["ssl.", "sasl.", "https.", "socket.", "reconnect.", "broker.address."];
+const ALLOWED_FOR_BOTH: &[&str] = &[
+    "bootstrap.servers",
+    "security.protocol",
+    "enable.ssl.certificate.verification",
+    "client.id",
+    "client.rack",
+    "connections.max.idle.ms",
+    "message.max.bytes",
+    "metadata.max.age.ms",
+    "topic.metadata.refresh.interval.ms",
+    "debug",
+];
+const ALLOWED_FOR_CONSUMER: &[&str] =
+    &["session.timeout.ms", "heartbeat.interval.ms", "max.poll.interval.ms", "fetch.wait.max.ms"];
+const ALLOWED_FOR_PRODUCER: &[&str] = &["compression.type"];
+
+/// The validated `[kafka]` section.
+#[derive(Deserialize)]
+#[serde(try_from = "Table")]
+pub struct Properties(BTreeMap<String, String>);
+
+impl TryFrom<Table> for Properties {
+    type Error = String;
+
+    fn try_from(table: Table) -> Result<Self, String> {
+        let mut properties = Self(BTreeMap::new());
+        properties
+            .add("", table)
+            .and_then(|()| properties.check_connection())
+            .map_err(|problem| format!("[kafka] {problem}"))?;
+        Ok(properties)
+    }
+}
+
+impl Properties {
+    pub fn consumer(&self, group: &str) -> ClientConfig {
+        let mut config = self.without(ALLOWED_FOR_PRODUCER);
+        config
+            .set("group.id", group)
+            .set("enable.auto.commit", "false")
+            .set("enable.auto.offset.store", "false")
+            .set("auto.offset.reset", "error")
+            .set("isolation.level", "read_committed")
+            .set("check.crcs", "true")
+            .set("enable.partition.eof", "true")
+            .set("partition.assignment.strategy", "range") // `Group` relies on eager rebalancing
+            .set("queued.max.messages.kbytes", "16384");
+        config
+    }
+
+    pub fn producer(&self) -> ClientConfig {
+        let mut config = self.without(ALLOWED_FOR_CONSUMER);
+        config
+            .set("acks", "all")
+            .set("enable.idempotence", "true")
+            .set("partitioner", "murmur2_random") // the same partition for a key as in Java clients
+            .set("linger.ms", "1")
+            .set("message.timeout.ms", "20000")
+            .set("topic.metadata.propagation.max.ms", "10000"); // reports a missing topic instead of a timeout
+        config
+    }
+
+    fn without(&self, excluded: &[&str]) -> ClientConfig {
+        let mut config = ClientConfig::new();
+        let is_debugging = self.0.contains_key("debug");
+        config
+            .set_log_level(if is_debugging { RDKafkaLogLevel::Debug } else { RDKafkaLogLevel::Warning })
+            .set("client.id", "onceward-kafka")
+            .set("socket.keepalive.enable", "true")
+            .set("socket.nagle.disable", "true")
+            .set("topic.metadata.refresh.interval.ms", "60000")
+            .set("ssl.endpoint.identification.algorithm", "https");
+        if is_supported("enable.metrics.push", "false") {
+            config.set("enable.metrics.push", "false");
+        }
+        config.extend(self.0.clone().into_iter().filter(|(name, _)| !excluded.contains(&name.as_str())));
+        config
+    }
+
+    /// TOML reads an unquoted `a.b` as nested tables, which this flattens again.
+    fn add(&mut self, prefix: &str, table: Table) -> Result<(), String> {
+        for (key, value) in table {
+            let name = format!("{prefix}{}", key.escape_debug());
+            match value {
+                Value::Table(nested) => self.add(&format!("{name}."), nested)?,
+                Value::String(text) => self.set(&name, text)?,
+                Value::Integer(number) => self.set(&name, number.to_string())?,
+                Value::Boolean(flag) => self.set(&name, flag.to_string())?,
+                _ => return Err(format!("{name} must be a string, an integer or a boolean")),
+            }
+        }
+        Ok(())
+    }
+
+    fn set(&mut self, name: &str, value: String) -> Result<(), String> {
+        let allowed = [ALLOWED_FOR_BOTH, ALLOWED_FOR_CONSUMER, ALLOWED_FOR_PRODUCER].concat();
+        if !allowed.contains(&name) && !ALLOWED_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) {
+            return Err(format!(
+                "{name} cannot be set. To keep the delivery guarantees, only these properties are passed on: {}*, {}",
+                ALLOWED_PREFIXES.join("*, "),
+                allowed.join(", ")
+            ));
+        }
+        if !is_supported(name, &value) {
+            let (_, version) = rdkafka::util::get_rdkafka_version();
+            return Err(format!(
+                "{name}: librdkafka {version} does not support this property or its value. See `kcat -X list`"
+            ));
+        }
+        match self.0.insert(name.to_owned(), value) {
+            Some(_) => Err(format!("{name} is set twice")),
+            None => Ok(()),
+        }
+    }
+
+    /// librdkafka ignores TLS and SASL properties that the protocol does not use, and would connect without them.
+    fn check_connection(&self) -> Result<(), String> {
+        if self.0.get("bootstrap.servers").is_none_or(|servers| servers.trim().is_empty()) {
+            return Err("bootstrap.servers is required".into());
+        }
+        let protocol = self.0.get("security.protocol").map(|name| name.to_lowercase()).unwrap_or_default();
+        for (layer, protocols) in [("ssl", "SSL or SASL_SSL"), ("sasl", "SASL_SSL or SASL_PLAINTEXT")] {
+            if let Some(name) = self.0.keys().find(|name| name.starts_with(layer))
+                && !protocol.contains(layer)
+            {
+                return Err(format!("{name} has no effect unless security.protocol is {protocols}"));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Discards librdkafka's error, which quotes the value.
+fn is_supported(name: &str, value: &str) -> bool {
+    ClientConfig::new().set(name, value).create_native_config().is_ok()
+}
+
+/// The error for a client that cannot be created, for example because a certificate is unreadable.
+pub fn unusable(error: KafkaError) -> Error {
+    Error::Fatal(format!("the [kafka] settings are unusable: {error}"))
+}

@@ -1,0 +1,159 @@
+//! A cluster with the three topics of one test. `kcat` produces the records.
+
+use std::ffi::OsStr;
+use std::io::Write;
+use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+
+use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer};
+use rdkafka::error::KafkaError;
+use rdkafka::message::{Headers, OwnedMessage};
+use rdkafka::mocking::MockCluster;
+use rdkafka::producer::DefaultProducerContext;
+use rdkafka::{ClientConfig, Message, Offset, TopicPartitionList};
+
+use crate::support::{SOON, programs, wait};
+
+pub const PARTITIONS: i32 = 4;
+
+type Mock = MockCluster<'static, DefaultProducerContext>;
+
+pub struct Cluster {
+    pub brokers: String,
+    /// Also the name of the group.
+    pub topic: String,
+    /// Reads and writes the group's offsets without being a member.
+    client: BaseConsumer,
+    pub mock: Option<Mock>,
+}
+
+impl Cluster {
+    pub fn start() -> Self {
+        std::env::var("KAFKA_BROKERS").map_or_else(|_| Self::start_mock(), |brokers| Self::new(brokers, None))
+    }
+
+    /// For tests that inject broker faults.
+    pub fn start_mock() -> Self {
+        let mock = MockCluster::new(3).expect("a mock cluster");
+        Self::new(mock.bootstrap_servers(), Some(mock))
+    }
+
+    fn new(brokers: String, mock: Option<Mock>) -> Self {
+        static STARTED: AtomicU32 = AtomicU32::new(0);
+        let topic = format!(
+            "onceward-test-{}-{}",
+            onceward::clock::wall_ms(),
+            STARTED.fetch_add(1, Ordering::Relaxed)
+        );
+        let cluster = Self { client: consumer(&brokers, &topic), brokers, topic, mock };
+        for suffix in ["", ".parked", ".results"] {
+            cluster.create_topic(&format!("{}{suffix}", cluster.topic));
+        }
+        cluster
+    }
+
+    fn create_topic(&self, name: &str) {
+        if let Some(mock) = &self.mock {
+            return mock.create_topic(name, PARTITIONS, 3).expect("created");
+        }
+        let admin: AdminClient<_> =
+            ClientConfig::new().set("bootstrap.servers", &self.brokers).create().expect("a client");
+        let topics = [NewTopic::new(name, PARTITIONS, TopicReplication::Fixed(1))];
+        let mut request = std::pin::pin!(admin.create_topics(&topics, &AdminOptions::new()));
+        let partitions =
+            || self.client.fetch_metadata(Some(name), SOON).expect("metadata").topics()[0].partitions().len();
+        let mut outcome = Poll::Pending;
+        wait("the broker responds", || {
+            outcome = request.as_mut().poll(&mut Context::from_waker(Waker::noop()));
+            outcome.is_ready()
+        });
+        // Some brokers create topics only on first use.
+        println!("creating {name}: {outcome:?}");
+        wait("the topic exists", || partitions() == PARTITIONS as usize);
+    }
+
+    /// Produces one record for each line.
+    pub fn produce(&self, partition: i32, lines: impl AsRef<[u8]>) {
+        self.produce_with(partition, lines, &[] as &[&str]);
+    }
+
+    pub fn produce_with(&self, partition: i32, lines: impl AsRef<[u8]>, options: &[impl AsRef<OsStr>]) {
+        let mut kcat = Command::new(programs::find("kcat"))
+            .args(["-P", "-b", &self.brokers, "-t", &self.topic, "-p", &partition.to_string()])
+            .args(options)
+            .stdin(Stdio::piped())
+            .spawn()
+            .expect("kcat runs");
+        kcat.stdin.take().expect("a pipe").write_all(&[lines.as_ref(), b"\n"].concat()).expect("written");
+        assert!(kcat.wait().expect("kcat exits").success());
+    }
+
+    /// All records of the topic with this suffix.
+    pub fn read(&self, suffix: &str) -> Vec<OwnedMessage> {
+        let reader = consumer(&self.brokers, &self.topic);
+        let mut partitions = self.partitions(suffix);
+        partitions.set_all_offsets(Offset::Offset(0)).expect("set");
+        reader.assign(&partitions).expect("assigned");
+        let (mut records, mut ended) = (Vec::new(), [false; PARTITIONS as usize]);
+        while ended.contains(&false) {
+            match reader.poll(SOON).expect("a record or the end") {
+                Err(KafkaError::PartitionEOF(partition)) => ended[partition as usize] = true,
+                record => records.push(record.expect("a record").detach()),
+            }
+        }
+        records
+    }
+
+    /// The sum of the group's offsets.
+    pub fn committed(&self) -> i64 {
+        let offsets = self.client.committed_offsets(self.partitions(""), SOON).expect("offsets");
+        offsets.elements().iter().filter_map(|entry| entry.offset().to_raw()).filter(|raw| *raw > 0).sum()
+    }
+
+    #[track_caller]
+    pub fn wait_until_committed(&self, records: i64) {
+        wait("all records are committed", || {
+            std::thread::sleep(Duration::from_millis(100));
+            self.committed() == records
+        });
+    }
+
+    /// Commits the same offset for several partitions of a group that has had no members.
+    pub fn commit(&self, partitions: &[i32], offset: i64, metadata: &str) {
+        let mut list = TopicPartitionList::new();
+        for &partition in partitions {
+            let mut entry = list.add_partition(&self.topic, partition);
+            entry.set_offset(Offset::Offset(offset)).expect("set");
+            entry.set_metadata(metadata);
+        }
+        self.client.commit(&list, CommitMode::Sync).expect("committed");
+    }
+
+    fn partitions(&self, suffix: &str) -> TopicPartitionList {
+        let mut list = TopicPartitionList::new();
+        list.add_partition_range(&format!("{}{suffix}", self.topic), 0, PARTITIONS - 1);
+        list
+    }
+}
+
+fn consumer(brokers: &str, group: &str) -> BaseConsumer {
+    ClientConfig::new()
+        .set("bootstrap.servers", brokers)
+        .set("group.id", group)
+        .set("enable.auto.commit", "false")
+        .set("enable.partition.eof", "true")
+        .set("fetch.wait.max.ms", "50")
+        .create()
+        .expect("a client")
+}
+
+pub fn header<'a>(record: &'a OwnedMessage, name: &str) -> Option<&'a str> {
+    str::from_utf8(record.headers()?.iter().find(|header| header.key == name)?.value?).ok()
+}
+
+pub fn json(record: &OwnedMessage) -> serde_json::Value {
+    serde_json::from_slice(record.payload().expect("a value")).expect("JSON")
+}
