@@ -143,3 +143,17 @@ fn same_text_compares_the_rendered_text() {
         );
     }
 }
+
+#[test]
+fn releasing_a_quota_does_not_send_the_repeats_that_it_held() {
+    let world = World::with("[limits]\nsame_text = '10m'\ntotal = '1/d'");
+    let _agent = world.start();
+    assert_eq!(outcome(&world, "first", &[]), "SENT");
+    for key in ["a", "b", "c"] {
+        assert_eq!(outcome(&world, key, &[("payload", r#"'{"n":1}'"#)]), "LIMIT_TOTAL");
+    }
+    for (limit, sent, held) in [("total", 2, 2), ("same_text", 4, 0)] {
+        assert_eq!(world.command(&["release", "--over-limit", limit]).code, 0);
+        wait(limit, || (world.count("SENT"), world.count("HELD")) == (sent, held));
+    }
+}

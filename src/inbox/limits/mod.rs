@@ -26,6 +26,8 @@ const CLOCK_NOTE: &str = "limits clock";
 const KEY_NOTE: &str = "limits key";
 /// Values of `inbox.limit_state`. A message that was HELD and is PENDING again has been released by an operator.
 const HELD: &str = "HELD";
+/// Held messages are not counted, so a quota can hold many with the same text. Their release leaves `same_text` in force.
+const HELD_BY_QUOTA: &str = "HELD_BY_QUOTA";
 const COUNTED: &str = "COUNTED";
 /// Keeps daily reminders apart even if `same_text` is a whole day.
 const SCHEDULED_WINDOW_MAX: Duration = Duration::from_secs(12 * 3_600);
@@ -73,8 +75,12 @@ impl<'a> Limiter<'a> {
             return Ok(true);
         }
         let admission = self.admission(&waiting.message, region)?;
-        let exceeded =
-            if state.as_deref() == Some(HELD) { None } else { self.exceeded(&admission, &waiting.message)? };
+        let (exceeded, held_state) =
+            match (state.as_deref(), self.repeated_text(&admission, &waiting.message)?) {
+                (Some(HELD), _) | (Some(HELD_BY_QUOTA), None) => (None, HELD),
+                (_, Some(reason)) => (Some(reason), HELD),
+                (_, None) => (self.exceeded_quota(&admission)?, HELD_BY_QUOTA),
+            };
         match &exceeded {
             Some(reason) => {
                 self.turn.move_on(waiting.id, Status::Pending, Status::Held, Some(reason))?;
@@ -83,7 +89,7 @@ impl<'a> Limiter<'a> {
         }
         self.turn
             .prepare_cached("UPDATE inbox SET limit_state = ?2 WHERE id = ?1")?
-            .execute(params![waiting.id, if exceeded.is_some() { HELD } else { COUNTED }])?;
+            .execute(params![waiting.id, if exceeded.is_some() { held_state } else { COUNTED }])?;
         Ok(exceeded.is_none())
     }
 
@@ -98,9 +104,8 @@ impl<'a> Limiter<'a> {
             .map(drop)
     }
 
-    /// The reason to hold the message, if there is one.
-    fn exceeded(&self, admission: &Admission, message: &Message) -> rusqlite::Result<Option<String>> {
-        let Admission { at_ms, recipient, recipient_seq, .. } = *admission;
+    /// The reason to hold the message for `same_text`, if there is one.
+    fn repeated_text(&self, admission: &Admission, message: &Message) -> rusqlite::Result<Option<String>> {
         if let Some(window) = self.limits.same_text
             && !message.dedup_key.ends_with(super::resend::KEY_SUFFIX)
             && self.is_repeat(admission, window)?
@@ -110,6 +115,12 @@ impl<'a> Limiter<'a> {
                     .with("it repeats a recent message to the same recipient ([limits] same_text)"),
             ));
         }
+        Ok(None)
+    }
+
+    /// The same for `per_recipient` and `total`.
+    fn exceeded_quota(&self, admission: &Admission) -> rusqlite::Result<Option<String>> {
+        let Admission { at_ms, recipient, recipient_seq, .. } = *admission;
         if let Some(quota) = self.limits.per_recipient
             && self
                 .turn
