@@ -57,3 +57,15 @@ fn a_wrong_file_a_wrong_flag_or_a_proposal_changes_nothing() {
     assert!(settle(&world, "to,time\n010-5555-0000,46381.6", &[]).out.contains("1 proposed"));
     run(&world, &["settle", "ow-a", "--not-sent", "--note", "it was in none of these lists"]);
 }
+
+#[test]
+fn a_result_that_its_remark_contradicts_settles_nothing() {
+    let world = World::new();
+    unknown(&world, "a", "01055550000");
+    for (result, status) in
+        [("완료(실패)", "ERROR"), ("실패(대체발송 성공)", "ERROR"), ("실패(결번)", "FAILED")]
+    {
+        settle(&world, &format!("메시지 ID,결과\now-a,{result}"), &[]);
+        assert_eq!(world.status("ow-a"), status, "{result}");
+    }
+}

@@ -46,7 +46,23 @@ pub(super) enum Verdict {
 
 impl Verdict {
     pub(super) fn of_word(text: &str) -> Self {
-        let text = comparable(text.split(['(', '[', ':']).next().unwrap_or_default());
+        let (word, remark) = text.split_once(['(', '[', ':']).unwrap_or((text, ""));
+        let remark = comparable(remark);
+        // A remark can reverse the word, as in "completed (failed)" or "failed (fallback succeeded)".
+        match Self::of_plain_word(word) {
+            Self::Accepted
+                if captures!(r"실패|미도착|결번|거부|fail|undelivered|notdelivered|rejected", &remark)
+                    .is_some() =>
+            {
+                Self::Unclear
+            }
+            Self::Failed if captures!(r"성공|succe", &remark).is_some() => Self::Unclear,
+            verdict => verdict,
+        }
+    }
+
+    fn of_plain_word(word: &str) -> Self {
+        let text = comparable(word);
         if captures!(r"^((발송|전송|수신|전달)?성공|(수신|전달)완료|도착|delivered|success(ful)?|succeeded|read)$", &text).is_some() {
             Self::Succeeded
         } else if captures!(r"^((발송|전송|수신|전달|접수)?실패|미도착|결번|수신거부|fail(ed|ure)?|undelivered|notdelivered|rejected)$", &text).is_some() {
