@@ -78,7 +78,8 @@ impl Turn<'_> {
     /// Holds a message whose row may no longer ask for it. A message that waits for a more serious reason keeps that reason.
     pub(crate) fn hold_for_drift(&self, id: i64, what_happened: &str) -> Result<()> {
         let more_serious =
-            "SELECT 1 FROM inbox WHERE id = ?1 AND status <> 'PENDING' AND reason NOT GLOB 'HOLD:*'";
+            "SELECT 1 FROM inbox WHERE id = ?1 AND status <> 'PENDING' AND reason NOT GLOB 'HOLD:*' AND reason NOT GLOB 'LIMIT_*'
+                AND reason NOT GLOB 'NO_ROUTE:*' AND reason NOT GLOB 'NO_DESTINATION:*'";
         if self.prepare_cached(more_serious)?.exists([id])? {
             return Ok(());
         }

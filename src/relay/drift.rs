@@ -107,8 +107,10 @@ impl Link {
 
 /// The key of the row behind a message that has none of its own: other content under a known key, or a resend.
 fn original_key(key: &str) -> Option<&str> {
-    let (original, suffix) = key.rsplit_once('#')?;
-    (suffix.starts_with("resend") || fingerprint::of_wiped("", suffix).is_some()).then_some(original)
+    let copied = key.trim_end_matches(inbox::resend::KEY_SUFFIX);
+    // A conflict in PostgreSQL has a row of its own, and another kind of suffix.
+    let conflict = copied.rsplit_once('#').filter(|(_, suffix)| fingerprint::of_wiped("", suffix).is_some());
+    Some(conflict.map_or(copied, |(original, _)| original)).filter(|original| *original != key)
 }
 
 fn has_same_options(row: &Message, queued: &Message) -> bool {

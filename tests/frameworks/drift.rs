@@ -141,3 +141,35 @@ fn the_built_in_outbox_is_watched_too() {
     app.onceward("migrate");
     app.ends(&app.insert("b"), "SENT", 1);
 }
+
+#[test]
+fn releasing_a_limit_does_not_send_a_deleted_message() {
+    let app = App::added();
+    app.configure("[limits]\ntotal = '1/d'");
+    ["a", "a#resend-2", "b", "c"].iter().for_each(|key| app.enqueue("outbox", key, "first"));
+    let _agent = app.start();
+    app.expect("a#=HELD a=SENT b=HELD c=HELD");
+    app.sql("DROP TRIGGER outbox_delete; DELETE FROM outbox WHERE dedup_key IN ('a#resend-2', 'b')");
+    app.onceward("migrate shop");
+    wait("the rows are compared", || {
+        app.query("SELECT count(*) FROM outbox_meta WHERE key = 'repaired'") == "0"
+    });
+    app.onceward("release --over-limit total");
+    app.expect("a#=HELD a=SENT b=HELD c=SENT");
+}
+
+#[test]
+fn an_upgrade_keeps_what_the_application_added_to_the_conflict_table() {
+    let app = App::new();
+    app.sql(include_str!("../../src/db/migrations/outbox/0001_initial.sql"));
+    app.onceward("source add shop app.db");
+    app.sql(
+        "ALTER TABLE outbox_conflict ADD remark TEXT;
+         CREATE TRIGGER remark AFTER INSERT ON outbox_conflict BEGIN UPDATE outbox_conflict SET remark = 'seen' WHERE id = NEW.id; END",
+    );
+    ["first", "second"].iter().for_each(|text| app.enqueue("outbox", "a", text));
+    app.sql(&app.onceward("migrate shop --sql"));
+    app.enqueue("outbox", "a", "third");
+    assert_eq!(app.query("SELECT remark FROM outbox_conflict"), "seen\nseen");
+    app.assert_intact();
+}

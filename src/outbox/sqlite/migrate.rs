@@ -6,7 +6,7 @@ use onceward_client::TableName;
 use rusqlite::{Result, TransactionBehavior};
 
 use super::drift::Detector;
-use super::{OutboxFile, install, key, meta, repair};
+use super::{OutboxFile, install, key, meta, repair, shape};
 use crate::db::migrate::OUTBOX;
 use crate::db::sql_text::quote_literal;
 use crate::db::{self, DbError, Use};
@@ -16,6 +16,9 @@ use crate::outbox::drift::Drift;
 
 /// Otherwise, rebuilding a table would delete the application's rows that refer to it.
 const NO_CASCADE: &str = "PRAGMA foreign_keys = OFF;\n";
+
+/// The migration to this version recreates `outbox_conflict` and `outbox_meta`.
+const COLUMN_TYPES_VERSION: u32 = 5;
 
 /// A file, and what the agent knows about it in case the file has lost it.
 pub(crate) struct Migration<'a> {
@@ -70,7 +73,10 @@ impl Migration<'_> {
 
     fn plan(&self, file: &OutboxFile) -> Result<(Drift, String)> {
         let drift = Detector::default().inspect(file)?;
-        if drift.is_empty() && drift.version == file.version()? {
+        if drift.is_empty()
+            && drift.version == file.version()?
+            && !self.would_drop_additions(file, drift.version)?
+        {
             let statements = OUTBOX.statements(drift.version, self.source == OWN);
             return Ok((drift, file.table().rename(&statements).into_owned()));
         }
@@ -79,6 +85,18 @@ impl Migration<'_> {
         }
         let statements = repair::statements(file)? + &self.meta_rows(file, &drift)?;
         Ok((drift, statements))
+    }
+
+    /// Whether the numbered migrations would drop a column, index or trigger of the application. A repair keeps them.
+    fn would_drop_additions(&self, file: &OutboxFile, version: u32) -> Result<bool> {
+        if self.source == OWN || version >= COLUMN_TYPES_VERSION {
+            return Ok(false);
+        }
+        let ours = shape::of(&shape::reference(file.table(), version)?)?;
+        let recreated = ["outbox_conflict", "outbox_meta"].map(|name| file.table().rename(name).into_owned());
+        Ok(shape::of(file)?
+            .keys()
+            .any(|object| recreated.contains(&object.table) && !ours.contains_key(object)))
     }
 
     fn meta_rows(&self, file: &OutboxFile, drift: &Drift) -> Result<String> {

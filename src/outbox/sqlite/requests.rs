@@ -11,10 +11,10 @@ use crate::outbox::requests::{RequestTable, Selection};
 
 const SELECT: &str = "
     SELECT id, request_id, dedup_key, action, not_before_ms, last_conflict_id, message_id IS NOT NULL AND (
-             EXISTS (SELECT 1 FROM outbox WHERE dedup_key = request.dedup_key AND message_id = request.message_id
+             EXISTS (SELECT 1 FROM outbox WHERE dedup_key = outbox_request.dedup_key AND message_id = outbox_request.message_id
                                             AND status IN ('PENDING', 'PUBLISHING'))
-             OR EXISTS (SELECT 1 FROM outbox_conflict WHERE dedup_key = request.dedup_key AND id <= last_conflict_id)) AS awaits_ingestion
-      FROM outbox_request AS request WHERE result IS NULL";
+             OR EXISTS (SELECT 1 FROM outbox_conflict WHERE dedup_key = outbox_request.dedup_key AND id <= last_conflict_id)) AS awaits_ingestion
+      FROM outbox_request WHERE result IS NULL";
 
 /// Does the work of the trigger `outbox_request_id` where a migration tool has dropped it.
 const ASSIGN_IDS: &str = "
