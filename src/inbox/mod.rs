@@ -88,6 +88,7 @@ pub(crate) use self::retention::is_retained;
 pub use self::retention::{Aged, forgotten_before_ms};
 pub use self::sharing::{GIVEN_AWAY, MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from};
 pub(crate) use self::signal::Signal;
+pub(crate) use self::take_over::known_key;
 pub use self::take_over::{Arrival, InitialStatus, new_message_id};
 use crate::db::migrate::INBOX;
 use crate::db::{self, DbError, FilePlace, Lossy, Use, from_row};

@@ -1,6 +1,6 @@
 //! Taking messages over from an outbox. A copy of a known message is absorbed; other content under a known key is held.
 
-use rusqlite::{OptionalExtension, params};
+use rusqlite::{Connection, OptionalExtension, params};
 
 use super::Turn;
 use crate::clock::wall_ms;
@@ -57,10 +57,10 @@ impl InitialStatus {
 }
 
 /// The row that a dedup_key stands for already.
-struct Known {
+pub(crate) struct Known {
     id: i64,
-    message_id: MessageId,
-    fingerprint: String,
+    pub message_id: MessageId,
+    pub fingerprint: String,
 }
 
 impl Turn<'_> {
@@ -84,7 +84,7 @@ impl Turn<'_> {
             }
             return Ok(message.message_id.clone());
         }
-        let Some(known) = self.known(source, &message.dedup_key)? else {
+        let Some(known) = known_key(self, source, &message.dedup_key)? else {
             // Its message id belongs to another message: it gets one of its own.
             let message = Message { message_id: new_message_id(), ..message.clone() };
             self.insert(source, &message, initial, rendered)?;
@@ -95,7 +95,7 @@ impl Turn<'_> {
             return self.absorb(known, initial);
         }
         let dedup_key = format!("{}#{content}", message.dedup_key);
-        if let Some(aside) = self.known(source, &dedup_key)? {
+        if let Some(aside) = known_key(self, source, &dedup_key)? {
             return self.absorb(aside, initial);
         }
         let reason = ReasonCode::OtherContent.with(format_args!(
@@ -174,9 +174,14 @@ impl Turn<'_> {
         }
         Ok(inserted == 1)
     }
+}
 
-    fn known(&self, source: &str, dedup_key: &str) -> rusqlite::Result<Option<Known>> {
-        self.prepare_cached(
+pub(crate) fn known_key(
+    inbox: &Connection,
+    source: &str,
+    dedup_key: &str,
+) -> rusqlite::Result<Option<Known>> {
+    inbox.prepare_cached(
             "SELECT id, message_id, kind, recipient, payload, fingerprint FROM inbox WHERE source = ?1 AND dedup_key = ?2",
         )?
         .query_row([source, dedup_key], |row| {
@@ -191,7 +196,6 @@ impl Turn<'_> {
             Ok(Known { id: row.lossy("id")?, message_id: row.lossy("message_id")?, fingerprint })
         })
         .optional()
-    }
 }
 
 /// When a message is tried first. One that is wanted at once is due now, whatever the program's clock said.

@@ -67,18 +67,17 @@ fn on_calendar(text: &str, towards: Towards, now: &ZonedDateTime) -> Result<Time
     }
 }
 
-/// ISO 8601 reads `2026-12-01 09:00-10:00` as a time in Hawaii. Programs write an offset with a `T` or with seconds, a range ends after
-/// it begins, and no zone is more than 12 hours behind UTC.
+/// ISO 8601 reads `2026-12-01 09:00-10:00` as a time in Hawaii. Programs write an offset with a `T` or with seconds, and no zone is
+/// more than 12 hours behind UTC.
 fn looks_like_a_range(text: &str) -> bool {
     let Some(found) =
         captures!(r"[0-9]([ Tt])([0-9]{2}):?([0-9]{2})?(:[0-9]{2})?-([0-9]{2}):?([0-9]{2})?$", text)
     else {
         return false;
     };
-    let minutes = |hour, minute| 60 * number::<i32>(&found, hour) + number::<i32>(&found, minute);
-    let (start, end) = (minutes(2, 3), minutes(5, 6));
+    let end = 60 * number::<i32>(&found, 5) + number::<i32>(&found, 6);
     let is_informal = &found[1] == " " && found.get(4).is_none();
-    end > 12 * 60 || is_informal && start < end
+    end > 12 * 60 || is_informal
 }
 
 /// A negative offset needs a space or `UTC` before it, because `09:00-10:00` is a range.

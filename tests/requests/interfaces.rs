@@ -14,6 +14,9 @@ fn the_command_moves_a_message_and_its_outbox_row_with_the_agent_stopped() {
     shop.run(&["hold", "a"]);
     assert!(shop.run(&["reschedule", "a", "--at", &shop.hour(5).to_string()]).contains("HELD"));
     assert_ne!(shop.world.command(&["reschedule", "a", "--at", "30h"]).code, 0, "past its deadline");
+    assert!(
+        shop.world.command(&["reschedule", "a", "--at", "2099-12-01 22:00-02:00"]).text().contains("range")
+    );
     shop.run(&["release", "a"]);
     let _agent = shop.world.start();
     wait("the row has the time", || {
@@ -35,6 +38,14 @@ fn enqueue_of_a_known_key_names_its_status() {
     shop.run(&["cancel", "a"]);
     assert!(enqueue(&["--at=2h"]).contains("CANCELLED"));
     assert!(enqueue(&["--json"]).contains(r#""status":"CANCELLED""#));
+
+    let agent = shop.world.start();
+    let delete = "DELETE FROM outbox WHERE status = 'CANCELLED'";
+    wait("its row is deleted", || shop.world.open("outbox").execute(delete, []) == Ok(1));
+    agent.stop();
+    for _ in 0..2 {
+        assert!(enqueue(&[]).contains("CANCELLED"), "the inbox still knows the key");
+    }
 }
 
 #[test]

@@ -139,7 +139,9 @@ impl Enqueue {
         let path = sqlite::own_path(&settings.agent.state_dir);
         let mut outbox = OUTBOX.open(&path, Use::Own)?;
         let insert = if dry_run { put::preview } else { put::put };
-        let mut done = insert(&mut outbox, &good).map_err(|error| DbError::new(&path, error))?.into_iter();
+        let mut done = insert(&mut outbox, &good).map_err(|error| DbError::new(&path, error))?;
+        super::known::correct_by_inbox(operator, &good, &mut done);
+        let mut done = done.into_iter();
         let told = |checked: Result<Accepted, FieldError>| match checked {
             Err(error) => error.into(),
             Ok(Accepted { remarks, .. }) => match done.next().expect("one for each good message") {

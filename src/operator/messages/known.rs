@@ -8,8 +8,11 @@ use serde::Serialize;
 use super::enqueue::{Enqueued, NewMessage, Put};
 use crate::inbox;
 use crate::lifecycle::Status;
+use crate::message::Message;
 use crate::operator::Operator;
-use crate::outbox::sqlite::put;
+use crate::outbox::OWN;
+use crate::outbox::sqlite::put::{self, Inserted};
+use crate::policy::fingerprint;
 
 /// The result of submitting one message.
 #[derive(Serialize, schemars::JsonSchema)]
@@ -27,6 +30,23 @@ impl Enqueued {
         let status =
             if let Put::Same { message_id } = put { self.known.get(message_id).copied() } else { None };
         PutWithStatus { put, status }
+    }
+}
+
+/// The inbox still knows a key whose outbox row was deleted, and will not send the new row. A producer that cannot read the inbox keeps
+/// the outbox's answer.
+pub(super) fn correct_by_inbox(operator: &Operator, messages: &[Message], results: &mut [Inserted]) {
+    let Ok(reader) = operator.read() else { return };
+    for (message, result) in messages.iter().zip(results) {
+        if let Inserted::New(id) | Inserted::Same(id) = &*result
+            && let Ok(Some(first)) = inbox::known_key(&reader, OWN, &message.dedup_key)
+            && first.message_id.as_str() != id.as_str()
+        {
+            *result = match fingerprint::tells_apart(&first.fingerprint, &fingerprint::of(message)) {
+                true => Inserted::OtherContent(first.message_id.to_string()),
+                false => Inserted::Same(first.message_id.to_string()),
+            };
+        }
     }
 }
 

@@ -49,11 +49,19 @@ fn ambiguous_and_impossible_times_are_refused() {
 
 #[test]
 fn a_range_is_not_read_as_an_offset() {
-    for time in [" 09:00-10:00", " 09:00-09:30", " 0900-1000", " 09-10", " 14:00:00-15:00", "T14:00-15:00"] {
+    for time in [
+        " 09:00-10:00",
+        " 09:00-09:30",
+        " 22:00-02:00",
+        " 0900-1000",
+        " 09-10",
+        " 14:00:00-15:00",
+        "T14:00-15:00",
+    ] {
         assert_eq!(read(&format!("2026-12-01{time}"), Towards::Future), Err(TimeError::Range), "{time}");
     }
     for time in
-        ["T09:00-10:00", " 09:00:00-10:00", " 09:00:00-10", " 09:00 -10:00", " 09:00 UTC-10", " 14:00-05:00"]
+        ["T09:00-10:00", " 09:00:00-10:00", " 09:00:00-10", " 09:00 -10:00", " 09:00 UTC-10", "T14:00-05:00"]
     {
         assert_eq!(
             read(&format!("2026-12-01{time}"), Towards::Future).as_deref(),
