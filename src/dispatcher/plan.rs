@@ -126,6 +126,9 @@ impl Planner<'_> {
         }
         // An error fails the whole turn: the outcome is kept, and nothing is claimed until it is recorded.
         self.turn.finish(&destination.name, done.id, &done.finished, &next)?;
+        if next.status == Status::Pending {
+            self.turn.apply_late_cancel(done.id)?;
+        }
         self.follow_outcome(destination, done.id, outcome)
     }
 
@@ -201,7 +204,7 @@ impl Planner<'_> {
                 ReasonCode::Outbox.with(format_args!("the outbox of {} is not responding", waiting.source));
             return self.turn.postpone(id, self.now.ms + NOT_OURS_MS, &reason).map(|()| None);
         }
-        if !self.requests.admits(self.turn, &waiting)? {
+        if self.turn.apply_late_cancel(id)? || !self.requests.admits(self.turn, &waiting)? {
             return Ok(None);
         }
         let window_end = match self.retry_window(id, destination)?.transpose() {

@@ -44,6 +44,8 @@ pub(crate) fn eligibility(inbox: &Connection, record: &Record) -> rusqlite::Resu
         Eligibility::Refused("the vendor has reported it as delivered")
     } else if !inbox.prepare_cached(HAS_PROOF)?.exists([record.id])? {
         Eligibility::Refused(why_no_proof(record.status))
+    } else if super::requests::was_cancelled_late(inbox, record.id)? {
+        Eligibility::Refused("the application has cancelled it")
     } else if record.wiped {
         Eligibility::Refused("its text has been deleted")
     } else if super::has_key(inbox, &record.source, &format!("{}{KEY_SUFFIX}", message.dedup_key))? {

@@ -73,7 +73,7 @@ fn assert_vendor_agrees(app: &App, cancelled_in_time: &[String]) {
         let [key, id, status, cancel] = row.split('|').collect::<Vec<_>>()[..] else { panic!("{row}") };
         let requests = app.requests(id);
         let is_right = match (status, cancel, requests) {
-            ("CANCELLED", "APPLIED", 0) => true,
+            ("CANCELLED", "APPLIED" | "TOO_LATE", 0) => true,
             ("SENT", "" | "TOO_LATE", 1) | ("ERROR", "" | "TOO_LATE", 0 | 1) => {
                 cancelled_in_time.iter().all(|other| other != key)
             }

@@ -66,6 +66,35 @@ fn an_unknown_outcome_is_never_called_cancelled() {
     let _agent = shop.world.start();
     assert_eq!(shop.results(), "TOO_LATE TOO_LATE");
     shop.wait_for("a", "ERROR");
+    let refused = shop.world.command(&["settle", "a", "--not-sent", "--note", "asked"]);
+    assert!(refused.code == 1 && refused.text().contains("cancelled"), "{}", refused.text());
+}
+
+#[test]
+fn a_message_that_was_cancelled_in_flight_is_not_retried() {
+    let shop = Shop::new();
+    shop.world.faults(&["once,status=429,delay=1s"]);
+    let _agent = shop.world.start();
+    shop.commit(&[&shop.book("a", 0)]);
+    wait("it is in flight", || shop.world.count("SENDING") == 1);
+    // On a slow machine, the retry could otherwise precede the request.
+    shop.run(&["pause"]);
+    shop.commit(&[&cancel("a")]);
+    shop.wait_for("a", "CANCELLED");
+    assert_eq!(shop.sent(), 0);
+}
+
+#[test]
+fn a_failed_message_that_was_cancelled_is_not_resent() {
+    let shop = Shop::new();
+    shop.world.faults(&["once,status=400"]);
+    let _agent = shop.world.start();
+    shop.commit(&[&shop.book("a", 0)]);
+    shop.wait_for("a", "FAILED");
+    shop.commit(&[&cancel("a")]);
+    assert_eq!(shop.results(), "TOO_LATE");
+    let refused = shop.world.command(&["resend", "a"]);
+    assert!(refused.code != 0 && refused.text().contains("cancelled"), "{}", refused.text());
 }
 
 #[test]

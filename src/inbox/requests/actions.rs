@@ -43,6 +43,9 @@ impl Turn<'_> {
                     Some(after.as_str()),
                 )?;
             }
+            if too_late.is_some() {
+                self.record_late_cancel(&record.message.message_id, by)?;
+            }
             first_too_late = first_too_late.or(too_late);
         }
         Ok(first_too_late.map_or(Decision::Applied, Decision::TooLate))

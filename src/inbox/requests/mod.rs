@@ -3,6 +3,7 @@
 
 mod actions;
 mod blocked;
+mod late_cancel;
 mod revision;
 
 use std::ops::Range;
@@ -10,6 +11,7 @@ use std::ops::Range;
 use rusqlite::{OptionalExtension, params};
 
 pub(crate) use self::blocked::is_blocked;
+pub(crate) use self::late_cancel::was_cancelled_late;
 pub(crate) use self::revision::{Revision, revision};
 use super::{By, Record, Turn};
 use crate::message::MessageId;

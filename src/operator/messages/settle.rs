@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::batch::{Changed, Changes};
 use super::change::can_go;
 use super::report_check::ReportCheck;
+use crate::inbox::requests::was_cancelled_late;
 use crate::inbox::{By, Move, Record};
 use crate::lifecycle::Status;
 use crate::operator::{Kind, Operator, Refusal, Request};
@@ -81,6 +82,9 @@ impl Settle {
         if goes && record.delivery.as_deref() == Some("DELIVERED") {
             return Err("the vendor has reported that it was delivered".into());
         }
+        if goes && is_cancelled(record, operator).map_err(|refusal| refusal.text)? {
+            return Err("the application has cancelled it. Settle it with --failed instead".into());
+        }
         if goes {
             reports.allows_resend(record)?;
         }
@@ -95,4 +99,9 @@ impl Settle {
             destination: if goes { can_go(record, operator)? } else { None },
         })
     }
+}
+
+fn is_cancelled(record: &Record, operator: &Operator) -> Result<bool, Refusal> {
+    let reader = operator.read()?;
+    Ok(was_cancelled_late(&reader, record.id)?)
 }

@@ -154,6 +154,9 @@ impl Visit<'_> {
             "HOLD" => say!(words, "put it on hold", "확인 대기로 돌림"),
             "RELEASE" => say!(words, "decided to send it", "보내기로 결정"),
             "CANCEL" => say!(words, "cancelled it", "보내지 않기로 결정"),
+            "LATE_CANCEL" => {
+                say!(words, "asked to cancel it after sending had begun", "발송이 시작된 뒤 취소 요청")
+            }
             "RESCHEDULE" => say!(words, "changed the time", "발송 시각 변경"),
             "SETTLE" | "LOOKUP" => {
                 say!(words, "recorded the vendor’s answer: {answer}", "업체 답변 기록: {answer}")
