@@ -7,6 +7,7 @@
 
 mod doubt;
 mod failover;
+mod hand_back;
 mod mistakes;
 mod order;
 mod protocol;
