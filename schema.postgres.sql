@@ -108,7 +108,9 @@ CREATE FUNCTION onceward.server_id() RETURNS text LANGUAGE sql VOLATILE AS
 $$ SELECT system_identifier || '/' || left(pg_walfile_name(pg_current_wal_lsn()), 8) || '/' || 'onceward.outbox'::regclass::oid
             || '/' || oid
      FROM pg_control_system(), pg_database WHERE datname = current_database() $$;
-INSERT INTO onceward.server VALUES (onceward.server_id(), clock_timestamp());
+-- A new schema has lost nothing, so only 3 of the 30 seconds below remain. Any other identity restarts the whole wait, and so does an
+-- agent that remembers an earlier database.
+INSERT INTO onceward.server VALUES (onceward.server_id(), clock_timestamp() - interval '27 s');
 
 -- True when every registered agent has reconciled with this server, and agents whose registration was lost have had time to
 -- reconnect.
@@ -345,7 +347,7 @@ CREATE TRIGGER outbox_truncate BEFORE TRUNCATE ON onceward.outbox FOR EACH STATE
 
 -- The format version of this schema, and the oldest release whose agents may use it. `onceward migrate` maintains both.
 CREATE TABLE onceward.schema_version (version integer PRIMARY KEY, oldest_agent text NOT NULL);
-INSERT INTO onceward.schema_version VALUES (4, '0.1.0');
+INSERT INTO onceward.schema_version VALUES (5, '0.1.0');
 GRANT SELECT ON onceward.schema_version TO PUBLIC;
 
 -- A release number in a form that sorts correctly. An unknown release sorts first.
@@ -480,3 +482,25 @@ BEGIN
     UPDATE onceward.outbox_request SET result = answer[1], reason = answer[2], answered_at_ms = onceward.now_ms() WHERE id = request.id;
   END LOOP;
 END $$;
+
+-- The last `pause --all-servers` or `resume --all-servers` of each destination. Agents restore a row that a failover has lost.
+CREATE TABLE onceward.pause (
+  destination text PRIMARY KEY,                        -- ALL stands for every destination
+  revision    bigint NOT NULL,                         -- time of the command in milliseconds; increases across all rows
+  is_paused   boolean NOT NULL,
+  who         text NOT NULL,
+  note        text
+);
+-- The last revision that each agent has applied.
+CREATE TABLE onceward.pause_confirmation (agent text PRIMARY KEY, revision bigint NOT NULL);
+
+-- Delivery reports that an agent received for messages that may belong to another one. They contain no recipient or text, and are
+-- deleted after 30 days.
+CREATE TABLE onceward.report (
+  id      bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, -- assigned in commit order
+  digest  text NOT NULL UNIQUE,                        -- identifies the report
+  subject text NOT NULL,                               -- hash of the message id, or else of the vendor's id
+  body    text NOT NULL,                               -- the report as JSON
+  at_ms   bigint NOT NULL DEFAULT onceward.now_ms()
+);
+CREATE INDEX report_subject ON onceward.report (subject);

@@ -1,6 +1,7 @@
 //! Builds, starts and stops the parts.
 
 mod relays;
+mod shared;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -20,6 +21,7 @@ use crate::inbox::{self, Inbox, Witness};
 use crate::lock::{Lock, LockError};
 use crate::maintenance::{Maintenance, OwnFiles};
 use crate::outbox::opt_outs::OptOutList;
+use crate::outbox::shared::ReportExchange;
 use crate::outbox::sqlite;
 use crate::outbox::waker::Wakers;
 use crate::policy::Policy;
@@ -65,16 +67,17 @@ impl Agent {
         if sends && !settings.with_secrets {
             return Err(StartError::Settings("the settings were loaded without their secrets".into()));
         }
-        for source in &settings.sources {
-            crate::outbox::shared::connect(source)
-                .map_err(|error| StartError::Settings(format!("[[source]] {error}")))?;
-        }
+        let exchange = Arc::new(
+            ReportExchange::new(settings)
+                .map_err(|error| StartError::Settings(format!("[[source]] {error}")))?,
+        );
         let state_dir = &settings.agent.state_dir;
         let lock = Lock::take(state_dir)?;
         let mut inbox = open_and_migrate(state_dir)?;
         inbox.compare_with(Witness::open(state_dir)?)?;
         if sends {
             suspend_drifted_sources(&inbox, state_dir)?;
+            shared::apply_pauses(&mut inbox, settings)?;
         }
         let files = OwnFiles::new(state_dir);
         if let Err(error) = files.erase_inherited(&mut inbox) {
@@ -93,7 +96,7 @@ impl Agent {
             let queries = adapter::build_with_queries(destination).map_err(|why| {
                 StartError::Settings(format!("[[destination]] {}: {why}", destination.name))
             })?;
-            fetchers.push(Arc::new(Fetcher::with_queries(destination, queries.clone())));
+            fetchers.push(Arc::new(Fetcher::with_queries(destination, queries.clone(), exchange.clone())));
             let vendor: Arc<dyn adapter::Vendor> = queries;
             let (sender, receiver) = unbounded();
             to_workers.push(Workers { vendor: vendor.clone(), jobs: Some(sender) });

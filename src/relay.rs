@@ -126,6 +126,9 @@ impl Relay {
                 }
             };
             if stopping {
+                if let Some(membership) = &mut self.membership {
+                    membership.leave(&mut self.link);
+                }
                 return;
             }
             if let Some(wait) = wait {

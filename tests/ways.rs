@@ -86,6 +86,8 @@ change_over_limit | {"limit":"total","action":"release"} | release --over-limit 
 pause | {"note":"why"} | pause --note why | POST /v1/destinations/ALL/pause {"note":"why"} | /stop note=why
 pause | {"destination":"gateway"} | pause gateway | POST /v1/destinations/gateway/pause | /stop?to=gateway
 pause | {"destination":"nothing"} | pause nothing | POST /v1/destinations/nothing/pause | /stop?to=nothing
+switch_all_servers | {"pause":true,"note":"why"} | pause --all-servers --note why | POST /v1/destinations/ALL/pause-all-servers {"note":"why"} | /stop?servers=all note=why
+switch_all_servers | {"pause":false} | resume --all-servers | POST /v1/destinations/ALL/resume-all-servers | /start servers=all
 resume | {} | resume | POST /v1/destinations/ALL/resume | /start
 resume | {"destination":"gateway"} | resume gateway | POST /v1/destinations/gateway/resume | /start?to=gateway
 preview_list | {"file":"","options":{"batch":"flu","text":"Hi"}} | send /dev/null --batch flu --text Hi | POST /v1/batches?batch=flu&text=Hi

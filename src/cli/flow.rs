@@ -11,7 +11,7 @@ use crate::operator::destinations::status::{AGES_S, DestinationStatus};
 use crate::operator::health::status::Overview;
 use crate::operator::sources::status::SourceStatus;
 use crate::operator::text::words;
-use crate::operator::{GetStatus, Kind, Refusal, Request};
+use crate::operator::{GetStatus, Kind, Pause, Refusal, Request, Resume, SwitchAllServers};
 
 /// How often `drain` looks.
 const LOOK: Duration = Duration::from_millis(200);
@@ -101,6 +101,48 @@ fn by_age(overview: &Overview) {
         std::iter::once(one.name.clone()).chain(one.by_age.iter().map(ToString::to_string)).collect()
     });
     print::table(&heads, rows);
+}
+
+/// Arguments of `pause` and `resume`.
+#[derive(clap::Args)]
+pub(super) struct Scoped<R: clap::Args> {
+    #[command(flatten)]
+    request: R,
+    /// Apply to every server that shares a PostgreSQL outbox with this one
+    #[arg(long)]
+    all_servers: bool,
+}
+
+pub(super) fn pause(
+    context: &Context,
+    Scoped { request, all_servers }: Scoped<Pause>,
+) -> Result<(), Refusal> {
+    if !all_servers {
+        return change(context, &request);
+    }
+    change_all(
+        context,
+        &SwitchAllServers { pause: true, destination: request.destination, note: request.note },
+    )
+}
+
+pub(super) fn resume(
+    context: &Context,
+    Scoped { request, all_servers }: Scoped<Resume>,
+) -> Result<(), Refusal> {
+    if !all_servers {
+        return change(context, &request);
+    }
+    change_all(context, &SwitchAllServers { pause: false, destination: request.destination, note: None })
+}
+
+fn change_all(context: &Context, request: &SwitchAllServers) -> Result<(), Refusal> {
+    let state = context.ask(request)?;
+    if !state.confirmed {
+        return Err(Refusal::new(Kind::TryAgain, state.text));
+    }
+    outln!("{}", state.text);
+    Ok(())
 }
 
 /// Pauses, or ends a pause.

@@ -123,9 +123,9 @@ enum Command {
     /// Show the sending status, the backlog and what needs attention
     Status(flow::StatusArgs),
     /// Pause sending to one destination or to all
-    Pause(Pause),
+    Pause(flow::Scoped<Pause>),
     /// Resume sending after a pause
-    Resume(Resume),
+    Resume(flow::Scoped<Resume>),
     /// Wait until nothing is left to send, except messages that need attention
     Drain(flow::DrainArgs),
     /// Print a one-time login link for the web page
@@ -226,8 +226,8 @@ impl Command {
             Self::Settle(args) => messages::settle(path, args),
             Self::Resend(args) => resend::run(&context()?, args),
             Self::Status(args) => flow::status(&context()?, &args),
-            Self::Pause(request) => flow::change(&context()?, &request),
-            Self::Resume(request) => flow::change(&context()?, &request),
+            Self::Pause(request) => flow::pause(&context()?, request),
+            Self::Resume(request) => flow::resume(&context()?, request),
             Self::Drain(args) => flow::drain(&context()?, &args),
             Self::Page(request) => logins::page(&context()?, &request),
             Self::Logins(command) => logins::run(&context()?, command),

@@ -54,6 +54,7 @@ pub(crate) const POSTGRES: Migrations = Migrations(&[
     include_str!("migrations/postgres/0002_schema_version.sql"),
     include_str!("migrations/postgres/0003_requests.sql"),
     include_str!("migrations/postgres/0004_orm_inserts.sql"),
+    include_str!("migrations/postgres/0005_pauses_and_reports.sql"),
 ]);
 
 /// The SQL that leads to version 2, 3 and so on.

@@ -199,7 +199,7 @@ impl Filter {
         region: Region,
         values: &mut Vec<Value>,
     ) -> rusqlite::Result<(String, i64)> {
-        let mut conditions = self.conditions(values);
+        let mut conditions = format!("{} AND {}", self.conditions(values), super::hand_back::IS_NO_TOMBSTONE);
         if let Some(source) = &self.source {
             values.push(source.clone().into());
             conditions.push_str(&format!(" AND source = ?{}", values.len()));

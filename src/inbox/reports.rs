@@ -13,6 +13,12 @@ use crate::reports::{Progress, Report, VendorReport};
 /// In `failed_channel`: the vendor says that no channel is left.
 const ALL_CHANNELS: &str = "all";
 
+pub(super) const KEEP_REPORT: &str =
+    "INSERT INTO report (at_ms, destination, item, message_id, delivery, code, text, vendor_ref, failed_channel,
+                         account_trouble, opt_out)
+     VALUES (?1, ?2, ?3, coalesce(?4, ''), ?5, ?6, ?7, ?8, ?9, ?10, ?11)
+     ON CONFLICT (destination, item) DO UPDATE SET message_id = ?4 WHERE message_id = '' AND ?4 IS NOT NULL";
+
 /// A vendor's ids are unique only within its account, which several destinations may share. ?1 is one of them.
 macro_rules! same_account {
     () => {
@@ -73,22 +79,32 @@ impl Turn<'_> {
                 continue;
             }
             taken.new += 1;
-            let found = self
-                .prepare_cached("SELECT id FROM inbox WHERE message_id = ?1")?
-                .query_row([&message_id], |row| row.get(0))
-                .optional()?;
-            let Some(id) = found else {
-                taken.strange += 1;
-                continue;
-            };
-            if let Some(vendor_ref) = &report.vendor_ref
-                && self.learn_vendor_ref(id, vendor_ref)?
-            {
-                self.link_reports(destination, id, vendor_ref)?;
+            match self.apply_to_message(destination, message_id.as_ref(), report.vendor_ref.as_deref())? {
+                Some(is_settled) => taken.settled += usize::from(is_settled),
+                None => taken.strange += 1,
             }
-            taken.settled += usize::from(self.apply_reports(id)?);
         }
         Ok(taken)
+    }
+
+    /// Follows the storing of a report. Returns whether the message's status changed, or `None` if there is no such message.
+    pub(super) fn apply_to_message(
+        &self,
+        destination: &DestinationName,
+        message_id: Option<&MessageId>,
+        vendor_ref: Option<&str>,
+    ) -> rusqlite::Result<Option<bool>> {
+        let found = self
+            .prepare_cached("SELECT id FROM inbox WHERE message_id = ?1")?
+            .query_row([message_id], |row| row.get(0))
+            .optional()?;
+        let Some(id) = found else { return Ok(None) };
+        if let Some(vendor_ref) = vendor_ref
+            && self.learn_vendor_ref(id, vendor_ref)?
+        {
+            self.link_reports(destination, id, vendor_ref)?;
+        }
+        self.apply_reports(id).map(Some)
     }
 
     /// Whether the vendor has reported anything about this message, and therefore had it.
@@ -139,7 +155,7 @@ impl Turn<'_> {
     }
 
     /// None unless exactly one message has this id at the vendor.
-    fn message_with_ref(
+    pub(super) fn message_with_ref(
         &self,
         destination: &DestinationName,
         vendor_ref: &str,
@@ -167,26 +183,19 @@ impl Turn<'_> {
             Progress::FailedOn(channel) => Some(channel),
             Progress::Accepted | Progress::Uncertain | Progress::Delivered => None,
         };
-        let kept = self
-            .prepare_cached(
-                "INSERT INTO report (at_ms, destination, item, message_id, delivery, code, text, vendor_ref, failed_channel,
-                                     account_trouble, opt_out)
-                 VALUES (?1, ?2, ?3, coalesce(?4, ''), ?5, ?6, ?7, ?8, ?9, ?10, ?11)
-                 ON CONFLICT (destination, item) DO UPDATE SET message_id = ?4 WHERE message_id = '' AND ?4 IS NOT NULL",
-            )?
-            .execute(params![
-                self.now_ms,
-                destination,
-                report.item,
-                message_id,
-                report.progress.delivery(),
-                report.code,
-                report.text,
-                report.vendor_ref,
-                failed_channel,
-                report.account_trouble,
-                report.opt_out.map(|scope| serde_json::json!(OptOut::from(scope)).to_string()),
-            ])?;
+        let kept = self.prepare_cached(KEEP_REPORT)?.execute(params![
+            self.now_ms,
+            destination,
+            report.item,
+            message_id,
+            report.progress.delivery(),
+            report.code,
+            report.text,
+            report.vendor_ref,
+            failed_channel,
+            report.account_trouble,
+            report.opt_out.map(|scope| serde_json::json!(OptOut::from(scope)).to_string()),
+        ])?;
         Ok(kept == 1)
     }
 }

@@ -90,7 +90,13 @@ impl Turn<'_> {
     ) -> rusqlite::Result<MessageId> {
         let id = self.take_over_rendered(source, arrival, rendered)?;
         let is_first = !matches!(arrival.initial, InitialStatus::Hold(_));
-        self.prepare_cached("UPDATE inbox SET behind = iif(?2, 2, behind | 2) WHERE message_id = ?1")?
+        // After a hand-back, a release still overrides the limit that held it, and it is no repeat of its own earlier attempt.
+        self.prepare_cached(
+            "UPDATE inbox SET behind = iif(?2, 2, behind | 2),
+                    limit_state = coalesce(limit_state,
+                      CASE WHEN reason GLOB 'LIMIT_SAME_TEXT:*' THEN 'HELD' WHEN reason GLOB 'LIMIT_*' THEN 'HELD_BY_QUOTA' END,
+                      (SELECT min(limit_state) FROM inbox WHERE message_id > ?1 || '#' AND message_id < ?1 || '$'))
+              WHERE message_id = ?1")?
             .execute(params![id, is_first])?;
         Ok(id)
     }

@@ -32,6 +32,7 @@ pub(crate) use self::access::logins::{ListLogins, RevokeLogins};
 pub use self::access::page::{CreateLogin, OpenPage};
 #[doc(hidden)]
 pub use self::compat::*;
+pub(crate) use self::destinations::all_servers::SwitchAllServers;
 pub use self::destinations::flow::{Pause, Probe, Resume};
 pub use self::health::alerts::TryAlerts;
 pub use self::health::check::Check;
@@ -72,6 +73,7 @@ use crate::health::Health;
 pub use crate::inbox::Filter;
 use crate::inbox::{self, SourceState, Turn};
 use crate::outbox;
+use crate::outbox::shared::ReportExchange;
 
 /// A question or an action.
 pub trait Request: Serialize + DeserializeOwned + Send {
@@ -96,6 +98,8 @@ pub struct Operator {
     pub is_stopping: AtomicBool,
     inbox: Pool,
     last_count: LastCount,
+    /// For reports that arrive by webhook.
+    report_exchange: ReportExchange,
     /// Shared outboxes that have not answered in time: until when nobody waits for them again, and what is said of them.
     silent: Mutex<HashMap<String, (Instant, String)>>,
 }
@@ -122,7 +126,7 @@ requests! {
     Enqueue ListSources AddSourceTable RemoveSource Adopt Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
-    Reassign ImportKeys
+    Reassign ImportKeys SwitchAllServers
     ListLogins RevokeLogins
     PreviewList SendList ListBatches ShowBatch
 }
@@ -131,8 +135,10 @@ impl Operator {
     /// For a running agent, or, without a dispatcher, for questions while there is none.
     pub fn new(settings: Arc<Settings>, dispatcher: Option<ToDispatcher>) -> Self {
         let inbox = Pool::new(&inbox::path(&settings.agent.state_dir));
+        // An agent does not start if this fails, so no webhook arrives.
+        let report_exchange = ReportExchange::new(&settings).unwrap_or_default();
         let (last_count, silent) = Default::default();
-        Self { settings, dispatcher, is_stopping: false.into(), inbox, last_count, silent }
+        Self { settings, dispatcher, is_stopping: false.into(), inbox, last_count, report_exchange, silent }
     }
 
     /// Why nothing is sent while no agent runs.

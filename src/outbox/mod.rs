@@ -140,11 +140,6 @@ pub trait Outbox: Send {
     fn batch_limit(&self) -> Option<u32> {
         None
     }
-    /// Only for a shared outbox: stores the definitions of batches that it does not have, each under its key.
-    #[doc(hidden)]
-    fn share_batches(&mut self, _definitions: &[(String, String)]) -> Result<(), DbError> {
-        Ok(())
-    }
     /// Deletes some of the rows that ended before then. True if there may be more.
     fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError>;
     /// Like [`Self::delete_old`], but keeps the rows whose message id `is_retained`: a row's time may come from a wrong clock.
@@ -158,6 +153,11 @@ pub trait Outbox: Send {
     /// Its requests to cancel and reschedule, if it supports them.
     #[doc(hidden)]
     fn requests(&mut self) -> Option<&mut dyn requests::RequestTable> {
+        None
+    }
+    /// Its further operations, if several agents share it.
+    #[doc(hidden)]
+    fn shared(&mut self) -> Option<&mut dyn shared::SharedOutbox> {
         None
     }
     /// How its schema differs from the expected one. Cheap enough to call before every look.

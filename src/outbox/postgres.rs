@@ -7,18 +7,22 @@
 //!
 //! All of it works behind PgBouncer in transaction mode: nothing outlives a transaction, and statements have no names.
 
+mod agents;
 mod batches;
 mod compare;
 mod drift;
 mod erase;
 mod exchange;
+mod hand_back;
 mod insert;
 mod keys;
 mod look;
 mod migrate;
 mod opt_outs;
+mod pause;
 pub mod people;
 mod repair;
+mod reports;
 mod requests;
 mod retention;
 mod row;
@@ -37,6 +41,7 @@ use self::row::{MESSAGE, read};
 pub use self::server::Server;
 use super::drift::Drift;
 use super::requests::RequestTable;
+use super::shared::SharedOutbox;
 pub use super::shared::name_there;
 use super::waker::Waker;
 use super::{Compared, Look, Outbox, Row, Taken, Wanted};
@@ -158,10 +163,6 @@ impl Outbox for PostgresOutbox {
         }
     }
 
-    fn share_batches(&mut self, definitions: &[(String, String)]) -> Result<(), DbError> {
-        if definitions.is_empty() { Ok(()) } else { self.server.define_batches(definitions) }
-    }
-
     fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError> {
         self.delete_old_except(before_ms, &|_| false)
     }
@@ -175,6 +176,10 @@ impl Outbox for PostgresOutbox {
     }
 
     fn requests(&mut self) -> Option<&mut dyn RequestTable> {
+        Some(self)
+    }
+
+    fn shared(&mut self) -> Option<&mut dyn SharedOutbox> {
         Some(self)
     }
 

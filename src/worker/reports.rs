@@ -11,6 +11,7 @@ use crate::config::{Capabilities, DestinationSettings, FollowUp};
 use crate::dispatcher::ToDispatcher;
 use crate::inbox::Turn;
 use crate::message::DestinationName;
+use crate::outbox::shared::ReportExchange;
 use crate::reports::VendorReport;
 use crate::{clock, kill};
 
@@ -24,6 +25,7 @@ pub struct Fetcher {
     pub(super) queries: Option<Arc<dyn Queries>>,
     capabilities: Capabilities,
     timers: Mutex<Timers>,
+    exchange: Arc<ReportExchange>,
 }
 
 #[derive(Default)]
@@ -60,11 +62,21 @@ impl Fetcher {
             queries: None,
             capabilities: Capabilities::default(),
             timers: Mutex::default(),
+            exchange: Arc::default(),
         }
     }
 
-    pub(crate) fn with_queries(settings: &DestinationSettings, queries: Arc<dyn Queries>) -> Self {
-        Self { queries: Some(queries), capabilities: settings.capabilities(), ..Self::new(&settings.name) }
+    pub(crate) fn with_queries(
+        settings: &DestinationSettings,
+        queries: Arc<dyn Queries>,
+        exchange: Arc<ReportExchange>,
+    ) -> Self {
+        Self {
+            queries: Some(queries),
+            capabilities: settings.capabilities(),
+            exchange,
+            ..Self::new(&settings.name)
+        }
     }
 
     /// Fetches one page of everything that is due. True if there may be more.
@@ -92,11 +104,15 @@ impl Fetcher {
         queries: &dyn Queries,
         dispatcher: &ToDispatcher,
     ) -> Result<Page<VendorReport>, NoReports> {
-        let account = queries.report_source().map(reserve).transpose()?;
+        let account = queries.report_source().map(|source| reserve(source, &self.exchange)).transpose()?;
         let _one_at_a_time = account.as_ref().map(|account| account.lock());
         let cursor = self.write(dispatcher, |turn, name| turn.cursors(name))?.report_cursor;
         let page = queries.poll_reports(cursor.as_deref(), clock::wall_ms())?;
-        self.store(&page.items, dispatcher)?;
+        if self.capabilities.polling_consumes {
+            self.store_for_all_agents(&page.items, dispatcher)?;
+        } else {
+            self.store(&page.items, dispatcher)?;
+        }
         let _ = kill::point("reports-before-confirm");
         if page.cursor != cursor {
             let cursor = page.cursor.clone();
@@ -110,7 +126,7 @@ impl Fetcher {
 
     fn fetch_from_source(&self, vendor: &dyn Vendor, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
         let Some(source) = vendor.report_source() else { return Ok(false) };
-        let account = reserve(source)?;
+        let account = reserve(source, &self.exchange)?;
         let _one_at_a_time = account.lock();
         let fetched = source.fetch()?;
         self.store(&fetched.reports.into_iter().map(Into::into).collect::<Vec<_>>(), dispatcher)?;
@@ -162,6 +178,21 @@ impl Fetcher {
             }
             Err(error) => turn.store_balance_error(name, &error.reason),
         })
+    }
+
+    fn store_for_all_agents(
+        &self,
+        reports: &[VendorReport],
+        dispatcher: &ToDispatcher,
+    ) -> Result<(), NoReports> {
+        for part in reports.chunks(ITEMS_IN_A_TURN) {
+            let stored = self.write(dispatcher, self.exchange.storing(part.to_vec()))?;
+            self.exchange
+                .pass_on(stored)
+                .map_err(|reason| NoReports { reason, wait: None })?
+                .log(&self.destination);
+        }
+        Ok(())
     }
 
     pub(super) fn store(&self, reports: &[VendorReport], dispatcher: &ToDispatcher) -> Result<(), NoReports> {

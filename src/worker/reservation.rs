@@ -6,25 +6,38 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::adapter::{NoReports, ReportSource};
+use crate::outbox::shared::ReportExchange;
 use crate::policy::fingerprint;
 
-/// Another agent on this machine would take reports that are ours. An abstract socket with the account's name keeps it
-/// out; the system frees it when the process ends. Workers and `settle` share it.
-pub(super) fn reserve(source: &dyn ReportSource) -> Result<Arc<Mutex<UnixDatagram>>, NoReports> {
-    static RESERVED: Mutex<BTreeMap<String, Arc<Mutex<UnixDatagram>>>> = Mutex::new(BTreeMap::new());
-    let name = format!("onceward-reports-{}", fingerprint::of_parts("", "", &source.account()));
-    let mut reserved = RESERVED.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(socket) = reserved.get(&name) {
-        return Ok(socket.clone());
+/// The sockets that this process holds for an account. Workers and `settle` lock it while they poll.
+type Reservation = Arc<Mutex<Vec<UnixDatagram>>>;
+
+/// Another agent on this machine would take reports that are ours. An abstract socket with the account's name keeps it out; the system
+/// frees it when the process ends. A second socket admits the agents that pass reports on through the same shared outboxes.
+pub(super) fn reserve(
+    source: &dyn ReportSource,
+    exchange: &ReportExchange,
+) -> Result<Reservation, NoReports> {
+    static RESERVED: Mutex<BTreeMap<String, Reservation>> = Mutex::new(BTreeMap::new());
+    let account = format!("onceward-reports-{}", fingerprint::of_parts("", "", &source.account()));
+    let group = format!("{account}-{}", fingerprint::of_parts("", "", exchange.group()));
+    let reservation =
+        RESERVED.lock().unwrap_or_else(PoisonError::into_inner).entry(account.clone()).or_default().clone();
+    let mut sockets = reservation.lock().unwrap_or_else(PoisonError::into_inner);
+    if sockets.is_empty() {
+        match bind(&group).map(|group| (group, bind(&account))) {
+            Some((group, Some(account))) => *sockets = vec![group, account],
+            None if exchange.is_available().map_err(refused)? => {}
+            _ => return Err(refused(TAKEN.into())),
+        }
     }
-    let socket = SocketAddr::from_abstract_name(&name)
-        .and_then(|address| UnixDatagram::bind_addr(&address))
-        .map_err(|_| {
-            refused(
-                "another agent on this machine is fetching this account's reports. Stop it, or set reports = \"off\" for this agent".into(),
-            )
-        })?;
-    Ok(reserved.entry(name).or_insert(Arc::new(Mutex::new(socket))).clone())
+    Ok(reservation.clone())
+}
+
+const TAKEN: &str = "another agent on this machine is fetching this account's reports. Stop it, or set reports = \"off\" for this agent";
+
+fn bind(name: &str) -> Option<UnixDatagram> {
+    UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(name).ok()?).ok()
 }
 
 fn refused(reason: String) -> NoReports {

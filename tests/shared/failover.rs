@@ -5,7 +5,7 @@ use crate::support::{Agent, World, wait};
 use crate::{agents, the_vendor_agrees};
 
 /// Nobody has to wait half a minute in a test.
-fn the_wait_is_over(server: &Server) {
+pub fn the_wait_is_over(server: &Server) {
     wait("the agents have noticed", || {
         server.sql("SELECT id = onceward.server_id() FROM onceward.server") == "t"
     });

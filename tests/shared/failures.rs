@@ -323,7 +323,7 @@ fn an_agent_that_is_gone_with_messages_is_missed() {
     server.insert("order", 1);
     let first = worlds[0].start();
     wait("it has one", || server.count("PUBLISHED") == 1);
-    first.stop();
+    first.kill();
     let second = worlds[1].start();
     let is_missed = || worlds[1].command(&["status"]).out.contains("has not been seen for over a minute");
     wait("the other one sends", || {

@@ -9,6 +9,9 @@ mod conformance;
 mod copies;
 mod failover;
 mod failures;
+mod hand_back;
+mod pause;
+mod reports;
 mod requests;
 mod storm;
 mod told;
@@ -31,6 +34,17 @@ fn agents(count: usize, port: u16, settings: &str) -> Vec<World> {
         world.write("onceward.toml", &text.replace(&world.vendor.address().to_string(), &vendor));
     }
     worlds
+}
+
+fn agent_id(world: &World) -> String {
+    world.ask("inbox", "SELECT value FROM meta WHERE key = 'agent'").expect("its id")
+}
+
+#[track_caller]
+fn succeeds(world: &World, arguments: &[&str]) -> String {
+    let done = world.command(arguments);
+    assert_eq!(done.code, 0, "{}", done.text());
+    done.out
 }
 
 /// The shared outbox as the relay of this agent sees it.

@@ -23,7 +23,7 @@ const SKIP_A_MINUTE: &str = "DO $$ DECLARE off bigint := onceward.now_ms() - ext
     EXECUTE 'CREATE OR REPLACE FUNCTION onceward.now_ms() RETURNS bigint LANGUAGE sql VOLATILE AS
              $f$ SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint + ' || off || '$f$'; END $$";
 
-fn number(name: &str, default: u32) -> u32 {
+pub fn number(name: &str, default: u32) -> u32 {
     std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
 }
 

@@ -28,4 +28,4 @@ mod too_new;
 const INBOX_VERSION: u32 = 9;
 const OUTBOX_VERSION: u32 = 6;
 #[cfg(feature = "postgres")]
-const POSTGRES_VERSION: u32 = 4;
+const POSTGRES_VERSION: u32 = 5;

@@ -79,7 +79,13 @@ impl Request for Resume {
         let by = By { who: who.to_owned(), did: "RESUME", note: None };
         let resumed = name.clone();
         let ended = operator.write(move |turn| turn.resume(&resumed, &by))?;
-        let begin = if ended { "Resumed." } else { "Nothing was paused." };
+        let begin = match ended {
+            _ if operator.is_paused_everywhere(&name) => {
+                "Resumed on this server only. To resume the others, add --all-servers."
+            }
+            true => "Resumed.",
+            false => "Nothing was paused.",
+        };
         // Something else may still keep messages back: say so now, and not when somebody wonders.
         Ok(Obstacles::now(operator)?.tell(begin, &names(operator, &name)))
     }
@@ -123,7 +129,7 @@ impl Request for Probe {
 
 impl Obstacles<'_> {
     /// How these destinations are, after a first sentence.
-    fn tell(&self, begin: &str, names: &[String]) -> Flow {
+    pub(super) fn tell(&self, begin: &str, names: &[String]) -> Flow {
         let mut text = begin.to_owned();
         let states: Vec<_> = names.iter().map(|name| self.of(name)).collect();
         let stopped = self.stopped();
@@ -139,7 +145,7 @@ impl Obstacles<'_> {
 }
 
 /// The destination that is meant, or `ALL`.
-fn name(operator: &Operator, given: Option<&str>) -> Result<String, Refusal> {
+pub(super) fn name(operator: &Operator, given: Option<&str>) -> Result<String, Refusal> {
     match given {
         None | Some(ALL) => Ok(ALL.into()),
         Some(name) if names(operator, ALL).iter().any(|known| known == name) => Ok(name.into()),
@@ -147,7 +153,7 @@ fn name(operator: &Operator, given: Option<&str>) -> Result<String, Refusal> {
     }
 }
 
-fn names(operator: &Operator, name: &str) -> Vec<String> {
+pub(super) fn names(operator: &Operator, name: &str) -> Vec<String> {
     match name {
         ALL => operator.settings.destinations.iter().map(|one| one.name.clone()).collect(),
         name => vec![name.to_owned()],

@@ -131,6 +131,13 @@ impl<'a> Obstacles<'a> {
         let known = self.all.iter().find(|known| known.name == name)?;
         let since = self.time(known.paused_at_ms?);
         let note = known.paused_note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
+        if self.operator.is_paused_everywhere(name) {
+            let (what, argument) =
+                if name == "ALL" { ("Sending", String::new()) } else { (name, format!(" {name}")) };
+            return Some(format!(
+                "{what} has been paused for all servers since {since}{note}. To resume, run `onceward resume{argument} --all-servers`."
+            ));
+        }
         let shared = self.operator.shared();
         let (what, command) = match name {
             "ALL" if shared.is_empty() => ("Everything", "onceward resume".to_owned()),
@@ -139,7 +146,9 @@ impl<'a> Obstacles<'a> {
         };
         let mut text = format!("{what} has been paused since {since}{note}. To resume, run `{command}`.");
         if !shared.is_empty() {
-            text += &format!(" Other servers that share {shared} keep sending until they are paused, too.");
+            text += &format!(
+                " Other servers that share {shared} keep sending until they are paused, too: add --all-servers."
+            );
         }
         Some(text)
     }

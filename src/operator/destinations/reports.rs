@@ -34,11 +34,20 @@ impl Operator {
         let region = self.settings.agent.region;
         let destination = DestinationName::new(destination);
         let name = destination.clone();
-        let taken = self.write(move |turn| {
+        let store = self.report_exchange.storing(posted.reports);
+        let stored = self.write(move |turn| {
             turn.take_vendor_opt_outs(&name, &posted.opt_outs, region)?;
-            turn.take_vendor_reports(&name, &posted.reports)
+            store(turn, &name)
         })?;
-        taken.log(&destination);
+        let taken = self.report_exchange.pass_on(stored);
+        if taken.is_err() {
+            // Not every vendor repeats a failed request.
+            let settings = self.settings.clone();
+            self.write(move |turn| {
+                settings.sources.iter().try_for_each(|source| turn.republish_reports(&source.name))
+            })?;
+        }
+        taken.map_err(Refusal::try_again)?.log(&destination);
         Ok(())
     }
 }

@@ -1,6 +1,6 @@
 //! Before a person sends a message that may have been sent already: the vendor may have a report or a record of it.
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
@@ -10,6 +10,7 @@ use crate::config::DestinationSettings;
 use crate::inbox::failover::may_have_moved_unrecorded;
 use crate::inbox::{self, LookupFindings, Record};
 use crate::operator::{Operator, Refusal};
+use crate::outbox::shared::ReportExchange;
 use crate::policy::route;
 use crate::reason;
 use crate::worker::Fetcher;
@@ -23,6 +24,9 @@ pub(super) struct ReportCheck<'a> {
     fetched: RefCell<HashMap<String, Result<(), String>>>,
     /// By destination. After a lookup has failed, the command tries no further ones.
     lookups: RefCell<HashMap<String, Result<Client, String>>>,
+    exchange: OnceCell<Arc<ReportExchange>>,
+    /// After a shared outbox has failed, the command does not wait for it again.
+    exchange_failure: OnceCell<String>,
 }
 
 struct Client {
@@ -32,7 +36,13 @@ struct Client {
 
 impl<'a> ReportCheck<'a> {
     pub(super) fn new(operator: &'a Operator) -> Self {
-        Self { operator, fetched: RefCell::default(), lookups: RefCell::default() }
+        Self {
+            operator,
+            fetched: RefCell::default(),
+            lookups: RefCell::default(),
+            exchange: OnceCell::new(),
+            exchange_failure: OnceCell::new(),
+        }
     }
 
     /// Fails if a vendor had the message, or cannot be asked.
@@ -52,8 +62,8 @@ impl<'a> ReportCheck<'a> {
         Ok(names)
     }
 
-    /// Stores the reports that are waiting at a destination's vendor.
-    pub(super) fn fetch_reports(&self, name: &str) -> Result<(), String> {
+    /// Stores the reports that are waiting at a destination's vendor, and those that other agents have received for this message.
+    pub(super) fn fetch_reports(&self, name: &str, record: &Record) -> Result<(), String> {
         let settings = &self.operator.settings;
         let destination = settings.destination(name);
         // A destination that is no longer in the settings may have been renamed to any of the others.
@@ -67,12 +77,44 @@ impl<'a> ReportCheck<'a> {
             };
             self.fetched.borrow_mut().entry(name.clone()).or_insert_with(fetch).clone()?;
         }
-        Ok(())
+        if settings.sources.is_empty() || destination.is_some_and(|one| !one.capabilities().has_reports()) {
+            return Ok(());
+        }
+        // After the poll: a report that the vendor no longer offers is in the shared outbox by now.
+        if self.exchange_failure.get().is_none()
+            && let Err(refusal) = self.fetch_shared(record)
+        {
+            let _ = self.exchange_failure.set(refusal.text);
+        }
+        match self.exchange_failure.get() {
+            Some(why) => {
+                Err(format!("another agent may have a delivery report for it: {why}. Try again later"))
+            }
+            None => Ok(()),
+        }
+    }
+
+    fn fetch_shared(&self, record: &Record) -> Result<(), Refusal> {
+        let mut ids = vec![record.message.message_id.as_str()];
+        ids.extend(record.vendor_ref.as_deref());
+        let reports = self.exchange()?.about(&ids).map_err(Refusal::unavailable)?;
+        if reports.is_empty() {
+            return Ok(());
+        }
+        self.operator.write(move |turn| turn.take_shared_reports(&reports))
+    }
+
+    fn exchange(&self) -> Result<Arc<ReportExchange>, Refusal> {
+        if let Some(exchange) = self.exchange.get() {
+            return Ok(exchange.clone());
+        }
+        let exchange = ReportExchange::new(&*self.operator.settings_with_secrets()?)?;
+        Ok(self.exchange.get_or_init(|| Arc::new(exchange)).clone())
     }
 
     /// `known` is the number of similar messages that the person has seen already.
     fn check_at(&self, name: &str, record: &Record, known: usize) -> Result<(), String> {
-        self.fetch_reports(name)?;
+        self.fetch_reports(name, record)?;
         self.has_no_report(record)?;
         let Some(destination) =
             self.operator.settings.destination(name).filter(|one| one.capabilities().lookup)
@@ -128,7 +170,7 @@ impl<'a> ReportCheck<'a> {
         let settings = self.operator.settings_with_secrets()?;
         let destination = settings.destination(name).ok_or_else(|| self.operator.no_destination(name))?;
         let queries = adapter::build_with_queries(destination).map_err(Refusal::unavailable)?;
-        Ok(Client { fetcher: Fetcher::with_queries(destination, queries.clone()), queries })
+        Ok(Client { fetcher: Fetcher::with_queries(destination, queries.clone(), self.exchange()?), queries })
     }
 
     fn fetch_all(&self, name: &str) -> Result<(), Refusal> {

@@ -134,7 +134,7 @@ impl Run<'_> {
             return Err("its deadline has passed".into());
         }
         if !self.dry_run && record.delivery.is_some() {
-            self.reports.fetch_reports(record.message.destination.as_str())?; // a late "delivered" may be waiting
+            self.reports.fetch_reports(record.message.destination.as_str(), record)?; // a late "delivered" may be waiting
         }
         can_go(record, self.operator)
     }

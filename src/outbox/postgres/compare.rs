@@ -11,8 +11,12 @@ use crate::inbox::{Record, reason_in_outbox};
 use crate::outbox::Compared;
 use crate::reason::{self, ReasonCode};
 
+/// A schema that was just created replaces an earlier one if an agent remembers that. It then gets the whole wait of a failover.
+const RESTART_FIRST_WAIT: &str =
+    "UPDATE onceward.server SET since = clock_timestamp() WHERE since > clock_timestamp() - interval '57 s'";
+
 /// What the server has under the key of a message.
-enum Found {
+pub(super) enum Found {
     /// Another agent has it, or may have sent it.
     Anothers,
     /// A row that is nobody's yet, or this agent's new one.
@@ -82,6 +86,8 @@ impl Comparing<'_> {
                 return Ok(refused);
             }
             (was_given_up, is_same_server) = (before.get("was_given_up"), before.get("is_same_server"));
+        } else if !self.mine.is_empty() || !self.others.is_empty() {
+            client.batch_execute(RESTART_FIRST_WAIT).await?;
         }
         if !was_given_up && !is_same_server {
             // A forgotten agent may have sent what looks new here. It is listed again, and everybody waits for it.
@@ -99,7 +105,16 @@ impl Comparing<'_> {
         if all_known {
             super::requests::reopen(client, self.mine).await?;
         }
-        let compared = self.put_back(client, !was_given_up, all_known).await?;
+        if !was_given_up {
+            self.hand_back(client, is_same_server).await?;
+            self.restore_holds(client).await?;
+        }
+        let outdated = self.outdated(client).await?;
+        let current: Vec<Record> =
+            self.mine.iter().filter(|one| !outdated.contains(&one.id)).cloned().collect();
+        let mut compared =
+            Comparing { mine: &current, ..*self }.put_back(client, !was_given_up, all_known).await?;
+        compared.lost.extend(outdated);
         client.batch_execute("COMMIT").await?;
         Ok(Joined::Compared(compared))
     }
@@ -201,7 +216,7 @@ impl Comparing<'_> {
     }
 
     /// What the server has under the key of a message whose row is not as it was.
-    async fn find(&self, client: &Client, mine: &Record) -> Result<Found, Error> {
+    pub(super) async fn find(&self, client: &Client, mine: &Record) -> Result<Found, Error> {
         let row = client
             .query_typed_opt(
                 "SELECT coalesce(claimed_by <> $2, false) OR onceward.is_doubtful(row) FROM onceward.outbox AS row WHERE dedup_key = $1",
@@ -217,7 +232,7 @@ impl Comparing<'_> {
     }
 
     /// Puts back a row that the server has forgotten.
-    async fn insert_again(&self, client: &Client, mine: &Record) -> Result<(), Error> {
+    pub(super) async fn insert_again(&self, client: &Client, mine: &Record) -> Result<(), Error> {
         let (message, status) = (&mine.message, mine.status.in_outbox());
         let (key, id, class) = (&message.dedup_key, message.message_id.as_str(), message.class.as_str());
         // If its program is just inserting the event again, this waits for it.

@@ -45,6 +45,6 @@ impl PostgresOutbox {
             Ok((page.try_get::<_, Option<i64>>("next")?, keys))
         })?;
         self.cleaned_to = next.unwrap_or(0);
-        Ok(next.is_some() || keys > 0)
+        Ok(super::reports::delete_expired(&mut self.server)? || next.is_some() || keys > 0)
     }
 }

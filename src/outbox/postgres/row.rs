@@ -37,6 +37,10 @@ pub(super) fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
             crate::lifecycle::Status::Error,
             Some(carry_over(&reason, damage.as_deref())),
         )),
+        // It was PARKED at the agent that handed it back.
+        Some(reason) if !is_hold(Reason::parse(&reason).code) => {
+            Some(InitialStatus::Park(damage.unwrap_or(reason)))
+        }
         // An operator's note would replace the reason of a plain hold, so an invalid row is parked instead.
         Some(reason) if damage.is_none() || Reason::parse(&reason).code != ReasonCode::Hold => {
             Some(InitialStatus::Hold(carry_over(&reason, damage.as_deref())))
@@ -44,4 +48,18 @@ pub(super) fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
         _ => damage.map(InitialStatus::Park),
     };
     Ok(Row { place: Place::Outbox(row.try_get("id")?), message, initial })
+}
+
+fn is_hold(code: ReasonCode) -> bool {
+    use ReasonCode::*;
+    matches!(
+        code,
+        Hold | RowChanged
+            | OtherContent
+            | Adopted
+            | MayBeSent
+            | LimitSameText
+            | LimitPerRecipient
+            | LimitTotal
+    )
 }

@@ -2,17 +2,21 @@
 
 use std::time::Duration;
 
-use super::{PostgresOutbox, Server, migrate, name_there};
+use super::{PostgresOutbox, Server, migrate, name_there, pause, reports};
 use crate::config::{Route, Settings};
 use crate::db::DbError;
 use crate::db::migrate::{Migrations, POSTGRES};
 use crate::inbox::batches::{Member, MemberQuery};
 use crate::inbox::requests::Decision;
+use crate::inbox::shared_pause::PauseOrder;
+use crate::inbox::shared_reports::{ReportPage, SharedReport};
 use crate::inbox::{Filter, Load, Record};
 use crate::message::Message;
 use crate::outbox::Outbox;
 use crate::outbox::drift::Drift;
-use crate::outbox::shared::{Among, ImportCounts, Reassigned, SharedRow, SharedStore, SharingAgent};
+use crate::outbox::shared::{
+    Among, ImportCounts, PauseOrders, Reassigned, ReportLog, SharedRow, SharedStore, SharingAgent,
+};
 use crate::outbox::sqlite::own_path;
 use crate::outbox::sqlite::waiting::OutboxPage;
 use crate::outbox::waker::Waker;
@@ -172,5 +176,37 @@ impl SharedStore for Server {
 
     fn wipe(&mut self, rows: &[SharedRow]) -> Result<(), DbError> {
         Server::wipe(self, rows)
+    }
+
+    fn order_pause(&mut self, order: &PauseOrder) -> Result<Option<i64>, DbError> {
+        pause::order_pause(self, order)
+    }
+
+    fn pause_orders(&mut self, this: &str) -> Result<Option<PauseOrders>, DbError> {
+        pause::pause_orders(self, this)
+    }
+
+    fn confirm_pauses(&mut self, this: &str, orders: &[PauseOrder]) -> Result<(), DbError> {
+        pause::confirm_pauses(self, this, orders)
+    }
+
+    fn unconfirmed_agents(&mut self, revision: i64) -> Result<Vec<String>, DbError> {
+        pause::unconfirmed_agents(self, revision)
+    }
+
+    fn report_log(&mut self) -> Result<Option<ReportLog>, DbError> {
+        reports::report_log(self)
+    }
+
+    fn publish_reports(&mut self, reports: &[SharedReport]) -> Result<(), DbError> {
+        reports::publish_reports(self, reports)
+    }
+
+    fn reports_after(&mut self, position: i64) -> Result<ReportPage, DbError> {
+        reports::reports_after(self, position)
+    }
+
+    fn reports_about(&mut self, ids: &[&str]) -> Result<Vec<SharedReport>, DbError> {
+        reports::reports_about(self, ids)
     }
 }

@@ -1,12 +1,16 @@
 //! The interface to a database that several agents share. To support another database, implement [`SharedStore`] in a folder beside
 //! `postgres/`, and select it in [`connect`].
 
+mod member;
+mod reports;
 mod store;
 mod types;
 
+pub(crate) use self::member::{Session, SharedOutbox};
+pub(crate) use self::reports::ReportExchange;
 pub(crate) use self::store::SharedStore;
-pub(crate) use self::types::ImportCounts;
 pub use self::types::{Among, Reassigned, SharedRow, SharingAgent};
+pub(crate) use self::types::{ImportCounts, PauseOrders, ReportLog};
 use crate::config::SourceSettings;
 use crate::db::DbError;
 

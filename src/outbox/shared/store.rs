@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
-use super::{Among, ImportCounts, Reassigned, SharedRow, SharingAgent};
+use super::{Among, ImportCounts, PauseOrders, Reassigned, ReportLog, SharedRow, SharingAgent};
 use crate::config::{Route, Settings};
 use crate::db::DbError;
 use crate::db::migrate::Migrations;
 use crate::inbox::batches::{Member, MemberQuery};
 use crate::inbox::requests::Decision;
+use crate::inbox::shared_pause::PauseOrder;
+use crate::inbox::shared_reports::{ReportPage, SharedReport};
 use crate::inbox::{Filter, Load, Record};
 use crate::message::Message;
 use crate::outbox::Outbox;
@@ -109,4 +111,22 @@ pub(crate) trait SharedStore: Send {
     fn finish_own(&mut self, record: &Record, this: &str) -> Result<(), DbError>;
     /// Cancels those of these rows that are unclaimed, and redacts the finished ones.
     fn wipe(&mut self, rows: &[SharedRow]) -> Result<(), DbError>;
+
+    /// Stores a pause or its end under a new revision, which it returns. `None` if the outbox needs a migration.
+    fn order_pause(&mut self, order: &PauseOrder) -> Result<Option<i64>, DbError>;
+    /// The last order of each destination. `None` if the outbox needs a migration.
+    fn pause_orders(&mut self, this: &str) -> Result<Option<PauseOrders>, DbError>;
+    /// Records that this agent has applied these orders, and restores those that the database has lost.
+    fn confirm_pauses(&mut self, this: &str, orders: &[PauseOrder]) -> Result<(), DbError>;
+    /// The registered agents that have not applied this revision.
+    fn unconfirmed_agents(&mut self, revision: i64) -> Result<Vec<String>, DbError>;
+
+    /// The state of the report log. `None` if the outbox needs a migration, in which case the next three calls fail.
+    fn report_log(&mut self) -> Result<Option<ReportLog>, DbError>;
+    /// Appends the reports that the log does not have yet.
+    fn publish_reports(&mut self, reports: &[SharedReport]) -> Result<(), DbError>;
+    /// The next page of the log.
+    fn reports_after(&mut self, position: i64) -> Result<ReportPage, DbError>;
+    /// The reports that name one of these message ids, or only one of these vendor ids.
+    fn reports_about(&mut self, ids: &[&str]) -> Result<Vec<SharedReport>, DbError>;
 }

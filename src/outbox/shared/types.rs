@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::inbox::Record;
+use crate::inbox::shared_pause::PauseOrder;
 
 /// A message as its row tells it.
 #[derive(Clone, Debug)]
@@ -65,4 +66,20 @@ pub(crate) struct ImportCounts {
     pub(crate) held: u64,
     /// The same, but claimed: the import came too late for them.
     pub(crate) claimed: u64,
+}
+
+pub(crate) struct PauseOrders {
+    pub(crate) orders: Vec<PauseOrder>,
+    /// Whether the agent that asks has not confirmed all of them.
+    pub(crate) need_confirmation: bool,
+}
+
+/// The state of the log through which agents pass on delivery reports.
+pub(crate) struct ReportLog {
+    /// Changes whenever the database may have lost commits.
+    pub(crate) epoch: String,
+    /// The position of the last report.
+    pub(crate) end: i64,
+    /// False after a failover, until every agent has reconciled.
+    pub(crate) is_complete: bool,
 }

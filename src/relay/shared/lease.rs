@@ -63,7 +63,10 @@ impl Lease {
             if *self != Self::Unreconciled {
                 self.revoke(link, agents)?;
             }
-            return Ok(Next::Wait);
+            // A hold or cancellation has to reach the outbox before the other agents may claim again.
+            let changes = inbox::changed_after(&link.inbox, &link.source.name, look.last_change, 1)
+                .map_err(inbox_failed)?;
+            return Ok(if changes.is_empty() { Next::Wait } else { Next::Reconcile { agents } });
         }
         let now = clock::mono();
         match *self {

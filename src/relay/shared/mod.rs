@@ -1,25 +1,38 @@
 //! The round of an outbox that several agents share. The relay reconciles first, claims only what this agent can send soon, and
 //! lets the dispatcher send only while it holds a lease.
 
+mod hand_back;
 mod lease;
+mod pause;
 mod reconcile;
+mod reports;
 
 use std::time::{Duration, Instant};
 
 use self::lease::{Lease, Next};
 use super::intake::Judged;
 use super::{CHANGES_WAIT, Link, inbox_failed};
+use crate::db::DbError;
 use crate::message::MessageId;
+use crate::outbox::shared::{Session, SharedStore};
 use crate::outbox::{Look, Row};
+use crate::reason::{Reason, ReasonCode};
 use crate::{clock, inbox};
 
 /// Poll interval while the prefetch buffer is full.
 const REFILL: Duration = Duration::from_millis(10);
+/// Poll interval for pauses and reports.
+const FOLLOW_EVERY: Duration = Duration::from_millis(400);
+/// The other agents need a moment to notice that one more shares the vendors' rates.
+const NOTICE: Duration = Duration::from_millis(600);
 
 /// What a relay remembers of a shared outbox.
 #[derive(Default)]
 pub(super) struct Membership {
     lease: Lease,
+    /// The number of running agents, if the last complete round found this one reconciled.
+    agents: Option<u32>,
+    next_follow: Option<Instant>,
     /// Messages that the outbox has confirmed as ours, and that are still blocked in the inbox.
     confirmed: Vec<MessageId>,
     last_exchange: Option<Instant>,
@@ -30,7 +43,9 @@ pub(super) struct Membership {
 impl Membership {
     /// See [`Relay::round`](super::Relay::round).
     pub(super) fn round(&mut self, link: &mut Link, stopping: bool) -> Result<Option<Duration>, String> {
-        if !stopping && self.has_enough(link)? {
+        if stopping {
+            hand_back::prepare_to_stop(link);
+        } else if self.has_enough(link)? {
             return Ok(Some(REFILL));
         }
         let look = link.look_and_answer(|link, look| {
@@ -38,12 +53,40 @@ impl Membership {
                 self.lease = Lease::Unreconciled;
             }
             self.lease.is_valid(look)
+        });
+        // A pause also covers this agent's other sources, so it applies even if this one has drifted.
+        let look = look.inspect_err(|error| {
+            if Reason::parse(error).code == ReasonCode::SourceDrift {
+                let _ = pause::follow(link);
+            }
         })?;
-        match self.lease.renew(link, &look)? {
-            Next::Exchange => self.exchange(link, &look, stopping),
-            Next::Reconcile { agents } => self.reconcile(link, look.last_change, agents).map(Some),
-            Next::Wait => Ok(Some(link.context.poll)),
+        self.follow_other_agents(link, &look)?;
+        let wait = match self.lease.renew(link, &look)? {
+            Next::Exchange => self.exchange(link, &look, stopping)?,
+            Next::Reconcile { agents } => {
+                let wait = self.reconcile(link, look.last_change, agents)?;
+                if self.lease == Lease::Reconciled && agents > 1 {
+                    std::thread::sleep(NOTICE);
+                }
+                Some(wait)
+            }
+            Next::Wait => Some(link.context.poll),
+        };
+        self.agents =
+            look.permission.filter(|_| self.lease != Lease::Unreconciled).map(|permission| permission.agents);
+        Ok(wait)
+    }
+
+    /// Applies pauses and reports: before a lease is granted, and at intervals afterwards.
+    fn follow_other_agents(&mut self, link: &mut Link, look: &Look) -> Result<(), String> {
+        let now = clock::mono();
+        if !matches!(self.lease, Lease::Granted { .. }) || self.next_follow.is_none_or(|next| next <= now) {
+            pause::follow(link)?;
+            let is_registered = look.permission.as_ref().is_some_and(|permission| permission.until.is_some());
+            let has_more = is_registered && reports::follow(link)?;
+            self.next_follow = (!has_more).then_some(now + FOLLOW_EVERY);
         }
+        Ok(())
     }
 
     fn exchange(&mut self, link: &mut Link, look: &Look, stopping: bool) -> Result<Option<Duration>, String> {
@@ -83,12 +126,14 @@ impl Membership {
     }
 
     fn confirm_and_ingest(&mut self, link: &mut Link, rows: Vec<Row>) -> Result<(), String> {
-        let confirmed = self.confirmed.clone();
+        let (confirmed, reports) = (self.confirmed.clone(), reports::about_doubtful(link, &rows)?);
         link.hand_over(rows, move |turn, source, arrivals| {
             turn.confirm(&confirmed)?;
             let ingest =
                 |new: &Judged| turn.take_over_shared_rendered(source, &new.arrival, new.rendered.as_ref());
-            arrivals.iter().map(ingest).collect()
+            let ids = arrivals.iter().map(ingest).collect::<Result<_, _>>()?;
+            turn.take_shared_reports(&reports)?;
+            Ok(ids)
         })?;
         self.confirmed.clear();
         Ok(())
@@ -102,6 +147,16 @@ impl Membership {
             && self.last_exchange.is_some_and(is_recent)
             && busy(link)?.len() == link.context.enough.len())
     }
+}
+
+/// Calls the shared store with this agent's name. A library user's own outbox has no store.
+fn ask<T: Default>(
+    link: &mut Link,
+    call: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,
+) -> Result<T, String> {
+    let Some(outbox) = link.outbox.shared() else { return Ok(T::default()) };
+    let Session { store, this } = outbox.session();
+    call(store, this).map_err(|error| error.source_reason())
 }
 
 /// The destinations for which this agent claims nothing now.

@@ -2,14 +2,11 @@
 
 use std::time::Duration;
 
-use super::{Lease, Membership};
+use super::{Lease, Membership, ask};
 use crate::inbox;
 use crate::outbox::{Compared, batches};
 use crate::reason::ReasonCode;
 use crate::relay::{BATCH, Link, inbox_failed};
-
-/// The other agents need a moment to notice that one more shares the vendors' rates.
-const NOTICE: Duration = Duration::from_millis(600);
 
 const ANOTHER: &str =
     "another agent with the same identity is using the shared outbox, so one of the two is a copy";
@@ -35,7 +32,9 @@ impl Membership {
         link.write(move |turn| turn.stop_retries_from(&name))?;
         let definitions =
             batches::to_share(&link.inbox, &link.context.state_dir, &source).map_err(inbox_failed)?;
-        link.outbox.share_batches(&definitions).map_err(|error| error.source_reason())?;
+        if !definitions.is_empty() {
+            ask(link, |store, _| store.define_batches(&definitions))?;
+        }
         if self.runs.is_empty() {
             self.runs = link.write(|turn| turn.begin_run())?;
         }
@@ -81,9 +80,6 @@ impl Membership {
         // Not before: what belongs to another agent must not be sent here.
         if may_send {
             self.lease = Lease::Reconciled;
-        }
-        if may_send && agents > 1 {
-            std::thread::sleep(NOTICE);
         }
         Ok(if may_send { Duration::ZERO } else { SOON })
     }

@@ -47,7 +47,8 @@ impl Visit<'_> {
         let stay: Vec<(&String, u32)> = stay.map(|known| (&known.name, count(&known.load))).collect();
         let waits = count(self.load(one)).saturating_sub(stay.iter().map(|(_, many)| many).sum());
         let then = one.and_then(|_| self.words.all_stopped(all)).map(full_stop);
-        Ok(self.whole("start.html", context! { one, waits, then, stay => Serde(stay) }))
+        let everywhere = self.operator.is_paused_everywhere(one.unwrap_or("ALL"));
+        Ok(self.whole("start.html", context! { one, everywhere, waits, then, stay => Serde(stay) }))
     }
 
     /// What waits for a destination, or in all.
@@ -58,11 +59,17 @@ impl Visit<'_> {
     }
 
     pub(super) fn stop(&self) -> Result<Answer, Refusal> {
+        if self.means_all_servers() {
+            return self.switch_all_servers(true);
+        }
         let (destination, note) = (self.field("to").map(Into::into), self.field("note").map(Into::into));
         Pause { destination, note }.answer(self.operator, &self.login.who).map(|_| go_to("/"))
     }
 
     pub(super) fn start(&self) -> Result<Answer, Refusal> {
+        if self.means_all_servers() {
+            return self.switch_all_servers(false);
+        }
         let destination = self.field("to").map(Into::into);
         Resume { destination }.answer(self.operator, &self.login.who).map(|_| go_to("/"))
     }

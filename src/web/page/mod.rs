@@ -4,6 +4,7 @@
 //! Who looks has opened a link of `onceward page`. Whatever changes something is a form with a token, sent from this page.
 
 mod act;
+mod all_servers;
 mod conflict;
 mod download;
 mod home;
@@ -250,6 +251,7 @@ impl<'a> Visit<'a> {
         let page = context! {
             all => Serde(&self.overview),
             shared => self.operator.shared(),
+            all_stopped => self.operator.is_paused_everywhere("ALL"),
             q => self.field("q"),
             token => self.token.as_str(),
             may_act => self.login.may_act,

@@ -1,0 +1,74 @@
+//! The first half of a hand-back: a stopping agent durably gives up the messages that it has not started.
+//!
+//! Each becomes a tombstone: a CANCELLED row under another key and id, so that the message is new if it comes here again. A tombstone is
+//! a numbered change, which the next reconciliation applies together with the outbox's cursor, and therefore exactly once.
+//! `tests/model/hand_back.rs` checks the protocol.
+
+use rusqlite::params;
+
+use super::{Record, Turn, could_be_sent, drift, needs_adopt};
+use crate::lifecycle::Status;
+use crate::message::MessageId;
+
+/// A condition on `inbox` that leaves tombstones out.
+pub(super) const IS_NO_TOMBSTONE: &str = "(status <> 'CANCELLED' OR dedup_key NOT GLOB '#handed-back:*')";
+/// Followed by the row id, a colon and the original key.
+const KEY_PREFIX: &str = "#handed-back:";
+/// A stored format. The reason of a HELD or PARKED message follows it.
+const REASON_PREFIX: &str = "GIVEN_AWAY: handed back. ";
+
+/// A message stays if its outbox row cannot carry something that this inbox knows.
+const GIVE_UP: &str = "
+    UPDATE inbox SET status = 'CANCELLED', reason = ?3 || iif(status = 'PENDING', '', reason), change = ?5, updated_at_ms = ?6,
+                     dedup_key = ?2 || id || ':' || dedup_key, message_id = message_id || '#' || id, behind = behind & ~4
+     WHERE id = ?1
+       AND (status = 'PENDING' OR ?4 AND (status = 'HELD' OR status = 'PARKED') AND reason <> ''
+                                     AND reason NOT GLOB 'ADOPTED:*' AND reason NOT GLOB 'ROW_CHANGED:*')
+       -- A copy or a conflict that was made here depends on its original.
+       AND dedup_key NOT GLOB '*#resend' AND substr(dedup_key, -35) NOT GLOB '#[1-9]:*'
+       -- An operator has released it ahead of its time.
+       AND NOT (status = 'PENDING' AND not_before_ms > max(created_at_ms, due_ms, ?6))
+       -- An outcome was unknown once, which rules out failover and resend.
+       AND NOT EXISTS (SELECT 1 FROM doubt WHERE message = ?1)
+       AND NOT EXISTS (SELECT 1 FROM attempt WHERE message = ?1 AND outcome <> 'NOT_SENT')
+       AND NOT EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id)
+       AND NOT EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id AND before = 'ERROR')";
+
+impl Turn<'_> {
+    /// Gives up the waiting messages of a source, and counts them. This is no result, so it has neither events nor tallies.
+    pub(crate) fn give_up_unstarted(&self, source: &str, with_holds: bool) -> rusqlite::Result<usize> {
+        if needs_adopt(self)?.is_some() || drift::is_suspended(self, source)? {
+            return Ok(0);
+        }
+        let mut give_up = self.prepare(GIVE_UP)?;
+        let ids = could_be_sent(self, source)?.into_iter();
+        ids.map(|id| {
+            // The outbox row does not show a cancellation that came during an attempt.
+            if self.apply_late_cancel(id)? {
+                return Ok(0);
+            }
+            give_up.execute(params![
+                id,
+                KEY_PREFIX,
+                REASON_PREFIX,
+                with_holds,
+                self.next_change(),
+                self.now_ms
+            ])
+        })
+        .sum()
+    }
+}
+
+/// The message that a tombstone stands for: PENDING, or HELD with its reason. `None` for any other record, and after redaction, which
+/// numbers the tombstone again.
+pub(crate) fn original(tombstone: &Record) -> Option<Record> {
+    let (_, key) = tombstone.message.dedup_key.strip_prefix(KEY_PREFIX)?.split_once(':')?;
+    let (id, _) = tombstone.message.message_id.as_str().rsplit_once('#')?;
+    let hold = tombstone.reason.as_deref()?.strip_prefix(REASON_PREFIX).filter(|_| !tombstone.wiped)?;
+    let mut record = tombstone.clone();
+    (record.message.dedup_key, record.message.message_id) = (key.to_owned(), MessageId::new(id));
+    record.status = if hold.is_empty() { Status::Pending } else { Status::Held };
+    record.reason = (!hold.is_empty()).then(|| hold.to_owned());
+    Some(record)
+}

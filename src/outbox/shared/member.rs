@@ -1,0 +1,22 @@
+//! What a relay needs of a shared outbox beyond [`Outbox`](crate::outbox::Outbox).
+
+use std::time::Duration;
+
+use super::SharedStore;
+use crate::db::DbError;
+
+/// A relay's connection, and the name of its agent in the outbox.
+pub struct Session<'a> {
+    pub(crate) store: &'a mut dyn SharedStore,
+    pub(crate) this: &'a str,
+}
+
+/// One agent's view of a shared outbox.
+pub trait SharedOutbox {
+    /// The connection, for everything but messages.
+    fn session(&mut self) -> Session<'_>;
+    /// Shortens the timeout, and makes the next look return the cursor that the database has committed.
+    fn prepare_to_stop(&mut self, timeout: Duration);
+    /// After the last reconciliation: passes on the rows that this agent has claimed but not ingested, and ends its lease.
+    fn leave(&mut self) -> Result<(), DbError>;
+}

@@ -1,0 +1,117 @@
+//! `pause --all-servers`, and the wait before the first message.
+
+use std::io::{Read, Write};
+use std::os::unix::net::UnixStream;
+
+use crate::failover::the_wait_is_over;
+use crate::postgres::Server;
+use crate::support::{World, wait};
+use crate::{agent_id, agents, succeeds, the_vendor_agrees};
+
+fn is_paused(world: &World) -> bool {
+    world.ask::<i64>("inbox", "SELECT 1 FROM destination WHERE name = 'ALL' AND paused_at_ms").is_some()
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_pause_binds_running_stopped_and_new_agents_and_survives_a_restore() {
+    let server = Server::start();
+    let worlds = agents(3, server.port, "");
+    let [_first, second] = [worlds[0].start(), worlds[1].start()];
+    wait("both are registered", || server.sql("SELECT count(*) FROM onceward.agent") == "2");
+    for (command, is_pause) in [("pause", true), ("resume", false)] {
+        wait("all confirm", || worlds[0].command(&[command, "--all-servers"]).code == 0);
+        assert!(worlds[..2].iter().all(|world| is_paused(world) == is_pause));
+    }
+    second.stop();
+    let backup = server.dump();
+    let done = worlds[0].command(&["pause", "--all-servers", "--note", "wrong price"]);
+    assert!(done.code == 75 && done.text().contains(&agent_id(&worlds[1])), "{}", done.text());
+
+    server.sql("DROP SCHEMA onceward CASCADE");
+    server.sql(&backup);
+    wait("the pause is restored", || server.sql("SELECT is_paused FROM onceward.pause") == "t");
+    the_wait_is_over(&server);
+    server.insert("order", 5);
+    worlds[2].insert("local");
+    succeeds(&worlds[2], &["resume"]); // ingests it, so that it could go in the first turn
+    let _later = [worlds[1].start(), worlds[2].start()];
+    wait("they confirm", || {
+        server.sql("SELECT count(*) FROM onceward.pause_confirmation JOIN onceward.pause USING (revision)")
+            == "3"
+    });
+    assert!(worlds[2].command(&["status"]).out.contains("wrong price"));
+    assert_eq!(worlds[0].vendor.ledger().totals().arrived, 0);
+    worlds[2].command(&["resume", "--all-servers"]);
+    wait("all resume", || !worlds.iter().any(is_paused) && worlds[0].vendor.ledger().totals().accepted == 6);
+}
+
+#[test]
+fn without_the_database_this_server_pauses_and_the_command_fails() {
+    let world = &agents(1, 1, "")[0];
+    let done = world.command(&["pause", "--all-servers"]);
+    assert!(done.code == 75 && done.text().contains("shop") && is_paused(world), "{}", done.text());
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn only_a_new_schema_with_new_agents_has_the_short_wait() {
+    let (server, schema) = (Server::start(), include_str!("../../schema.postgres.sql"));
+    let worlds = agents(2, server.port, "");
+    // Returns the agent, and whether it may claim within five seconds of the schema's creation.
+    let start_on = |sql: &str, world: &World| {
+        server.sql("DROP SCHEMA onceward CASCADE");
+        server.sql(sql);
+        let created = server.sql("SELECT clock_timestamp()");
+        let agent = world.start();
+        wait("it is registered", || server.sql("SELECT count(compared) FROM onceward.agent") == "1");
+        (
+            agent,
+            server.sql(&format!("SELECT since + interval '25 s' < '{created}' FROM onceward.server")) == "t",
+        )
+    };
+    assert!(!start_on(&server.dump(), &worlds[1]).1, "a restored dump");
+    let (agent, is_short) = start_on(schema, &worlds[0]);
+    assert!(is_short);
+    server.insert("order", 1);
+    wait("it is sent", || server.count("SENT") == 1);
+    the_vendor_agrees(&worlds[0], &server);
+    agent.stop();
+    assert!(!start_on(schema, &worlds[0]).1, "the agent remembers another database");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn the_page_stops_all_servers_and_names_the_silent_one() {
+    let server = Server::start();
+    server.sql(
+        "INSERT INTO onceward.agent (id, version, told, seen_at) VALUES ('web2:state', '0.2.0', 0, now())",
+    );
+    let world = &agents(1, server.port, "")[0];
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
+    world.write("onceward.toml", &settings.replace("[listen]", "[listen]\nhttp = '127.0.0.1:0'"));
+    let _agent = world.start();
+    let http = |request: &str, cookie: &str, body: &str| {
+        let (mut socket, mut response) =
+            (UnixStream::connect(world.path("socket")).expect("it listens"), String::new());
+        let head = format!(
+            "Host: localhost\r\nCookie: {cookie}\r\nConnection: close\r\nContent-Length: {}",
+            body.len()
+        );
+        write!(socket, "{request} HTTP/1.1\r\n{head}\r\n\r\n{body}").expect("sent");
+        socket.read_to_string(&mut response).expect("a response");
+        response
+    };
+    let between = |text: &str, start: &str, end: char| {
+        text.split(start).nth(1).and_then(|rest| rest.split(end).next()).expect(text).to_owned()
+    };
+    let code = between(&succeeds(world, &["page"]), "/login/", '\n');
+    let cookie = between(&http(&format!("GET /login/{code}"), "", ""), "Set-Cookie: ", ';');
+    for (path, is_pause) in [("/stop?lang=ko", true), ("/start?lang=en", false)] {
+        let form = http(&format!("GET {path}"), &cookie, "");
+        let (token, servers) =
+            (between(&form, r#""token" value=""#, '"'), between(&form, r#""servers" value=""#, '"'));
+        let result = http(&format!("POST {path}"), &cookie, &format!("token={token}&servers={servers}"));
+        assert!(result.contains(": web2</p>") && is_paused(world) == is_pause, "{result}");
+    }
+}

@@ -1,0 +1,154 @@
+//! Several agents on one vendor account: delivery reports, `settle`, `resend` and route failover.
+
+use std::os::unix::net::UnixStream;
+
+use onceward_sandbox::{Options, Sandbox};
+use serde_json::{Value, json};
+
+use crate::failover::the_wait_is_over;
+use crate::postgres::Server;
+use crate::support::{World, wait};
+use crate::{agents, succeeds};
+
+const SECRET: &str = "a-secret-that-is-long";
+const WEBHOOK: &str = "{ webhook_secret = 'file:password' }";
+
+fn bizppurio(name: &str, address: &str, reports: &str) -> String {
+    format!(
+        "[[destination]]\nname = '{name}'\ntype = 'bizppurio'\nurl = 'http://{address}'\naccount = 'branch'\nrate = ''
+         password = 'file:password'\nfrom = '0212345678'\nreports = {reports}\n"
+    )
+}
+
+fn two_agents(server: &Server, destinations: &str, route: &str) -> Vec<World> {
+    let worlds = agents(2, server.port, destinations);
+    for world in &worlds {
+        std::fs::write(world.path("password"), SECRET).expect("written");
+        let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
+        world.write(
+            "onceward.toml",
+            &settings.replace("destination = 'gateway'", &format!("destination = 'biz'\n{route}")),
+        );
+    }
+    worlds
+}
+
+fn insert(server: &Server, name: &str, count: u32) {
+    server.sql(&format!(
+        r#"INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload)
+           SELECT '{name}:' || n, 'K', '01000000001', '{{"text":"hello"}}' FROM generate_series(1, {count}) AS n"#
+    ));
+}
+
+fn post(world: &World, report: &Value) -> u16 {
+    let socket = UnixStream::connect(world.path("socket")).expect("the agent listens");
+    onceward_wire::post(socket, &format!("/v1/reports/biz/{SECRET}"), &[], report.to_string().as_bytes())
+        .expect("a response")
+        .0
+}
+
+fn column(world: &World, key: &str, name: &str) -> String {
+    world
+        .ask("inbox", &format!("SELECT coalesce({name}, '') FROM inbox WHERE dedup_key = '{key}'"))
+        .unwrap_or_default()
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn polled_reports_reach_their_messages_whichever_agent_fetches_them() {
+    let server = Server::start();
+    let worlds = two_agents(&server, &bizppurio("biz", "VENDOR", "{ poll = '1s' }"), "");
+    let _running = [worlds[0].start(), worlds[1].start()];
+    let delivered = |world: &World| world.ask("inbox", "SELECT count(delivery) FROM inbox").unwrap_or(0_i64);
+    let mut rounds = 0;
+    wait("an agent has fetched the other's reports", || {
+        rounds += 1;
+        insert(&server, &format!("round {rounds}"), 100);
+        wait("all are delivered", || worlds.iter().map(delivered).sum::<i64>() == rounds * 100);
+        worlds.iter().all(|world| delivered(world) > 0)
+            && server.sql("SELECT count(*) FROM onceward.report") != "0"
+    });
+    let is_polling = |world: &World| {
+        world.ask::<String>("inbox", "SELECT reports FROM destination WHERE reports <> ''").is_none()
+    };
+    wait("both may poll on one machine", || worlds.iter().all(is_polling));
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn posted_reports_wait_for_their_owner_and_prevent_a_second_send() {
+    let server = Server::start();
+    let worlds = two_agents(&server, &bizppurio("biz", "VENDOR", WEBHOOK), "");
+    let (owner, other) = (&worlds[0], &worlds[1]);
+    let agent = owner.start();
+    insert(&server, "order", 2);
+    wait("they are sent", || server.count("SENT") == 2);
+    owner.faults(&["reset"]);
+    insert(&server, "unknown", 1);
+    wait("its outcome is unknown", || server.count("ERROR") == 1);
+    owner.faults(&[]);
+    let _other = other.start();
+    let by_ref = |key: &str, code: u16| json!({"MSGID": key, "CMSGID": column(owner, key, "vendor_ref"), "MEDIA": "SMS", "RESULT": code});
+    assert_eq!(post(other, &json!([by_ref("order:1", 4410), by_ref("order:2", 4410)])), 200);
+    wait("the owner has them", || column(owner, "order:2", "delivery") == "UNDELIVERED");
+    agent.stop();
+
+    let backup = server.dump();
+    let by_id = json!({"MSGID": "x", "REFKEY": column(owner, "unknown:1", "message_id"), "RESULT": 4100});
+    assert_eq!(post(other, &json!([by_id, by_ref("order:1", 4100)])), 200);
+    assert_ne!(owner.command(&["settle", "unknown:1", "--not-sent", "--note", "a guess"]).code, 0);
+    assert_ne!(owner.command(&["resend", "order:1"]).code, 0);
+    assert_eq!(
+        [column(owner, "unknown:1", "status"), column(owner, "order:1", "delivery")],
+        ["SENT", "DELIVERED"]
+    );
+    succeeds(owner, &["resend", "order:2"]);
+
+    server.sql("DROP SCHEMA onceward CASCADE");
+    server.sql(&backup);
+    wait("the lost reports are restored", || server.sql("SELECT count(*) FROM onceward.report") == "4");
+    the_wait_is_over(&server);
+    let _agent = owner.start();
+    wait("the copy is sent", || column(owner, "order:2#resend", "status") == "SENT");
+    assert_eq!(owner.vendor.ledger().totals().arrived, 4);
+
+    wait("the outbox knows it", || server.count("SENT") == 4);
+    server.sql("UPDATE onceward.report SET at_ms = 0");
+    assert_eq!(post(other, &by_ref("order:2#resend", 4100)), 200);
+    assert_ne!(
+        server.sql("SELECT count(*) FROM onceward.report WHERE at_ms = 0"),
+        "4",
+        "old reports are deleted"
+    );
+    server
+        .sql("DELETE FROM onceward.report; ALTER TABLE onceward.report ADD CONSTRAINT broken CHECK (false)");
+    assert_eq!(post(other, &by_ref("order:2", 4100)), 503, "the vendor has to post it again");
+    server.sql("ALTER TABLE onceward.report DROP CONSTRAINT broken");
+    wait("it arrives even if the vendor does not", || column(owner, "order:2", "delivery") == "DELIVERED");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_shared_backlog_fails_over_and_a_copy_stays_with_its_original() {
+    let (server, second) = (Server::start(), Sandbox::start(Options::default()).expect("starts"));
+    let destinations =
+        bizppurio("biz", "VENDOR", "'off'") + &bizppurio("second", &second.address().to_string(), "'off'");
+    let worlds = two_agents(&server, &destinations, "fallback = 'second'\nfallback_after = '1s'");
+    let agent = worlds[0].start();
+    worlds[0].faults(&["code=2000"]);
+    insert(&server, "refused", 1);
+    wait("it is refused", || server.count("FAILED") == 1);
+    succeeds(&worlds[0], &["pause"]);
+    succeeds(&worlds[0], &["resend", "refused:1"]);
+    agent.stop();
+    assert_eq!((worlds[0].count("PENDING"), server.count("PENDING")), (1, 0));
+    assert_ne!(worlds[1].command(&["resend", "refused:1"]).code, 0);
+
+    succeeds(&worlds[0], &["resume"]);
+    worlds[0].vendor.refuse(true).expect("closed");
+    insert(&server, "order", 150);
+    let _running = [worlds[0].start(), worlds[1].start()];
+    wait("the fallback sends all", || server.count("SENT") == 151);
+    let totals = second.ledger().totals();
+    assert_eq!((totals.arrived, totals.messages), (151, 151));
+}
