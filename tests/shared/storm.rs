@@ -18,10 +18,11 @@ const FAULTS: &[&str] = &[
     "chance=0.01,close=idle",
 ];
 
-/// Puts the clock of the shared outbox on.
+/// Puts the clock of the shared outbox on. Redefining `now_ms` itself would be schema drift.
 const SKIP_A_MINUTE: &str = "DO $$ DECLARE off bigint := onceward.now_ms() - extract(epoch FROM clock_timestamp()) * 1000 + 60000; BEGIN
-    EXECUTE 'CREATE OR REPLACE FUNCTION onceward.now_ms() RETURNS bigint LANGUAGE sql VOLATILE AS
-             $f$ SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint + ' || off || '$f$'; END $$";
+    EXECUTE 'CREATE OR REPLACE FUNCTION public.clock_timestamp() RETURNS timestamptz LANGUAGE sql VOLATILE AS
+             $f$ SELECT pg_catalog.clock_timestamp() + make_interval(secs => ' || off / 1000.0 || ') $f$';
+    ALTER FUNCTION onceward.now_ms() SET search_path = public, pg_catalog; END $$";
 
 pub fn number(name: &str, default: u32) -> u32 {
     std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
