@@ -82,7 +82,7 @@ impl Witness {
 }
 
 /// The system's own id. A well-made clone of a machine has another one.
-fn machine() -> String {
+pub(crate) fn machine() -> String {
     std::fs::read_to_string("/etc/machine-id").unwrap_or_default().trim().to_owned()
 }
 

@@ -69,10 +69,10 @@ pub use self::due::{Waiting, next_due_ms};
 pub(crate) use self::epoch::last_row;
 pub(crate) use self::erasure::Erasure;
 pub use self::events::EventWebhookStatus;
-pub(crate) use self::identity::predates_adoption;
 pub use self::identity::{
     Witness, agent_id, mark_as_copy, needs_adopt, new_agent_id, path, set_agent_id, witness_dir,
 };
+pub(crate) use self::identity::{machine, predates_adoption};
 pub(crate) use self::keys::{BINARY_KEY_PREFIX, by_key_after, has_lost_keys};
 pub use self::list::{Filter, Matches, has_key, named};
 pub use self::logins::{Login, StoredLogin, login};

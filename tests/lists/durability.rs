@@ -56,7 +56,63 @@ fn a_backup_from_before_the_last_upload_closes_the_batch() {
         says(&world.command(&["adopt"]), 0, "");
         says(&upload(&world, &patients(0..3), &["--yes"]), code, text);
     }
-    assert_eq!(codes(&send(&world, &patients(0..4), &[])["warnings"]), ["ON_HOLD", "RESTORED"]);
+    assert_eq!(codes(&send(&world, &patients(0..4), &[])["warnings"]), ["ON_HOLD"]);
+}
+
+fn back_up(world: &World, name: &str) -> String {
+    let folder = world.path(name).display().to_string();
+    says(&world.command(&["backup", &folder]), 0, "");
+    folder
+}
+
+#[track_caller]
+fn assert_closed_by_restore(world: &World, backup: &str) {
+    for command in [&["restore", backup][..], &["adopt"]] {
+        says(&world.command(command), 0, "");
+        says(&upload(world, &patients(0..4), &["--yes"]), 1, "history is missing");
+    }
+}
+
+#[test]
+fn a_batch_from_another_machine_is_closed() {
+    let old = after_first_upload();
+    let backup = back_up(&old, "backup");
+    assert_closed_by_restore(&clinic(""), &backup);
+
+    let with_same_name = clinic("");
+    send(&with_same_name, &patients(0..1), &[]);
+    assert_closed_by_restore(&with_same_name, &backup);
+}
+
+#[test]
+fn a_batch_that_the_backup_lacks_is_held_if_it_is_uploaded_before_adopt() {
+    let (old, new) = (clinic(""), clinic(""));
+    says(&new.command(&["restore", &back_up(&old, "backup")]), 0, "");
+    let _agent = new.start();
+    assert_eq!(codes(&send(&new, &patients(0..3), &[])["warnings"]), ["RESTORED"]);
+    says(&new.command(&["adopt"]), 0, "3 messages are on hold");
+}
+
+#[test]
+fn a_backup_whose_outbox_is_from_before_the_upload_closes_the_batch() {
+    let world = clinic("");
+    back_up(&world, "before");
+    send(&world, &patients(0..3), &[]);
+    let backup = back_up(&world, "after");
+    std::fs::copy(world.path("before/outbox.db"), world.path("after/outbox.db")).expect("copied");
+    let inbox = rusqlite::Connection::open(world.path("after/inbox.db")).expect("opened");
+    inbox.execute("DELETE FROM inbox WHERE id > 1", []).expect("only one row was ingested by then");
+    drop(inbox);
+    assert_closed_by_restore(&world, &backup);
+}
+
+#[test]
+fn a_restore_after_an_unfinished_upload_closes_the_batch() {
+    let world = clinic("");
+    let mut agent = world.start_with(&[("KILL_AT", "list-after-chunk")]);
+    says(&upload(&world, &patients(0..3), &["--yes", "--at", "2h"]), 69, "did not respond");
+    agent.wait_for_end();
+    assert_closed_by_restore(&world, &back_up(&world, "backup"));
 }
 
 #[test]
@@ -94,6 +150,7 @@ fn the_stored_format_and_the_derivation_of_keys_never_change() {
         .open("outbox")
         .execute("INSERT INTO outbox_meta VALUES ('batch:flu', ?1)", [definition.to_string()])
         .expect("stored");
+    world.write("state-witness/batch-92f75a33d5898073e05d74e0e7a5be53", "2\n");
     send(&world, "Name,Phone\n0Ａ  b,010-2000-0001", &[]);
     assert_eq!(
         world.ask("outbox", "SELECT dedup_key FROM outbox"),

@@ -1,15 +1,10 @@
 //! Finds or starts a batch. If its earlier keys might not all be recognised, the upload is refused.
 
-use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
-use std::path::PathBuf;
-
-use ring::digest::{SHA256, digest};
-
 use super::members::{self, Members};
+use super::witness::{Stage, Witness};
 use super::{BatchName, ListError, ListOptions, store};
 use crate::inbox::batches::MemberQuery;
-use crate::operator::{Kind, Operator, Refusal};
+use crate::operator::{Operator, Refusal};
 use crate::outbox::OWN;
 use crate::outbox::batches::Definition;
 use crate::policy::fingerprint;
@@ -38,24 +33,27 @@ impl Batch {
             &definition.source,
             MemberQuery { batch_key: &name.key(), with_payloads: true },
         )?;
-        // A shared outbox keeps its keys when this server is restored.
-        let is_restored = (is_new || definition.source == OWN)
-            && Witness::of(operator, &definition).read()? > definition.revision;
-        if is_restored || (is_new && !members.is_empty()) {
+        let batch = Self { definition, members, is_new };
+        if !Witness::confirms(operator, &batch)? {
             return Err(ListError::Conflict(remark!(
                 "HISTORY_LOST",
-                "part of this batch's history is missing, for example after a restore, so customers could get a second message. \
+                "part of this batch's history is missing or cannot be verified, for example after a restore or a move to another \
+                 machine, so customers could get a second message. \
                  Check the vendor's history, and send to the remaining customers under a new name",
-                "복원 등으로 이 발송의 기록 일부가 없어 같은 고객에게 다시 발송될 수 있습니다. \
+                "복원이나 서버 이전 등으로 이 발송의 기록이 온전한지 알 수 없어 같은 고객에게 다시 발송될 수 있습니다. \
                  업체의 발송 내역을 확인하고, 받지 못한 고객에게만 새 이름으로 보내 주세요"
             )));
         }
-        Ok(Self { definition, members, is_new })
+        Ok(batch)
     }
 }
 
 /// Stores the next revision everywhere. The shared outbox is first, because it decides between two servers that start the same batch.
-pub(super) fn save(operator: &Operator, batch: &mut Definition) -> Result<(), Refusal> {
+pub(super) fn save(operator: &Operator, batch: &mut Definition, stage: Stage) -> Result<(), Refusal> {
+    if batch.revision == 0 {
+        // Otherwise a crash could leave a definition without a witness, as if it came from another machine.
+        Witness::record(operator, batch, stage)?;
+    }
     batch.revision += 1;
     if batch.source != OWN {
         store::open(operator, &batch.source)?.define(batch)?;
@@ -63,8 +61,7 @@ pub(super) fn save(operator: &Operator, batch: &mut Definition) -> Result<(), Re
     store::open(operator, OWN)?.define(batch)?;
     let (key, json) = (batch.key(), batch.to_json());
     operator.write(move |turn| turn.define_batch(&key, &json))?;
-    let witness = Witness::of(operator, batch);
-    witness.write(batch.revision).map_err(|error| witness.failure(&error))
+    Witness::record(operator, batch, stage)
 }
 
 pub(super) fn local_definitions(operator: &Operator) -> Result<Vec<Definition>, Refusal> {
@@ -155,39 +152,4 @@ fn check_usable(operator: &Operator, batch: &Definition) -> Result<(), Remark> {
         ));
     }
     Ok(())
-}
-
-/// A batch's latest revision, in the directory that restores do not touch.
-struct Witness {
-    folder: PathBuf,
-    path: PathBuf,
-}
-
-impl Witness {
-    fn of(operator: &Operator, batch: &Definition) -> Self {
-        let folder = inbox::witness_dir(&operator.settings.agent.state_dir);
-        let name = hex::encode(digest(&SHA256, batch.name.as_bytes()));
-        Self { path: folder.join(format!("batch-{name:.32}")), folder }
-    }
-
-    fn read(&self) -> Result<u64, Refusal> {
-        match fs::read_to_string(&self.path) {
-            Ok(text) => text.trim().parse().map_err(|error| self.failure(&error)),
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(0),
-            Err(error) => Err(self.failure(&error)),
-        }
-    }
-
-    fn write(&self, revision: u64) -> io::Result<()> {
-        let draft = self.path.with_extension("new");
-        let mut file = File::create(&draft)?;
-        writeln!(file, "{revision}")?;
-        file.sync_all()?;
-        fs::rename(draft, &self.path)?;
-        File::open(&self.folder)?.sync_all()
-    }
-
-    fn failure(&self, error: &dyn std::error::Error) -> Refusal {
-        Refusal::new(Kind::Io, format!("{}: {error}", self.path.display()))
-    }
 }

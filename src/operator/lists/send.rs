@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::compose::Composer;
 use super::identity::{self, Batch};
 use super::plan::Plan;
+use super::witness::Stage;
 use super::{ListError, ListReport, schedule, store};
 use crate::inbox::By;
 use crate::ingest::list::mailing::Mailing;
@@ -181,14 +182,16 @@ fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> 
         definition.key_column.clone_from(&plan.report.key_column);
         definition.not_before_ms = plan.report.not_before_ms;
     }
-    identity::save(operator, &mut definition)?;
+    identity::save(operator, &mut definition, Stage::Started(batch.members.len()))?;
     let (by, target) =
         (By { who: who.to_owned(), did: "SEND_LIST", note: Some(format!("{count} rows")) }, definition.key());
     operator.write(move |turn| turn.audit(&by, &target, None, None))?;
-    let inserted = insert(operator, plan, &definition.source);
-    // A backup that was made meanwhile has only some of the keys.
-    let saved = identity::save(operator, &mut definition);
-    inserted.and_then(|inserted| saved.map(|()| inserted)).map_err(|refusal| Refusal {
+    let inserted = insert(operator, plan, &definition.source).and_then(|inserted| {
+        // A backup that was made meanwhile has only some of the keys.
+        identity::save(operator, &mut definition, Stage::Finished(batch.members.len() + count))?;
+        Ok(inserted)
+    });
+    inserted.map_err(|refusal| Refusal {
         text: format!(
             "{}. Some rows may be queued. Upload the file again under the same name to add the rest",
             refusal.text

@@ -26,7 +26,10 @@ impl Plan<'_> {
                 self.recipient_limit(),
                 self.same_text_limit(),
             ]);
-            all.extend([self.policy(), restored(inbox)?]);
+            all.push(self.policy());
+            if self.members.is_empty() {
+                all.push(restored(inbox)?);
+            }
         }
         Ok(all.into_iter().flatten().collect())
     }
@@ -149,7 +152,7 @@ impl Plan<'_> {
     }
 }
 
-/// On a new machine, no witness knows of the uploads since the backup.
+/// On a new machine, a batch that was started after the backup looks new.
 fn restored(inbox: &Connection) -> rusqlite::Result<Option<Remark>> {
     let actions = inbox::actions(inbox, &inbox::agent_id(inbox)?)?;
     let is_recent = actions
