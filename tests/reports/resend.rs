@@ -102,3 +102,30 @@ fn a_restore_does_not_let_the_copy_go_out_again() {
     succeeds(&world, &["resend", "a"]);
     world.ends(&copy, "HELD", 1);
 }
+
+#[test]
+fn a_schema_repair_traces_a_second_copy_to_its_row() {
+    let world = world(WEBHOOK);
+    let agent = world.start();
+    world.faults(&["code=2000"]);
+    insert(&world, "a", SMS);
+    wait("it is refused", || world.count("FAILED") == 1);
+    succeeds(&world, &["resend", "a"]);
+    wait("the copy is refused", || world.count("FAILED") == 2);
+    succeeds(&world, &["pause"]);
+    succeeds(&world, &["resend", "a#resend"]);
+    let lookalike = insert(&world, "a#resend-by-shop", SMS);
+    wait("it is ingested", || world.told(&lookalike) == "PUBLISHED");
+    agent.stop();
+
+    let drift = "CREATE TABLE copy AS SELECT * FROM outbox WHERE dedup_key = 'a'; DROP TABLE outbox;
+                 CREATE TABLE outbox AS SELECT * FROM copy; DROP TABLE copy";
+    world.open("outbox").execute_batch(drift).expect("recreated");
+    succeeds(&world, &["migrate"]);
+    succeeds(&world, &["resume"]);
+    world.faults(&[]);
+    let _agent = world.start();
+    let ids = [copy_of(&world, "a#resend").expect("a copy"), lookalike];
+    wait("nothing is queued", || ids.iter().all(|id| ["SENT", "HELD"].contains(&world.status(id).as_str())));
+    assert_eq!(ids.map(|id| world.status(&id)), ["SENT", "HELD"]);
+}
