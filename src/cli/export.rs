@@ -2,6 +2,7 @@
 
 use super::print::{self, errln};
 use super::reach::Context;
+use crate::operator::messages::export::Exported;
 use crate::operator::{ExportMessages, ExportNumbers, Filter, Refusal};
 use crate::web::{Language, Spreadsheet};
 
@@ -22,12 +23,14 @@ pub fn run(context: &Context, filter: Filter, limit: Option<u32>, args: &CsvArgs
     let sheet = Spreadsheet::new(&context.settings, args.lang.unwrap_or_default());
     let mut request = ExportMessages { filter, after: None };
     let mut left = limit.map_or(usize::MAX, |limit| limit as usize);
+    let mut exported = Exported::default();
     loop {
-        let page = if args.reveal {
+        let mut page = if args.reveal {
             context.ask(&ExportNumbers(request.clone()))?
         } else {
             context.ask(&request)?
         };
+        exported.drop_repeats(&mut page);
         if request.after.is_none() {
             print::csv(&sheet.message_headings())?;
         }

@@ -43,6 +43,7 @@ pub(super) fn requested_ms(inbox: &Connection) -> rusqlite::Result<String> {
 pub(crate) fn visit(
     inbox: &Connection,
     period: Range<i64>,
+    key_pattern: Option<&str>,
     mut visitor: impl FnMut(Used),
 ) -> rusqlite::Result<()> {
     let (rendered, requested) = (rendered::columns(inbox)?, requested_ms(inbox)?);
@@ -51,9 +52,11 @@ pub(crate) fn visit(
            SELECT coalesce({requested}, min(max(created_at_ms, not_before_ms), updated_at_ms)) AS at_ms,
                   kind, destination, status, delivery, payload, {rendered}
              FROM inbox INDEXED BY inbox_change
-            WHERE source IN ({SOURCES}) AND change > ?1 AND id < ?2 AND status IN ('SENT', 'FAILED', 'ERROR'))"
+            WHERE source IN ({SOURCES}) AND change > ?1 AND id < ?2 AND status IN ('SENT', 'FAILED', 'ERROR')
+              AND (?3 IS NULL OR dedup_key GLOB ?3))"
     ))?;
-    let mut rows = statement.query([change_bound(inbox, period.start)?, id_bound(inbox, period.end)?])?;
+    let mut rows =
+        statement.query((change_bound(inbox, period.start)?, id_bound(inbox, period.end)?, key_pattern))?;
     while let Some(row) = rows.next()? {
         if period.contains(&row.lossy("at_ms")?) {
             visitor(used(&NamedRow::new(row)?)?);

@@ -3,6 +3,7 @@
 use onceward_wire::Answer;
 
 use super::{Language, Spreadsheet};
+use crate::operator::messages::export::Exported;
 use crate::operator::{ExportMessages, ExportNumbers, Filter, Kind, Operator, Refusal, Request};
 
 /// A response is built in memory. This holds about 150,000 messages.
@@ -19,14 +20,16 @@ impl MessageFile {
         let sheet = Spreadsheet::new(&operator.settings, self.language);
         let mut request = ExportMessages { filter: self.filter, after: None };
         let mut text = sheet.message_headings();
+        let mut exported = Exported::default();
         while text.len() <= BYTES_MAX {
-            let page = match self.reveal {
+            let mut page = match self.reveal {
                 true => ExportNumbers(request.clone()).answer(operator, who)?,
                 false => request.answer(operator, who)?,
             };
+            exported.drop_repeats(&mut page);
             text += &sheet.messages(&page.rows);
             request.after = page.next;
-            if page.next.is_none() {
+            if request.after.is_none() {
                 return Ok(attachment("messages", text));
             }
         }

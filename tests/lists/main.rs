@@ -6,6 +6,7 @@ mod postgres;
 mod support;
 
 mod durability;
+mod results;
 mod shared;
 mod uploads;
 mod workbooks;

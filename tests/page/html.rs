@@ -246,3 +246,31 @@ fn a_refused_message_is_resent_once_even_by_a_double_click() {
         assert!(["/resend?", "RESEND", "COPY", "FAILOVER"].iter().all(|raw| !html.contains(raw)), "{html}");
     }
 }
+
+#[test]
+fn a_failover_is_shown_and_a_report_keeps_its_batch() {
+    let second = onceward_sandbox::Sandbox::start(Default::default()).expect("starts");
+    let page = Page::with(|world| {
+        let neutral = |name: &str, address: &str| {
+            format!(
+                "[[destination]]\nname = '{name}'\ntype = 'solapi'\nurl = 'http://{address}'\napi_key = 'K'
+                 api_secret = 'file:password'\nfrom = '0212345678'\n"
+            )
+        };
+        let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
+        let route = "destination = 'first'\nfallback = 'second'\nfallback_after = '1m'";
+        let destinations = neutral("first", &world.vendor.address().to_string())
+            + &neutral("second", &second.address().to_string());
+        world.write("onceward.toml", &(settings.replace("destination = 'gateway'", route) + &destinations));
+        world.vendor.refuse(true).expect("closed");
+        world.write("list.csv", "Phone\n010-2000-0001\n");
+    });
+    let (world, browser) = (&page.world, page.log_in(&[]));
+    let file = world.path("list.csv").display().to_string();
+    assert_eq!(world.command(&["send", &file, "--batch", "flu", "--text", "hello", "--yes"]).code, 0);
+    support::wait("the failover is shown", || {
+        world.skip(std::time::Duration::from_secs(5));
+        browser.get("/").contains("Messages for first are being sent through second")
+    });
+    assert!(browser.get("/report?batch=flu").contains("&amp;batch=flu&amp;format=csv"));
+}

@@ -1,18 +1,46 @@
 //! `queue --csv`: every message that a filter matches. A file has no room for remarks, so an incomplete list is an error.
 
+use std::collections::BTreeSet;
+
+use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 use super::queue::Summary;
-use crate::inbox::{self, By, Record};
+use crate::inbox::{self, By, Record, SourceState};
 use crate::lifecycle::Status;
 use crate::operator::text::words;
-use crate::operator::{Filter, Kind, Operator, Refusal, Request};
-use crate::outbox::shared::Among;
+use crate::operator::{Filter, Operator, Refusal, Request};
+use crate::outbox::shared::{Among, SearchPage};
 use crate::outbox::sqlite::waiting;
 
 const PAGE_ROWS: u32 = 5_000;
-/// The rows that are only in an outbox all come with the first page.
-const OUTBOX_ROWS_MAX: u32 = 100_000;
+/// Fewer, because they are read together with their payloads.
+const OUTBOX_PAGE_ROWS: u32 = 1_000;
+
+/// Where a page begins. Outboxes come first, by name: a row that is ingested meanwhile is then found in the inbox.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(untagged)]
+pub(crate) enum Position {
+    Outbox { source: String, before: i64 },
+    Inbox(i64),
+}
+
+/// Digests of the rows that came from outboxes. Such a row comes again if it is ingested during the export.
+#[derive(Default)]
+pub(crate) struct Exported(BTreeSet<[u8; 16]>);
+
+impl Exported {
+    pub(crate) fn drop_repeats(&mut self, page: &mut ExportPage) {
+        page.rows.retain(|ExportRow { message, .. }| {
+            let name = digest(&SHA256, format!("{}\0{}", message.source, message.dedup_key).as_bytes());
+            let name = *name.as_ref().first_chunk().expect("SHA-256 has 32 bytes");
+            if page.is_from_outbox {
+                self.0.insert(name);
+            }
+            page.is_from_outbox || !self.0.contains(&name)
+        });
+    }
+}
 
 /// One page of an export with masked numbers, newest first.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -20,7 +48,7 @@ const OUTBOX_ROWS_MAX: u32 = 100_000;
 pub(crate) struct ExportMessages {
     pub filter: Filter,
     /// `next` of the previous page.
-    pub after: Option<i64>,
+    pub after: Option<Position>,
 }
 
 /// The same with full numbers. It is an action, so that it is audited even while the agent is stopped.
@@ -30,7 +58,9 @@ pub(crate) struct ExportNumbers(pub ExportMessages);
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ExportPage {
     pub rows: Vec<ExportRow>,
-    pub next: Option<i64>,
+    pub next: Option<Position>,
+    #[serde(default)]
+    is_from_outbox: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -84,71 +114,92 @@ impl Request for ExportNumbers {
 
 impl ExportMessages {
     fn unmasked(&self, operator: &Operator) -> Result<ExportPage, Refusal> {
-        // Outboxes first: a row that is ingested meanwhile is then found in the inbox.
-        let outside = if self.after.is_none() { self.outside_inbox(operator)? } else { Vec::new() };
-        let reader = operator.read()?;
-        let snapshot = reader.unchecked_transaction()?;
-        let mut rows = Vec::new();
-        for row in outside {
-            if !inbox::has_key(&snapshot, &row.message.source, &row.message.dedup_key)? {
-                rows.push(row);
+        let (first, before) = match &self.after {
+            None => ("", i64::MAX),
+            Some(Position::Outbox { source, before }) => (source.as_str(), *before),
+            Some(Position::Inbox(before)) => return self.inbox_page(operator, *before),
+        };
+        let files = self.files(operator)?;
+        let shared = operator.shared_named(self.filter.source.as_deref()).map(|shared| shared.name.as_str());
+        let names: BTreeSet<&str> = files.iter().map(|file| file.name.as_str()).chain(shared).collect();
+        for name in names.into_iter().filter(|name| *name >= first) {
+            let before = if name == first { before } else { i64::MAX };
+            let found = match files.iter().find(|file| file.name == name) {
+                Some(file) => self.file_rows(operator, file, before)?,
+                None => self.shared_rows(operator, name, before)?,
+            };
+            if !found.is_empty() {
+                return outbox_page(operator, name, found);
             }
         }
-        let found = self.filter.find_in(
-            operator.settings.agent.region,
-            &snapshot,
-            self.after.unwrap_or(i64::MAX),
-            PAGE_ROWS,
-        )?;
+        self.inbox_page(operator, i64::MAX)
+    }
+
+    fn inbox_page(&self, operator: &Operator, before: i64) -> Result<ExportPage, Refusal> {
+        let reader = operator.read()?;
+        let snapshot = reader.unchecked_transaction()?;
+        let found = self.filter.find_in(operator.settings.agent.region, &snapshot, before, PAGE_ROWS)?;
+        let mut rows = Vec::new();
         // Records include their payloads, so only a few are in memory at a time.
         for ids in found.ids.chunks(100) {
             rows.extend(inbox::records(&snapshot, ids)?.into_iter().map(ExportRow::from));
         }
-        Ok(ExportPage { rows, next: found.next })
+        Ok(ExportPage { rows, next: found.next.map(Position::Inbox), is_from_outbox: false })
     }
 
-    fn outside_inbox(&self, operator: &Operator) -> Result<Vec<ExportRow>, Refusal> {
-        let (filter, mut rows) = (&self.filter, Vec::new());
+    /// The SQLite outboxes that can have matching rows.
+    fn files(&self, operator: &Operator) -> Result<Vec<SourceState>, Refusal> {
+        let filter = &self.filter;
         let may_wait =
             filter.states().is_none_or(|states| states.contains(&Status::Pending)) && !filter.undelivered;
         let mut sources = operator.sources(&*operator.read()?)?;
         sources.retain(|source| may_wait && filter.source.as_ref().is_none_or(|name| *name == source.name));
-        for source in sources {
-            for row in waiting::list_in(
-                operator.settings.agent.region,
-                source.path.as_ref(),
-                filter,
-                OUTBOX_ROWS_MAX + 1,
-            )? {
-                let summary = Summary::in_outbox(&row.message, &source.name);
-                let message = Summary { recipient: row.message.recipient, ..summary };
-                rows.push(ExportRow { message, message_type: None, vendor_code: None, vendor_ref: None });
-            }
-        }
-        self.add_shared(operator, &mut rows)?;
-        if rows.len() > OUTBOX_ROWS_MAX as usize {
-            let text =
-                format!("more than {OUTBOX_ROWS_MAX} matching messages are in outboxes. Narrow the filter");
-            return Err(Refusal::new(Kind::Usage, text));
-        }
-        Ok(rows)
+        Ok(sources)
+    }
+
+    fn file_rows(
+        &self,
+        operator: &Operator,
+        file: &SourceState,
+        before: i64,
+    ) -> Result<RowsWithIds, Refusal> {
+        let region = operator.settings.agent.region;
+        let found = waiting::list_before(region, file.path.as_ref(), &self.filter, before, OUTBOX_PAGE_ROWS)?;
+        let rows = found.into_iter().map(|row| {
+            let summary = Summary::in_outbox(&row.message, &file.name);
+            let message = Summary { recipient: row.message.recipient, ..summary };
+            (row.place.id(), ExportRow { message, message_type: None, vendor_code: None, vendor_ref: None })
+        });
+        Ok(rows.collect())
     }
 
     /// As in `queue`, other agents' messages are included in a search for a recipient or key.
-    fn add_shared(&self, operator: &Operator, rows: &mut Vec<ExportRow>) -> Result<(), Refusal> {
+    fn shared_rows(&self, operator: &Operator, source: &str, before: i64) -> Result<RowsWithIds, Refusal> {
         let filter = &self.filter;
         let among = if filter.to.is_some() || filter.key.is_some() { Among::All } else { Among::Waiting };
-        for shared in operator.shared_named(filter.source.as_deref()) {
-            let (mut server, this) = operator.connect(&shared.name)?;
-            for found in
-                server.search(filter, &operator.settings.routes, &this, OUTBOX_ROWS_MAX + 1, among)?
-            {
-                let found = operator.routed(found);
-                let mut row = ExportRow::from(found.record);
-                row.message.agent = found.agent;
-                rows.push(row);
-            }
-        }
-        Ok(())
+        let (mut server, this) = operator.connect(source)?;
+        let page = SearchPage { among, before, limit: OUTBOX_PAGE_ROWS };
+        let found = server.search_page(filter, &operator.settings.routes, &this, page)?;
+        let rows = found.into_iter().map(|(id, found)| {
+            let found = operator.routed(found);
+            let mut row = ExportRow::from(found.record);
+            row.message.agent = found.agent;
+            (id, row)
+        });
+        Ok(rows.collect())
     }
+}
+
+type RowsWithIds = Vec<(i64, ExportRow)>;
+
+/// Leaves out the rows that the inbox already has.
+fn outbox_page(operator: &Operator, source: &str, found: RowsWithIds) -> Result<ExportPage, Refusal> {
+    let next = found.last().map(|(id, _)| Position::Outbox { source: source.to_owned(), before: *id });
+    let (reader, mut rows) = (operator.read()?, Vec::new());
+    for (_, row) in found {
+        if !inbox::has_key(&reader, source, &row.message.dedup_key)? {
+            rows.push(row);
+        }
+    }
+    Ok(ExportPage { rows, next, is_from_outbox: true })
 }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::clock;
 use crate::inbox::usage::{self, Used};
 use crate::lifecycle::Status;
+use crate::operator::lists::{BatchName, ShowBatch};
 use crate::operator::{Kind, Operator, Refusal, Request};
 use crate::reports::Delivery;
 use crate::text::normalize;
@@ -21,6 +22,9 @@ pub(crate) struct MonthlyReport {
     /// The month, such as 2026-12, in the configured time zone [default: this month]
     #[arg(long)]
     pub month: Option<String>,
+    /// Count only this batch (the name given to `send`)
+    #[arg(long, value_name = "NAME")]
+    pub batch: Option<String>,
 }
 
 #[derive(Serialize, Deserialize, schemars::JsonSchema)]
@@ -108,12 +112,14 @@ impl Request for MonthlyReport {
         let first = self.first_day(zone)?;
         let period = start_ms(first, zone)?..start_ms(first.saturating_add(1.month()), zone)?;
         let day_of = |ms| clock::local(ms, zone).date().to_string();
+        let key_pattern = self.key_pattern(operator)?;
         let reader = operator.read()?;
         let snapshot = reader.unchecked_transaction()?;
         let (mut groups, mut total) = (BTreeMap::<Group, Counts>::new(), Counts::default());
         usage::visit(
             &snapshot,
             period.clone(),
+            key_pattern.as_deref(),
             |Used { at_ms, kind, destination, message_type, status, delivery }| {
                 let counts = Counts::of(status, delivery);
                 groups
@@ -136,6 +142,12 @@ impl Request for MonthlyReport {
 }
 
 impl MonthlyReport {
+    /// A misspelled batch is refused, because it would appear to have sent nothing.
+    fn key_pattern(&self, operator: &Operator) -> Result<Option<String>, Refusal> {
+        let Some(name) = self.batch.clone() else { return Ok(None) };
+        BatchName::pattern(&ShowBatch { name }.find(operator)?.name).map(Some)
+    }
+
     pub(crate) fn first_day(&self, zone: &TimeZone) -> Result<Date, Refusal> {
         let Some(month) = &self.month else {
             return Ok(clock::local(clock::wall_ms(), zone).date().first_of_month());

@@ -8,6 +8,7 @@ use crate::config::Route;
 use crate::db::DbError;
 use crate::inbox::{Filter, Load, Record};
 use crate::lifecycle::Status;
+use crate::outbox::shared::SearchPage;
 pub use crate::outbox::shared::{Among, Reassigned, SharedRow, SharingAgent};
 use crate::outbox::sqlite::waiting::OutboxPage;
 use crate::reason::{self, ReasonCode};
@@ -92,6 +93,19 @@ impl Server {
         most: u32,
         among: Among,
     ) -> Result<Vec<SharedRow>, DbError> {
+        let rows =
+            self.search_page(filter, routes, this, SearchPage { among, before: i64::MAX, limit: most })?;
+        Ok(rows.into_iter().map(|(_, row)| row).collect())
+    }
+
+    pub(crate) fn search_page(
+        &mut self,
+        filter: &Filter,
+        routes: &[Route],
+        this: &str,
+        page: SearchPage,
+    ) -> Result<Vec<(i64, SharedRow)>, DbError> {
+        let SearchPage { among, before, limit: most } = page;
         let search = filter.recipient(self.region);
         let (tail, needle) = search.as_ref().map(|search| (search.tail(), search.needle())).unzip();
         // SQL only narrows the recipients, so the limit applies afterwards.
@@ -108,12 +122,12 @@ impl Server {
             Among::WaitingInLine => (FREE, "id"),
         };
         let (kinds, destinations) = patterns(routes);
-        let mut rows = self.rows(
+        let mut rows = self.rows_with_ids(
             &format!("{free} AND ($2 IS NULL OR recipient <> '' AND right(recipient, 4) = ANY (ARRAY({ODD_TAILS}) || $2) AND {may_match})
              AND (dedup_key LIKE $4 OR dedup_key LIKE $5) AND kind LIKE $6 AND (created_at_ms < $7) IS NOT TRUE
              AND {STATUS} = ANY ($8) AND (NOT $10 OR reason LIKE 'UNDELIVERED:%')
              AND ($11 = '' OR onceward.goes_to(destination, kind, $12, $13) = $11)
-             AND (claimed_by IS DISTINCT FROM $1 OR status = 'PUBLISHING') ORDER BY {order} LIMIT $9"),
+             AND (claimed_by IS DISTINCT FROM $1 OR status = 'PUBLISHING') AND id < $14 ORDER BY {order} LIMIT $9"),
             &[
                 (&this, Type::TEXT),
                 (&tail, Type::TEXT),
@@ -128,11 +142,14 @@ impl Server {
                 (&filter.destination.as_deref().unwrap_or_default(), Type::TEXT),
                 (&kinds, Type::TEXT_ARRAY),
                 (&destinations, Type::TEXT_ARRAY),
+                (&before, Type::INT8),
             ],
             this,
         )?;
         if let Some(search) = search {
-            rows.retain(|row| search.matches(&row.record.message.recipient, &row.record.message.payload));
+            rows.retain(|(_, row)| {
+                search.matches(&row.record.message.recipient, &row.record.message.payload)
+            });
             rows.truncate(most as usize);
         }
         Ok(rows)
@@ -183,6 +200,15 @@ impl Server {
         values: &[(&(dyn ToSql + Sync), Type)],
         this: &str,
     ) -> Result<Vec<SharedRow>, DbError> {
+        Ok(self.rows_with_ids(condition, values, this)?.into_iter().map(|(_, row)| row).collect())
+    }
+
+    fn rows_with_ids(
+        &mut self,
+        condition: &str,
+        values: &[(&(dyn ToSql + Sync), Type)],
+        this: &str,
+    ) -> Result<Vec<(i64, SharedRow)>, DbError> {
         let sql = format!(
             "SELECT {MESSAGE}, {STATUS} AS inbox_status, claimed_by, claimed_at_ms, updated_at_ms, status = 'PUBLISHING' AS is_claimed
                FROM onceward.outbox WHERE {condition}"
@@ -220,7 +246,7 @@ fn shared_row(
     row: &tokio_postgres::Row,
     source: &str,
     this: &str,
-) -> Result<SharedRow, tokio_postgres::Error> {
+) -> Result<(i64, SharedRow), tokio_postgres::Error> {
     let message = read(row)?.message;
     let (status, agent): (&str, Option<String>) = (row.get("inbox_status"), row.get("claimed_by"));
     let (reason, is_claimed): (Option<String>, bool) = (row.get("reason"), row.get("is_claimed"));
@@ -246,5 +272,5 @@ fn shared_row(
     };
     // This agent is about to write it down.
     let is_on_its_way = is_claimed && agent.as_deref() == Some(this);
-    Ok(SharedRow { record, agent: agent.filter(|_| !is_on_its_way) })
+    Ok((row.try_get("id")?, SharedRow { record, agent: agent.filter(|_| !is_on_its_way) }))
 }

@@ -15,7 +15,7 @@ use crate::message::Message;
 use crate::outbox::Outbox;
 use crate::outbox::drift::Drift;
 use crate::outbox::shared::{
-    Among, ImportCounts, PauseOrders, Reassigned, ReportLog, SharedRow, SharedStore, SharingAgent,
+    Among, ImportCounts, PauseOrders, Reassigned, ReportLog, SearchPage, SharedRow, SharedStore, SharingAgent,
 };
 use crate::outbox::sqlite::own_path;
 use crate::outbox::sqlite::waiting::OutboxPage;
@@ -116,6 +116,16 @@ impl SharedStore for Server {
         among: Among,
     ) -> Result<Vec<SharedRow>, DbError> {
         Server::search(self, filter, routes, this, most, among)
+    }
+
+    fn search_page(
+        &mut self,
+        filter: &Filter,
+        routes: &[Route],
+        this: &str,
+        page: SearchPage,
+    ) -> Result<Vec<(i64, SharedRow)>, DbError> {
+        Server::search_page(self, filter, routes, this, page)
     }
 
     fn page(&mut self, this: &str, after: i64, most: u32) -> Result<OutboxPage, DbError> {

@@ -10,7 +10,7 @@ pub(crate) use self::member::{Session, SharedOutbox};
 pub(crate) use self::reports::ReportExchange;
 pub(crate) use self::store::SharedStore;
 pub use self::types::{Among, Reassigned, SharedRow, SharingAgent};
-pub(crate) use self::types::{ImportCounts, PauseOrders, ReportLog};
+pub(crate) use self::types::{ImportCounts, PauseOrders, ReportLog, SearchPage};
 use crate::config::SourceSettings;
 use crate::db::DbError;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Among, ImportCounts, PauseOrders, Reassigned, ReportLog, SharedRow, SharingAgent};
+use super::{Among, ImportCounts, PauseOrders, Reassigned, ReportLog, SearchPage, SharedRow, SharingAgent};
 use crate::config::{Route, Settings};
 use crate::db::DbError;
 use crate::db::migrate::Migrations;
@@ -73,6 +73,14 @@ pub(crate) trait SharedStore: Send {
         most: u32,
         among: Among,
     ) -> Result<Vec<SharedRow>, DbError>;
+    /// The same in pages, with the id of each row.
+    fn search_page(
+        &mut self,
+        filter: &Filter,
+        routes: &[Route],
+        this: &str,
+        page: SearchPage,
+    ) -> Result<Vec<(i64, SharedRow)>, DbError>;
     /// The next page of this agent's rows.
     fn page(&mut self, this: &str, after: i64, most: u32) -> Result<OutboxPage, DbError>;
 

@@ -42,6 +42,16 @@ pub enum Among {
     WaitingInLine,
 }
 
+/// One page of a search.
+#[derive(Clone, Copy)]
+#[cfg_attr(not(feature = "postgres"), allow(dead_code))]
+pub(crate) struct SearchPage {
+    pub(crate) among: Among,
+    /// Only rows with a lower id.
+    pub(crate) before: i64,
+    pub(crate) limit: u32,
+}
+
 /// What was given to another agent.
 pub enum Reassigned {
     /// So it was done.

@@ -71,16 +71,36 @@ pub fn list(path: &Path, filter: &Filter, most: u32) -> Result<Vec<Row>, DbError
 
 /// Like [`list`], where numbers without a country code belong to `region`.
 pub(crate) fn list_in(region: Region, path: &Path, filter: &Filter, most: u32) -> Result<Vec<Row>, DbError> {
-    let mut values: Vec<Value> = vec![most.into()];
+    look(path, PATIENCE, |outbox| matching(outbox, region, filter, i64::MAX, most))
+}
+
+/// Like [`list_in`], among the rows with a lower id. It waits for a lock, because one failed page fails a whole export.
+pub(crate) fn list_before(
+    region: Region,
+    path: &Path,
+    filter: &Filter,
+    before: i64,
+    most: u32,
+) -> Result<Vec<Row>, DbError> {
+    look(path, db::BUSY_TIMEOUT, |outbox| matching(outbox, region, filter, before, most))
+}
+
+fn matching(
+    outbox: &OutboxFile,
+    region: Region,
+    filter: &Filter,
+    before: i64,
+    most: u32,
+) -> rusqlite::Result<Vec<Row>> {
+    let mut values: Vec<Value> = vec![most.into(), before.into()];
     let mut conditions = filter.conditions(&mut values);
     if let Some(since_ms) = filter.since_ms {
         values.push(since_ms.into());
         conditions.push_str(&format!(" AND created_at_ms >= ?{}", values.len()));
     }
-    look(path, PATIENCE, |outbox| {
-        filter.prepare(outbox.connection(), region)?;
-        find(outbox, &format!("{conditions} ORDER BY id DESC LIMIT ?1"), values)
-    })
+    filter.prepare(outbox.connection(), region)?;
+    // The plus sign keeps the bound from changing the choice of index.
+    find(outbox, &format!("AND +id < ?2 {conditions} ORDER BY id DESC LIMIT ?1"), values)
 }
 
 /// The one with this message id or key.

@@ -16,13 +16,19 @@ const MONTH: &str = "Such as `2026-12`. The default is the current month.";
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::new("GET /v1/usage", "getMonthlyReport", |call| Ok(json(200, &usage(call, &["month"])?)))
-            .summary("Count a month's messages by day, kind, destination and type")
-            .parameter::<String>("month", MONTH)
-            .returns::<Usage>(200, "The counts."),
+        Route::new("GET /v1/usage", "getMonthlyReport", |call| {
+            Ok(json(200, &usage(call, &["month", "batch"])?))
+        })
+        .summary("Count a month's messages by day, kind, destination and type")
+        .parameter::<String>("month", MONTH)
+        .parameter::<String>("batch", "Count only this batch.")
+        .refuses(404, "The batch does not exist.")
+        .returns::<Usage>(200, "The counts."),
         Route::new("GET /v1/usage.csv", "getMonthlyReportAsCsv", usage_file)
             .summary("Download a month's counts as a spreadsheet")
             .parameter::<String>("month", MONTH)
+            .parameter::<String>("batch", "Count only this batch.")
+            .refuses(404, "The batch does not exist.")
             .returns_csv("The counts."),
         Route::new("POST /v1/settlements", "settleMessagesFromList", settle)
             .summary("Settle unknown outcomes from a list downloaded from the vendor")
@@ -40,11 +46,11 @@ pub(super) fn routes() -> Vec<Route> {
 
 fn usage(call: &Call<'_>, parameters: &[&str]) -> Result<Usage, Refusal> {
     allow_only(call, parameters)?;
-    call.ask(&MonthlyReport { month: call.text("month") })
+    call.ask(&MonthlyReport { month: call.text("month"), batch: call.text("batch") })
 }
 
 fn usage_file(call: &Call<'_>) -> Result<Answer, Refusal> {
-    let usage = usage(call, &["month", "lang"])?;
+    let usage = usage(call, &["month", "batch", "lang"])?;
     Ok(attachment(&usage.month, Spreadsheet::new(&call.operator.settings, call.language()?).usage(&usage)))
 }
 

@@ -10,6 +10,7 @@ use super::conflict::is_conflict;
 use super::list::states_of;
 use super::words::{full_stop, say};
 use crate::inbox::Load;
+use crate::inbox::failover::ActiveFailover;
 use crate::lifecycle::Status;
 use crate::operator::messages::change::can_go;
 use crate::operator::messages::named::Found;
@@ -78,6 +79,7 @@ impl Visit<'_> {
                 busy => all.destinations.iter().any(|one| one.sends() && is_busy(&one.load)),
                 oldest => all.total.oldest_ms.map(|ms| words.long_span(words.now_ms - ms)).unwrap_or_default(),
                 why => self.why_nothing_goes(), chart => self.chart()?,
+                failovers => Serde(ActiveFailover::read_all(&*self.operator.read()?)?),
                 broken => Serde(broken.collect::<Vec<_>>()), causes => Serde(self.causes()?),
             },
         ))

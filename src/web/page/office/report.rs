@@ -16,7 +16,9 @@ const CHART_DAYS: i32 = 30;
 
 impl Visit<'_> {
     pub(in crate::web::page) fn report(&self) -> Result<Answer, Refusal> {
-        let (words, request) = (self.words, MonthlyReport { month: self.field("month").map(Into::into) });
+        let (words, batch) = (self.words, self.field("batch"));
+        let request =
+            MonthlyReport { month: self.field("month").map(Into::into), batch: batch.map(Into::into) };
         let usage = request.answer(self.operator, &self.login.who)?;
         let sheet = Spreadsheet::new(&self.operator.settings, self.language());
         if self.field("format") == Some("csv") {
@@ -43,7 +45,7 @@ impl Visit<'_> {
         let (sent, caveats) = (usage.total.sent, sheet.caveats(&usage));
         Ok(self.whole(
             "report.html",
-            context! { month => month(0), previous => month(-1), next, period, sent, tables, caveats },
+            context! { month => month(0), previous => month(-1), next, period, sent, tables, caveats, batch },
         ))
     }
 
