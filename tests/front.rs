@@ -98,7 +98,7 @@ fn the_api_says_in_its_status_what_became_of_a_request() {
     world.ends(&id, "SENT", 1);
     assert_eq!(
         call("POST /v1/messages", &message("A", "1")),
-        (200, json!({"result": "same", "message_id": id}))
+        (200, json!({"result": "same", "message_id": id, "status": "SENT"}))
     );
     for (request, body, expected) in [
         ("POST /v1/messages", message("A", "2").as_str(), 409),
