@@ -6,6 +6,7 @@ mod postgres;
 mod support;
 
 mod durability;
+mod mistakes;
 mod results;
 mod shared;
 mod uploads;

@@ -121,7 +121,7 @@ fn what_is_sent_is_what_was_previewed() {
     edit_settings(&world, "Hello", "Goodbye");
     says(&upload(&world, &patients(0..1), &confirm), 1, "since the preview");
     says(&world.command(&["hold", "--batch", "flu"]), 0, "1 message");
-    says(&world.command(&["release", "--batch", "flu"]), 0, "1 message");
+    says(&world.command(&["release", "--batch", "flu"]), 0, "keep their previewed text");
     let id: String = world.ask("inbox", "SELECT message_id FROM inbox").expect("ingested");
     says(&world.command(&["show", &id, "--reveal"]), 0, "Hello P0");
 }

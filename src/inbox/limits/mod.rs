@@ -3,6 +3,7 @@
 //! Admissions are numbered, in all and per recipient. A quota of N is used up if the Nth latest admission is still within the window, so
 //! each limit is one index lookup, however large it is.
 
+mod recent;
 mod steady;
 
 use std::time::Duration;
@@ -10,6 +11,7 @@ use std::time::Duration;
 use ring::hmac;
 use rusqlite::{Connection, OptionalExtension, params};
 
+pub(crate) use self::recent::RecentTexts;
 pub(crate) use self::steady::Reading;
 use self::steady::SteadyClock;
 use super::{Turn, Waiting, note, set_note};
@@ -48,6 +50,33 @@ impl Admission {
     fn due_ms(&self) -> i64 {
         self.scheduled_ms.unwrap_or(self.at_ms)
     }
+}
+
+struct Hashes {
+    recipient: i64,
+    content: i64,
+}
+
+impl Hashes {
+    fn of(key: &hmac::Key, message: &Message, region: Region) -> Self {
+        let hash = |text: &str| {
+            let tag = hmac::sign(key, text.as_bytes());
+            i64::from_be_bytes(*tag.as_ref().first_chunk().expect("SHA-256 has 32 bytes"))
+        };
+        let recipient = hash(consent::keys(message, region).first().unwrap_or(&message.recipient));
+        Self {
+            recipient,
+            content: hash(&format!("{recipient} {}", fingerprint::canonical(&message.payload))),
+        }
+    }
+}
+
+fn has_content(inbox: &Connection, content: i64, due_ms: i64, window: Duration) -> rusqlite::Result<bool> {
+    inbox
+        .prepare_cached(
+            "SELECT 1 FROM admission WHERE content = ?1 AND due_ms > ?2 - ?3 AND due_ms < ?2 + ?3",
+        )?
+        .exists([content, due_ms, ms(window)])
 }
 
 /// The limits, within one turn.
@@ -148,25 +177,16 @@ impl<'a> Limiter<'a> {
     /// Compares scheduled times, so that reminders for different days are no repeats when an outage makes them due together.
     fn is_repeat(&self, admission: &Admission, window: Duration) -> rusqlite::Result<bool> {
         let window = if admission.scheduled_ms.is_some() { window.min(SCHEDULED_WINDOW_MAX) } else { window };
-        self.turn
-            .prepare_cached(
-                "SELECT 1 FROM admission WHERE content = ?1 AND due_ms > ?2 - ?3 AND due_ms < ?2 + ?3",
-            )?
-            .exists([admission.content, admission.due_ms(), ms(window)])
+        has_content(self.turn, admission.content, admission.due_ms(), window)
     }
 
     fn admission(&self, message: &Message, region: Region) -> rusqlite::Result<Admission> {
         let (key, at_ms) = (self.hash_key()?, self.steady_ms()?);
-        let hash = |text: &str| {
-            let tag = hmac::sign(&key, text.as_bytes());
-            i64::from_be_bytes(*tag.as_ref().first_chunk().expect("SHA-256 has 32 bytes"))
-        };
-        let recipient = hash(consent::keys(message, region).first().unwrap_or(&message.recipient));
+        let Hashes { recipient, content } = Hashes::of(&key, message, region);
         let recipient_seq = self
             .turn
             .prepare_cached("SELECT ifnull(max(recipient_seq), 0) + 1 FROM admission WHERE recipient = ?1")?
             .query_row([recipient], |row| row.get(0))?;
-        let content = hash(&format!("{recipient} {}", fingerprint::canonical(&message.payload)));
         let overdue_ms = self.reading.wall.ms.saturating_sub(message.not_before_ms);
         let scheduled_ms = (message.not_before_ms > message.created_at_ms).then(|| at_ms - overdue_ms.max(0));
         Ok(Admission { at_ms, recipient, recipient_seq, content, scheduled_ms })
@@ -238,8 +258,12 @@ pub(crate) fn held(
 
 /// The number of messages that were counted after a time of the wall clock. Zero if that clock was never trusted.
 pub(crate) fn admitted_since(inbox: &Connection, wall_ms: i64) -> rusqlite::Result<u32> {
-    let clock = note(inbox, CLOCK_NOTE)?.and_then(|json| serde_json::from_str::<SteadyClock>(&json).ok());
-    let Some(offset_ms) = clock.and_then(|clock| clock.wall_offset_ms) else { return Ok(0) };
+    let Some(offset_ms) = wall_offset_ms(inbox)? else { return Ok(0) };
     inbox
         .query_row("SELECT count(*) FROM admission WHERE at_ms > ?1", [wall_ms + offset_ms], |row| row.get(0))
+}
+
+fn wall_offset_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
+    Ok(note(inbox, CLOCK_NOTE)?
+        .and_then(|json| serde_json::from_str::<SteadyClock>(&json).ok()?.wall_offset_ms))
 }

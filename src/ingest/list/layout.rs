@@ -154,11 +154,24 @@ fn heading_row(sheet: &Sheet, region: Region) -> Option<Row<'_>> {
                 return known;
             }
             has_data_above = true;
-        } else if row.cells.iter().any(|cell| Heading::of(cell.text).is_some()) {
+        } else if heading_columns(&row).next().is_some()
+            && !known.as_ref().is_some_and(|above| is_entry_below(&row, above))
+        {
             known = Some(row);
         }
     }
     known.filter(|_| !has_data_above)
+}
+
+fn heading_columns(row: &Row<'_>) -> impl Iterator<Item = u32> {
+    row.cells.iter().filter(|cell| Heading::of(cell.text).is_some()).map(|cell| cell.column)
+}
+
+/// Whether a row such as `Kim, no phone` fills the columns of a better heading row.
+fn is_entry_below(row: &Row<'_>, above: &Row<'_>) -> bool {
+    heading_columns(row).count() < heading_columns(above).count()
+        && row.cells.len() <= above.cells.len()
+        && heading_columns(above).all(|column| row.text_in(column).is_some())
 }
 
 /// Without a known heading: the last of the rows of plain words or dates that precede the first phone number.

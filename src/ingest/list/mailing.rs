@@ -78,18 +78,47 @@ impl<'a> Mailing<'a> {
         self.sheet().rows_from(self.layout.heading_row + 1)
     }
 
+    /// The rows above the headings.
+    pub(crate) fn titles(&self) -> impl Iterator<Item = Row<'a>> {
+        self.sheet().rows().take_while(|row| row.number < self.layout.heading_row)
+    }
+
     /// Whether a row is a total, a comment or a repeated heading.
     pub(crate) fn is_annotation(&self, row: &Row<'_>) -> bool {
-        let repeats_heading =
-            self.title(self.phone_column).is_some_and(|title| row.text_in(self.phone_column) == Some(title));
-        (repeats_heading || is_annotation(row.cells[0].text))
+        (self.repeats_headings(row) || is_annotation(row.cells[0].text))
             && !row.cells.iter().any(|cell| Content::of(cell.text, self.region).is_number())
+    }
+
+    fn repeats_headings(&self, row: &Row<'_>) -> bool {
+        row.text_in(self.phone_column).is_some()
+            && row.cells.iter().all(|cell| self.title(cell.column) == Some(cell.text))
+    }
+
+    /// Refuses a row that is really several rows, or that begins another table.
+    pub(crate) fn check_structure(&self, row: &Row<'_>) -> Result<(), Remark> {
+        if self.sheet().joined_rows.binary_search(&row.number).is_ok() {
+            return Err(remark!(
+                "JOINED_ROWS",
+                "a quotation mark joins the following rows into one cell. Remove it, or save the file as xlsx if the cell is correct",
+                "따옴표 때문에 다음 행들이 한 칸으로 합쳐졌습니다. 따옴표를 지우거나, 내용이 맞다면 xlsx로 저장해 주세요"
+            ));
+        }
+        if self.title(self.phone_column).is_some_and(|title| row.text_in(self.phone_column) == Some(title)) {
+            return Err(remark!(
+                "OTHER_HEADINGS",
+                "the row begins another table. Give it the same columns as the first, or upload it separately",
+                "열 구성이 다른 표가 시작됩니다. 첫 표와 열을 맞추거나 따로 올려 주세요"
+            ));
+        }
+        Ok(())
     }
 
     /// An unquoted separator, as in `12,000`, moves the rest of a CSV row into the wrong columns.
     pub(crate) fn check_width(&self, row: &Row<'_>) -> Result<(), Remark> {
         let last_heading = self.layout.columns.keys().rfind(|column| self.title(**column).is_some());
-        let is_wider = last_heading.is_some_and(|last| row.cells.iter().any(|cell| cell.column > *last));
+        let has_more_fields = self.sheet().width(row.number) > self.sheet().width(self.layout.heading_row);
+        let is_wider = last_heading
+            .is_some_and(|last| has_more_fields || row.cells.iter().any(|cell| cell.column > *last));
         if is_wider && self.sheet().name.is_empty() {
             return Err(remark!(
                 "EXTRA_CELLS",

@@ -81,7 +81,13 @@ impl<'a> List<'a> {
             let sheet = selected.layout.sheet;
             let overlong =
                 sheet.overlong_rows.iter().map(|row| selected.row_entry(*row, rejected(LineError::TooLong)));
-            overlong.chain(sheet.rows().flat_map(|row| selected.read_row(&row)))
+            let joined = sheet.joined_rows.iter().map(|row| {
+                selected.row_entry(
+                    *row,
+                    rejected("has a quotation mark that joins the following rows. Remove it"),
+                )
+            });
+            overlong.chain(joined).chain(sheet.rows().flat_map(|row| selected.read_row(&row)))
         })
     }
 }

@@ -87,6 +87,18 @@ fn detect_separator(text: &str) -> u8 {
         .unwrap_or(b',')
 }
 
+/// Two ditto marks make valid CSV: one cell with the rows between them. Unlike a note of several lines, such a record has a long
+/// number in the same position in its first line and in a later one.
+fn joins_rows(record: &StringRecord, raw: &str, separator: char) -> bool {
+    if !record.iter().any(|cell| cell.contains('\n') && cell.contains(separator)) {
+        return false;
+    }
+    let is_number = |field: &str| captures!(r"^[+(']*\d[-\d ().]{7,}$", field.trim()).is_some();
+    let mut lines = raw.lines().map(|line| line.split(separator).map(is_number));
+    let first: Vec<bool> = lines.next().into_iter().flatten().collect();
+    lines.any(|line| line.zip(&first).any(|(here, above)| here && *above))
+}
+
 struct Parser {
     separator: u8,
     row: u32,
@@ -112,6 +124,9 @@ impl Parser {
                 return Ok(&text[end - raw.len()..]);
             }
             self.push_row(record.iter())?;
+            if joins_rows(&record, raw, char::from(self.separator)) {
+                self.sheet.joined_rows.push(self.row);
+            }
             start = end;
         }
         Ok("")
@@ -119,7 +134,9 @@ impl Parser {
 
     fn push_row<'c>(&mut self, cells: impl Iterator<Item = &'c str>) -> io::Result<()> {
         self.row += 1;
+        let mut fields = 0;
         for (column, text) in (0..).zip(cells) {
+            fields += 1;
             if text.contains(OVERLONG) || text.len() as u64 > limits::LINE.0 {
                 self.sheet.overlong_rows.push(self.row);
                 continue;
@@ -128,6 +145,7 @@ impl Parser {
             let text = text.strip_prefix("=\"").and_then(|text| text.strip_suffix('"')).unwrap_or(text);
             self.sheet.push(self.row, column, text, &mut self.usage)?;
         }
+        self.sheet.set_width(self.row, fields);
         Ok(())
     }
 }

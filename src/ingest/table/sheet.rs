@@ -14,6 +14,10 @@ pub(crate) struct Sheet {
     pub(crate) overlong_rows: Vec<u32>,
     /// Hidden rows with content, if the reader has left them out.
     pub(crate) hidden_rows: BTreeSet<u32>,
+    /// Rows of a text file in which a pair of stray quotes seems to enclose further rows, in ascending order.
+    pub(crate) joined_rows: Vec<u32>,
+    /// Each row of a text file at which the number of fields changes, with the new number.
+    widths: Vec<(u32, u32)>,
     text: String,
     cells: Vec<StoredCell>,
 }
@@ -98,6 +102,18 @@ impl Sheet {
 
     pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'_>> {
         self.rows_from(0)
+    }
+
+    pub(super) fn set_width(&mut self, row: u32, fields: u32) {
+        if self.widths.last().is_none_or(|(_, last)| *last != fields) {
+            self.widths.push((row, fields));
+        }
+    }
+
+    /// The number of fields in a row of a text file, including empty ones.
+    pub(crate) fn width(&self, row: u32) -> Option<u32> {
+        let end = self.widths.partition_point(|(first, _)| *first <= row);
+        self.widths[..end].last().map(|(_, fields)| *fields)
     }
 
     pub(super) fn is_sorted(&self) -> bool {

@@ -75,6 +75,7 @@ impl<'a> Composer<'a> {
 
     /// The row's key and message, or all problems in its cells.
     pub(super) fn compose(&self, row: &Row<'_>) -> Result<(RowKey, Message), Vec<RowRemark>> {
+        self.mailing.check_structure(row).map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
         if !self.variables.is_empty() {
             self.mailing.check_width(row).map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
         }

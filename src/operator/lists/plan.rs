@@ -11,6 +11,7 @@ use super::report::Sample;
 use super::{ListError, ListReport, RowRemark};
 use crate::config::Settings;
 use crate::content::MessageType;
+use crate::inbox::limits::RecentTexts;
 use crate::ingest::render;
 use crate::ingest::table::Row;
 use crate::message::{Class, Message};
@@ -31,6 +32,8 @@ pub(super) struct Checked {
     pub(super) content: u64,
     pub(super) class: Class,
     pub(super) is_opted_out: bool,
+    /// `[limits] same_text` will hold it because of a message that was already sent.
+    pub(super) repeats_sent_text: bool,
     message_type: MessageType,
     bytes: usize,
 }
@@ -52,6 +55,7 @@ impl<'a> Plan<'a> {
         operator: &'a Operator,
         composer: &'a Composer<'a>,
         members: &'a Members,
+        not_before_ms: Option<i64>,
     ) -> Result<Self, ListError> {
         if composer.mailing.rows().nth(ROWS_MAX).is_some() {
             return Err(ListError::Input(remark!(
@@ -60,7 +64,8 @@ impl<'a> Plan<'a> {
                 "파일이 {ROWS_MAX}행을 넘습니다. 파일을 나누어 같은 발송 이름으로 올려 주세요"
             )));
         }
-        let (report, in_file, additions) = Default::default();
+        let report = ListReport { not_before_ms, ..ListReport::default() };
+        let (in_file, additions) = Default::default();
         let mut plan = Self {
             composer,
             members,
@@ -77,6 +82,11 @@ impl<'a> Plan<'a> {
                 "{row}행이 너무 길어 읽을 수 없습니다"
             )
             .into());
+        }
+        for row in composer.mailing.titles() {
+            let remark =
+                remark!("NOT_A_CUSTOMER", "the row is above the headings", "열 제목보다 위에 있는 행입니다");
+            plan.report.leave_out(row.number, remark);
         }
         let mut rows = composer.mailing.rows().peekable();
         while rows.peek().is_some() {
@@ -143,6 +153,7 @@ impl<'a> Plan<'a> {
             content: content_hash(&input.payload),
             class: rendered.class,
             is_opted_out: false,
+            repeats_sent_text: false,
             message_type: rendered.message_type,
             bytes: input.payload.len(),
         };
@@ -177,9 +188,12 @@ impl<'a> Plan<'a> {
         if opted_out.len() != rows.len() {
             return Err(Refusal::try_again("the list of opt-outs cannot be read. See `onceward check`"));
         }
-        self.additions.extend(
-            rows.into_iter().zip(opted_out).map(|((row, _), is_opted_out)| Checked { is_opted_out, ..row }),
-        );
+        let reader = operator.read()?;
+        let recent = RecentTexts::around(&reader, self.settings, self.report.not_before_ms)?;
+        for ((row, message), is_opted_out) in rows.into_iter().zip(opted_out) {
+            let repeats_sent_text = recent.as_ref().map_or(Ok(false), |recent| recent.contains(&message))?;
+            self.additions.push(Checked { is_opted_out, repeats_sent_text, ..row });
+        }
         Ok(())
     }
 

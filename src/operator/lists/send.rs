@@ -128,7 +128,7 @@ impl ListOptions {
             None => schedule::resolve(self.at.as_deref(), &batch, &agent.timezone)?,
         };
         let composer = Composer::new(mailing, self, &batch.definition, &operator.settings)?;
-        let mut plan = Plan::new(operator, &composer, &batch.members)?;
+        let mut plan = Plan::new(operator, &composer, &batch.members, time_ms)?;
         self.describe(&mut plan, &batch.definition, time_ms);
         if confirmation.is_some() && confirmation != plan.report.confirmation.as_deref() {
             return Err(ListError::Conflict(remark!(
@@ -155,7 +155,6 @@ impl ListOptions {
         report.destination = plan.composer.blank.destination.to_string();
         report.phone_column = mailing.describe(mailing.phone_column);
         report.key_column = plan.composer.key_column.map(|column| mailing.name_of(column));
-        report.not_before_ms = time_ms;
         let mut digest = plan.digest.clone();
         digest.update(serde_json::json!([batch.name, self.kind, self.at, time_ms]).to_string().as_bytes());
         let time = time_ms.map_or("now".to_owned(), |time_ms| time_ms.to_string());

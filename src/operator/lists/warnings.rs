@@ -1,6 +1,6 @@
 //! What the sender should know before confirming. None of it stops an upload.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rusqlite::Connection;
 
@@ -21,6 +21,7 @@ impl Plan<'_> {
         let mut all = vec![self.hidden_rows(), self.missing_rows(), self.other_time()];
         if self.report.new > 0 {
             all.extend([
+                self.unfilled_placeholder(),
                 self.on_hold(),
                 self.total_limit(inbox)?,
                 self.recipient_limit(),
@@ -76,6 +77,20 @@ impl Plan<'_> {
         })
     }
 
+    /// Finds `{Name}`, `{{Name}}` or `${Name}`, where `Name` is a column.
+    fn unfilled_placeholder(&self) -> Option<Remark> {
+        let payload = self.message(self.to_send().next()?.row).payload;
+        let (_, name) =
+            payload.split('}').filter_map(|part| part.rsplit_once('{')).find(|(before, name)| {
+                !before.ends_with('#') && self.composer.mailing.column_titled(name).is_ok()
+            })?;
+        Some(remark!(
+            "NOT_A_PLACEHOLDER",
+            "{{{name}}} will be sent as it is written. To insert the column, write #{{{name}}}",
+            "{{{name}}} 부분이 그대로 발송됩니다. 열의 값을 넣으려면 #{{{name}}}처럼 적어 주세요"
+        ))
+    }
+
     fn on_hold(&self) -> Option<Remark> {
         self.members.values().any(|known| known.status == Some(Status::Held)).then(|| {
             remark!(
@@ -114,7 +129,11 @@ impl Plan<'_> {
 
     fn same_text_limit(&self) -> Option<Remark> {
         self.settings.limits.same_text?;
-        let count = self.excess(1, |row| (row.key.recipient, row.content))?;
+        let mut seen = BTreeSet::new();
+        let repeats = self
+            .to_send()
+            .filter(|row| row.repeats_sent_text || !seen.insert((row.key.recipient, row.content)));
+        let count = std::num::NonZero::new(repeats.count())?;
         Some(remark!(
             "LIMIT_SAME_TEXT",
             "messages that repeat a text to the same number will be put on hold: {count}",

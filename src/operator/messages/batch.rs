@@ -37,6 +37,9 @@ pub struct Changed {
     /// Number of released messages that reuse the key of another message. Only the page shows it.
     #[serde(skip)]
     pub conflicts: u32,
+    /// Whether rows of a list were released. `text` says that they are not rendered again.
+    #[serde(skip)]
+    pub has_list_rows: bool,
     /// Number of further matches in outboxes, unchanged because the agent has not taken them over. At most a thousand.
     #[serde(default)]
     pub in_outboxes: u32,
@@ -114,6 +117,8 @@ impl Changes<'_> {
         done.may_repeat += u32::from(may_repeat);
         let is_conflict = fingerprint::original_key(&record.message.dedup_key).is_some();
         done.conflicts += u32::from(plan.to == Status::Pending && is_conflict);
+        let is_list_row = record.message.dedup_key.starts_with(inbox::batches::PREFIX);
+        done.has_list_rows |= is_list_row && plan.to == Status::Pending && plan.from != Status::Pending;
         Some(plan)
     }
 
@@ -172,6 +177,7 @@ impl Changed {
         self.retries_stopped += batch.retries_stopped;
         self.may_repeat += batch.may_repeat;
         self.conflicts += batch.conflicts;
+        self.has_list_rows |= batch.has_list_rows;
         self.refused.extend(batch.refused);
         self.refused.truncate(REFUSED_MAX);
     }
@@ -201,5 +207,8 @@ impl Changed {
             self.text.insert_str(0, &format!(" {} became ERROR instead.", self.retries_stopped));
         }
         self.text.insert_str(0, &said);
+        if self.has_list_rows {
+            self.text += " Messages from a list keep their previewed text, even if the template has changed.";
+        }
     }
 }

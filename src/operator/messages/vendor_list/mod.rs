@@ -154,6 +154,8 @@ impl SettleFromList {
             "this file is an export from Onceward. Download the list from the vendor".to_owned()
         } else if let Some(row) = sheets.iter().find_map(|sheet| sheet.overlong_rows.first()) {
             format!("row {row} is too long to read")
+        } else if let Some(row) = sheets.iter().find_map(|sheet| sheet.joined_rows.first()) {
+            format!("row {row} has a quotation mark that joins the following rows. Remove it")
         } else if let Some(name) = self.result_column.as_ref().filter(|_| !has(Role::Result)) {
             format!("no column has the heading {name:?}")
         } else if !sheets.iter().zip(layouts).any(has_data) {
