@@ -4,7 +4,7 @@
 //! a numbered change, which the next reconciliation applies together with the outbox's cursor, and therefore exactly once.
 //! `tests/model/hand_back.rs` checks the protocol.
 
-use rusqlite::params;
+use rusqlite::{Connection, params};
 
 use super::{Record, Turn, could_be_sent, drift, needs_adopt};
 use crate::lifecycle::Status;
@@ -58,6 +58,14 @@ impl Turn<'_> {
         })
         .sum()
     }
+}
+
+/// Counts the messages that were given up after the change `told`, the last one that their outbox has applied.
+pub(crate) fn count_incomplete(inbox: &Connection, source: &str, told: i64) -> rusqlite::Result<u32> {
+    let sql = format!(
+        "SELECT count(*) FROM inbox WHERE source = ?1 AND change > ?2 AND NOT {IS_NO_TOMBSTONE} AND recipient <> ''"
+    );
+    inbox.query_row(&sql, params![source, told], |row| row.get(0))
 }
 
 /// The message that a tombstone stands for: PENDING, or HELD with its reason. `None` for any other record, and after redaction, which

@@ -8,7 +8,7 @@ use crate::inbox::requests::{Answer, OutboxRequest, Revision};
 pub enum Selection<'a> {
     /// The keys of the oldest requests, up to this number.
     Oldest(u32),
-    /// These keys.
+    /// The keys of rows that were just claimed. A shared outbox adds the cancellations that were too late before this claim.
     Keys(&'a [&'a str]),
 }
 

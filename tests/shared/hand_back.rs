@@ -192,3 +192,67 @@ fn a_stale_copy_does_not_undo_what_another_agent_handed_back() {
     agent.stop();
     assert_eq!((server.count("PENDING"), world.vendor.ledger().totals().arrived), (1, 1));
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn cancel_reports_the_messages_of_an_interrupted_hand_back() {
+    let server = Server::start();
+    let world = &agents(1, server.port, "")[0];
+    let mut agent = owner(&server, world, &[("KILL_AT", "hand-back-after-inbox")]);
+    agent.terminate();
+    agent.wait_for_end();
+    assert!(refusal(world, &["cancel", "--all", "--yes"]).contains("handing back 4 messages"));
+    succeeds(world, &["pause", "--all-servers"]);
+    world.vendor.refuse(false).expect("open");
+    let _agent = world.start();
+    wait("they are free", || server.count("PENDING") == 4);
+    succeeds(world, &["cancel", "--all", "--yes"]);
+    wait("they are cancelled", || server.count("CANCELLED") == 4);
+}
+
+/// The output of a command that must fail.
+fn refusal(world: &World, arguments: &[&str]) -> String {
+    let done = world.command(arguments);
+    assert_ne!(done.code, 0, "{}", done.text());
+    done.text()
+}
+
+fn cancel_too_late(server: &Server) {
+    server.sql("INSERT INTO onceward.outbox_request (dedup_key, action) VALUES ('order:1', 'cancel')");
+    wait("it is answered", || server.sql("SELECT result FROM onceward.outbox_request") == "TOO_LATE");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_late_cancel_follows_a_reassigned_message() {
+    let server = Server::start();
+    let worlds = agents(2, server.port, "");
+    worlds[0].faults(&["reset"]);
+    server.insert("order", 1);
+    let first = worlds[0].start();
+    wait("its outcome is unknown", || server.count("ERROR") == 1);
+    cancel_too_late(&server);
+    first.kill();
+    let _heir = worlds[1].start();
+    wait("it is registered", || server.sql("SELECT count(*) FROM onceward.agent") == "2");
+    reassign(&server, &worlds[0], &worlds[1]);
+    wait("the heir has it", || worlds[1].count("ERROR") == 1);
+    let settle = ["settle", "order:1", "--not-sent", "--note", "asked"];
+    assert!(refusal(&worlds[1], &settle).contains("the application has cancelled it"));
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_late_cancel_of_an_unowned_message_leaves_nothing_to_release() {
+    let server = Server::start();
+    let world = &agents(1, server.port, "")[0];
+    server.insert("order", 1);
+    server.sql("UPDATE onceward.outbox SET reason = 'MAY_BE_SENT: by another agent'");
+    succeeds(world, &["pause"]);
+    let _agent = world.start();
+    cancel_too_late(&server);
+    succeeds(world, &["resume"]);
+    wait("it is ingested", || world.count("HELD") + world.count("CANCELLED") > 0);
+    assert_eq!(world.count("HELD"), 0);
+    wait("its row shows that", || server.count("CANCELLED") == 1);
+}

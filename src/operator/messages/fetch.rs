@@ -6,7 +6,7 @@ use super::batch::Changed;
 use crate::clock;
 use crate::config::SourceSettings;
 use crate::db::DbError;
-use crate::inbox::{self, Filter};
+use crate::inbox::{self, Filter, hand_back};
 use crate::operator::text::words;
 use crate::operator::{Kind, Operator, Refusal};
 use crate::outbox::shared::{Among, SharedRow, SharedStore};
@@ -111,6 +111,29 @@ impl Operator {
         fetched: &mut Vec<String>,
     ) -> Result<(), Refusal> {
         let (mut server, this) = self.connect(&shared.name)?;
+        // These are neither in the inbox nor free. They are counted first, so that the search finds any that become free meanwhile.
+        let incomplete = match server.last_applied_change(&this)? {
+            Some(told) => hand_back::count_incomplete(&*self.read()?, &shared.name, told)?,
+            None => 0,
+        };
+        let result = self.fetch_free(server.as_mut(), &this, dry_run, find, fetched);
+        if incomplete == 0 {
+            return result;
+        }
+        Err(Refusal::try_again(format!(
+            "this agent has not finished handing back {}. Run `onceward pause --all-servers`, start the agent, and repeat this command",
+            words::count(incomplete, "message", "messages")
+        )))
+    }
+
+    fn fetch_free(
+        &self,
+        server: &mut dyn SharedStore,
+        this: &str,
+        dry_run: bool,
+        find: &mut Find<'_>,
+        fetched: &mut Vec<String>,
+    ) -> Result<(), Refusal> {
         let is_here = |id: &str| Ok::<_, Refusal>(!inbox::named(&*self.read()?, id, None)?.is_empty());
         let mut last = clock::mono();
         let waits_too_long = |last| {
@@ -118,7 +141,7 @@ impl Operator {
             clock::mono().saturating_duration_since(last) > ARRIVAL
         };
         loop {
-            let rows = find(server.as_mut(), &this)?;
+            let rows = find(server, this)?;
             let is_last = rows.len() < FETCH_MAX as usize;
             let mut ids = Vec::new();
             for row in rows {
@@ -137,7 +160,7 @@ impl Operator {
                 return Err(Refusal::unavailable(text));
             }
             let asked = ids.len();
-            let ids = server.fetch(&ids, &this, legacy::FETCHED)?;
+            let ids = server.fetch(&ids, this, legacy::FETCHED)?;
             let missed = (asked - ids.len()) as u32;
             if ids.is_empty() {
                 if waits_too_long(last) {

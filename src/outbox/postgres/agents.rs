@@ -12,6 +12,11 @@ use crate::reason::ReasonCode;
 /// So long after it was seen last, an agent begins no more requests, however the clocks differ a little.
 const QUIET: Duration = Duration::from_secs(45);
 
+pub(super) fn last_applied_change(server: &mut Server, agent: &str) -> Result<Option<i64>, DbError> {
+    let rows = server.ask("SELECT told FROM onceward.agent WHERE id = $1", &[(&agent, Type::TEXT)])?;
+    Ok(rows.first().map(|row| row.get("told")))
+}
+
 impl Server {
     /// Who shares the outbox, and holds what.
     pub fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError> {

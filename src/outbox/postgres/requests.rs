@@ -11,25 +11,23 @@ use crate::inbox::Record;
 use crate::inbox::requests::{Answer, Decision, OutboxRequest, RequestedAction, Revision};
 use crate::outbox::requests::{RequestTable, Selection};
 
-/// The unanswered requests for the messages of the agent `$1`. `LIMIT 1` forces one index lookup per request, whatever the statistics.
+/// The requests for the messages of the agent `$1`. `LIMIT 1` forces one index lookup per request, whatever the statistics.
 const OWN: &str = "
     FROM onceward.outbox_request AS request
     CROSS JOIN LATERAL (SELECT status, claimed_by, message_id FROM onceward.outbox WHERE dedup_key = request.dedup_key LIMIT 1) AS row
-   WHERE result IS NULL AND claimed_by = $1";
+   WHERE claimed_by = $1";
+const AWAITS_INGESTION: &str = "(status = 'PUBLISHING' AND row.message_id = request.message_id)";
+/// The outbox row does not show such a cancellation, so each agent that ingests the message applies it again.
+const IS_LATE_CANCEL: &str = "action = 'cancel' AND result = 'TOO_LATE'";
 
 impl RequestTable for PostgresOutbox {
     fn unanswered(&mut self, selection: Selection<'_>) -> Result<Vec<OutboxRequest>, DbError> {
-        let any = "SELECT id FROM onceward.outbox_request WHERE result IS NULL ORDER BY id LIMIT 1";
-        if !self.has_request_table()? || self.server.query(any, &[])?.is_empty() {
+        if !self.has_request_table()? {
             return Ok(Vec::new());
         }
         match selection {
-            Selection::Keys(keys) => self.select_own("$2", (&keys, Type::TEXT_ARRAY)),
-            Selection::Oldest(limit) => {
-                self.handle_unowned()?;
-                let keys = format!("ARRAY(SELECT dedup_key {OWN} ORDER BY id LIMIT $2)");
-                self.select_own(&keys, (&i64::from(limit), Type::INT8))
-            }
+            Selection::Keys(keys) => self.requests_of_claimed(keys),
+            Selection::Oldest(limit) => self.oldest_requests(limit),
         }
     }
 
@@ -70,6 +68,29 @@ impl PostgresOutbox {
         Ok(self.has_requests)
     }
 
+    fn requests_of_claimed(&mut self, keys: &[&str]) -> Result<Vec<OutboxRequest>, DbError> {
+        let any = "SELECT FROM unnest($1) AS key, LATERAL (SELECT FROM onceward.outbox_request WHERE dedup_key = key LIMIT 1) AS request LIMIT 1";
+        if self.server.query(any, &[(&keys, Type::TEXT_ARRAY)])?.is_empty() {
+            return Ok(Vec::new());
+        }
+        let condition =
+            format!("dedup_key = ANY ($2) AND (result IS NULL OR {IS_LATE_CANCEL} AND {AWAITS_INGESTION})");
+        self.select_own(&condition, (&keys, Type::TEXT_ARRAY))
+    }
+
+    fn oldest_requests(&mut self, limit: u32) -> Result<Vec<OutboxRequest>, DbError> {
+        let any = "SELECT id FROM onceward.outbox_request WHERE result IS NULL ORDER BY id LIMIT 1";
+        if self.server.query(any, &[])?.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.handle_unowned()?;
+        let keys = format!("ARRAY(SELECT dedup_key {OWN} AND result IS NULL ORDER BY id LIMIT $2)");
+        self.select_own(
+            &format!("dedup_key = ANY ({keys}) AND result IS NULL"),
+            (&i64::from(limit), Type::INT8),
+        )
+    }
+
     /// Leaves time between batches, because an agent claims no new messages while it ingests rows to cancel.
     fn handle_unowned(&mut self) -> Result<(), DbError> {
         if self.has_right_clock && self.next_unowned_requests <= clock::mono() {
@@ -79,12 +100,16 @@ impl PostgresOutbox {
         Ok(())
     }
 
-    /// `keys` is an array expression that uses `$2`.
-    fn select_own(&mut self, keys: &str, parameter: Parameter<'_>) -> Result<Vec<OutboxRequest>, DbError> {
+    /// `condition` refers to `parameter` as `$2`.
+    fn select_own(
+        &mut self,
+        condition: &str,
+        parameter: Parameter<'_>,
+    ) -> Result<Vec<OutboxRequest>, DbError> {
         let sql = format!(
             "SELECT id, coalesce(request_id, id::text) AS request_id, dedup_key, action, not_before_ms,
-                    (status = 'PUBLISHING' AND row.message_id = request.message_id) IS TRUE AS awaits_ingestion
-             {OWN} AND dedup_key = ANY ({keys}) ORDER BY id"
+                    {AWAITS_INGESTION} IS TRUE AS awaits_ingestion
+             {OWN} AND {condition} ORDER BY id"
         );
         let rows = self.server.ask(&sql, &[(&self.agent, Type::TEXT), parameter])?;
         rows.iter().map(read).collect::<Result<_, _>>().map_err(|error| self.server.error(error.to_string()))
@@ -135,13 +160,14 @@ pub(super) async fn reopen(client: &Client, mine: &[Record]) -> Result<(), Error
     if keys.is_empty() || !has_table(client).await? {
         return Ok(());
     }
-    let reopen = "
+    let reopen = format!("
         UPDATE onceward.outbox_request AS request SET result = NULL, reason = NULL, answered_at_ms = NULL
          WHERE dedup_key = ANY ($1) AND (SELECT claimed_by FROM onceward.outbox WHERE dedup_key = request.dedup_key) IS NULL
            AND (id = (SELECT max(id) FROM onceward.outbox_request WHERE dedup_key = request.dedup_key AND result = 'APPLIED')
+                OR {IS_LATE_CANCEL} AND message_id = (SELECT message_id FROM onceward.outbox WHERE dedup_key = request.dedup_key)
                 OR result = 'UNKNOWN_KEY' AND to_timestamp(answered_at_ms / 1000.0) > (SELECT since FROM onceward.server)
-                   AND NOT EXISTS (SELECT FROM onceward.outbox WHERE dedup_key = request.dedup_key))";
-    client.execute_typed(reopen, &[(&keys, Type::TEXT_ARRAY)]).await.map(drop)
+                   AND NOT EXISTS (SELECT FROM onceward.outbox WHERE dedup_key = request.dedup_key))");
+    client.execute_typed(&reopen, &[(&keys, Type::TEXT_ARRAY)]).await.map(drop)
 }
 
 async fn has_table(client: &Client) -> Result<bool, Error> {

@@ -158,6 +158,10 @@ impl SharedStore for Server {
         Server::tell_opt_outs(self, recipients, covers, note, opt_in)
     }
 
+    fn last_applied_change(&mut self, this: &str) -> Result<Option<i64>, DbError> {
+        super::agents::last_applied_change(self, this)
+    }
+
     fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError> {
         Server::agents(self, this)
     }

@@ -103,6 +103,8 @@ pub(crate) trait SharedStore: Send {
 
     /// The agents that share the outbox.
     fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError>;
+    /// The last change of `this` agent that the outbox has applied. `None` if the agent is not registered.
+    fn last_applied_change(&mut self, this: &str) -> Result<Option<i64>, DbError>;
     /// Gives the messages of a lost agent to another one. `longest` is the longest request timeout.
     fn reassign(
         &mut self,
