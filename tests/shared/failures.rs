@@ -294,14 +294,14 @@ fn messages_that_may_not_go_yet_keep_no_others_back() {
     let worlds = agents(1, server.port, other);
     let agent = worlds[0].start();
     assert_eq!(worlds[0].command(&["pause", "other"]).code, 0);
-    server.sql("ALTER TABLE onceward.outbox DISABLE TRIGGER USER"); // they would take long
+    // The triggers would take long, and disabling them on the table would be schema drift.
     for (kind, destination, not_before_ms) in [("LATER", "", "9e15"), ("PAUSED", "other", "NULL")] {
         server.sql(&format!(
-            "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, destination, not_before_ms)
+            "SET session_replication_role = replica;
+             INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, destination, not_before_ms)
              SELECT '{kind}' || n, '{kind}', '1', '{{}}', '{destination}', {not_before_ms} FROM generate_series(1, 20000) AS n"
         ));
     }
-    server.sql("ALTER TABLE onceward.outbox ENABLE TRIGGER USER");
     let before = rows_read(&server);
     for number in 1..=20 {
         server.insert(&format!("order:{number}"), 1);
