@@ -402,6 +402,25 @@ CREATE TABLE vendor_opt_out (
 CREATE INDEX vendor_opt_out_pending ON vendor_opt_out (is_copied) WHERE pending IS NOT NULL;
 CREATE INDEX vendor_opt_out_seen ON vendor_opt_out (seen_at_ms);
 
+-- Keyed hashes of the recipients of recent messages that are wiped, in case the vendor still reports an opt-out.
+CREATE TABLE wiped_recipient (
+  message_id TEXT NOT NULL,
+  digest     TEXT NOT NULL,
+  at_ms      INTEGER NOT NULL,                -- the message's last change of status
+  PRIMARY KEY (message_id, digest)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX wiped_recipient_age ON wiped_recipient (at_ms);
+
+-- Opt-outs that were reported for such messages. Each stays until another message names its recipient.
+CREATE TABLE wiped_opt_out (
+  digest      TEXT NOT NULL,
+  message_id  TEXT NOT NULL,
+  channel     TEXT NOT NULL,
+  class       TEXT NOT NULL,
+  reported_by TEXT NOT NULL,
+  PRIMARY KEY (digest, message_id, channel, class)
+) STRICT, WITHOUT ROWID;
+
 -- The event feed: a snapshot of a message at each change of its status or delivery, without recipient or text. The first row is not an
 -- event: it marks how far retention has deleted. There are no constraints, so that a damaged message can still change its status.
 CREATE TABLE event (
@@ -564,7 +583,7 @@ INSERT INTO opt_out_cursor VALUES (0, 0);
 
 -- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '9');
+INSERT INTO meta (key, value) VALUES ('schema', '10');
 
 -- Views for interactive use, with local times, masked recipients and no payloads. `onceward show` has more detail.
 

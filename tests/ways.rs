@@ -103,7 +103,7 @@ add_source | {"name":"shop","path":"FOLDER/nothing.db"} | source add shop FOLDER
 add_source | {"name":"shop","path":"FOLDER/shop.db"} | source add shop FOLDER/shop.db
 add_source | {"name":"shop","path":"FOLDER/shop.db","table":"sms"} | source add shop FOLDER/shop.db --table sms
 remove_source | {"name":"shop"} | source remove shop | 
-settle_from_list | {"file":"b3ctdW5rbm93bg=="} | settle --from FOLDER/list.csv | POST /v1/settlements {"file":"b3ctdW5rbm93bg=="} | /reconcile file_base64=b3ctdW5rbm93bg&confirm=yes
+settle_from_list | {"file":"b3ctdW5rbm93bg==","assume_sent":true} | settle --from FOLDER/list.csv --assume-sent | POST /v1/settlements {"file":"b3ctdW5rbm93bg==","assume_sent":true} | /reconcile assume_sent=on&file_base64=b3ctdW5rbm93bg&confirm=yes
 erase | {"to":"01000000001","confirm":true} | erase --to 01000000001 --yes | POST /v1/erasures {"to":"01000000001","confirm":true} | /erase number=01000000001&confirm=yes
 revoke_logins | {"ids":["nothing"]} | logins revoke nothing
 adopt | {} | adopt | 
@@ -349,7 +349,7 @@ fn page_shows(html: &str, name: &str, answer: &Value) -> bool {
                 .iter()
                 .map(|one| one["message_id"].as_str().unwrap_or_default().replace('-', "%2D")))
         }
-        "show" => ["hold", "cancel", "reschedule", "release", "settle"].iter().all(|action| {
+        "show" => ["hold", "cancel", "reschedule", "release", "settle", "resend"].iter().all(|action| {
             let is_offered = html.replace("/now?", "/release?").contains(&format!("=\"/{action}"));
             is_offered == list("you_can").iter().any(|choice| choice["action"] == *action)
         }),

@@ -14,7 +14,8 @@ use crate::config::{Capabilities, DestinationSettings};
 use crate::content::Limits;
 use crate::message::Message;
 use crate::reports::{
-    AwaitedReport, Balance, LookedUp, LookupQuery, OptOutScope, Resemblance, VendorOptOut, VendorReport,
+    AwaitedReport, Balance, Delivery, LookedUp, LookupQuery, OptOutScope, Resemblance, VendorOptOut,
+    VendorReport,
 };
 
 /// A value of `type` in `[[destination]]`.
@@ -65,6 +66,11 @@ pub(crate) trait Adapter: SameSettings + Debug + Send + Sync {
 
     /// Whether the code of an [`Outcome::Rejected`](crate::message::Outcome::Rejected) means that the recipient has opted out.
     fn opt_out_in_refusal(&self, _code: &str) -> Option<OptOutScope> {
+        None
+    }
+
+    /// What a result code in the vendor's downloaded history means, if that is certain.
+    fn delivery_of_code(&self, _code: &str) -> Option<Delivery> {
         None
     }
 

@@ -92,8 +92,12 @@ pub struct BackupArgs {
     /// Backup directory; it must be new or empty, except with --keep
     folder: PathBuf,
     /// Create a dated backup inside the directory, and keep only the newest N of them
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", value_parser = backups_to_keep)]
     keep: Option<NonZeroUsize>,
+}
+
+fn backups_to_keep(text: &str) -> Result<NonZeroUsize, &'static str> {
+    text.parse().map_err(|_| "must be a whole number of at least 1, because the new backup counts too")
 }
 
 /// Arguments of `restore`.

@@ -11,14 +11,13 @@ use super::input::{Input, unreadable};
 use super::payload::PayloadArgs;
 use super::print::{errln, outln};
 use super::reach::Context;
-use crate::clock::{self, Now};
+use crate::clock;
 use crate::ingest;
 use crate::lifecycle::Status;
 use crate::message::Class;
 use crate::operator::messages::enqueue::{NewMessage, Preview, PreviewEnqueue, Put};
-use crate::operator::text::moment::future;
+use crate::operator::text::moment::{future, send_time};
 use crate::operator::{Enqueue, Kind, Refusal, Show};
-use crate::policy::Policy;
 use crate::policy::{fingerprint, route};
 use crate::text::{limits, lines::Lines};
 
@@ -219,18 +218,10 @@ fn print_preview(key: &str, preview: &Preview) {
     preview.texts.iter().for_each(|text| outln!("{text}"));
 }
 
-/// When a message will be sent, with the zone: it may not be that of whoever reads this.
 fn due(context: &Context, message: &NewMessage, ms: i64) -> String {
-    let settings = &context.settings;
-    let at = clock::local(ms, &settings.agent.timezone);
-    let is_advertising = (message.accept(settings, clock::wall_ms()))
-        .is_ok_and(|accepted| accepted.outgoing.class == Class::Advertising);
-    let hours = if is_advertising && !Policy::new(settings).advertises(Now::sure(ms)) {
-        ", or when the advertising hours next begin"
-    } else {
-        ""
-    };
-    format!("Scheduled for {}{hours}.", at.strftime("%Y-%m-%d %H:%M (%Q)"))
+    let accepted = message.accept(&context.settings, clock::wall_ms());
+    let class = accepted.map_or(Class::Transactional, |accepted| accepted.outgoing.class);
+    format!("Scheduled for {}.", send_time(&context.settings, class, ms))
 }
 
 fn from_file(context: &Context, input: Input, json: bool, tally: &mut Tally) -> Result<(), Refusal> {

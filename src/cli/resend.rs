@@ -25,7 +25,7 @@ pub(super) struct Args {
     /// Filter by source (the name of an outbox)
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
-    /// Show what would be resent without changing anything
+    /// Fetch waiting delivery reports and show what would be resent, without queueing anything
     #[arg(long)]
     dry_run: bool,
     /// Confirm --all when it has no filter
@@ -50,6 +50,7 @@ pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
                 format!("{} Add a filter such as --since, or confirm with --yes", plan.text),
             ));
         }
+        return ids::report(plan);
     }
     ids::apply(args.messages, |messages| context.ask(&Resend { messages, ..request.clone() }))
 }

@@ -29,6 +29,9 @@ pub struct ListArgs {
     /// With --from: the vendor's codes or words for failure
     #[arg(long, value_name = "VALUES", value_delimiter = ',')]
     failed_values: Vec<String>,
+    /// With --from: the file has no result column, and lists only sent messages
+    #[arg(long, conflicts_with = "result_column")]
+    assume_sent: bool,
     /// With --from: print JSON
     #[arg(long)]
     json: bool,
@@ -37,13 +40,14 @@ pub struct ListArgs {
 pub fn run(settings: &Path, file: &Path, args: ListArgs, note: Option<String>) -> Result<(), Refusal> {
     let Input { reader, name, .. } = Input::open(file)?;
     let file = FileBytes(UPLOAD.read(reader).map_err(|error| unreadable(&name, &error))?);
-    let ListArgs { dry_run, result_column, sent_values, failed_values, json, .. } = args;
+    let ListArgs { dry_run, result_column, sent_values, failed_values, assume_sent, json, .. } = args;
     let done = Context::load(settings)?.ask(&SettleFromList {
         file,
         dry_run,
         result_column,
         sent_values,
         failed_values,
+        assume_sent,
         note,
     })?;
     if json {
@@ -53,7 +57,11 @@ pub fn run(settings: &Path, file: &Path, args: ListArgs, note: Option<String>) -
         print_summary(&done);
     }
     if done.count(Finding::Unclear) > 0 {
-        let text = "some results were not understood. Name them with --sent-values and --failed-values, or choose --result-column";
+        let text = if done.has_result_column {
+            "some results were not understood. Name them with --sent-values and --failed-values, or choose --result-column"
+        } else {
+            "no result column was recognised. Name it with --result-column, or use --assume-sent if the file lists only sent messages"
+        };
         return Err(Refusal::new(Kind::BadData, text));
     }
     Ok(())
@@ -99,11 +107,6 @@ fn print_summary(done: &Settlements) {
             "A spreadsheet has rounded the id in {} of {} rows. Use the file as downloaded, without saving it.",
             done.mangled_ids,
             done.rows
-        );
-    }
-    if !done.has_result_column {
-        errln!(
-            "No result column was recognised, so a listed message counts as sent unless its row says otherwise. See --result-column."
         );
     }
     if done.absent > 0 {

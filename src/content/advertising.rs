@@ -7,6 +7,9 @@ use crate::text::normalize;
 use crate::text::pattern::captures;
 
 const MARK: &str = "(광고)";
+/// The brackets that count around a mark or a tag, for use in a character class.
+const OPEN: &str = r"(\[<{【〔〈《「『〖（［＜｛";
+const CLOSE: &str = r")\]>}】〕〉》」』〗）］＞｝";
 
 /// `advertising` in `[[destination]]`.
 #[derive(Clone, PartialEq, Debug)]
@@ -26,8 +29,18 @@ pub(super) fn is_marked(text: &str) -> bool {
         return false;
     }
     let compact: String = normalize::for_parsing(text).split_whitespace().collect();
-    captures!(r"^([^0-9A-Za-z가-힣]|\[[^\]]*\])*[(\[<【]광고[)\]>】]", &compact).is_some()
-        || captures!(r"[(\[<【]광고[)\]>】].*(수신|무료)거부", &compact).is_some()
+    captures!(&format!("^([^0-9A-Za-z가-힣]|{})*{}", tag_pattern(), mark_pattern()), &compact).is_some()
+        || captures!(&format!("{}.*(수신|무료)거부", mark_pattern()), &compact).is_some()
+}
+
+/// Such as `【Shop】` or `[(주)Shop]`.
+fn tag_pattern() -> String {
+    format!(r"\[[^\]]*\]|[{OPEN}]([^{CLOSE}]|[{OPEN}][^{CLOSE}]*[{CLOSE}])*[{CLOSE}]")
+}
+
+/// The sender may share the brackets, as in `(광고/Shop)`.
+fn mark_pattern() -> String {
+    format!("[{OPEN}]([^{CLOSE}]*[/|])?광고([/|:][^{CLOSE}]*)?[{CLOSE}]")
 }
 
 /// Adds the marks that the content lacks.
@@ -74,7 +87,7 @@ impl Advertiser {
 }
 
 fn without_mark(text: &str) -> &str {
-    let mark = captures!(r"^\s*[(\[<【（]\s*광\s*고\s*[)\]>】）]", text);
+    let mark = captures!(&format!(r"^\s*[{OPEN}]\s*광\s*고\s*[{CLOSE}]"), text);
     text[mark.map_or(0, |mark| mark[0].len())..].trim()
 }
 

@@ -16,6 +16,8 @@ pub(crate) struct Unsettled {
     pub message_id: MessageId,
     pub vendor_ref: Option<String>,
     pub recipient: String,
+    pub payload: String,
+    pub destination: String,
     /// Its request began between these times.
     pub earliest_ms: i64,
     pub latest_ms: i64,
@@ -26,7 +28,7 @@ pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> 
     let requested = requested_ms(inbox)?;
     inbox
         .prepare(&format!(
-            "SELECT id, message_id, vendor_ref, recipient, coalesce({requested}, created_at_ms) AS earliest_ms,
+            "SELECT id, message_id, vendor_ref, recipient, payload, destination, coalesce({requested}, created_at_ms) AS earliest_ms,
                     coalesce({requested}, updated_at_ms) AS latest_ms
                FROM inbox WHERE id IN (
                  SELECT id FROM inbox WHERE status = 'ERROR'
@@ -35,7 +37,7 @@ pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> 
                         WHERE before = 'ERROR' AND after = 'PENDING' AND status IN ('PENDING', 'HELD', 'PARKED'))
               ORDER BY id"
         ))?
-        .query_map([], |row| from_row!(row => Unsettled { id, message_id, vendor_ref, recipient, earliest_ms, latest_ms }))?
+        .query_map([], |row| from_row!(row => Unsettled { id, message_id, vendor_ref, recipient, payload, destination, earliest_ms, latest_ms }))?
         .collect()
 }
 

@@ -22,6 +22,7 @@ mod erasure;
 pub(crate) mod events;
 pub(crate) mod failover;
 pub(crate) mod hand_back;
+mod hash_key;
 mod identity;
 mod keys;
 pub mod ledger;

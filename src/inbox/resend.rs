@@ -31,6 +31,12 @@ pub(crate) enum Eligibility {
     Refused(&'static str),
 }
 
+impl Eligibility {
+    pub(crate) fn allows_copy(&self) -> bool {
+        matches!(self, Self::Copy | Self::CopyOnHold)
+    }
+}
+
 pub(crate) fn eligibility(inbox: &Connection, record: &Record) -> rusqlite::Result<Eligibility> {
     let message = &record.message;
     let was_copied = inbox

@@ -68,7 +68,8 @@ impl Turn<'_> {
             self.forget_days(keys)?;
             self.forget_reported_opt_outs(ROWS)?;
         }
-        Ok(Aged { wiped, forgotten, more: more_to_wipe || more_to_forget })
+        let more_hashes = self.forget_recipient_hashes(ROWS)?;
+        Ok(Aged { wiped, forgotten, more: more_to_wipe || more_to_forget || more_hashes })
     }
 
     /// The last change before the last day that began before then.
@@ -138,6 +139,7 @@ impl Turn<'_> {
             })
             .optional()?;
         let Some((fingerprint, message_type)) = kept else { return Ok(false) };
+        self.keep_recipient_hash(id)?;
         self.prepare_cached(
             "UPDATE inbox SET recipient = '', payload = '', rendered_payload = NULL, fingerprint = ?2, change = ?3,
                               message_type = coalesce(message_type, ?4) WHERE id = ?1",

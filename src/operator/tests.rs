@@ -330,7 +330,7 @@ fn a_story_offers_only_what_fits() {
         (State::Pending, vec!["hold", "cancel", "reschedule"]),
         (State::Sending, vec![]),
         (State::Sent, vec![]),
-        (State::Failed, vec![]),
+        (State::Failed, vec!["resend"]),
         (State::Error, vec!["settle", "settle", "settle"]),
         (State::Held, vec!["release", "cancel"]),
         (State::Parked, vec!["release", "cancel"]),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{channel, number};
+use super::channel;
 use crate::config::Settings;
 use crate::content::{self, Native};
 use crate::message::{Class, Message};
@@ -62,14 +62,9 @@ impl OptOuts {
     }
 }
 
-/// The keys under which opt-outs of the message's recipient are indexed.
+/// The keys under which opt-outs of the message's recipient are indexed. The first is the number that it is sent to.
 pub(crate) fn keys(message: &Message, region: Region) -> Vec<String> {
-    let mut keys =
-        recipient::keys_in_country(&message.recipient, region, number::country(&message.payload).as_deref());
-    if let Some(other) = content::region(&message.payload).filter(|other| *other != region) {
-        keys.extend(recipient::keys(&message.recipient, other));
-    }
-    keys
+    recipient::keys_with_payload(&message.recipient, &message.payload, region)
 }
 
 /// The reason to skip a rendered message, if one of its recipient's opt-outs covers it.

@@ -2,6 +2,7 @@
 //! mistake in one of them sends no text to a customer from a test system.
 
 use super::number::canonical;
+use crate::message::Message;
 use crate::recipient::{self, Region};
 
 /// The rule of one agent.
@@ -25,6 +26,16 @@ impl Environment {
         let allowed_keys =
             allowed_recipients.iter().map(|text| recipient::keys(text, region).swap_remove(0)).collect();
         Self { is_production: environment == "production", allowed, allowed_keys, region }
+    }
+
+    /// Like [`Environment::allows`], for the number that the message is sent to.
+    pub(super) fn allows_message(&self, Message { recipient, payload, .. }: &Message) -> bool {
+        self.is_production
+            || self.allows(
+                recipient::number_in_other_region(recipient, payload, self.region)
+                    .as_ref()
+                    .unwrap_or(recipient),
+            )
     }
 
     /// Whether this recipient may get anything from here.

@@ -94,7 +94,7 @@ impl Policy {
 
     /// Applies every rule except opt-outs, which are in [`consent`].
     pub fn judge(&self, message: &Message, stage: Stage, now: Now) -> Verdict {
-        if !self.environment.allows(&message.recipient) {
+        if !self.environment.allows_message(message) {
             return Verdict::Skip(
                 ReasonCode::Environment
                     .with("this is a test system, and the recipient is not in allowed_recipients"),

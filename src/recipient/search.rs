@@ -1,6 +1,8 @@
 //! Finds a recipient among stored spellings. Databases narrow the rows by their last four characters, and `matches` decides.
 
-use super::{Confidence, Recipient, RecipientError, Region, frozen, keys, keys_in_country, spelling, strict};
+use super::{
+    Confidence, Recipient, RecipientError, Region, frozen, keys, keys_with_payload, spelling, strict,
+};
 
 /// With fewer digits, a search may mean the end of a longer number.
 const WHOLE_NUMBER_DIGITS: usize = 9;
@@ -54,7 +56,7 @@ impl RecipientSearch {
         Ok(search)
     }
 
-    /// `payload` is the message's, which may name the country of the number.
+    /// `payload` is the message's, which may name the country or region of the number.
     pub(crate) fn matches(&self, recipient: &str, payload: &str) -> bool {
         if recipient.is_empty() || !folded(recipient).contains(&self.needle) {
             return false;
@@ -62,9 +64,7 @@ impl RecipientSearch {
         self.suffix
             .as_ref()
             .is_some_and(|suffix| !suffix.is_empty() && unpunctuated(recipient).ends_with(suffix))
-            || keys_in_country(recipient, self.region, frozen::country(payload).as_deref())
-                .iter()
-                .any(|key| self.keys.contains(key))
+            || keys_with_payload(recipient, payload, self.region).iter().any(|key| self.keys.contains(key))
     }
 
     /// Whether a name that an application chose, such as `customer-01012345678`, contains the recipient.

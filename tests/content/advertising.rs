@@ -64,3 +64,28 @@ fn advertising_waits_for_its_marks_and_its_hours() {
     shop.world.skip(std::time::Duration::from_secs(10 * 3_600));
     assert_eq!(shop.sent_sms(&id), "(광고)가게\n할인\n무료수신거부 080-123-4567");
 }
+
+#[test]
+fn a_mark_counts_in_any_brackets_and_after_any_tag() {
+    let shop = Shop::new(MARKS);
+    let marked = "【Shop】(광고) (Shop)(광고) <Shop>(광고) [(주)Shop](광고) 〔광고〕 〈광고〉 《광고》 「광고」 {광고} (광고/Shop) [Shop|광고]";
+    for (starts, class) in
+        [(marked, "ADVERTISING"), ("(광고비) [옥외광고] (Shop)현수막(광고)", "TRANSACTIONAL")]
+    {
+        for start in starts.split(' ') {
+            let preview =
+                shop.enqueue(&["--dest", "biz", "--text", &format!("{start} x"), "--dry-run"]).text();
+            assert!(preview.contains(class), "{start}: {preview}");
+        }
+    }
+}
+
+#[test]
+fn rescheduling_to_the_night_mentions_the_advertising_hours() {
+    let shop = Shop::new(&format!("{MARKS}\n{SALE}"));
+    let _agent = shop.world.start();
+    shop.enqueue(&["--dest", "biz", "--template", "sale", "--at", "2h"]);
+    for (time, waits) in [("23:30", true), ("15:00", false)] {
+        assert_eq!(shop.run(&["reschedule", "K:1", "--at", time]).contains("advertising hours"), waits);
+    }
+}

@@ -82,3 +82,9 @@ fn opt_outs_of_a_channel_match_the_rendered_channels() {
         0,
     );
 }
+
+#[test]
+fn a_misspelled_text_field_points_to_the_neutral_payload() {
+    let refusal = Shop::new("").enqueue(&["--dest", "biz", "--payload", r#"{"txt":"c"}"#]).text();
+    assert!(refusal.contains(r#""text""#), "{refusal}");
+}

@@ -23,6 +23,14 @@ fn only_a_release_or_a_settlement_renders_again() {
     let unknown = shop.insert("unknown", &json!({"template": "order", "variables": {"no": UNCLEAR}}), &[]);
     shop.ends(&unknown, "ERROR");
     shop.run(&["hold", &held]);
+    for edit in [template("New"), "[[template".to_owned()] {
+        shop.configure(&edit);
+        assert_ne!(shop.world.command(&["release", &held]).code, 0);
+        assert_ne!(shop.world.command(&["settle", &unknown, "--not-sent", "--note", "asked"]).code, 0);
+    }
+    shop.configure(&(template("Old #{no}") + "[[template]]\nname = 'other'\ntext = 'a'"));
+    shop.run(&["release", &held]);
+    shop.run(&["hold", &held]);
     agent.stop();
 
     shop.configure(&template("New"));

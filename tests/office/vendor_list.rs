@@ -69,3 +69,26 @@ fn a_result_that_its_remark_contradicts_settles_nothing() {
         assert_eq!(world.status("ow-a"), status, "{result}");
     }
 }
+
+#[test]
+fn a_list_without_a_result_column_needs_a_choice() {
+    let world = World::new();
+    unknown(&world, "a", "01055550000");
+    unknown(&world, "b", "01055550001");
+    let list = "refkey,phone,error\now-a,01055550000,invalid number";
+    assert_eq!(settle(&world, list, &[]).code, 65);
+    assert_eq!(world.status("ow-a"), "ERROR");
+    settle(&world, list, &["--result-column", "error", "--failed-values", "invalid number"]);
+    settle(&world, "ow-b", &["--assume-sent"]);
+    assert_eq!([world.status("ow-a"), world.status("ow-b")], ["FAILED", "SENT"]);
+}
+
+#[test]
+fn result_codes_are_those_of_the_messages_own_vendor() {
+    let world = World::with(crate::BIZ);
+    let keys = ["a", "b", "c"];
+    keys.iter().for_each(|key| unknown(&world, key, "01055550000"));
+    world.open("inbox").execute("UPDATE inbox SET destination = 'biz' WHERE dedup_key <> 'c'", []).unwrap();
+    settle(&world, "refkey,result\now-a,4100\now-b,4410\now-c,4100", &[]);
+    assert_eq!(keys.map(|key| world.status(&format!("ow-{key}"))), ["SENT", "FAILED", "ERROR"]);
+}

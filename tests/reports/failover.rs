@@ -195,3 +195,18 @@ fn no_message_arrives_twice_when_the_first_vendor_fails_midway_and_the_agent_is_
     println!("{kills} kills, {moved} through the fallback, {} ERROR", world.count("ERROR"));
     assert!(moved > 500);
 }
+
+#[test]
+fn check_warns_of_a_fallback_that_cannot_mark_advertising() {
+    let marks = "advertising = { name = 'Shop', opt_out_number = '080-123-4567' }";
+    for second in ["", marks] {
+        let world =
+            World::with(&format!("{}\n{marks}\n{}\n{second}", crate::settings("'off'"), crate::SOLAPI));
+        let text = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
+        world.write(
+            "onceward.toml",
+            &text.replace("destination = 'gateway'", "destination = 'biz'\nfallback = 'sol'"),
+        );
+        assert_eq!(world.command(&["check"]).text().contains("cannot fail over"), second.is_empty());
+    }
+}

@@ -5,6 +5,7 @@ mod failover;
 mod lookups;
 mod matching;
 mod opt_outs;
+mod regions;
 mod resend;
 #[path = "../support/mod.rs"]
 mod support;

@@ -44,3 +44,34 @@ fn reading_a_list_again_does_not_undo_a_removal() {
     wait("the list is read again", || listed().is_some());
     assert_eq!(listed().as_deref(), Some("01020000002"));
 }
+
+#[test]
+fn an_opt_out_after_erasure_keeps_no_number_and_lasts_until_it_is_removed() {
+    for (is_removed, status, requests) in [(false, "SKIPPED", 0), (true, "SENT", 1)] {
+        let world = world(WEBHOOK);
+        world.set_time_of_day(12);
+        let agent = world.start();
+        let id = send(&world, "first", SMS);
+        assert_eq!(world.command(&["erase", "--to", "01000000001", "--yes"]).code, 0);
+        report(&world, &id, 6626);
+        if is_removed {
+            assert_eq!(
+                world.command(&["suppress", "remove", "01000000001", "--class", "ADVERTISING"]).code,
+                0
+            );
+            report(&world, &id, 6627);
+        }
+        agent.stop();
+        let file = std::fs::read(world.database("inbox")).expect("readable");
+        assert!(!String::from_utf8_lossy(&file).contains("1000000001"));
+
+        world.skip(std::time::Duration::from_secs(31 * 86_400));
+        let _agent = world.start();
+        wait("retention has run", || world.command(&["purge"]).code == 0);
+        assert_eq!(world.ask("inbox", "SELECT count(*) FROM wiped_recipient"), Some(0));
+        let advertise =
+            |to| world.insert_with(to, &[("class", "'ADVERTISING'"), ("recipient", &format!("'{to}'"))]);
+        world.ends(&advertise("01000000002"), "SENT", 1);
+        world.ends(&advertise("+82 10-0000-0001"), status, requests);
+    }
+}

@@ -129,3 +129,26 @@ fn a_schema_repair_traces_a_second_copy_to_its_row() {
     wait("nothing is queued", || ids.iter().all(|id| ["SENT", "HELD"].contains(&world.status(id).as_str())));
     assert_eq!(ids.map(|id| world.status(&id)), ["SENT", "HELD"]);
 }
+
+#[test]
+fn a_failure_is_explained_and_a_dry_run_predicts_the_refusal_during_an_outage() {
+    let world = world(WEBHOOK);
+    let agent = world.start();
+    let id = send(&world, "a", SMS);
+    let is_offered = || succeeds(&world, &["show", "a"]).contains("onceward resend");
+    assert!(!is_offered());
+    report(&world, &id, UNDELIVERED);
+    assert!(is_offered());
+    let csv = succeeds(&world, &["queue", "--csv", "--state", "SENT"]);
+    assert!(csv.contains("4410,") && csv.contains("number"), "{csv}");
+    agent.stop();
+
+    let vendor = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let address = vendor.local_addr().expect("bound").to_string();
+    std::thread::spawn(move || vendor.incoming().for_each(drop));
+    world.configure(&crate::settings("{ poll = '30s' }").replace("VENDOR", &address));
+    for arguments in [&["resend", "a", "--dry-run"][..], &["resend", "a"]] {
+        let done = world.command(arguments);
+        assert!(done.code == 1 && done.error.contains("cannot be fetched"), "{}", done.text());
+    }
+}

@@ -99,6 +99,8 @@ pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, 
 }
 
 fn known_fields(payload: &Map<String, Value>) -> Result<(), Unfit> {
+    let is_native = payload.contains_key("type") || payload.contains_key("content");
+    let hint = if is_native { "" } else { r#"; for a text message, use {"text": "Hello"}"# };
     for key in payload.keys() {
         match key.as_str() {
             "type" | "content" | "resend" | "recontent" | "country" | "userinfo" | "resellercode"
@@ -119,10 +121,14 @@ fn known_fields(payload: &Map<String, Value>) -> Result<(), Unfit> {
                 && name.bytes().all(|byte| byte.is_ascii_alphabetic() || byte == b'_') =>
             {
                 return Err(Unfit::payload(format!(
-                    "payload has a field {name:?} that the vendor does not know"
+                    "payload has a field {name:?} that the vendor does not know{hint}"
                 )));
             }
-            _ => return Err(Unfit::payload("payload has a field that the vendor does not know")),
+            _ => {
+                return Err(Unfit::payload(format!(
+                    "payload has a field that the vendor does not know{hint}"
+                )));
+            }
         }
     }
     Ok(())

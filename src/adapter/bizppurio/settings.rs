@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::{BizPpurio, reports};
+use super::{BizPpurio, report_codes, reports};
 use crate::adapter::Unfit;
 use crate::adapter::client::ClientSettings;
 use crate::adapter::contract::{Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest};
@@ -19,6 +19,7 @@ use crate::content::Limits;
 use crate::message::Message;
 use crate::policy::number;
 use crate::recipient;
+use crate::reports::Delivery;
 
 pub(crate) const TYPE: AdapterType = AdapterType {
     name: "bizppurio",
@@ -122,6 +123,10 @@ impl Adapter for BizPpurioSettings {
         client: &ClientSettings,
     ) -> Result<Arc<dyn Queries>, String> {
         Ok(Arc::new(BizPpurio::new(destination, self, client)?))
+    }
+
+    fn delivery_of_code(&self, code: &str) -> Option<Delivery> {
+        report_codes::look_up(code)?.delivery
     }
 
     fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {

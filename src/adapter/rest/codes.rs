@@ -6,7 +6,7 @@ use crate::adapter::client::Answer;
 use crate::adapter::{not_sent, pace, short_text};
 use crate::message::{NotSentKind, Outcome};
 use crate::reason::ReasonCode;
-use crate::reports::{OptOutScope, Progress, VendorReport};
+use crate::reports::{Delivery, OptOutScope, Progress, VendorReport};
 
 /// A row of a table: codes separated by spaces, their class, and the reason for people.
 type Row<Class> = (&'static str, Class, ReasonCode, &'static str);
@@ -66,6 +66,14 @@ pub(crate) struct Results(pub &'static [Row<Verdict>]);
 impl Results {
     pub fn has(&self, code: &str) -> bool {
         find(self.0, code).is_some()
+    }
+
+    pub fn delivery(&self, code: &str) -> Option<Delivery> {
+        match find(self.0, code)?.0 {
+            Verdict::Open | Verdict::Uncertain => None,
+            Verdict::Arrived => Some(Delivery::Delivered),
+            Verdict::Failed | Verdict::AccountFailed | Verdict::OptedOut(_) => Some(Delivery::Undelivered),
+        }
     }
 
     /// A report without our message id. `failure` is the progress that a failed channel stands for.

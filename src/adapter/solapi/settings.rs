@@ -13,7 +13,7 @@ use crate::config::reader::Section;
 use crate::config::secret::Secrets;
 use crate::config::{Capabilities, DestinationSettings, FollowUp, NeutralChannels, Reports, Secret};
 use crate::message::Message;
-use crate::reports::OptOutScope;
+use crate::reports::{Delivery, OptOutScope};
 
 pub(crate) const TYPE: AdapterType = AdapterType {
     name: "solapi",
@@ -92,6 +92,10 @@ impl Adapter for SolapiSettings {
 
     fn opt_out_in_refusal(&self, code: &str) -> Option<OptOutScope> {
         (code == codes::OPTED_OUT).then_some(OptOutScope::ADVERTISING)
+    }
+
+    fn delivery_of_code(&self, code: &str) -> Option<Delivery> {
+        codes::RESULTS.delivery(code)
     }
 
     fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {

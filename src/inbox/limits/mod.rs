@@ -22,7 +22,7 @@ use crate::lifecycle::Status;
 use crate::message::Message;
 use crate::policy::{consent, fingerprint};
 use crate::reason::ReasonCode;
-use crate::recipient::Region;
+use crate::recipient::{Region, without_origin};
 
 const CLOCK_NOTE: &str = "limits clock";
 const KEY_NOTE: &str = "limits key";
@@ -66,7 +66,10 @@ impl Hashes {
         let recipient = hash(consent::keys(message, region).first().unwrap_or(&message.recipient));
         Self {
             recipient,
-            content: hash(&format!("{recipient} {}", fingerprint::canonical(&message.payload))),
+            content: hash(&format!(
+                "{recipient} {}",
+                fingerprint::canonical(&without_origin(&message.payload))
+            )),
         }
     }
 }
@@ -181,7 +184,7 @@ impl<'a> Limiter<'a> {
     }
 
     fn admission(&self, message: &Message, region: Region) -> rusqlite::Result<Admission> {
-        let (key, at_ms) = (self.hash_key()?, self.steady_ms()?);
+        let (key, at_ms) = (self.turn.hash_key(KEY_NOTE)?, self.steady_ms()?);
         let Hashes { recipient, content } = Hashes::of(&key, message, region);
         let recipient_seq = self
             .turn
@@ -198,18 +201,6 @@ impl<'a> Limiter<'a> {
             .prepare_cached("INSERT INTO admission (at_ms, recipient, recipient_seq, content, due_ms) VALUES (?1, ?2, ?3, ?4, ?5)")?
             .execute([at_ms, recipient, recipient_seq, content, admission.due_ms()])
             .map(drop)
-    }
-
-    fn hash_key(&self) -> rusqlite::Result<hmac::Key> {
-        let secret = match note(self.turn, KEY_NOTE)? {
-            Some(secret) => secret,
-            None => {
-                let secret = fingerprint::random::<16>();
-                set_note(self.turn, KEY_NOTE, &secret)?;
-                secret
-            }
-        };
-        Ok(hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()))
     }
 
     fn steady_ms(&self) -> rusqlite::Result<i64> {

@@ -4,6 +4,7 @@
 mod defects;
 pub(crate) mod reported;
 mod row;
+pub(crate) mod wiped;
 
 use rusqlite::{Connection, OptionalExtension, params};
 

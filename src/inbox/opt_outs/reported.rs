@@ -74,13 +74,16 @@ impl Turn<'_> {
     /// Adds the recipient of a message that the vendor has blocked.
     pub(crate) fn opt_out_recipient(&self, id: i64, scope: OptOut, region: Region) -> rusqlite::Result<()> {
         let message = self.outgoing(id)?;
-        // The country may be in the payload, where `suppress` would not see it.
+        if message.recipient.is_empty() && self.add_wiped_opt_out(&message, &scope)? {
+            return Ok(());
+        }
+        // The country or region may be in the payload, where `suppress` would not see it.
         let keys = consent::keys(&message, region);
         let recipient = keys.first().filter(|key| key.starts_with('+')).unwrap_or(&message.recipient);
         self.add_reported(&message.destination, recipient, scope, message.message_id.as_str(), region)
     }
 
-    fn add_reported(
+    pub(super) fn add_reported(
         &self,
         from: &DestinationName,
         recipient: &str,

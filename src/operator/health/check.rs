@@ -139,6 +139,7 @@ impl Request for Check {
             verdicts.add(Grade::Bad, &format!("{} thread", failure.thread.name()), failure.cause);
         }
         verdicts.tell("disk", free(state_dir));
+        super::fallbacks::check(&mut verdicts, settings);
         super::backup::check(&mut verdicts, state_dir);
         let now = clock::now();
         let (grade, text) = if now.trusted {

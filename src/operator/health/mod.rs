@@ -6,6 +6,7 @@ pub(crate) mod check;
 mod check_account;
 pub(crate) mod count;
 mod event_webhook;
+mod fallbacks;
 pub(crate) mod ledger;
 pub(crate) mod metrics;
 pub(crate) mod status;

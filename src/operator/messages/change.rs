@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::batch::{Changed, Changes};
+use super::edit_check::EditCheck;
 use super::queue::nothing_matches;
 use super::report_check::ReportCheck;
 use super::stop_batch::stop_in_outbox;
@@ -65,11 +66,12 @@ impl Request for Change {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
         let reports = ReportCheck::new(operator);
+        let edits = EditCheck::default();
         let changes = Changes {
             operator,
             by: By { who: who.to_owned(), did: self.action.name(), note: self.note.clone() },
             dry_run: self.dry_run,
-            plan: &|record| self.plan(record, operator, &reports),
+            plan: &|record| self.plan(record, operator, &reports, &edits),
         };
         let mut changed = match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => {
@@ -168,7 +170,13 @@ impl Change {
     }
 
     /// What this action does to a message, or why it does not fit.
-    fn plan(&self, record: &Record, operator: &Operator, reports: &ReportCheck<'_>) -> Result<Move, String> {
+    fn plan(
+        &self,
+        record: &Record,
+        operator: &Operator,
+        reports: &ReportCheck<'_>,
+        edits: &EditCheck,
+    ) -> Result<Move, String> {
         let was_fetched = record.reason.as_deref() == Some(legacy::FETCHED);
         if !was_fetched && !self.action.states().contains(&record.status) {
             return Err(unfitting(self.action, record.status));
@@ -182,6 +190,9 @@ impl Change {
             return Err("it is already due".into());
         }
         let goes = to == Status::Pending;
+        if goes {
+            edits.allows(record, &operator.settings)?;
+        }
         if goes && !self.dry_run && words::may_be_sent(record.reason.as_deref()) {
             reports.allows_resend(record)?;
         }

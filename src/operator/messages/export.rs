@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use ring::digest::{SHA256, digest};
+use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::queue::Summary;
@@ -82,6 +83,20 @@ impl From<Record> for ExportRow {
     }
 }
 
+impl ExportRow {
+    /// The code of an undelivered message only says that it was accepted. The cause is in its report.
+    fn with_report(mut record: Record, inbox: &Connection) -> rusqlite::Result<Self> {
+        if record.delivery.as_deref() == Some("UNDELIVERED") {
+            let reports = inbox::reports(inbox, &record.message.message_id)?;
+            if let Some(report) = reports.into_iter().rfind(|report| report.delivery == record.delivery) {
+                record.reason = report.reason_code.zip(report.text).map(|(code, text)| code.with(text));
+                record.vendor_code = report.code;
+            }
+        }
+        Ok(record.into())
+    }
+}
+
 impl Request for ExportMessages {
     const NAME: &'static str = "export";
     type Answer = ExportPage;
@@ -142,7 +157,9 @@ impl ExportMessages {
         let mut rows = Vec::new();
         // Records include their payloads, so only a few are in memory at a time.
         for ids in found.ids.chunks(100) {
-            rows.extend(inbox::records(&snapshot, ids)?.into_iter().map(ExportRow::from));
+            for record in inbox::records(&snapshot, ids)? {
+                rows.push(ExportRow::with_report(record, &snapshot)?);
+            }
         }
         Ok(ExportPage { rows, next: found.next.map(Position::Inbox), is_from_outbox: false })
     }

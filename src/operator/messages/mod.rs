@@ -2,6 +2,7 @@
 
 pub(crate) mod batch;
 pub(crate) mod change;
+mod edit_check;
 pub(crate) mod enqueue;
 pub(crate) mod events;
 pub(crate) mod export;

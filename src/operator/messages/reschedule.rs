@@ -6,6 +6,8 @@ use super::batch::Changed;
 use super::named::Found;
 use crate::inbox::requests::{Decision, RESCHEDULE, VALID_TIMES};
 use crate::inbox::{self, By};
+use crate::ingest::render;
+use crate::operator::text::moment::send_time;
 use crate::operator::{Kind, Operator, Refusal, Request};
 use crate::{clock, reason};
 
@@ -32,9 +34,14 @@ impl Request for Reschedule {
             let text = format!("{} cannot be rescheduled: {}", self.message, reason::detail(reason));
             return Err(Refusal::new(Kind::Conflict, text));
         }
-        let at = clock::local(self.not_before_ms, &operator.settings.agent.timezone);
-        let mut text = format!("Rescheduled for {}.", at.strftime("%Y-%m-%d %H:%M (%Q)"));
-        let reader = operator.read()?;
+        let (settings, reader) = (&operator.settings, operator.read()?);
+        let class = match operator.find(&reader, &self.message, self.source.as_deref())? {
+            Found::Taken(record) => record.outgoing().class,
+            Found::InOutbox(mut message, ..) | Found::Elsewhere(inbox::Record { mut message, .. }, _) => {
+                render::predict(settings, &mut message).class
+            }
+        };
+        let mut text = format!("Rescheduled for {}.", send_time(settings, class, self.not_before_ms));
         let records =
             inbox::records(&reader, &inbox::named(&reader, &self.message, self.source.as_deref())?)?;
         if let Some(record) = records.iter().find(|record| record.status.needs_a_person()) {

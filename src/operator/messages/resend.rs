@@ -1,9 +1,11 @@
 //! `resend`: queues one copy of each message that provably never reached the customer.
 
+use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::batch::{BATCH, Changed};
 use super::change::can_go;
+use super::edit_check::EditCheck;
 use super::report_check::ReportCheck;
 use crate::clock;
 use crate::inbox::resend::{Eligibility, eligibility};
@@ -33,6 +35,7 @@ impl Request for Resend {
         let mut run = Run {
             operator,
             reports: ReportCheck::new(operator),
+            edits: EditCheck::default(),
             by: By { who: who.to_owned(), did: "RESEND", note: self.note.clone() },
             dry_run: self.dry_run,
             changed: Changed::default(),
@@ -52,9 +55,23 @@ impl Request for Resend {
     }
 }
 
+/// Whether to offer `resend`, judging by what is stored. Asks no vendor.
+pub(super) fn is_possible(record: &Record, operator: &Operator, inbox: &Connection) -> bool {
+    // A file that has not been migrated has no proof to read.
+    eligibility(inbox, record).is_ok_and(|found| found.allows_copy()) && copy_can_go(record, operator).is_ok()
+}
+
+fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
+    if record.message.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= clock::wall_ms()) {
+        return Err("its deadline has passed".into());
+    }
+    can_go(record, operator)
+}
+
 struct Run<'a> {
     operator: &'a Operator,
     reports: ReportCheck<'a>,
+    edits: EditCheck,
     by: By,
     dry_run: bool,
     changed: Changed,
@@ -88,7 +105,12 @@ impl Run<'_> {
             let mut before =
                 filter.states().is_none_or(|states| states.contains(&status)).then_some(i64::MAX);
             while let Some(last) = before {
-                let found = narrower.find(&*self.operator.read()?, last, u32::MAX)?;
+                let found = narrower.find_in(
+                    self.operator.settings.agent.region,
+                    &*self.operator.read()?,
+                    last,
+                    u32::MAX,
+                )?;
                 ids.extend(found.ids);
                 before = found.next;
             }
@@ -106,12 +128,13 @@ impl Run<'_> {
     fn copy(&mut self, records: Vec<Record>) -> Result<(), Refusal> {
         let mut planned = Vec::new();
         for record in records {
-            let eligibility = eligibility(&*self.operator.read()?, &record)?;
-            let is_eligible = matches!(eligibility, Eligibility::Copy | Eligibility::CopyOnHold);
-            match is_eligible.then(|| self.prepare(&record)) {
-                Some(Err(why)) => self.changed.refuse(record.message.message_id.as_str(), false, why),
-                Some(Ok(destination)) if !self.dry_run => planned.push((record, destination)),
-                _ => self.count(record.message.message_id.as_str(), &eligibility),
+            let (operator, id) = (self.operator, record.message.message_id.as_str());
+            let before = eligibility(&*operator.read()?, &record)?;
+            match before.allows_copy().then(|| self.prepare(&record)) {
+                None => self.count(id, &before),
+                Some(Err(why)) => self.changed.refuse(id, false, why),
+                Some(Ok(_)) if self.dry_run => self.count(id, &eligibility(&*operator.read()?, &record)?),
+                Some(Ok(destination)) => planned.push((record, destination)),
             }
         }
         if planned.is_empty() {
@@ -130,13 +153,13 @@ impl Run<'_> {
 
     /// Checks that a copy could be sent. Returns its destination if the original's is no longer in the settings.
     fn prepare(&self, record: &Record) -> Result<Option<String>, String> {
-        if record.message.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= clock::wall_ms()) {
-            return Err("its deadline has passed".into());
+        let destination = copy_can_go(record, self.operator)?;
+        self.edits.allows(record, &self.operator.settings)?;
+        if record.delivery.is_some() {
+            // A late "delivered" may be waiting. A dry run asks too, so that it predicts the real run.
+            self.reports.fetch_reports(record.message.destination.as_str(), record)?;
         }
-        if !self.dry_run && record.delivery.is_some() {
-            self.reports.fetch_reports(record.message.destination.as_str(), record)?; // a late "delivered" may be waiting
-        }
-        can_go(record, self.operator)
+        Ok(destination)
     }
 
     fn count(&mut self, id: &str, eligibility: &Eligibility) {

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::batch::{Changed, Changes};
 use super::change::can_go;
+use super::edit_check::EditCheck;
 use super::report_check::ReportCheck;
 use crate::inbox::requests::was_cancelled_late;
 use crate::inbox::{By, Move, Record};
@@ -51,11 +52,12 @@ impl Request for Settle {
             return Err(Refusal::new(Kind::Usage, text));
         }
         let reports = ReportCheck::new(operator);
+        let edits = EditCheck::default();
         let changes = Changes {
             operator,
             by: By { who: who.to_owned(), did: "SETTLE", note: self.note.clone() },
             dry_run: false,
-            plan: &|record| self.plan(record, operator, &reports),
+            plan: &|record| self.plan(record, operator, &reports, &edits),
         };
         let mut changed = Changed::default();
         changes.named(&self.messages, self.source.as_deref(), &mut changed)?;
@@ -69,7 +71,13 @@ impl Request for Settle {
 }
 
 impl Settle {
-    fn plan(&self, record: &Record, operator: &Operator, reports: &ReportCheck<'_>) -> Result<Move, String> {
+    fn plan(
+        &self,
+        record: &Record,
+        operator: &Operator,
+        reports: &ReportCheck<'_>,
+        edits: &EditCheck,
+    ) -> Result<Move, String> {
         if record.status != Status::Error {
             return Err(format!("only messages in ERROR can be settled, and this one is {}", record.status));
         }
@@ -86,6 +94,7 @@ impl Settle {
             return Err("the application has cancelled it. Settle it with --failed instead".into());
         }
         if goes {
+            edits.allows(record, &operator.settings)?;
             reports.allows_resend(record)?;
         }
         let how = self.note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();

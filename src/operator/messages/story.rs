@@ -167,6 +167,11 @@ impl Telling<'_> {
                     " --not-sent --note \"HOW YOU KNOW\"",
                 ),
             ],
+            Status::Failed | Status::Sent
+                if super::resend::is_possible(self.record, self.operator, self.reader) =>
+            {
+                vec![choice("To send a new copy:", "resend", "")]
+            }
             _ => Vec::new(),
         }
     }
@@ -239,7 +244,7 @@ impl Telling<'_> {
         let mut now = clock::now();
         // It is not the clock that it waits for, as long as it is not due.
         now.trusted |= record.message.not_before_ms > now.ms;
-        let verdict = Policy::new(&operator.settings).judge(&record.message, Stage::Claim, now);
+        let verdict = Policy::new(&operator.settings).judge(&record.outgoing(), Stage::Claim, now);
         Ok(match verdict {
             Verdict::Wait { until_ms, reason, .. } => {
                 let until = obstacles.time(until_ms.max(record.due_ms));

@@ -3,7 +3,10 @@
 use jiff::tz::TimeZone;
 
 use crate::clock;
+use crate::config::Settings;
+use crate::message::Class;
 use crate::operator::{Kind, Refusal};
+use crate::policy::Policy;
 use crate::text::time;
 pub use crate::text::time::Towards;
 
@@ -24,4 +27,11 @@ pub fn future(text: &str, zone: &TimeZone) -> Result<i64, Refusal> {
         ));
     }
     Ok(ms)
+}
+
+/// When a message will be sent, with the zone: it may not be that of whoever reads this.
+pub(crate) fn send_time(settings: &Settings, class: Class, ms: i64) -> String {
+    let waits = class == Class::Advertising && !Policy::new(settings).advertises(clock::Now::sure(ms));
+    let caveat = if waits { ", or when the advertising hours next begin" } else { "" };
+    format!("{}{caveat}", clock::local(ms, &settings.agent.timezone).strftime("%Y-%m-%d %H:%M (%Q)"))
 }

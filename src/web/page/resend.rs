@@ -3,8 +3,6 @@
 use onceward_wire::Answer;
 
 use super::{Visit, go_to};
-use crate::lifecycle::Status;
-use crate::operator::messages::queue::Summary;
 use crate::operator::messages::show::Story;
 use crate::operator::{Kind, Refusal, Request, Resend, Show};
 
@@ -19,15 +17,6 @@ pub(super) fn original_id(story: &Story) -> Option<&str> {
 }
 
 impl Visit<'_> {
-    pub(super) fn can_resend(&self, message: &Summary) -> Result<bool, Refusal> {
-        if !matches!(message.status, Status::Failed | Status::Sent) || message.agent.is_some() {
-            return Ok(false);
-        }
-        let request =
-            Resend { messages: vec![message.message_id.clone()], dry_run: true, ..Resend::default() };
-        Ok(request.answer(self.operator, &self.login.who)?.changed > 0)
-    }
-
     /// Leads to the copy, also if an earlier click has made it.
     pub(super) fn resend(&self) -> Result<Answer, Refusal> {
         let (id, who) = (self.field("id").unwrap_or_default(), &self.login.who);

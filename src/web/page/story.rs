@@ -43,7 +43,7 @@ impl Visit<'_> {
                 asked => words.time(asked, words.say("%-d %b, %H:%M:%S", "%-m월 %-d일 %H:%M:%S")),
                 can_release => can("release"), can_cancel => can("cancel"), can_hold => can("hold"),
                 can_reschedule => can("reschedule"),
-                can_resend => self.can_resend(one)?, copy => resend::copy_id(&story), copy_of => resend::original_id(&story),
+                can_resend => can("resend"), copy => resend::copy_id(&story), copy_of => resend::original_id(&story),
                 conflict => self.conflict(one, reveal)?,
                 steps => self.steps(&story),
             },

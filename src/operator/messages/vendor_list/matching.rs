@@ -7,10 +7,11 @@ use rusqlite::Connection;
 use super::SettleFromList;
 use super::columns::{Columns, Role, Verdict, is_mangled, times_ms};
 use crate::clock;
-use crate::config::AgentSettings;
+use crate::config::Settings;
 use crate::inbox::listed::{self, Unsettled};
 use crate::ingest::table::{Row, Sheet};
 use crate::recipient;
+use crate::reports::Delivery;
 
 /// Allows for the vendor's queue and clock.
 const TOLERANCE_MS: i64 = 10 * 60_000;
@@ -26,7 +27,7 @@ pub(super) struct Evidence {
 
 pub(super) struct Matcher<'a> {
     request: &'a SettleFromList,
-    agent: &'a AgentSettings,
+    settings: &'a Settings,
     inbox: &'a Connection,
     messages: &'a [Unsettled],
     by_id: HashMap<&'a str, usize>,
@@ -40,7 +41,7 @@ pub(super) struct Matcher<'a> {
 impl<'a> Matcher<'a> {
     pub(super) fn new(
         request: &'a SettleFromList,
-        agent: &'a AgentSettings,
+        settings: &'a Settings,
         inbox: &'a Connection,
         messages: &'a [Unsettled],
     ) -> Self {
@@ -48,13 +49,15 @@ impl<'a> Matcher<'a> {
         for (index, message) in messages.iter().enumerate() {
             by_id.insert(message.message_id.as_str(), index);
             by_id.extend(message.vendor_ref.as_deref().map(|id| (id, index)));
-            for key in recipient::keys(&message.recipient, agent.region) {
+            for key in
+                recipient::keys_with_payload(&message.recipient, &message.payload, settings.agent.region)
+            {
                 by_recipient.entry(key).or_default().push(index);
             }
         }
         Self {
             request,
-            agent,
+            settings,
             inbox,
             messages,
             by_id,
@@ -74,7 +77,7 @@ impl<'a> Matcher<'a> {
             let identified = self.identified(&row, columns, &ids)?;
             let by_id = !identified.is_empty();
             for index in if by_id { identified } else { self.resembling(&row, columns, &ids)? } {
-                let verdict = self.verdict(&row, columns);
+                let verdict = self.verdict(&row, columns, &self.messages[index]);
                 if self.found.get(&index).is_none_or(|known| (known.by_id, known.verdict) < (by_id, verdict))
                 {
                     let result = columns.cells(&row, Role::Result).join(" ").chars().take(40).collect();
@@ -103,12 +106,12 @@ impl<'a> Matcher<'a> {
     fn is_for_another(&self, row: &Row<'_>, columns: &Columns, index: usize) -> bool {
         let cells = columns.cells(row, Role::Recipient);
         !self.messages[index].recipient.is_empty()
-            && cells.iter().any(|text| recipient::for_sending(text, self.agent.region).is_some())
+            && cells.iter().any(|text| recipient::for_sending(text, self.settings.agent.region).is_some())
             && !self.addressed(&cells).contains(&index)
     }
 
     fn addressed(&self, cells: &[&str]) -> Vec<usize> {
-        let keys = cells.iter().flat_map(|text| recipient::keys(text, self.agent.region));
+        let keys = cells.iter().flat_map(|text| recipient::keys(text, self.settings.agent.region));
         keys.filter_map(|key| self.by_recipient.get(&key)).flatten().copied().collect()
     }
 
@@ -128,7 +131,7 @@ impl<'a> Matcher<'a> {
                 return Ok(Vec::new());
             }
         }
-        let times = times_ms(row, &clock::local(clock::wall_ms(), &self.agent.timezone));
+        let times = times_ms(row, &clock::local(clock::wall_ms(), &self.settings.agent.timezone));
         // "Not in the list" would invite a resend, so a time that cannot be read rules nothing out.
         if times.is_empty() {
             return Ok(candidates);
@@ -142,24 +145,42 @@ impl<'a> Matcher<'a> {
         Ok(candidates)
     }
 
-    fn verdict(&self, row: &Row<'_>, columns: &Columns) -> Verdict {
-        let of_cell = |text: &str| {
-            let is_among =
-                |values: &[String]| values.iter().any(|value| value.trim().eq_ignore_ascii_case(text));
-            match (is_among(&self.request.sent_values), is_among(&self.request.failed_values)) {
-                (true, true) => Verdict::Unclear,
-                (true, false) => Verdict::Succeeded,
-                (false, true) => Verdict::Failed,
-                (false, false) => Verdict::of_word(text),
-            }
-        };
+    fn verdict(&self, row: &Row<'_>, columns: &Columns, message: &Unsettled) -> Verdict {
         if columns.has(Role::Result) {
+            let of_cell = |text| {
+                self.as_named(text)
+                    .or_else(|| self.as_code(text, message))
+                    .unwrap_or_else(|| Verdict::of_word(text))
+            };
             return Verdict::of_row(&Vec::from_iter(
                 columns.cells(row, Role::Result).into_iter().map(of_cell),
             ));
         }
-        let words =
-            row.cells.iter().map(|cell| of_cell(cell.text)).filter(|verdict| *verdict != Verdict::Unclear);
-        Verdict::of_row(&Vec::from_iter(words.chain([Verdict::Accepted])))
+        // Any cell may describe a failure in unknown words, so only the user can say what a row means.
+        let mut verdicts = Vec::from_iter(row.cells.iter().filter_map(|cell| self.as_named(cell.text)));
+        if verdicts.is_empty() && self.request.assume_sent {
+            let words = row.cells.iter().map(|cell| Verdict::of_word(cell.text));
+            verdicts.extend(words.filter(|verdict| *verdict != Verdict::Unclear).chain([Verdict::Accepted]));
+        }
+        Verdict::of_row(&verdicts)
+    }
+
+    /// The meaning that the user has given to a value.
+    fn as_named(&self, text: &str) -> Option<Verdict> {
+        let is_among = |values: &[String]| values.iter().any(|value| value.trim().eq_ignore_ascii_case(text));
+        match (is_among(&self.request.sent_values), is_among(&self.request.failed_values)) {
+            (true, true) => Some(Verdict::Unclear),
+            (true, false) => Some(Verdict::Succeeded),
+            (false, true) => Some(Verdict::Failed),
+            (false, false) => None,
+        }
+    }
+
+    /// The meaning of a result code at the message's vendor.
+    fn as_code(&self, text: &str, message: &Unsettled) -> Option<Verdict> {
+        Some(match self.settings.destination(&message.destination)?.adapter().delivery_of_code(text)? {
+            Delivery::Delivered => Verdict::Succeeded,
+            Delivery::Undelivered => Verdict::Failed,
+        })
     }
 }

@@ -30,6 +30,8 @@ pub(crate) struct SettleFromList {
     /// The vendor's own words or codes for success and failure.
     pub sent_values: Vec<String>,
     pub failed_values: Vec<String>,
+    /// Without a result column, a listed message counts as sent unless its row says otherwise.
+    pub assume_sent: bool,
     pub note: Option<String>,
 }
 
@@ -39,7 +41,7 @@ pub(crate) struct Settlements {
     pub rows: u32,
     /// Rows with an id that a spreadsheet has rounded.
     pub mangled_ids: u32,
-    /// Without one, a listed message counts as sent.
+    /// Without one, results are unclear unless `assume_sent` is set.
     pub has_result_column: bool,
     pub matches: Vec<ListMatch>,
     /// Unsettled messages that are not in the list.
@@ -107,7 +109,7 @@ impl Request for SettleFromList {
         self.check(&sheets, &layouts)?;
         let reader = operator.read()?;
         let messages = listed::unsettled(&reader)?;
-        let mut matcher = Matcher::new(self, &operator.settings.agent, &reader, &messages);
+        let mut matcher = Matcher::new(self, &operator.settings, &reader, &messages);
         for (sheet, columns) in sheets.iter().zip(&layouts) {
             matcher.read(sheet, columns)?;
         }

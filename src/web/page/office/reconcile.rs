@@ -10,7 +10,7 @@ use crate::operator::text::file::FileBytes;
 use crate::operator::{Kind, Refusal, Request, SettleFromList};
 use crate::web::page::Visit;
 
-const OPTIONS: [&str; 3] = ["result_column", "sent_values", "failed_values"];
+const OPTIONS: [&str; 4] = ["assume_sent", "result_column", "sent_values", "failed_values"];
 const UNUSABLE_KO: &str = "이 파일은 사용할 수 없습니다. 발송 업체에서 내려받은 xlsx 또는 CSV 발송 내역인지, 결과 열 제목이 맞는지 확인해 주세요.";
 
 impl Visit<'_> {
@@ -28,6 +28,7 @@ impl Visit<'_> {
             result_column: self.field("result_column").map(Into::into),
             sent_values: values("sent_values"),
             failed_values: values("failed_values"),
+            assume_sent: self.field("assume_sent").is_some(),
             note: None,
         };
         let mut done =

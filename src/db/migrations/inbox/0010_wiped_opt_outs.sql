@@ -1,0 +1,18 @@
+-- Keyed hashes of the recipients of recent messages that are wiped, in case the vendor still reports an opt-out.
+CREATE TABLE wiped_recipient (
+  message_id TEXT NOT NULL,
+  digest     TEXT NOT NULL,
+  at_ms      INTEGER NOT NULL,                -- the message's last change of status
+  PRIMARY KEY (message_id, digest)
+) STRICT, WITHOUT ROWID;
+CREATE INDEX wiped_recipient_age ON wiped_recipient (at_ms);
+
+-- Opt-outs that were reported for such messages. Each stays until another message names its recipient.
+CREATE TABLE wiped_opt_out (
+  digest      TEXT NOT NULL,
+  message_id  TEXT NOT NULL,
+  channel     TEXT NOT NULL,
+  class       TEXT NOT NULL,
+  reported_by TEXT NOT NULL,
+  PRIMARY KEY (digest, message_id, channel, class)
+) STRICT, WITHOUT ROWID;
