@@ -43,7 +43,7 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
     let balances: Vec<_> = overview.destinations.iter().filter_map(balance_row).collect();
     if !balances.is_empty() {
         outln!();
-        print::table(&["ACCOUNT", "BALANCE", "CHECKED"], balances.into_iter());
+        print::table(&["ACCOUNT", "BALANCE", "CHECKED"], balances);
     }
     // The agent's own outbox is worth a line only if something is unusual.
     if overview.sources.len() > 1

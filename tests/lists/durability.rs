@@ -94,6 +94,7 @@ fn a_batch_that_the_backup_lacks_is_held_if_it_is_uploaded_before_adopt() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "copies the file as an administrator would")]
 fn a_backup_whose_outbox_is_from_before_the_upload_closes_the_batch() {
     let world = clinic("");
     back_up(&world, "before");

@@ -49,6 +49,7 @@ fn enqueue_of_a_known_key_names_its_status() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "an application reads its own clock")]
 fn the_client_makes_requests_and_reads_their_results() -> rusqlite::Result<()> {
     let shop = Shop::new();
     let mut connection = shop.open();

@@ -77,6 +77,7 @@ fn a_crash_before_writing_back_changes_no_answer() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "copies the file as an administrator would")]
 fn a_restored_application_file_replays_nothing() {
     let shop = booked();
     let (file, copy) = (shop.world.path("shop.db"), shop.world.path("copy.db"));
