@@ -411,16 +411,6 @@ CREATE TABLE wiped_recipient (
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX wiped_recipient_age ON wiped_recipient (at_ms);
 
--- Opt-outs that were reported for such messages. Each stays until another message names its recipient.
-CREATE TABLE wiped_opt_out (
-  digest      TEXT NOT NULL,
-  message_id  TEXT NOT NULL,
-  channel     TEXT NOT NULL,
-  class       TEXT NOT NULL,
-  reported_by TEXT NOT NULL,
-  PRIMARY KEY (digest, message_id, channel, class)
-) STRICT, WITHOUT ROWID;
-
 -- The event feed: a snapshot of a message at each change of its status or delivery, without recipient or text. The first row is not an
 -- event: it marks how far retention has deleted. There are no constraints, so that a damaged message can still change its status.
 CREATE TABLE event (

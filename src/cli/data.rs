@@ -73,9 +73,16 @@ fn list(context: &Context, json: bool) -> Result<(), Refusal> {
     Ok(())
 }
 
+/// The age of a heartbeat whose lease is over. A clean stop backdates the heartbeat by as much.
+const INACTIVE_AFTER_MS: i64 = 25_000;
+
 fn agent_row(one: &SharingAgent) -> Vec<String> {
     let id = if one.is_this { format!("{} (this one)", one.id) } else { one.id.clone() };
-    let seen = one.seen_at_ms.map_or_else(|| "given up".to_owned(), print::ago);
+    let seen = match one.seen_at_ms {
+        None => "given up".to_owned(),
+        Some(at_ms) if crate::clock::wall_ms() - at_ms < INACTIVE_AFTER_MS => print::ago(at_ms),
+        Some(at_ms) => format!("{} (stopped or disconnected)", print::ago(at_ms)),
+    };
     vec![
         id,
         seen,

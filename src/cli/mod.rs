@@ -3,6 +3,7 @@
 // Output goes through `print`, which escapes control characters.
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
+mod agent_stream;
 mod check;
 mod data;
 mod demo;

@@ -10,6 +10,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::agent_stream::AgentStream;
 use super::logging;
 use super::print::errln;
 use crate::agent::Agent;
@@ -20,8 +21,6 @@ use crate::operator::sources::status;
 use crate::operator::{Kind, Operator, Refusal, Request};
 use crate::user;
 
-/// Longest wait for a running agent. A backup of a large database takes minutes.
-const PATIENCE: Duration = Duration::from_secs(600);
 /// If relays take over nothing for so long, they will not.
 const STANDSTILL: Duration = Duration::from_secs(2);
 
@@ -129,9 +128,8 @@ pub fn ask_agent<R: Request>(socket: &Path, request: &R) -> Result<Option<R::Ans
     };
     let body = serde_json::to_vec(request).map_err(|error| Refusal::new(Kind::BadData, error.to_string()))?;
     let path = format!("/v1/ask/{}", R::NAME);
-    let (status, answer) = stream
-        .set_read_timeout(Some(PATIENCE))
-        .and_then(|()| onceward_wire::post(stream, &path, &[("Onceward-User", &who::this_user())], &body))
+    let (status, answer) = AgentStream::new(stream, socket)
+        .and_then(|stream| onceward_wire::post(stream, &path, &[("Onceward-User", &who::this_user())], &body))
         .map_err(|error| broken(&error))?;
     if status == 200 {
         return serde_json::from_slice(&answer).map(Some).map_err(|error| broken(&error));

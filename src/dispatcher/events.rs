@@ -11,6 +11,7 @@ use crossbeam_channel::TryRecvError;
 use super::failover::FailoverDemand;
 use super::feed_signal::FeedSignal;
 use super::opt_outs::OptOutSync;
+use super::pause_gate::PauseReads;
 use super::request_gate::RequestGate;
 use crate::adapter::NoReports;
 use crate::db;
@@ -108,6 +109,7 @@ pub struct ToDispatcher {
     pub(crate) failover_demand: FailoverDemand,
     pub(crate) feed: Arc<FeedSignal>,
     pub(crate) opt_outs: Arc<OptOutSync>,
+    pub(crate) pause_reads: PauseReads,
     pub(crate) requests: RequestGate,
     trouble: Arc<Mutex<Option<String>>>,
 }
@@ -119,6 +121,7 @@ impl ToDispatcher {
             opt_outs: Arc::new(opt_outs),
             health: Health::default(),
             failover_demand: FailoverDemand::default(),
+            pause_reads: PauseReads::default(),
             requests: RequestGate::default(),
             feed: Arc::default(),
             trouble: Arc::default(),

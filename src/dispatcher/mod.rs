@@ -11,6 +11,7 @@ mod failover;
 mod feed_signal;
 mod opt_outs;
 mod outcome;
+mod pause_gate;
 mod plan;
 mod render;
 mod request_gate;
@@ -27,6 +28,7 @@ use self::epoch::Epoch;
 pub use self::events::{Event, FinishedRequest, SourcePermission, ToDispatcher, Write, WriteError};
 use self::failover::Failover;
 use self::opt_outs::OptOutSync;
+use self::pause_gate::PauseGate;
 use self::plan::{Claim, Plan, Planner};
 pub(crate) use self::request_gate::RequestProgress;
 use self::trouble::{Trouble, UncertainCommit};
@@ -112,6 +114,7 @@ pub struct Dispatcher {
     last_housekeeping: Option<(Instant, Now)>,
     epoch: Option<Epoch>,
     failover: Failover,
+    pause_gate: PauseGate,
     next_turn: Instant,
 }
 
@@ -167,6 +170,7 @@ impl Dispatcher {
             last_housekeeping: None,
             epoch,
             failover: Failover::new(settings, handle.failover_demand.clone()),
+            pause_gate: PauseGate::new(settings.sources.iter().map(|source| source.name.clone()), mono),
             next_turn: mono,
         };
         Ok((dispatcher, handle))
@@ -310,11 +314,12 @@ impl Dispatcher {
         if housekeeping {
             turn.show_failovers(&self.failover.active(&plan.destinations))?;
         }
+        self.pause_gate.update(&self.handle.pause_reads, clock::mono());
         for at in 0..plan.destinations.len() {
             if plan.may_send && housekeeping {
                 turn.park_unreachable(&plan.destinations[at].name)?;
             }
-            if plan.may_send {
+            if plan.may_send && self.pause_gate.is_open {
                 planner.assign_workers(at, plan)?;
             }
             planner.show(at, plan)?;
@@ -356,6 +361,7 @@ impl Dispatcher {
         }
         self.next_turn = match (plan.more, plan.may_send) {
             (true, _) => mono,
+            (false, true) if !self.pause_gate.is_open => mono + pause_gate::RECHECK,
             (false, true) => self.next_moment(mono),
             (false, false) => mono + HOUSEKEEPING_EVERY,
         };

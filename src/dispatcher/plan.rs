@@ -218,7 +218,6 @@ impl Planner<'_> {
         }
         let Some(waiting) = self.ensure_rendered(waiting)? else { return Ok(None) };
         let is_timed_by_arrival = self.is_timed_by_arrival(&waiting)?;
-        self.turn.restore_wiped_opt_outs(&waiting.message, self.region)?;
         let opt_outs = opt_outs::of_recipient(self.turn, &waiting.message, self.region)?;
         if let Some(reason) = consent::judge_at(self.rules.policy.settings(), &opt_outs, &waiting.message) {
             return self.end(id, Status::Skipped, &reason).map(|()| None);

@@ -43,6 +43,8 @@ impl Turn<'_> {
                 (&order.destination, |did| By { who: order.who.clone(), did, note: order.note.clone() });
             if order.is_paused {
                 self.pause(name, &by("PAUSE"))?;
+                let backdate = "UPDATE destination SET paused_at_ms = min(paused_at_ms, ?2) WHERE name = ?1";
+                self.execute(backdate, params![name, order.revision])?;
             } else if known.iter().any(|one| one.destination == *name && one.is_paused)
                 || self.was_paused_before(order)?
             {

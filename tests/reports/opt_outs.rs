@@ -54,6 +54,15 @@ fn an_opt_out_after_erasure_keeps_no_number_and_lasts_until_it_is_removed() {
         let id = send(&world, "first", SMS);
         assert_eq!(world.command(&["erase", "--to", "01000000001", "--yes"]).code, 0);
         report(&world, &id, 6626);
+        wait("it is copied", || world.ask("inbox", "SELECT is_copied FROM vendor_opt_out") == Some(true));
+        assert!(world.command(&["suppress", "list", "01000000001"]).text().contains("has opted out"));
+        assert_eq!(
+            world.ask(
+                "inbox",
+                "SELECT count(*) FROM opt_out WHERE recipient GLOB 'erased:*' AND shape IS NULL"
+            ),
+            Some(1)
+        );
         if is_removed {
             assert_eq!(
                 world.command(&["suppress", "remove", "01000000001", "--class", "ADVERTISING"]).code,

@@ -3,6 +3,8 @@
 use std::io::{Read, Write};
 use std::os::unix::net::UnixStream;
 
+use rustix::process::{Pid, Signal, kill_process};
+
 use crate::failover::the_wait_is_over;
 use crate::postgres::Server;
 use crate::support::{World, wait};
@@ -24,6 +26,7 @@ fn a_pause_binds_running_stopped_and_new_agents_and_survives_a_restore() {
         assert!(worlds[..2].iter().all(|world| is_paused(world) == is_pause));
     }
     second.stop();
+    assert_eq!(succeeds(&worlds[0], &["source", "list"]).matches("stopped").count(), 1);
     let backup = server.dump();
     let done = worlds[0].command(&["pause", "--all-servers", "--note", "wrong price"]);
     assert!(done.code == 75 && done.text().contains(&agent_id(&worlds[1])), "{}", done.text());
@@ -114,4 +117,47 @@ fn the_page_stops_all_servers_and_names_the_silent_one() {
         let result = http(&format!("POST {path}"), &cookie, &format!("token={token}&servers={servers}"));
         assert!(result.contains(": web2</p>") && is_paused(world) == is_pause, "{result}");
     }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_frozen_agent_blocks_no_command_and_reads_the_pause_before_it_sends() {
+    let server = Server::start();
+    let worlds = agents(2, server.port, "");
+    let (frozen, other) = (&worlds[0], &worlds[1]);
+    let running = [frozen.start(), other.start()];
+    frozen.ends(&frozen.insert("before"), "SENT", 1);
+    wait("both are registered", || server.sql("SELECT count(compared) FROM onceward.agent") == "2");
+    let pid = Pid::from_raw(running[0].pid() as i32).expect("a process");
+    kill_process(pid, Signal::STOP).expect("frozen");
+    assert_eq!(other.command(&["pause", "--all-servers"]).code, 75);
+    let done = frozen.command(&[
+        "enqueue",
+        "--key",
+        "local",
+        "--kind",
+        "K",
+        "--to",
+        "01000000001",
+        "--payload",
+        "{}",
+    ]);
+    kill_process(pid, Signal::CONT).expect("thawed");
+    assert!(done.code == 69 && done.error.contains("frozen"), "{}", done.text());
+    wait("it has both", || is_paused(frozen) && frozen.ask("inbox", "SELECT count(*) FROM inbox") == Some(2));
+    assert_eq!(frozen.count("PENDING"), 1);
+
+    let since = frozen.ask("inbox", "SELECT paused_at_ms || '' FROM destination WHERE name = 'ALL'");
+    assert_eq!(since, Some(server.sql("SELECT revision FROM onceward.pause")));
+    assert!(other.command(&["resume", "--all-servers", "gateway"]).text().contains("stays paused"));
+    succeeds(frozen, &["hold", "local"]);
+    assert!(frozen.command(&["queue", "--state", "HELD"]).error.contains("other servers"));
+}
+
+#[test]
+fn local_messages_flow_while_the_database_is_silent() {
+    let database = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let world = &agents(1, database.local_addr().expect("bound").port(), "")[0];
+    let _agent = world.start();
+    world.ends(&world.insert("local"), "SENT", 1);
 }

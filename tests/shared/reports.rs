@@ -152,3 +152,30 @@ fn a_shared_backlog_fails_over_and_a_copy_stays_with_its_original() {
     let totals = second.ledger().totals();
     assert_eq!((totals.arrived, totals.messages), (151, 151));
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn an_opt_out_after_erasure_binds_every_server_until_one_removes_it() {
+    let server = Server::start();
+    let worlds = two_agents(&server, &bizppurio("biz", "VENDOR", WEBHOOK), "");
+    let (owner, other) = (&worlds[0], &worlds[1]);
+    let _owner = owner.start();
+    insert(&server, "order", 1);
+    wait("it is sent", || server.count("SENT") == 1);
+    owner.command(&["erase", "--to", "01000000001", "--yes"]);
+    let id = column(owner, "order:1", "message_id");
+    assert_eq!(post(owner, &json!({"MSGID": "x", "REFKEY": id, "RESULT": 6626})), 200);
+    wait("it is shared", || server.sql("SELECT count(*) FROM onceward.suppress") != "0");
+    assert!(!server.dump().contains("1000000001"));
+
+    let id = other.insert_with(
+        "sale",
+        &[("class", "'ADVERTISING'"), ("destination", "'gateway'"), ("recipient", "'+82 10-0000-0001'")],
+    );
+    let _other = other.start();
+    other.ends(&id, "SKIPPED", 0);
+    succeeds(other, &["suppress", "remove", "01000000001", "--class", "ADVERTISING"]);
+    wait("it is lifted", || {
+        worlds.iter().all(|world| world.ask("inbox", "SELECT count(*) FROM opt_out") == Some(0))
+    });
+}

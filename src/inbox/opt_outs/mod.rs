@@ -1,10 +1,11 @@
 //! The opt-out index: the agent's own copy of `suppress`, searchable by normalised recipient.
 //! `dispatcher/opt_outs.rs` keeps it up to date.
 
+pub(crate) mod alias;
 mod defects;
 pub(crate) mod reported;
 mod row;
-pub(crate) mod wiped;
+mod wiped;
 
 use rusqlite::{Connection, OptionalExtension, params};
 
@@ -146,7 +147,7 @@ pub(crate) fn of_recipient(
     region: Region,
 ) -> rusqlite::Result<Vec<OptOut>> {
     let mut scopes = Vec::new();
-    for key in consent::keys(message, region) {
+    for key in alias::Salts::in_index(inbox)?.expand(consent::keys(message, region)) {
         scopes.extend(with_key(inbox, &key)?.iter().map(|entry| entry.row.identity.scope()));
     }
     if !scopes.is_empty() {

@@ -74,7 +74,7 @@ impl Turn<'_> {
     /// Adds the recipient of a message that the vendor has blocked.
     pub(crate) fn opt_out_recipient(&self, id: i64, scope: OptOut, region: Region) -> rusqlite::Result<()> {
         let message = self.outgoing(id)?;
-        if message.recipient.is_empty() && self.add_wiped_opt_out(&message, &scope)? {
+        if message.recipient.is_empty() && self.add_wiped_opt_out(&message, &scope, region)? {
             return Ok(());
         }
         // The country or region may be in the payload, where `suppress` would not see it.

@@ -2,6 +2,7 @@
 
 use rusqlite::ToSql;
 
+use super::alias::is_alias;
 use super::defects::Shape;
 use crate::db::{Lossy, RawText};
 use crate::policy::consent::OptOut;
@@ -82,7 +83,8 @@ impl Entry {
     /// A row does not say under which `region` setting it was written, so it is read in each of `regions`, the current one first.
     pub(crate) fn new(row: OptOutRow, regions: &[Region]) -> Self {
         let text = row.identity.recipient.lossy();
-        let (mut keys, mut kind) = (Vec::new(), RecipientKind::Unreadable);
+        let mut keys = Vec::new();
+        let mut kind = if is_alias(&text) { RecipientKind::Phone } else { RecipientKind::Unreadable };
         for &region in regions {
             kind = kind.min(RecipientKind::of(&text, region));
             for key in recipient::keys(&text, region) {

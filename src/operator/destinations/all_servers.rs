@@ -70,6 +70,9 @@ impl Request for SwitchAllServers {
         let here = match (pause, state.confirmed) {
             (true, true) => obstacles.pause(&name).unwrap_or_default(),
             (true, false) => "Paused on this server, but others may still be sending.".to_owned(),
+            (false, _) if obstacles.pause("ALL").is_some() => {
+                obstacles.tell(&format!("{name} stays paused, because all destinations are."), &[]).text
+            }
             (false, _) => obstacles.tell("Resumed.", &names(operator, &name)).text,
         };
         state.text.insert_str(0, &here);

@@ -154,18 +154,20 @@ impl Request for Queue {
         page.recipients = recipients.len() as u32;
         if page.messages.is_empty() && page.next.is_none() && self.after.is_none() {
             page.remarks.push(nothing_matches(&self.filter, &[]));
-            if !operator.settings.sources.is_empty() && self.filter.to.is_none() && self.filter.key.is_none()
-            {
-                let text = "To include messages that other servers have sent, search with --to or --key.";
-                page.remarks.push(text.into());
-            }
             page.remarks.extend(inbox::needs_adopt(&snapshot)?.map(|why| format!("{}. {MAY_MISS}.", why)));
+        }
+        let omits_others = !operator.settings.sources.is_empty() && among == Among::Waiting;
+        if omits_others && self.after.is_none() && (!may_wait || page.messages.is_empty()) {
+            page.remarks.push(Self::OMITS_OTHER_SERVERS.into());
         }
         Ok(page)
     }
 }
 
 impl Queue {
+    /// A remark for the command line.
+    pub(crate) const OMITS_OTHER_SERVERS: &str = "Messages that other servers have queued, held or sent are not listed. Run this command there, or search with --to or --key.";
+
     /// What the agent has not taken over is the newest.
     fn look_into_outbox(
         &self,

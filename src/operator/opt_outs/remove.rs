@@ -6,10 +6,8 @@ use serde::{Deserialize, Serialize};
 use super::{Covers, OptOutsChanged, find, in_outbox, record, replicate, scope, sync};
 use crate::db::Use;
 use crate::inbox::By;
-use crate::inbox::opt_outs::wiped;
 use crate::operator::{Operator, Refusal, Request};
 use crate::outbox::suppress::log;
-use crate::policy::consent::OptOut;
 use crate::recipient::{Recipient, RecipientError};
 
 /// Removes the opt-outs that have exactly this scope.
@@ -50,13 +48,12 @@ impl Request for RemoveOptOuts {
         if valid.iter().all(|text| matches.exact(text, &scope).is_empty()) {
             scope::validate(&scope, operator)?;
         }
-        let lifted = lift_wiped(operator, &valid, &scope)?;
         let mut spellings = valid.clone();
         in_outbox(operator, Use::Own, |outbox| {
             let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-            for (text, is_lifted) in valid.iter().zip(&lifted) {
+            for text in &valid {
                 let deleted = matches.delete(&tx, text, &scope, i64::MAX)?;
-                result.changed += u32::from(*is_lifted || !deleted.is_empty());
+                result.changed += u32::from(!deleted.is_empty());
                 spellings.extend(deleted.iter().map(|identity| identity.recipient.lossy().into_owned()));
             }
             log::mark_audited(&tx, spellings.len() - valid.len())?;
@@ -71,15 +68,4 @@ impl Request for RemoveOptOuts {
         record(operator, By { who: who.to_owned(), did: "OPT_IN", note: None }, &valid, &mut result);
         Ok(result.summarize("removed", "not there"))
     }
-}
-
-/// Removes opt-outs that are known only by a hash. Returns for each recipient whether there was one.
-fn lift_wiped(operator: &Operator, recipients: &[String], scope: &OptOut) -> Result<Vec<bool>, Refusal> {
-    if operator.dispatcher.is_none() || !wiped::any(&*operator.read()?)? {
-        return Ok(vec![false; recipients.len()]);
-    }
-    let (recipients, scope, region) = (recipients.to_vec(), scope.clone(), operator.settings.agent.region);
-    operator.write(move |turn| {
-        recipients.iter().map(|text| turn.lift_wiped_opt_outs(text, &scope, region)).collect()
-    })
 }

@@ -56,7 +56,7 @@ impl PostgresOutbox {
         let notice = if row.get("is_new") {
             Some(
                 ReasonCode::SourceStarting.with(
-                    "the database was just set up or has failed over. Sending starts within 30 seconds",
+                    "the database was just set up or has failed over. Sending starts after 3 seconds for a new schema with new agents, and otherwise within 30 seconds",
                 ),
             )
         } else if !self.has_right_clock {

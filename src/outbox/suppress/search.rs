@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use rusqlite::Connection;
 
 use super::{log, rows};
+use crate::inbox::opt_outs::alias::Salts;
 use crate::inbox::opt_outs::{self as index, Change, Entry, Identity, OptOutRow};
 use crate::policy::consent::OptOut;
 use crate::policy::number;
@@ -14,6 +15,7 @@ use crate::recipient::{self, Recipient, RecipientError, Region};
 /// The opt-outs that have one of the wanted keys.
 pub(crate) struct Matches {
     by_key: HashMap<String, BTreeMap<Identity, Entry>>,
+    salts: Salts,
     region: Region,
     regions: Vec<Region>,
 }
@@ -55,8 +57,10 @@ impl Matches {
         region: Region,
         keys: impl IntoIterator<Item = String>,
     ) -> rusqlite::Result<Self> {
+        let salts = Salts::in_suppress(outbox)?;
+        let keys = salts.expand(keys.into_iter().collect());
         let by_key = keys.into_iter().map(|key| (key, BTreeMap::new())).collect();
-        let mut matches = Self { by_key, region, regions: regions(outbox, inbox, region)? };
+        let mut matches = Self { by_key, salts, region, regions: regions(outbox, inbox, region)? };
         let is_complete = match inbox {
             _ if matches.by_key.is_empty() => true,
             Some(inbox) if index::has_index(inbox)? => matches.read_index(outbox, inbox)?,
@@ -120,7 +124,9 @@ impl Matches {
 
     /// The scopes of the opt-outs that have one of these keys.
     pub(crate) fn scopes(&self, keys: &[String]) -> Vec<OptOut> {
-        keys.iter()
+        self.salts
+            .expand(keys.to_vec())
+            .iter()
             .filter_map(|key| self.by_key.get(key))
             .flat_map(BTreeMap::keys)
             .map(Identity::scope)
@@ -148,7 +154,7 @@ impl Matches {
         candidates.into_values().filter(is_exact).map(|entry| entry.row.clone()).collect()
     }
 
-    /// Deletes the [`Self::exact`] matches that are not newer than `until_ms`, and returns them.
+    /// Deletes the [`Self::exact`] matches of a recipient and its aliases that are not newer than `until_ms`, and returns them.
     pub(crate) fn delete(
         &mut self,
         outbox: &Connection,
@@ -157,7 +163,11 @@ impl Matches {
         until_ms: i64,
     ) -> rusqlite::Result<Vec<Identity>> {
         let mut deleted = Vec::new();
-        for row in self.exact(text, scope) {
+        let mut found = self.exact(text, scope);
+        if let Some(key) = recipient::keys(text, self.region).first() {
+            found.extend(self.salts.aliases(key).iter().flat_map(|alias| self.exact(alias, scope)));
+        }
+        for row in found {
             if row.at_ms <= until_ms && rows::delete(outbox, &row.identity, until_ms)? {
                 deleted.push(row.identity.clone());
                 self.remove(row);

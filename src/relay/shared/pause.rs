@@ -1,10 +1,18 @@
 //! Applies `pause --all-servers` and `resume --all-servers`, and confirms each once it is durable in the inbox.
 
 use super::ask;
+use crate::clock;
 use crate::inbox::shared_pause::applied;
 use crate::relay::{Link, inbox_failed};
 
 pub(super) fn follow(link: &mut Link) -> Result<(), String> {
+    let began = clock::mono();
+    apply(link)?;
+    link.context.dispatcher.pause_reads.report(&link.source.name, began);
+    Ok(())
+}
+
+fn apply(link: &mut Link) -> Result<(), String> {
     let Some(shared) = ask(link, |store, this| store.pause_orders(this))? else { return Ok(()) };
     let mut known = applied(&link.inbox, &link.source.name).map_err(inbox_failed)?;
     if shared.orders.iter().any(|order| order.is_newer_than(&known)) {

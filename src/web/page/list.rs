@@ -98,7 +98,12 @@ impl Visit<'_> {
         let has_remarks = !rows.is_empty() && unread.is_none();
         let second = second.into_iter().chain(unread.filter(|_| missing.is_none()));
         let second = second.collect::<Vec<_>>().join(" ");
-        let mut remarks: Vec<_> = page.remarks.iter().filter(|_| has_remarks).cloned().collect();
+        let mut remarks: Vec<_> = page
+            .remarks
+            .iter()
+            .filter(|remark| has_remarks && *remark != Queue::OMITS_OTHER_SERVERS)
+            .cloned()
+            .collect();
         if words.ko && !remarks.is_empty() {
             remarks = vec!["아직 접수되지 않은 메시지 중 일부는 여기에 없습니다.".into()];
         }

@@ -6,13 +6,3 @@ CREATE TABLE wiped_recipient (
   PRIMARY KEY (message_id, digest)
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX wiped_recipient_age ON wiped_recipient (at_ms);
-
--- Opt-outs that were reported for such messages. Each stays until another message names its recipient.
-CREATE TABLE wiped_opt_out (
-  digest      TEXT NOT NULL,
-  message_id  TEXT NOT NULL,
-  channel     TEXT NOT NULL,
-  class       TEXT NOT NULL,
-  reported_by TEXT NOT NULL,
-  PRIMARY KEY (digest, message_id, channel, class)
-) STRICT, WITHOUT ROWID;
