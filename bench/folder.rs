@@ -69,7 +69,7 @@ impl Folder {
 
     pub fn fill(&self, prefix: &str, count: usize) {
         let mut outbox = self.outbox();
-        outbox.execute_batch("PRAGMA synchronous = OFF").expect("set");
+        outbox.execute_batch("PRAGMA synchronous = OFF; PRAGMA wal_autocheckpoint = 0").expect("set");
         let tx = outbox.transaction().expect("begins");
         let mut insert = tx.prepare(INSERT).expect("sound");
         for i in 0..count {
@@ -77,6 +77,8 @@ impl Folder {
         }
         drop(insert);
         tx.commit().expect("committed");
+        // Otherwise the next sync by anybody would pay for writing all these rows to disk.
+        outbox.execute_batch("PRAGMA synchronous = FULL").expect("set");
         let _ = outbox.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(()));
     }
 

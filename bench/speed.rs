@@ -159,7 +159,7 @@ fn producers() {
 
     folder.fill("beside", 80_000);
     let mut beside: Vec<f64> = Vec::new();
-    for i in 0..400 {
+    for i in 0..1_000 {
         beside.push(ms(|| insert(&outbox, INSERT, [&format!("busy:{i}"), PAYLOAD]).expect("inserted")));
         sleep(Duration::from_millis(5));
     }

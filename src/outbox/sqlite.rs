@@ -114,7 +114,7 @@ impl SqliteOutbox {
         self.place = self.is_own().then(|| FilePlace::of(path));
         self.connection = Some(file);
         self.has_old_log = self.is_own();
-        self.pace.reconnected();
+        self.pace.reconnected(clock::mono());
         Ok(())
     }
 

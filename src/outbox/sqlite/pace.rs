@@ -25,14 +25,16 @@ pub(super) struct Pace {
 }
 
 impl Pace {
-    /// A new connection cannot tell what was written before it was opened.
-    pub(super) fn reconnected(&mut self) {
-        self.data_version = None;
+    /// An application's file is closed between bursts of work. What was written meanwhile is unknown, so the application counts as active.
+    pub(super) fn reconnected(&mut self, now: Instant) {
+        if self.data_version.take().is_some() {
+            self.active_until = Some(now + ACTIVE_FOR);
+        }
     }
 
     /// Records a transaction of the relay. `data_version` changes only through the commits of other connections.
     pub(super) fn record(&mut self, data_version: i64, rows: usize, commit: Duration, now: Instant) {
-        if self.data_version.replace(data_version) != Some(data_version) {
+        if self.data_version.replace(data_version).is_some_and(|last| last != data_version) {
             self.active_until = Some(now + ACTIVE_FOR);
         }
         self.commits = [self.commits[1], commit];
@@ -66,6 +68,7 @@ mod tests {
     fn the_relay_yields_only_during_a_backlog_beside_another_writer() {
         let (mut pace, start) = (Pace::default(), Instant::now());
         for (second, data_version, rows, commit_ms, limit, pause_ms) in [
+            (0, 0, 128, 1, None, 0),
             (0, 1, 128, 1, Some(SMALL_BATCH), 3),
             (1, 1, 1, 1, Some(SMALL_BATCH), 0),
             (5, 1, 128, 1, None, 0),
