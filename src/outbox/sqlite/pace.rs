@@ -8,10 +8,11 @@ use std::time::{Duration, Instant};
 /// After its last commit, an application counts as active for this long.
 const ACTIVE_FOR: Duration = Duration::from_secs(2);
 /// Rows per transaction beside an active application.
-const SMALL_BATCH: u32 = 32;
+const SMALL_BATCH: u32 = 16;
 /// If a commit takes longer than this, a smaller batch would hardly shorten the transaction.
 const SLOW_COMMIT: Duration = Duration::from_millis(3);
-const PAUSE_MIN: Duration = Duration::from_millis(3);
+/// Also leaves CPU time and disk bandwidth for the application's own sync.
+const PAUSE_MIN: Duration = Duration::from_millis(6);
 /// The longest sleep of SQLite's busy handler.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
 
@@ -69,10 +70,10 @@ mod tests {
         let (mut pace, start) = (Pace::default(), Instant::now());
         for (second, data_version, rows, commit_ms, limit, pause_ms) in [
             (0, 0, 128, 1, None, 0),
-            (0, 1, 128, 1, Some(SMALL_BATCH), 3),
+            (0, 1, 128, 1, Some(SMALL_BATCH), 6),
             (1, 1, 1, 1, Some(SMALL_BATCH), 0),
             (5, 1, 128, 1, None, 0),
-            (6, 2, 128, 40, Some(SMALL_BATCH), 3), // a checkpoint
+            (6, 2, 128, 40, Some(SMALL_BATCH), 6), // a checkpoint
             (7, 3, 32, 40, None, 40),              // a slow disk
         ] {
             let now = start + Duration::from_secs(second);
