@@ -13,6 +13,7 @@ mod opt_outs;
 mod outcome;
 mod pause_gate;
 mod plan;
+mod recovery;
 mod render;
 mod request_gate;
 mod trouble;
@@ -30,6 +31,7 @@ use self::failover::Failover;
 use self::opt_outs::OptOutSync;
 use self::pause_gate::PauseGate;
 use self::plan::{Claim, Plan, Planner};
+use self::recovery::{Found, clean_up};
 pub(crate) use self::request_gate::RequestProgress;
 use self::trouble::{Trouble, UncertainCommit};
 use crate::adapter::Vendor;
@@ -46,7 +48,6 @@ use crate::message::{Message, MessageId, Sending};
 use crate::outbox::opt_outs::OptOutList;
 use crate::outbox::waker::Wakers;
 use crate::policy::Policy;
-use crate::policy::idempotency;
 
 /// A turn takes no more events than this, and goes on no longer than [`TURN_MAX`]. The rest follows in the next one.
 const EVENTS_MAX: usize = 256;
@@ -412,42 +413,6 @@ impl Dispatcher {
         }
         next
     }
-}
-
-/// What a start finds.
-struct Found {
-    /// So many messages were being sent.
-    lost: usize,
-    /// These destinations were closed.
-    closed: Vec<String>,
-    /// These outboxes are shared with other agents.
-    shared: Vec<String>,
-}
-
-/// Cleans up after the last agent: messages that were being sent, waits by an old clock, destinations that were removed.
-fn clean_up(inbox: &mut Inbox, settings: &Settings, now_ms: i64, policy: &Policy) -> rusqlite::Result<Found> {
-    let names: Vec<&str> =
-        settings.destinations.iter().map(|destination| destination.name.as_str()).collect();
-    let turn = inbox.begin(now_ms, &policy.day(now_ms))?;
-    if settings.events.webhook.is_some() {
-        turn.subscribe_webhook()?;
-    }
-    let lost = turn.recover()?;
-    turn.unblock(None)?;
-    let scope = |destination| idempotency::Receiver::new(destination, clock::boot_id()).scope;
-    let scopes: Vec<i64> = settings.destinations.iter().map(scope).collect();
-    turn.stop_retries_outside(settings.with_secrets.then_some(&scopes))?;
-    turn.forget_waits()?;
-    if settings.limits.longest_window().is_none() {
-        turn.forget_admissions()?;
-    }
-    turn.park_removed(&names)?;
-    let closed = turn.closed()?;
-    let shared: Vec<(&str, &str)> =
-        settings.sources.iter().map(|source| (source.name.as_str(), source.url.as_str())).collect();
-    let shared = turn.list_shared(&shared)?;
-    turn.commit()?;
-    Ok(Found { lost, closed, shared })
 }
 
 /// Whether the wall clock has jumped between two moments, or has become (un)trusted.
