@@ -26,7 +26,7 @@ pub enum Towards {
 /// Parses a point in time. Without a zone of its own, it is in the zone of `now`.
 pub(crate) fn parse(text: &str, towards: Towards, now: &ZonedDateTime) -> Result<Timestamp, TimeError> {
     let text = normalize::for_parsing(text);
-    if looks_like_a_range(&text) {
+    if looks_like_a_range(&text) && !has_local_offset(&text, now) {
         return Err(TimeError::Range);
     }
     if let Ok(exact) = text.parse().or_else(|_| text.parse::<ZonedDateTime>().map(|zoned| zoned.timestamp()))
@@ -77,7 +77,16 @@ fn looks_like_a_range(text: &str) -> bool {
     };
     let end = 60 * number::<i32>(&found, 5) + number::<i32>(&found, 6);
     let is_informal = &found[1] == " " && found.get(4).is_none();
-    end > 12 * 60 || is_informal
+    let start = 60 * number::<i32>(&found, 2) + number::<i32>(&found, 3);
+    let ends_later_or_overnight = start < end || (start >= 18 * 60 && end <= 2 * 60);
+    end > 12 * 60 || is_informal && ends_later_or_overnight
+}
+
+/// Whether the text ends in the offset that the configured zone has at that time. Both readings then begin at the same moment.
+fn has_local_offset(text: &str, now: &ZonedDateTime) -> bool {
+    let local =
+        text.parse::<Timestamp>().map(|exact| exact.to_zoned_datetime(now.time_zone().clone()).datetime());
+    local.is_ok_and(|local| text.parse::<jiff::civil::DateTime>().is_ok_and(|written| written == local))
 }
 
 /// A negative offset needs a space or `UTC` before it, because `09:00-10:00` is a range.

@@ -60,15 +60,27 @@ fn a_range_is_not_read_as_an_offset() {
     ] {
         assert_eq!(read(&format!("2026-12-01{time}"), Towards::Future), Err(TimeError::Range), "{time}");
     }
-    for time in
-        ["T09:00-10:00", " 09:00:00-10:00", " 09:00:00-10", " 09:00 -10:00", " 09:00 UTC-10", "T14:00-05:00"]
-    {
+    for time in [
+        "T09:00-10:00",
+        " 09:00:00-10:00",
+        " 09:00:00-10",
+        " 09:00 -10:00",
+        " 09:00 UTC-10",
+        "T14:00-05:00",
+        " 14:00-05:00",
+    ] {
         assert_eq!(
             read(&format!("2026-12-01{time}"), Towards::Future).as_deref(),
             Ok("2026-12-02 04:00"),
             "{time}"
         );
     }
+}
+
+#[test]
+fn the_offset_of_the_configured_zone_is_no_range() {
+    let now: ZonedDateTime = "2026-11-01T12:00-10:00[Pacific/Honolulu]".parse().expect("a time");
+    assert_eq!(parse("2026-12-01 09:00-10:00", Towards::Future, &now).ok(), "2026-12-01T19:00Z".parse().ok());
 }
 
 #[test]
