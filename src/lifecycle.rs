@@ -34,13 +34,13 @@ pub enum Status {
     Error,
     /// A person must look first.
     Held,
-    /// It can never be sent as it is.
+    /// It is invalid, or its retries are exhausted.
     Parked,
     /// It is not allowed: an opt-out, or a test system.
     Skipped,
     /// Its deadline has passed.
     Expired,
-    /// A person gave it up.
+    /// An operator or the application cancelled it.
     Cancelled,
 }
 

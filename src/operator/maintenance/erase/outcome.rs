@@ -55,7 +55,7 @@ impl Remainder {
             Self::RemovedSource => format!("The source {detail} was removed, so its outbox is not erased."),
             Self::Keys => format!("Keys stay to prevent duplicates, including {detail} with the number in it."),
             Self::UnknownOutcomes => format!("Unknown outcomes stay open ({detail}). They can be settled, but not sent again."),
-            Self::Copies => "Backups, downloaded files, notes typed by staff and the vendor's records are not erased. Opt-outs stay.".into(),
+            Self::Copies => "Backups, the .old-* files of a restore, downloaded files, notes typed by staff and the vendor's records are not erased. Opt-outs stay.".into(),
         };
         Leftover { code: self, detail: detail.to_owned(), text }
     }
