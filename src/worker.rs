@@ -7,7 +7,7 @@ mod reservation;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crossbeam_channel::{Receiver, Select};
+use crossbeam_channel::Receiver;
 
 pub use self::reports::Fetcher;
 use crate::adapter::{NoReports, Vendor};
@@ -43,12 +43,7 @@ pub struct Worker {
 impl Worker {
     /// Works until the dispatcher has no more jobs.
     pub fn run(self) {
-        // `Receiver::recv` spins before it sleeps. That is wasted here, because the next job is always a synced commit away.
-        let mut select = Select::new();
-        select.recv(&self.jobs);
-        while let Ok(job) = select.select().recv(&self.jobs) {
-            self.work(job);
-        }
+        self.jobs.iter().for_each(|job| self.work(job));
     }
 
     /// One job, to its end.
