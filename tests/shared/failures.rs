@@ -309,7 +309,12 @@ fn messages_that_may_not_go_yet_keep_no_others_back() {
     }
     let rows = rows_read(&server) - before;
     assert!(rows < 100_000, "each claim goes through all that waits: {rows} rows");
-    let status = worlds[0].command(&["status"]).out;
+    // On a busy machine, the short timeout of `status` can end its count.
+    let mut status = String::new();
+    wait("status has counted the outbox", || {
+        status = worlds[0].command(&["status"]).out;
+        !status.contains("statement timeout")
+    });
     assert!(status.contains("10000+ queued") && status.contains("10000+ are scheduled"), "{status}");
     agent.stop();
 }
