@@ -146,6 +146,34 @@ fn an_applications_file_is_erased_or_named() {
 }
 
 #[test]
+fn erase_outlasts_a_short_reader_of_an_applications_file_and_reports_a_long_one() {
+    let world = World::new();
+    let path = world.path("shop.db");
+    let open = || rusqlite::Connection::open(&path).unwrap();
+    let sql = |sql| rows_as_text(&open(), sql).unwrap();
+    sql("PRAGMA journal_mode = WAL");
+    run(&world, &["source", "add", "shop", path.to_str().unwrap()]);
+    let reader = open();
+    reader.execute_batch("BEGIN; SELECT * FROM outbox").unwrap();
+    sql(
+        "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES ('a', 'K', '01077774321', '\"PRIVATE\"')",
+    );
+    let incomplete = world.command(&ERASE);
+    assert!(incomplete.code == 75 && incomplete.out.contains("shop.db: locked"), "{}", incomplete.text());
+
+    sql(
+        "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES ('b', 'K', '01077774321', '\"PRIVATE\"')",
+    );
+    std::thread::scope(|scope| {
+        scope.spawn(|| run(&world, &ERASE));
+        wait("the row is wiped", || sql("SELECT count(*) FROM outbox WHERE recipient <> ''") == "0");
+        std::thread::sleep(std::time::Duration::from_millis(300));
+        reader.execute_batch("COMMIT").unwrap();
+    });
+    assert_eq!(traces(&world), 0);
+}
+
+#[test]
 fn keys_and_opt_outs_last_as_long_as_without_erasing() {
     let world = World::with("[retention]\nbodies = '30d'\nkeys = '40d'");
     let _agent = world.start();

@@ -13,8 +13,8 @@ use crate::operator::{Operator, Refusal, Request};
 /// How long `purge` waits for a relay that makes no progress.
 const RELAY_TIMEOUT: Duration = Duration::from_secs(15);
 const POLL: Duration = Duration::from_millis(20);
-/// Outlasts the agent's own short reads. After a longer reader, the maintenance thread truncates the WAL.
-const TRUNCATE_ATTEMPTS: u32 = 25;
+/// Outlasts ordinary transactions, including those of our own relays. After a longer reader, the maintenance thread truncates our WALs.
+const TRUNCATE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Deletes texts, numbers and keys whose time is over.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -72,11 +72,17 @@ pub(super) fn erase(operator: &Operator) -> Result<bool, Refusal> {
         std::thread::sleep(POLL);
     }
     files.rebuild(erasure, u64::MAX, operator.running()?)?;
-    for _ in 0..TRUNCATE_ATTEMPTS {
-        if files.truncate_wals()? {
-            return Ok(true);
+    Ok(retry_truncation(|| files.truncate_wals(), |result| matches!(result, Ok(false)))?)
+}
+
+/// Repeats a WAL truncation while it is blocked. SQLite's own busy timeout would keep all writers out while it waits for a reader.
+pub(super) fn retry_truncation<T>(truncate: impl Fn() -> T, is_blocked: impl Fn(&T) -> bool) -> T {
+    let deadline = clock::mono() + TRUNCATE_TIMEOUT;
+    loop {
+        let result = truncate();
+        if !is_blocked(&result) || clock::mono() >= deadline {
+            return result;
         }
         std::thread::sleep(POLL);
     }
-    Ok(false)
 }

@@ -3,12 +3,13 @@
 use std::collections::HashMap;
 
 use super::{Erased, Leftover, Remainder};
-use crate::db::DbError;
+use crate::db::{self, DbError};
 use crate::inbox::{self, By, Record};
 use crate::ingest::route;
 use crate::kill;
 use crate::lifecycle::Status;
 use crate::message::Message;
+use crate::operator::maintenance::purge::retry_truncation;
 use crate::operator::{Operator, Refusal};
 use crate::outbox::sqlite::erase::{CustomerRow, Eraser};
 use crate::outbox::{OWN, Place, Source};
@@ -124,7 +125,10 @@ impl<'a> Sweep<'a> {
         if source.name != OWN {
             self.leave(Remainder::ApplicationFile, &source.name);
             if self.writes
-                && let Err(error) = eraser.truncate_wal()
+                && let Err(error) = retry_truncation(
+                    || eraser.truncate_wal(),
+                    |result| result.as_ref().is_err_and(db::is_busy),
+                )
             {
                 self.leave(Remainder::FileBytes, &in_file(error).to_string());
             }
