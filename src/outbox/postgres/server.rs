@@ -92,7 +92,7 @@ impl Server {
         self.run(async |client| {
             client
                 .batch_execute(&format!(
-                    "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL statement_timeout = {longest}"
+                    "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL statement_timeout = {longest}; SET LOCAL jit = off"
                 ))
                 .await?;
             let rows = client.query_typed(sql, values).await?;
