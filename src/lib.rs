@@ -36,6 +36,7 @@ pub mod operator;
 pub mod cli;
 pub mod web;
 
+mod channel;
 pub mod clock;
 pub mod db;
 pub mod disk;

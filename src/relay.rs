@@ -26,8 +26,8 @@ use crate::outbox::waker::Waker;
 use crate::outbox::{self, Outbox, Source, Taken};
 use crate::reason::ReasonCode;
 
-/// Rows of one handover, and changes of status in one exchange.
-const BATCH: u32 = 128;
+/// Rows of one handover, and changes of status in one exchange. With fewer, ingestion falls behind 64 workers.
+const BATCH: u32 = 256;
 /// Changes of status wait this long for new rows, to share one commit with them.
 const CHANGES_WAIT: Duration = Duration::from_millis(100);
 /// Pause after a failure.

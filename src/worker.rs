@@ -11,6 +11,7 @@ use crossbeam_channel::Receiver;
 
 pub use self::reports::Fetcher;
 use crate::adapter::{NoReports, Vendor};
+use crate::channel;
 use crate::clock;
 use crate::dispatcher::{Event, Job, ToDispatcher};
 use crate::health::Thread;
@@ -43,7 +44,9 @@ pub struct Worker {
 impl Worker {
     /// Works until the dispatcher has no more jobs.
     pub fn run(self) {
-        self.jobs.iter().for_each(|job| self.work(job));
+        while let Some(job) = channel::receive(&self.jobs) {
+            self.work(job);
+        }
     }
 
     /// One job, to its end.

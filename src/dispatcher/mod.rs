@@ -35,6 +35,7 @@ use self::recovery::{Found, clean_up};
 pub(crate) use self::request_gate::RequestProgress;
 use self::trouble::{Trouble, UncertainCommit};
 use crate::adapter::Vendor;
+use crate::channel;
 use crate::clock::{self, Now};
 use crate::config::{LimitSettings, RetentionSettings, RetrySettings, Settings};
 use crate::db::{self, DbError};
@@ -181,7 +182,7 @@ impl Dispatcher {
     pub fn run(mut self) {
         loop {
             let wait = self.next_turn.saturating_duration_since(clock::mono());
-            let first = self.events.recv_timeout(wait).ok();
+            let first = channel::receive_within(&self.events, wait);
             match self.handle.health.clone().guard(Thread::Dispatcher, || self.turn(first)) {
                 Some(false) => {}
                 Some(true) => {
