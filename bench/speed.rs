@@ -6,6 +6,8 @@ mod folder;
 mod latency;
 mod lists;
 mod opt_outs;
+#[path = "../tests/support/ports.rs"]
+mod ports;
 #[path = "../tests/support/postgres.rs"]
 mod postgres;
 #[path = "../tests/support/programs.rs"]
@@ -16,7 +18,7 @@ mod sink;
 
 /// For the PostgreSQL of the tests.
 mod support {
-    pub(crate) use crate::programs;
+    pub(crate) use crate::{ports, programs};
 
     pub fn wait(what: &str, mut is_so: impl FnMut() -> bool) {
         let end = std::time::Instant::now() + std::time::Duration::from_secs(60);

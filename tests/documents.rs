@@ -3,9 +3,11 @@
 //! A page becomes one script, which runs in a new folder. The page's `/etc`, `/srv`, `/var` and so on lie in this folder too,
 //! and the vendor is the practice vendor. `documents.sh` begins each script.
 
+#[path = "support/ports.rs"]
+mod ports;
+
 use std::fs;
 use std::io::{BufRead, BufReader};
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -44,7 +46,7 @@ fn run(page: &Path, vendor: &str) -> Output {
     let root = folder.path();
     let script = script(&fs::read_to_string(page).expect("text"), &root.display().to_string());
     fs::write(root.join("script"), script).expect("written");
-    let free = TcpListener::bind("127.0.0.1:0").and_then(|socket| socket.local_addr()).expect("a free port");
+    let free = ports::reserve();
     let mut bash = Command::new("bash");
     bash.env("PORT", free.port().to_string())
         .arg("script")

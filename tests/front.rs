@@ -3,7 +3,7 @@
 mod support;
 
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::os::unix::fs::PermissionsExt;
 
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ const TOKEN: &str = "Bearer 0123456789abcdef";
 /// A world whose agent also listens on this address.
 fn with_http() -> (World, SocketAddr) {
     let world = World::new();
-    let free = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr()).expect("a port");
+    let free = support::ports::reserve();
     world.write("token", TOKEN.trim_start_matches("Bearer "));
     std::fs::set_permissions(world.path("token"), PermissionsExt::from_mode(0o600)).expect("set");
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");

@@ -9,7 +9,6 @@ mod sdk;
 mod support;
 mod unknown;
 
-use std::net::TcpListener;
 use std::time::Duration;
 
 use onceward_sandbox::{Options, Sandbox};
@@ -58,8 +57,7 @@ impl Vendor {
 
     /// The agent stands behind a reverse proxy at `https://shop.example`.
     fn with_webhook(self) -> World {
-        let address =
-            TcpListener::bind("127.0.0.1:0").and_then(|socket| socket.local_addr()).expect("a free port");
+        let address = support::ports::reserve();
         let reports = match self {
             TWILIO => "reports = { callback_url = 'https://shop.example/hook' }",
             _ => "reports = { webhook_secret = 'file:password' }",

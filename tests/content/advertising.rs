@@ -85,6 +85,7 @@ fn rescheduling_to_the_night_mentions_the_advertising_hours() {
     let shop = Shop::new(&format!("{MARKS}\n{SALE}"));
     let _agent = shop.world.start();
     shop.enqueue(&["--dest", "biz", "--template", "sale", "--at", "2h"]);
+    wait("it is ingested", || shop.world.count("PENDING") == 1);
     for (time, waits) in [("23:30", true), ("15:00", false)] {
         assert_eq!(shop.run(&["reschedule", "K:1", "--at", time]).contains("advertising hours"), waits);
     }

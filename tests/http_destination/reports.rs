@@ -1,6 +1,5 @@
 //! Delivery reports by webhook.
 
-use std::net::TcpListener;
 use std::os::unix::net::UnixStream;
 
 use serde_json::json;
@@ -85,7 +84,7 @@ fn an_opt_out_reported_by_the_vendors_id_stops_the_next_message() {
 #[ignore = "needs python3 with the packages in tests/requirements.txt"]
 fn a_chunked_report_signed_by_the_reference_library_is_accepted() {
     let world = world_with("signing_secret = 'file:signing'\nlist = '/data'");
-    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let address = crate::support::ports::reserve();
     edit_settings(&world, "[listen]", &format!("[listen]\nhttp = '{address}'"));
     let id = world.insert("1");
     let agent = world.start();

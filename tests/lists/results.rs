@@ -14,6 +14,7 @@ const ROWS: u32 = 1_001;
 #[test]
 fn the_report_can_count_one_batch() {
     let world = clinic("");
+    world.set_time_of_day(12);
     world.insert_with("batch:flu-2:a", &[("payload", r#"'{"text": "hello"}'"#)]);
     let _agent = world.start();
     send(&world, &patients(0..2), &[]);

@@ -38,6 +38,7 @@ fn submit(world: &World, path: &str, html: &str, more: &[&str]) -> String {
 #[ignore = "needs curl"]
 fn an_uploaded_file_is_previewed_and_applied_only_after_confirmation() {
     let world = World::new();
+    world.set_time_of_day(12);
     let settings = std::fs::read_to_string(world.path("onceward.toml")).unwrap();
     world.write("onceward.toml", &settings.replace("[listen]", "[listen]\nhttp = '127.0.0.1:0'"));
     unknown(&world, "a", "01055550000");

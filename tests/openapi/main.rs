@@ -5,7 +5,7 @@ mod support;
 
 use std::collections::BTreeSet;
 use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpStream};
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
@@ -23,7 +23,7 @@ struct Api {
 impl Api {
     fn start() -> Self {
         let world = World::new();
-        let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+        let address = support::ports::reserve();
         world.write("token", TOKEN);
         std::fs::set_permissions(world.path("token"), PermissionsExt::from_mode(0o600)).unwrap();
         world.configure(

@@ -13,7 +13,7 @@ mod nginx;
 mod proxy;
 mod seen;
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 
 use support::{Agent, World};
 
@@ -28,8 +28,7 @@ impl Page {
     /// `prepare` runs before the agent does.
     fn with(prepare: impl FnOnce(&World)) -> Self {
         let world = World::new();
-        let free = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr());
-        let address = free.expect("a port");
+        let address = support::ports::reserve();
         let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
         world.write(
             "onceward.toml",

@@ -1,6 +1,6 @@
 //! An agent behind nginx with TLS, configured as docs/page.md shows. Only names, ports and file paths differ.
 
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Child, Command};
 
@@ -22,8 +22,8 @@ pub struct Proxied {
 impl Proxied {
     /// `edit` can introduce a mistake into the documented configuration.
     pub fn start(edit: impl FnOnce(&str, &World) -> String) -> Self {
-        let reserved = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let address = reserved.local_addr().expect("an address");
+        let reserved = crate::support::ports::reserve();
+        let address = reserved;
         let url = format!("https://{HOST}:{}", address.port());
         let page = Page::with(|world| configure_agent(world, &url));
         let world = &page.world;
@@ -48,7 +48,6 @@ impl Proxied {
             "nginx.conf",
             &format!("{process} http {{ access_log access.log; {temporary} {server} }}"),
         );
-        drop(reserved);
         let mut command = Command::new("nginx");
         command.args(["-e", "stderr", "-c", "nginx.conf", "-p"]).arg(world.folder.path());
         let mut proxied = Self { nginx: command.spawn().expect("nginx is on PATH"), page, url };

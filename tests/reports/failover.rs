@@ -172,7 +172,7 @@ fn no_message_arrives_twice_when_the_first_vendor_fails_midway_and_the_agent_is_
     let arrived = || world.vendor.ledger().totals().arrived + second.ledger().totals().arrived;
     let mut kills = 0;
     while arrived() < 1_700 {
-        let (agent, goal) = (world.launch(&[]), arrived() + random.u64(1..200));
+        let (agent, goal) = (world.launch(&[]), (arrived() + random.u64(1..200)).min(1_700));
         wait("messages flow", || arrived() >= goal);
         agent.kill();
         kills += 1;

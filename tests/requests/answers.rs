@@ -73,12 +73,10 @@ fn an_unknown_outcome_is_never_called_cancelled() {
 #[test]
 fn a_message_that_was_cancelled_in_flight_is_not_retried() {
     let shop = Shop::new();
-    shop.world.faults(&["once,status=429,delay=1s"]);
+    shop.world.faults(&["once,status=429,delay=1s,retry_after=60"]);
     let _agent = shop.world.start();
     shop.commit(&[&shop.book("a", 0)]);
-    wait("it is in flight", || shop.world.count("SENDING") == 1);
-    // On a slow machine, the retry could otherwise precede the request.
-    shop.run(&["pause"]);
+    wait("it is in flight", || shop.world.vendor.ledger().totals().arrived == 1);
     shop.commit(&[&cancel("a")]);
     shop.wait_for("a", "CANCELLED");
     assert_eq!(shop.sent(), 0);

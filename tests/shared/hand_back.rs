@@ -30,6 +30,9 @@ fn three_agents_are_restarted_in_turn_and_one_is_removed() {
     let mut running: Vec<Agent> = worlds.iter().map(World::start).collect();
     let mut handed_back = 0;
     for (round, world) in worlds.iter().cycle().take(4).enumerate() {
+        let joined =
+            format!("SELECT count(compared) FROM onceward.agent WHERE id = '{}:shop'", agent_id(world));
+        wait("it has joined", || server.sql(&joined) == "1");
         server.insert(&format!("round {round}"), batch);
         wait("it is busy", || world.count("PENDING") > 0);
         running.remove(0).stop();

@@ -168,11 +168,12 @@ fn an_opt_out_after_erasure_binds_every_server_until_one_removes_it() {
     wait("it is shared", || server.sql("SELECT count(*) FROM onceward.suppress") != "0");
     assert!(!server.dump().contains("1000000001"));
 
+    let _other = other.start();
+    wait("it is indexed", || other.ask::<i64>("inbox", "SELECT count(*) FROM opt_out") > Some(0));
     let id = other.insert_with(
         "sale",
         &[("class", "'ADVERTISING'"), ("destination", "'gateway'"), ("recipient", "'+82 10-0000-0001'")],
     );
-    let _other = other.start();
     other.ends(&id, "SKIPPED", 0);
     succeeds(other, &["suppress", "remove", "01000000001", "--class", "ADVERTISING"]);
     wait("it is lifted", || {

@@ -5,13 +5,13 @@
 
 use std::ffi::OsStr;
 use std::fs::File;
-use std::net::TcpListener;
+use std::net::TcpStream;
 use std::os::unix::fs::{PermissionsExt, chown};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use crate::support::{programs, wait};
+use crate::support::{ports, programs, wait};
 
 /// User and group id of the servers when the tests run as root: `nobody`, which exists however PostgreSQL was installed.
 const NOBODY: u32 = 65_534;
@@ -49,10 +49,6 @@ fn folder() -> PathBuf {
     folder
 }
 
-fn free_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr()).expect("a port").port()
-}
-
 /// The files of a new server. They take seconds to make, so all tests copy the same ones.
 fn template() -> PathBuf {
     let initdb = programs::postgres("initdb");
@@ -84,7 +80,7 @@ impl Server {
     }
 
     fn launch(folder: PathBuf) -> Self {
-        let port = free_port();
+        let port = ports::reserve().port();
         let server = Self { child: Self::spawn(&folder, port), folder, port };
         server.wait_until_ready();
         server
@@ -189,6 +185,8 @@ impl Server {
 
     fn psql(&self, sql: &str) -> Command {
         let mut psql = Command::new(programs::postgres("psql"));
+        // If a test's DDL deadlocks with an agent, the agent detects it first, and retries.
+        psql.env("PGOPTIONS", "-c deadlock_timeout=10s");
         psql.args([
             "-h",
             "127.0.0.1",
@@ -271,7 +269,7 @@ pub struct PgBouncer {
 
 impl PgBouncer {
     pub fn start(server: &Server) -> Self {
-        let (folder, port) = (folder(), free_port());
+        let (folder, port) = (folder(), ports::reserve().port());
         write(&folder, port, server);
         let child = as_postgres(programs::find("pgbouncer"))
             .arg("-q")
@@ -280,7 +278,9 @@ impl PgBouncer {
             .stderr(Stdio::null())
             .spawn()
             .expect("PgBouncer starts");
-        Self { folder, port, child }
+        let pgbouncer = Self { folder, port, child };
+        wait("PgBouncer listens", || TcpStream::connect(("127.0.0.1", port)).is_ok());
+        pgbouncer
     }
 
     /// From now on it leads to this server.

@@ -90,7 +90,7 @@ fn whatever_goes_wrong_in_a_login_is_not_sent() {
 
 #[test]
 fn a_slow_login_ends_at_the_deadline_as_not_sent() {
-    let bench = Bench::new(adapters().pop().expect("bizppurio is the last"), Duration::from_millis(500));
+    let bench = Bench::new(adapters().pop().expect("bizppurio is the last"), Duration::from_secs(2));
     bench.server.desk().logins.push(Act::Silence);
     let reply = bench.vendor.ready().expect_err("no token");
     assert_eq!(kind(&reply.outcome), Some(NotSentKind::Unreachable));
@@ -104,10 +104,10 @@ fn a_token_is_renewed_when_it_nears_its_end_and_not_for_each_message() {
     let body =
         json!({"accesstoken": "tok3n-short", "type": "Bearer", "expired": "19941106174939"}).to_string();
     bench.server.desk().logins.push(say(200, "Date: Sun, 06 Nov 1994 08:49:37 GMT\r\n", &body));
+    let begun = Instant::now();
     bench.ready();
     bench.ready();
     assert_eq!(bench.server.logins(), 1);
-    let begun = Instant::now();
     while bench.server.logins() == 1 {
         assert!(begun.elapsed() < PATIENCE, "never renewed");
         bench.ready();
