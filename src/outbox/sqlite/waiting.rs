@@ -1,20 +1,16 @@
 //! What the agent has not taken over yet, for people who ask. Only reads, and gives up soon where the file is locked.
 
 use std::path::Path;
-use std::time::Duration;
 
 use rusqlite::params_from_iter;
 use rusqlite::types::Value;
 
 use super::claim::PRIORITY_VERSION;
 use super::{MESSAGE, OutboxFile, key, read};
-use crate::db::{self, DbError, Lossy, Use};
+use crate::db::{DbError, Lossy, Use};
 use crate::inbox::Filter;
 use crate::outbox::{Place, Row};
 use crate::recipient::Region;
-
-/// A question to an application's file waits no longer for its lock.
-const PATIENCE: Duration = Duration::from_millis(20);
 
 /// The agent may have a row on its disk that is still to be marked PUBLISHED. Such rows are at the front of the queue.
 const CLAIMED_MAX: u32 = 512;
@@ -25,7 +21,7 @@ pub fn count(
     path: &Path,
     is_taken: impl Fn(&str) -> rusqlite::Result<bool>,
 ) -> Result<(u32, Option<i64>), DbError> {
-    look(path, PATIENCE, |outbox| {
+    look(path, |outbox| {
         let outbox = outbox.snapshot()?;
         let mut count: u32 = outbox.query_row(
             "SELECT count(*) FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING'",
@@ -71,7 +67,7 @@ pub fn list(path: &Path, filter: &Filter, most: u32) -> Result<Vec<Row>, DbError
 
 /// Like [`list`], where numbers without a country code belong to `region`.
 pub(crate) fn list_in(region: Region, path: &Path, filter: &Filter, most: u32) -> Result<Vec<Row>, DbError> {
-    look(path, PATIENCE, |outbox| matching(outbox, region, filter, i64::MAX, most))
+    look(path, |outbox| matching(outbox, region, filter, i64::MAX, most))
 }
 
 /// Like [`list_in`], among the rows with a lower id. It waits for a lock, because one failed page fails a whole export.
@@ -82,7 +78,7 @@ pub(crate) fn list_before(
     before: i64,
     most: u32,
 ) -> Result<Vec<Row>, DbError> {
-    look(path, db::BUSY_TIMEOUT, |outbox| matching(outbox, region, filter, before, most))
+    look(path, |outbox| matching(outbox, region, filter, before, most))
 }
 
 fn matching(
@@ -106,7 +102,7 @@ fn matching(
 /// The one with this message id or key.
 pub fn named(path: &Path, name: &str) -> Result<Option<Row>, DbError> {
     let sql = "AND (message_id = ?1 OR dedup_key = ?1) ORDER BY message_id = ?1 DESC LIMIT 1";
-    Ok(look(path, PATIENCE, |outbox| find(outbox, sql, vec![name.to_owned().into()]))?.pop())
+    Ok(look(path, |outbox| find(outbox, sql, vec![name.to_owned().into()]))?.pop())
 }
 
 fn find(outbox: &OutboxFile, and: &str, values: Vec<Value>) -> rusqlite::Result<Vec<Row>> {
@@ -118,15 +114,10 @@ fn find(outbox: &OutboxFile, and: &str, values: Vec<Value>) -> rusqlite::Result<
         .collect()
 }
 
-fn look<T>(
-    path: &Path,
-    patience: Duration,
-    work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>,
-) -> Result<T, DbError> {
+fn look<T>(path: &Path, work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>) -> Result<T, DbError> {
     // Whoever opens a file whose program has died in a transaction must be able to take that back.
     let outbox = OutboxFile::open(path, Use::Application)?;
-    let done = outbox.connection().busy_timeout(patience).and_then(|()| work(&outbox));
-    done.map_err(|error| DbError::new(path, error))
+    work(&outbox).map_err(|error| DbError::new(path, error))
 }
 
 /// Rows of an outbox, for comparing, and the number of the last change of status that was written there.
@@ -139,8 +130,7 @@ pub struct OutboxPage {
 
 /// The next rows after that one, finished or not.
 pub fn page(path: &Path, after: i64, most: u32) -> Result<OutboxPage, DbError> {
-    // A proof can wait for a program that commits all the time.
-    look(path, db::BUSY_TIMEOUT, |outbox| {
+    look(path, |outbox| {
         let snapshot = outbox.snapshot()?;
         let last_change =
             snapshot.query_row("SELECT value FROM outbox_meta WHERE key = 'told'", [], |row| row.get(0))?;
