@@ -239,7 +239,9 @@ fn f31_nothing_is_sent_while_a_reader_keeps_a_log_that_may_have_a_hole() {
         assert!(agent.log().contains("until writes succeed"));
     };
     let read = || reader.execute_batch("BEGIN; SELECT count(*) FROM inbox").expect("reads");
-    let agent = world.start_with(&[("FAIL_AT", "turn-before-commit:2")]);
+    // Maintenance could truncate the WAL just before the kill, and an empty WAL has no hole.
+    let no_maintenance = format!("maintenance-before-round:{}", world.path("never").display());
+    let agent = world.start_with(&[("FAIL_AT", "turn-before-commit:2"), ("WAIT_AT", &no_maintenance)]);
     read();
     is_sent_only_after_the_reader(&agent, "a commit has just failed");
     agent.kill();
