@@ -62,6 +62,12 @@ impl CellFormat {
         let format = self.parsed.as_ref()?;
         if format.is_date_format() {
             number = DATES.contains(&number).then_some(number + ROUNDING_MARGIN)?;
+        } else if !self.is_general
+            && number.fract() != 0.0
+            && format.sections().iter().all(|section| section.condition.is_none())
+        {
+            // Excel rounds the decimal value, but 1.005 is stored as 1.00499999999999989.
+            number *= 1.0 + f64::EPSILON;
         }
         format.try_format(number, &self.options).ok()
     }
@@ -125,4 +131,27 @@ fn locale(code: &str) -> Locale {
         locale.day_names_full = ["일요일", "월요일", "화요일", "수요일", "목요일", "금요일", "토요일"];
     }
     locale
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn decimal_halves_are_rounded_away_from_zero() {
+        for (number, code, expected) in [
+            (1.005, "0.00", "1.01"),
+            (-1.005, "0.00", "-1.01"),
+            (1.004_999_999_999, "0.00", "1.00"),
+            (0.285, "0%", "29%"),
+            (1_234.5, "#,##0", "1,235"),
+            (0.1, "General", "0.1"),
+            (0.5, r#"[=0.5]"half";0.0"#, "half"),
+        ] {
+            assert_eq!(
+                CellFormat::new(164, Some(code), Region::KOREA, false).show(&Data::Float(number)),
+                expected
+            );
+        }
+    }
 }
