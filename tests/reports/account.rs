@@ -126,3 +126,24 @@ fn a_low_balance_is_shown_and_warned_about() {
     wait("it is read again", || says("status", "500 KRW"));
     assert!(!says("status", "is low"));
 }
+
+#[test]
+fn only_a_check_by_name_risks_a_message_after_unknown_outcomes() {
+    let world = World::with("threads = 1");
+    world.faults(&["status=500"]);
+    for number in 0..30 {
+        world.insert_with(&format!("{number}"), &[("kind", &format!("'K{number}'"))]);
+    }
+    let _agent = world.start();
+    wait("the breaker trips", || {
+        world.ask("inbox", "SELECT state = 'CLOSED' FROM destination WHERE name = 'gateway'") == Some(true)
+    });
+    let before = world.count("ERROR");
+    for _ in 0..5 {
+        assert!(world.command(&["check"]).text().contains("sending has stopped"));
+    }
+    assert!(world.count("ERROR") < before + 3, "only the breaker's own trials");
+    world.faults(&[]);
+    world.command(&["check", "gateway"]);
+    wait("the rest is sent", || world.count("SENT") + world.count("ERROR") == 30);
+}

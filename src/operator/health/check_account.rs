@@ -1,4 +1,4 @@
-//! The part of `check` that a successful probe says nothing about: the balance, and account trouble.
+//! The part of `check` that a successful probe says nothing about: the balance, account trouble and unknown outcomes.
 
 use super::check::Grade;
 use crate::adapter::contract::Queries;
@@ -10,13 +10,21 @@ use crate::operator::Operator;
 use crate::operator::destinations::status::DestinationStatus;
 use crate::reason::{self, ReasonCode};
 
-/// Has a closed destination tried now. Without credit a trial can cost a message, so a check of everything, which monitoring may run
-/// every minute, does not start one.
+/// Has a closed destination tried now. Without credit or after unknown outcomes, a trial can cost a message. So a check of everything,
+/// which monitoring may run every minute, does not start one.
 pub(super) fn try_now(operator: &Operator, status: &DestinationStatus, is_named: bool) {
     let lacks_credit = matches!(status.reason_code, Some(ReasonCode::NoBalance | ReasonCode::AccountLimit));
-    if let Some(dispatcher) = operator.dispatcher.as_ref().filter(|_| is_named || !lacks_credit) {
+    let is_harmless =
+        !lacks_credit && !has_failing_requests(status) && status.reason_code != Some(ReasonCode::KindWaits);
+    if let Some(dispatcher) = operator.dispatcher.as_ref().filter(|_| is_named || is_harmless) {
         dispatcher.send(Event::TryNow(Some(status.name.clone())));
     }
+}
+
+/// Whether it is closed although neither the connection nor the account is at fault.
+fn has_failing_requests(status: &DestinationStatus) -> bool {
+    let cannot_connect = matches!(status.reason_code, Some(ReasonCode::Unreachable | ReasonCode::TlsFailed));
+    status.state == "CLOSED" && !cannot_connect && !status.has_account_trouble()
 }
 
 pub(super) fn check(
@@ -24,13 +32,16 @@ pub(super) fn check(
     destination: &DestinationSettings,
     vendor: &dyn Queries,
 ) -> Vec<(Grade, String)> {
-    // A warning only, because the account may have been fixed since the last trial.
-    let trouble = status.reason.as_ref().filter(|_| status.has_account_trouble());
+    // A warning only, because the cause may have been fixed since the last trial.
+    let trouble =
+        status.reason.as_ref().filter(|_| status.has_account_trouble() || has_failing_requests(status));
+    let first =
+        if status.has_account_trouble() { "Fix the account" } else { "Wait until the vendor has recovered" };
     let trouble = trouble.map(|why| {
         (
             Grade::Warning,
             format!(
-                "sending has stopped: {why}. Fix the account, then run `onceward check {}` to retry now",
+                "sending has stopped: {why}. {first}, then run `onceward check {}` to retry now",
                 status.name
             ),
         )
