@@ -3,7 +3,7 @@
 use rusqlite::Connection;
 
 use super::list::SOURCES;
-use super::{Turn, set_note};
+use super::{Turn, is_in_doubt, set_note};
 use crate::db::Lossy;
 use crate::lifecycle::Status;
 
@@ -19,6 +19,8 @@ pub(crate) struct Member {
     pub(crate) payload: Option<String>,
     pub(crate) not_before_ms: Option<i64>,
     pub(crate) is_undelivered: bool,
+    /// It was cancelled after a restore or failover, and may have been sent before.
+    pub(crate) is_in_doubt: bool,
 }
 
 impl Member {
@@ -29,6 +31,7 @@ impl Member {
             payload: row.lossy("payload")?,
             not_before_ms: row.lossy("not_before_ms")?,
             is_undelivered: row.lossy("is_undelivered")?,
+            is_in_doubt: false,
         })
     }
 }
@@ -55,12 +58,15 @@ pub(crate) fn members(
 ) -> rusqlite::Result<()> {
     inbox
         .prepare(&format!(
-            "SELECT dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms,
+            "SELECT id, dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms,
                     delivery IS 'UNDELIVERED' AS is_undelivered
                FROM inbox WHERE source IN ({SOURCES}) AND dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'
                 AND ifnull(reason, '') NOT GLOB 'GIVEN_AWAY:*'"
         ))?
-        .query_map((query.batch_key, query.with_payloads), Member::read)?
+        .query_map((query.batch_key, query.with_payloads), |row| {
+ let mut member = Member::read(row)?;
+ member.is_in_doubt = member.status == Some(Status::Cancelled) && is_in_doubt(inbox, row.get("id")?)?;
+ Ok(member) })?
         .try_for_each(|member| member.map(&mut *visit))
 }
 

@@ -9,6 +9,10 @@ use crate::lifecycle::Status;
 use crate::policy::idempotency::{Doubt, Moment, NoRetry};
 use crate::reason::ReasonCode;
 
+/// Why a message that was cancelled in doubt must not simply be sent again.
+pub(crate) const CANCELLED_IN_DOUBT: &str =
+    "it is cancelled, but may have been sent before. Check the vendor's history";
+
 /// Whether an earlier request for this message has an unknown outcome that its status does not show.
 pub(crate) fn is_in_doubt(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
     let sql = match INBOX.version(inbox)? {

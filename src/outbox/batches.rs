@@ -23,6 +23,10 @@ pub(crate) struct Definition {
     pub(crate) region: String,
     pub(crate) key_column: Option<String>,
     pub(crate) template: Option<String>,
+    pub(crate) kind: Option<String>,
+    pub(crate) destination: Option<String>,
+    #[serde(default)]
+    pub(crate) is_advertising: bool,
     /// The send time as it was written.
     pub(crate) at: Option<String>,
     pub(crate) not_before_ms: Option<i64>,

@@ -158,3 +158,18 @@ fn the_stored_format_and_the_derivation_of_keys_never_change() {
         Some("batch:flu:902366555d13681ce0e2-84654ac928ed".to_owned())
     );
 }
+
+#[test]
+fn a_message_that_is_cancelled_after_a_restore_is_never_called_unsent() {
+    let world = clinic("");
+    send(&world, &patients(0..1), &[]);
+    let folder = back_up(&world, "backup");
+    for command in [&["restore", &folder][..], &["adopt"], &["cancel", "--batch", "flu"]] {
+        says(&world.command(command), 0, "");
+    }
+    says(&upload(&world, &patients(0..1), &["--dry-run"]), 0, "1 possibly sent");
+    let id: String = world.ask("inbox", "SELECT message_id FROM inbox").expect("a message");
+    for command in ["resend", "release"] {
+        says(&world.command(&[command, &id]), 1, "may have been sent");
+    }
+}

@@ -52,3 +52,29 @@ fn the_preview_warns_about_a_text_that_was_just_sent_and_a_misspelled_placeholde
     edit_settings(&world, "#{name}", "{name}");
     assert_eq!(warnings("now"), ["NOT_A_PLACEHOLDER"]);
 }
+
+#[test]
+fn a_later_upload_keeps_the_class_kind_and_destination_of_the_batch() {
+    let world = clinic(
+        "[[destination]]\nname = 'ads'\ntype = 'http'\nurl = 'http://VENDOR/send'\npayload = 'neutral'\nbody = '{{ text }}'
+         advertising = { name = 'Clinic', opt_out_number = '080-123-4567' }",
+    );
+    send(&world, &patients(0..1), &["--advertising", "--kind", "PROMO", "--dest", "ads"]);
+    says(&world.command(&["suppress", "add", "01020000001", "--class", "ADVERTISING"]), 0, "");
+    assert_eq!(send(&world, &patients(0..3), &[])["opted_out"], 1);
+    let alike =
+        "SELECT count(*) FROM outbox WHERE (class, kind, destination) = ('ADVERTISING', 'PROMO', 'ads')";
+    assert_eq!(world.ask("outbox", alike), Some(3));
+}
+
+#[test]
+fn the_preview_predicts_limits_before_the_clock_is_trusted() {
+    let world = clinic("[limits]\nsame_text = '10m'\ntotal = '3/d'");
+    world.set_clock_off(-400 * 86_400_000);
+    let _agent = world.start();
+    send(&world, &patients(0..2), &[]);
+    wait_until_sent(&world, 2);
+    let file = world.path("list.csv").display().to_string();
+    let preview = world.command(&["send", &file, "--batch", "b", "--template", "reminder", "--json"]);
+    assert_eq!(codes(&json(&preview)["warnings"]), ["LIMIT_TOTAL", "LIMIT_SAME_TEXT"]);
+}

@@ -15,7 +15,7 @@ pub(crate) use self::recent::RecentTexts;
 pub(crate) use self::steady::Reading;
 use self::steady::SteadyClock;
 use super::{Turn, Waiting, note, set_note};
-use crate::clock::ms;
+use crate::clock::{self, Now, ms};
 use crate::config::LimitSettings;
 use crate::db::Lossy;
 use crate::lifecycle::Status;
@@ -204,16 +204,9 @@ impl<'a> Limiter<'a> {
     }
 
     fn steady_ms(&self) -> rusqlite::Result<i64> {
-        let stored: SteadyClock = note(self.turn, CLOCK_NOTE)?
-            .and_then(|json| serde_json::from_str(&json).ok())
-            .unwrap_or_default();
-        let latest_ms = self
-            .turn
-            .prepare_cached("SELECT at_ms FROM admission ORDER BY seq DESC LIMIT 1")?
-            .query_row([], |row| row.get(0))
-            .optional()?;
+        let stored = stored_clock(self.turn)?;
         let mut clock = stored.clone();
-        let now_ms = clock.advance(self.reading, latest_ms.unwrap_or(0));
+        let now_ms = clock.advance(self.reading, latest_admission_ms(self.turn)?);
         if clock != stored {
             set_note(self.turn, CLOCK_NOTE, &serde_json::to_string(&clock).unwrap_or_default())?;
         }
@@ -247,14 +240,28 @@ pub(crate) fn held(
         .collect()
 }
 
-/// The number of messages that were counted after a time of the wall clock. Zero if that clock was never trusted.
+/// The number of messages that were counted after a time of the wall clock.
 pub(crate) fn admitted_since(inbox: &Connection, wall_ms: i64) -> rusqlite::Result<u32> {
-    let Some(offset_ms) = wall_offset_ms(inbox)? else { return Ok(0) };
+    if note(inbox, CLOCK_NOTE)?.is_none() {
+        return Ok(0); // an inbox that is not migrated yet lacks the table
+    }
+    let offset_ms = wall_offset_ms(inbox)?;
     inbox
         .query_row("SELECT count(*) FROM admission WHERE at_ms > ?1", [wall_ms + offset_ms], |row| row.get(0))
 }
 
-fn wall_offset_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
-    Ok(note(inbox, CLOCK_NOTE)?
-        .and_then(|json| serde_json::from_str::<SteadyClock>(&json).ok()?.wall_offset_ms))
+/// Steady time minus the wall clock now, even if that is wrong.
+fn wall_offset_ms(inbox: &Connection) -> rusqlite::Result<i64> {
+    let wall = Now::sure(clock::wall_ms());
+    let reading = Reading { boot_id: clock::boot_id(), uptime_ms: clock::uptime_ms(clock::mono()), wall };
+    Ok(stored_clock(inbox)?.advance(reading, latest_admission_ms(inbox)?) - wall.ms)
+}
+
+fn stored_clock(inbox: &Connection) -> rusqlite::Result<SteadyClock> {
+    Ok(note(inbox, CLOCK_NOTE)?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+}
+
+fn latest_admission_ms(inbox: &Connection) -> rusqlite::Result<i64> {
+    let mut select = inbox.prepare_cached("SELECT at_ms FROM admission ORDER BY seq DESC LIMIT 1")?;
+    Ok(select.query_row([], |row| row.get(0)).optional()?.unwrap_or(0))
 }

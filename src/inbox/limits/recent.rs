@@ -22,18 +22,19 @@ pub(crate) struct RecentTexts<'a> {
 }
 
 impl<'a> RecentTexts<'a> {
-    /// `None` if the limit is off, or nothing was ever counted with a trusted clock.
+    /// `None` if the limit is off, or nothing was ever counted.
     pub(crate) fn around(
         inbox: &'a Connection,
         settings: &Settings,
         scheduled_ms: Option<i64>,
     ) -> rusqlite::Result<Option<Self>> {
         let Some(window) = settings.limits.same_text else { return Ok(None) };
-        Ok(note(inbox, KEY_NOTE)?.zip(wall_offset_ms(inbox)?).map(|(secret, offset_ms)| Self {
+        let Some(secret) = note(inbox, KEY_NOTE)? else { return Ok(None) };
+        Ok(Some(Self {
             inbox,
             key: hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()),
             region: settings.agent.region,
-            due_ms: scheduled_ms.unwrap_or_else(clock::wall_ms).saturating_add(offset_ms),
+            due_ms: scheduled_ms.unwrap_or_else(clock::wall_ms).saturating_add(wall_offset_ms(inbox)?),
             window: if scheduled_ms.is_some() { window.min(SCHEDULED_WINDOW_MAX) } else { window },
         }))
     }

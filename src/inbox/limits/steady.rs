@@ -20,7 +20,7 @@ pub(super) struct SteadyClock {
     /// Steady time minus uptime.
     uptime_offset_ms: i64,
     /// Steady time minus the wall clock, when that was last trusted.
-    pub(super) wall_offset_ms: Option<i64>,
+    wall_offset_ms: Option<i64>,
     /// The time before this boot has not been added yet.
     owes_downtime: bool,
 }

@@ -44,14 +44,22 @@ impl<'a> Composer<'a> {
     ) -> Result<Self, ListError> {
         let template = template(options, settings)?;
         let with_column = |name: String| mailing.column_titled(&name).map(|column| (name, column));
-        let kind = options.kind.as_deref().unwrap_or(DEFAULT_KIND);
+        let kind = options.kind.as_deref().or(batch.kind.as_deref()).unwrap_or(DEFAULT_KIND);
         validate::name("kind", kind).map_err(Refusal::from)?;
         let blank = Message {
             message_id: MessageId::new("ow-000000000000000000000000000"), // the outbox assigns one of this length
             dedup_key: batch.key(),
             kind: kind.to_owned(),
-            class: if options.advertising { Class::Advertising } else { template.class },
-            destination: destination(options, kind, settings)?,
+            class: if options.advertising || batch.is_advertising {
+                Class::Advertising
+            } else {
+                template.class
+            },
+            destination: destination(
+                options.destination.as_deref().or(batch.destination.as_deref()),
+                kind,
+                settings,
+            )?,
             recipient: String::new(),
             payload: String::new(),
             ordering_key: None,
@@ -163,8 +171,8 @@ fn template(options: &ListOptions, settings: &Settings) -> Result<Template, Rema
     }
 }
 
-fn destination(options: &ListOptions, kind: &str, settings: &Settings) -> Result<DestinationName, Remark> {
-    match options.destination.as_deref().or_else(|| route::destination(&settings.routes, kind)) {
+fn destination(named: Option<&str>, kind: &str, settings: &Settings) -> Result<DestinationName, Remark> {
+    match named.or_else(|| route::destination(&settings.routes, kind)) {
         Some(name) if settings.neutral_destination(name).is_some() => Ok(DestinationName::new(name)),
         Some(name) => Err(remark!(
             "NO_DESTINATION",

@@ -18,6 +18,7 @@ pub(super) struct Known {
     pub(super) content: Option<u64>,
     pub(super) not_before_ms: i64,
     pub(super) is_undelivered: bool,
+    pub(super) is_in_doubt: bool,
 }
 
 impl Known {
@@ -28,9 +29,10 @@ impl Known {
 
 pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) -> Result<Members, Refusal> {
     let mut members = Members::new();
-    let mut add = |Member { key, status, payload, not_before_ms, is_undelivered }| {
+    let mut add = |Member { key, status, payload, not_before_ms, is_undelivered, is_in_doubt }| {
         let content = payload.as_deref().map(content_hash);
-        let known = Known { status, content, not_before_ms: not_before_ms.unwrap_or(0), is_undelivered };
+        let known =
+            Known { status, content, not_before_ms: not_before_ms.unwrap_or(0), is_undelivered, is_in_doubt };
         members.extend(RowKey::parse(&key).map(|key| (key, known)));
     };
     if source != OWN {

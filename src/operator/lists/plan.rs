@@ -128,7 +128,7 @@ impl<'a> Plan<'a> {
             _ if first.row != checked.row => self.count_repeat(&first, &checked),
             None => return Some((checked, outgoing)),
             Some(known) if known.content.is_none_or(|content| content == checked.content) => {
-                self.report.known.add(known.status)
+                self.report.known.add(known)
             }
             Some(_) => {
                 self.report.changed += 1;

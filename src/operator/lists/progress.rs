@@ -101,7 +101,7 @@ impl Request for ShowBatch {
             members::load(operator, &batch.source, MemberQuery { batch_key, with_payloads: false })?;
         let (mut counts, mut states) = (Counts::default(), BTreeMap::new());
         for known in members.values() {
-            counts.add(known.status);
+            counts.add(known);
             if let Some(status) = known.status {
                 *states.entry(status.to_string()).or_default() += 1;
             }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::members::Known;
 use crate::content::FinalText;
 use crate::lifecycle::Status;
 use crate::reason::Reason;
@@ -67,13 +68,14 @@ pub(crate) struct Counts {
     pub(crate) held: u32,
     /// FAILED, SKIPPED, EXPIRED or CANCELLED.
     pub(crate) not_sent: u32,
-    /// ERROR, or deleted from a shared outbox.
+    /// ERROR, cancelled with an unknown outcome, or deleted from a shared outbox.
     pub(crate) unknown: u32,
 }
 
 impl Counts {
-    pub(super) fn add(&mut self, status: Option<Status>) {
-        *match status {
+    pub(super) fn add(&mut self, known: &Known) {
+        *match known.status {
+            _ if known.is_in_doubt => &mut self.unknown,
             Some(Status::Sent) => &mut self.sent,
             Some(Status::Pending | Status::Sending) => &mut self.waiting,
             Some(Status::Held | Status::Parked) => &mut self.held,

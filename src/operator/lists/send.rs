@@ -14,7 +14,7 @@ use super::{ListError, ListReport, schedule, store};
 use crate::inbox::By;
 use crate::ingest::list::mailing::Mailing;
 use crate::ingest::table::shown;
-use crate::message::Message;
+use crate::message::{Class, Message};
 use crate::operator::text::file::FileBytes;
 use crate::operator::{Operator, Refusal, Request};
 use crate::outbox::batches::Definition;
@@ -60,10 +60,10 @@ pub(crate) struct ListOptions {
     /// Send as advertising, with its marks, hours and opt-outs
     #[arg(long)]
     pub(crate) advertising: bool,
-    /// Kind of the messages, for routes and reports (default: LIST)
+    /// Kind of the messages, for routes and reports (default: that of the batch, or LIST)
     #[arg(long)]
     pub(crate) kind: Option<String>,
-    /// Destination (default: selected by the routes)
+    /// Destination (default: that of the batch, or selected by the routes)
     #[arg(long = "dest", value_name = "NAME")]
     pub(crate) destination: Option<String>,
 }
@@ -179,6 +179,7 @@ fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> 
     let mut definition = batch.definition.clone();
     if batch.is_new {
         definition.key_column.clone_from(&plan.report.key_column);
+        definition.is_advertising = plan.composer.blank.class == Class::Advertising;
         definition.not_before_ms = plan.report.not_before_ms;
     }
     identity::save(operator, &mut definition, Stage::Started(batch.members.len()))?;

@@ -179,6 +179,11 @@ impl Change {
     ) -> Result<Move, String> {
         let was_fetched = record.reason.as_deref() == Some(legacy::FETCHED);
         if !was_fetched && !self.action.states().contains(&record.status) {
+            if record.status == Status::Cancelled
+                && is_in_doubt(operator, record).map_err(|refusal| refusal.text)?
+            {
+                return Err(inbox::CANCELLED_IN_DOUBT.into());
+            }
             return Err(unfitting(self.action, record.status));
         }
         let to = match self.action {
@@ -278,6 +283,10 @@ impl Action {
             Self::ReleaseNow | Self::Cancel => &[Status::Pending, Status::Held, Status::Parked],
         }
     }
+}
+
+fn is_in_doubt(operator: &Operator, record: &Record) -> Result<bool, Refusal> {
+    Ok(inbox::is_in_doubt(&*operator.read()?, record.id)?)
 }
 
 /// Why an action does not fit a state, and what does.

@@ -79,6 +79,7 @@ impl Server {
                     payload: row.get("payload"),
                     not_before_ms: row.get("not_before_ms"),
                     is_undelivered: row.get::<_, Option<bool>>("is_undelivered") == Some(true),
+                    is_in_doubt: false,
                 });
             }
         }
