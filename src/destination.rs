@@ -224,7 +224,7 @@ impl Destination {
             }
         }
         if let Some(pause) = pause {
-            self.slow_down(pause, "the vendor is rate limiting requests", now);
+            self.slow_down(pause, "the vendor is rate limiting or overloaded", now);
         }
     }
 

@@ -306,7 +306,7 @@ fn change(context: &Context, action: Action, mut args: ChangeArgs, is_sure: bool
         let plan = context.ask(&Change { dry_run: true, ..request.clone() })?;
         if plan.may_repeat > 0 || (is_everything && plan.changed > 0) {
             let text = format!(
-                "{} Review the messages with `onceward queue`, then add a filter such as --kind, or confirm with --yes",
+                "{} Review the messages with `onceward queue`, then narrow the filter, or confirm with --yes",
                 plan.text
             );
             return Err(Refusal::new(Kind::Usage, text));

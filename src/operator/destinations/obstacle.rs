@@ -103,10 +103,9 @@ impl<'a> Obstacles<'a> {
                 "{name} is closed: {why}.{}",
                 next("Next retry", "The next message will probe it")
             )),
-            "WAITING" => Some(format!(
-                "{name} is rate limiting requests: {why}.{}",
-                next("Sending resumes", "Sending resumes soon")
-            )),
+            "WAITING" => {
+                Some(format!("{name} is waiting: {why}.{}", next("Sending resumes", "Sending resumes soon")))
+            }
             _ => reason.as_ref().map(|why| format!("{name}: {why}.")),
         };
         DestinationStatus {

@@ -59,6 +59,16 @@ pub(super) fn copy_both(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Res
 /// `outbox.db` is unreadable.
 pub fn restore(state_dir: &Path, folder: &Path) -> Result<Option<usize>, Refusal> {
     let _lock = Lock::take(state_dir)?;
+    if !folder.join("inbox.db").exists()
+        && let Some(latest) = super::rotation::with_manifest(folder).unwrap_or_default().into_iter().max()
+    {
+        let text = format!(
+            "{} contains dated backups. Name one of them, such as {}",
+            folder.display(),
+            latest.display()
+        );
+        return Err(Refusal::new(Kind::Usage, text));
+    }
     let databases = databases(state_dir);
     for Database { name, store, .. } in &databases {
         store.open(&folder.join(name), Use::Reading)?;

@@ -114,7 +114,7 @@ fn publish(scratch: &Path, parent: &Path, manifest: &Manifest) -> io::Result<()>
 }
 
 /// The directories in `parent` that have a manifest. Symbolic links are not followed.
-fn with_manifest(parent: &Path) -> io::Result<Vec<PathBuf>> {
+pub(super) fn with_manifest(parent: &Path) -> io::Result<Vec<PathBuf>> {
     let mut folders = Vec::new();
     for entry in fs::read_dir(parent)? {
         let entry = entry?;

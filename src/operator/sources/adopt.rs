@@ -131,7 +131,7 @@ impl Adopted {
                 "The outbox {name} could not be adopted: {why}. Run `onceward adopt` again when that is fixed. "
             );
         }
-        text += "New messages are sent as usual.";
+        text += "New messages are sent as usual, unless sending is paused.";
         if self.held > 0 {
             let held = words::count(
                 self.held,
