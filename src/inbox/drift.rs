@@ -1,9 +1,10 @@
 //! Suspends a source whose schema has drifted. The mark is stored, so that it outlasts a restart and a repair by hand.
 
-use rusqlite::{Connection, Result};
+use rusqlite::{Connection, OptionalExtension, Result};
 
 use super::{Inbox, Turn, note, set_note};
-use crate::reason::ReasonCode;
+use crate::db::Lossy;
+use crate::reason::{self, ReasonCode};
 
 /// How long a due message of a suspended source is set aside. Resuming the source ends the wait.
 const RECHECK_MS: i64 = 600_000;
@@ -77,10 +78,14 @@ impl Turn<'_> {
 
     /// Holds a message whose row may no longer ask for it. A message that waits for a more serious reason keeps that reason.
     pub(crate) fn hold_for_drift(&self, id: i64, what_happened: &str) -> Result<()> {
-        let more_serious =
-            "SELECT 1 FROM inbox WHERE id = ?1 AND status <> 'PENDING' AND reason NOT GLOB 'HOLD:*' AND reason NOT GLOB 'LIMIT_*'
-                AND reason NOT GLOB 'NO_ROUTE:*' AND reason NOT GLOB 'NO_DESTINATION:*'";
-        if self.prepare_cached(more_serious)?.exists([id])? {
+        use ReasonCode::{Adopted, Damaged, MayBeSent, OtherContent, Reassigned, RowChanged};
+        let stored: Option<Option<String>> = self
+            .prepare_cached("SELECT reason FROM inbox WHERE id = ?1 AND status <> 'PENDING'")?
+            .query_row([id], |row| row.lossy(0))
+            .optional()?;
+        if let Some(Adopted | Damaged | MayBeSent | OtherContent | Reassigned | RowChanged) =
+            reason::code(stored.flatten().as_deref())
+        {
             return Ok(());
         }
         self.hold(

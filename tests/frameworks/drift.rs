@@ -173,3 +173,15 @@ fn an_upgrade_keeps_what_the_application_added_to_the_conflict_table() {
     assert_eq!(app.query("SELECT remark FROM outbox_conflict"), "seen\nseen");
     app.assert_intact();
 }
+
+#[test]
+fn a_parked_message_whose_row_was_deleted_is_held() {
+    let app = App::added();
+    app.sql("INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES ('a', 'K', '01000000001', 'not JSON')");
+    let _agent = app.start();
+    app.expect("a=PARKED");
+    app.sql(RECREATE);
+    app.sql("DELETE FROM outbox");
+    app.onceward("migrate shop");
+    app.expect("a=HELD");
+}
