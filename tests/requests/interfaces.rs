@@ -72,3 +72,10 @@ fn the_client_makes_requests_and_reads_their_results() -> rusqlite::Result<()> {
     assert!(matches!(results, [Applied, Applied, Refused(_), UnknownKey]), "{results:?}");
     Ok(())
 }
+
+#[test]
+fn a_message_that_is_named_twice_counts_once() {
+    let shop = Shop::new();
+    shop.commit(&[&shop.book("a", 1)]);
+    assert!(shop.run(&["hold", "a", "a"]).starts_with("1 message"));
+}

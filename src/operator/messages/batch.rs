@@ -1,6 +1,8 @@
 //! Carries out what people want done with messages: looks at each, plans its change, and has the changes written in turns
 //! that stay short.
 
+use std::collections::HashSet;
+
 use serde::{Deserialize, Serialize};
 
 use crate::config::Settings;
@@ -75,12 +77,14 @@ pub struct Changes<'a> {
 impl Changes<'_> {
     /// Messages by id or key.
     pub fn named(&self, names: &[String], source: Option<&str>, done: &mut Changed) -> Result<(), Refusal> {
+        let mut seen = HashSet::new();
         for names in names.chunks(BATCH) {
             let reader = self.operator.read()?;
             let mut moves = Vec::new();
             for name in names {
                 match self.operator.find_taken(&reader, name, source) {
                     Err(refusal) => done.refuse(name, refusal.kind == Kind::NotFound, refusal.text),
+                    Ok(record) if !seen.insert(record.id) => {}
                     Ok(record) => moves.extend(self.plan_one(&record, name, done)),
                 }
             }

@@ -159,7 +159,7 @@ impl Change {
         }
         if self.dry_run && changed.may_repeat > 0 {
             changed.text += &format!(
-                " {} been sent already, so customers may receive duplicates.",
+                " {} been sent already, so customers may receive duplicates. The release itself leaves out those that the vendor reports.",
                 words::count(changed.may_repeat, "of them may have", "of them may have")
             );
         }
