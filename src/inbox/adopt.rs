@@ -2,10 +2,11 @@
 
 use rusqlite::{Connection, OptionalExtension, params};
 
-use super::Turn;
+use super::{Arrival, InitialStatus, Record, Turn, records};
 use crate::db::Lossy;
 use crate::lifecycle::Status;
-use crate::reason::damage;
+use crate::policy::fingerprint;
+use crate::reason::{ReasonCode, damage};
 
 /// The next messages after that row that wait, for whatever reason; of one source, or of all.
 pub fn unfinished(
@@ -28,7 +29,27 @@ pub fn on_hold(inbox: &Connection) -> rusqlite::Result<u32> {
     inbox.query_row("SELECT count(*) FROM inbox WHERE status = 'HELD'", [], |row| row.get(0))
 }
 
+/// The waiting messages that reused a key in an SQLite outbox. Those of PostgreSQL, marked `#0:`, have rows of their own.
+pub(crate) fn waiting_conflicts(inbox: &Connection) -> rusqlite::Result<Vec<Record>> {
+    let ids: Vec<i64> = inbox
+        .prepare("SELECT id FROM inbox WHERE status IN ('PENDING', 'PARKED', 'HELD') AND dedup_key GLOB '*#[1-9]:*' ORDER BY id")?
+        .query_map([], |row| row.get(0))?
+        .collect::<rusqlite::Result<_>>()?;
+    let mut found = records(inbox, &ids)?;
+    found.retain(|record| fingerprint::original_key(&record.message.dedup_key).is_some());
+    Ok(found)
+}
+
 impl Turn<'_> {
+    /// Adds the conflicts of a replaced inbox, on hold.
+    pub(crate) fn keep_conflicts(&self, conflicts: Vec<Record>) -> rusqlite::Result<()> {
+        let held = ReasonCode::OtherContent.with("its dedup_key was used before, with other content");
+        conflicts.into_iter().try_for_each(|Record { source, message, reason, .. }| {
+            let initial = InitialStatus::Hold(damage::carry_over(&held, reason.as_deref()));
+            self.take_over(&source, &Arrival { message, initial }).map(drop)
+        })
+    }
+
     /// Puts these messages on hold, if they still wait. Those that somebody holds already get the new reason, so that nobody
     /// releases them unwarned.
     pub fn hold(&self, ids: &[i64], reason: &str) -> rusqlite::Result<()> {

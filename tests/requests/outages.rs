@@ -117,3 +117,34 @@ fn a_restored_inbox_revives_neither_a_message_nor_an_old_time() {
     shop.run(&["release", "--all", "--yes"]);
     assert_eq!((shop.world.count("CANCELLED"), shop.due_ms("b")), (3, Some(shop.hour(5))));
 }
+
+#[test]
+fn a_restore_keeps_late_cancellations_and_held_corrections() {
+    let shop = Shop::new();
+    let other_content = |key| shop.book(key, 1).replace("'K'", "'OTHER'");
+    let backup = shop.world.path("backup").display().to_string();
+    shop.world.faults(&["once,status=500"]);
+    let agent = shop.world.start();
+    shop.commit(&[
+        &shop.book("unknown", 0),
+        &shop.book("both", 1),
+        &other_content("both"),
+        &shop.book("replaced", 1),
+    ]);
+    shop.wait_for("unknown", "ERROR");
+    shop.run(&["backup", &backup]);
+    shop.commit(&[&cancel("unknown"), &cancel("both"), &cancel("replaced"), &other_content("replaced")]);
+    assert_eq!(shop.results(), "TOO_LATE APPLIED APPLIED");
+    wait("the replacement is ingested", || shop.query("SELECT count(*) FROM outbox_conflict") == "0");
+    agent.stop();
+
+    shop.run(&["restore", &backup]);
+    shop.run(&["adopt"]);
+    let refused = shop.world.command(&["settle", "unknown", "--not-sent", "--note", "asked"]);
+    assert!(refused.code == 1 && refused.text().contains("cancelled"), "{}", refused.text());
+    let held = shop
+        .world
+        .ask("inbox", "SELECT group_concat(substr(dedup_key, 1, 9)) FROM inbox WHERE status = 'HELD'");
+    assert_eq!(held, Some("replaced#".to_owned()));
+    shop.run(&["check", "--ledger"]);
+}

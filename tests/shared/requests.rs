@@ -2,7 +2,7 @@
 
 use crate::postgres::{PgBouncer, Server};
 use crate::support::wait;
-use crate::{agents, the_vendor_agrees};
+use crate::{agents, succeeds, the_vendor_agrees};
 
 /// Due in so many hours, with a deadline after a day.
 fn book(key: &str, hours: i64) -> String {
@@ -118,4 +118,29 @@ fn requests_exclude_old_agents_and_are_numbered_in_commit_order() {
     });
     let actions = server.sql("SELECT string_agg(action, ' ' ORDER BY id) FROM onceward.outbox_request");
     assert_eq!(actions, "reschedule reschedule reschedule cancel");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_restored_agent_does_not_resend_what_was_cancelled_after_the_backup() {
+    let server = Server::start();
+    let world = &agents(1, server.port, "")[0];
+    let backup = world.path("backup").display().to_string();
+    world.faults(&["once,status=400"]);
+    let agent = world.start();
+    commit(&server, &[book("a", 0)]);
+    wait("it has failed", || server.count("FAILED") == 1);
+    succeeds(world, &["backup", &backup]);
+    commit(&server, &[cancel("a")]);
+    assert_eq!(results(&server), "TOO_LATE");
+    agent.stop();
+    world.faults(&[]);
+
+    succeeds(world, &["restore", &backup]);
+    succeeds(world, &["adopt"]);
+    let _agent = world.start();
+    commit(&server, &[book("b", 0)]);
+    wait("it has reconciled", || server.count("SENT") == 1);
+    let refused = world.command(&["resend", "a"]);
+    assert!(refused.code == 1 && refused.text().contains("cancelled"), "{}", refused.text());
 }

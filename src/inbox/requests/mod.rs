@@ -4,6 +4,7 @@
 mod actions;
 mod blocked;
 mod late_cancel;
+mod replay;
 mod revision;
 
 use std::ops::Range;
@@ -12,6 +13,7 @@ use rusqlite::{OptionalExtension, params};
 
 pub(crate) use self::blocked::is_blocked;
 pub(crate) use self::late_cancel::was_cancelled_late;
+pub(crate) use self::replay::{AnsweredCancel, needs_replay};
 pub(crate) use self::revision::{Revision, revision};
 use super::{By, Record, Turn};
 use crate::message::MessageId;
@@ -108,7 +110,7 @@ impl Turn<'_> {
     ) -> rusqlite::Result<Vec<Answer>> {
         let mut answers = Vec::new();
         for request in requests {
-            let decision = match self.stored_decision(source, request)? {
+            let decision = match self.stored_decision(source, &request.request_id)? {
                 None => self.decide(source, request, &self.messages_of_key(source, &request.dedup_key)?)?,
                 stored => stored,
             };
@@ -145,7 +147,7 @@ impl Turn<'_> {
             messages.retain(|Record { message, .. }| {
                 message.dedup_key == request.dedup_key || !came_later(&message.message_id)
             });
-            if self.stored_decision(source, request)?.is_none() {
+            if self.stored_decision(source, &request.request_id)?.is_none() {
                 self.decide(source, request, &messages)?;
             } else if request.action == Some(RequestedAction::Cancel) {
                 // A conflict can arrive in a later batch than the first row of its key.
@@ -156,9 +158,9 @@ impl Turn<'_> {
         Ok(ingested)
     }
 
-    fn stored_decision(&self, source: &str, request: &OutboxRequest) -> rusqlite::Result<Option<Decision>> {
+    fn stored_decision(&self, source: &str, request_id: &str) -> rusqlite::Result<Option<Decision>> {
         self.prepare_cached("SELECT result, reason FROM request WHERE source = ?1 AND request_id = ?2")?
-            .query_row([source, &request.request_id], |row| {
+            .query_row([source, request_id], |row| {
                 Ok(Decision::from_columns(&row.get::<_, String>("result")?, row.get("reason")?))
             })
             .optional()

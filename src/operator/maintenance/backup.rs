@@ -13,11 +13,11 @@ use super::last_backup;
 use crate::clock;
 use crate::db::migrate::{INBOX, OUTBOX, Store};
 use crate::db::{self, DbError, Use};
-use crate::inbox;
+use crate::inbox::{self, Inbox};
 use crate::kill;
 use crate::lock::Lock;
 use crate::operator::{Kind, Refusal};
-use crate::outbox::{sqlite, suppress};
+use crate::outbox::{OWN, sqlite, suppress};
 
 /// Copies both databases into a new folder, at any time.
 pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
@@ -84,6 +84,7 @@ pub fn restore(state_dir: &Path, folder: &Path) -> Result<Option<usize>, Refusal
         check_unused(path)?;
     }
     let kept = keep_opt_outs(state_dir)?;
+    keep_conflicts(&inbox::path(state_dir))?;
     // If the old inbox is lost or damaged, the counters of the backup apply.
     let _ = keep_counters(&inbox::path(state_dir));
     // The inbox first: from then on nothing is sent, also if we break off between the two.
@@ -116,6 +117,22 @@ fn keep_counters(path: &Path) -> Result<(), DbError> {
     let present = db::open(path, Use::Reading)?;
     let mut restored = db::open(&db::beside(path, ".new"), Use::Application)?;
     inbox::counters::carry_over(&present, &mut restored).map_err(|error| DbError::new(path, error))
+}
+
+/// A message that reused a key exists only in the inbox, so `adopt` could not read it from the application's database.
+fn keep_conflicts(path: &Path) -> Result<(), DbError> {
+    // The old inbox may be lost or damaged.
+    let conflicts = Inbox::open_reader(path).ok().and_then(|present| inbox::waiting_conflicts(&present).ok());
+    let mut conflicts = conflicts.unwrap_or_default();
+    conflicts.retain(|record| record.source != OWN);
+    if conflicts.is_empty() {
+        return Ok(());
+    }
+    let new = db::beside(path, ".new");
+    let mut restored = Inbox::open(&new)?;
+    let turn = restored.begin(clock::wall_ms(), "");
+    turn.and_then(|turn| turn.keep_conflicts(conflicts).and_then(|()| turn.commit()))
+        .map_err(|error| DbError::new(&new, error))
 }
 
 /// One of our two databases.

@@ -103,10 +103,22 @@ fn take(operator: &Operator, source: &Source, agent: &str) -> Result<bool, Refus
             times.iter().try_for_each(|row| turn.adopt_send_time(&name, row))
         })?;
     }
+    replay_cancels(operator, source)?;
     let _ = kill::point("adopt-before-last-step");
     // Rows that were inserted since are new, and go their usual way.
     adopt::take(source, agent)?;
     Ok(true)
+}
+
+fn replay_cancels(operator: &Operator, source: &Source) -> Result<(), Refusal> {
+    let mut after = 0;
+    loop {
+        let cancels = adopt::answered_cancels(&source.path, after, BATCH)?;
+        let Some(last) = cancels.last() else { return Ok(()) };
+        after = last.row;
+        let name = source.name.clone();
+        operator.write(move |turn| turn.replay_cancels(&name, &cancels))?;
+    }
 }
 
 /// Puts on hold what waits in the inbox, of one outbox or of all.

@@ -8,7 +8,7 @@ use super::{BEGIN, POLL, PostgresOutbox, Server};
 use crate::clock;
 use crate::db::DbError;
 use crate::inbox::Record;
-use crate::inbox::requests::{Answer, Decision, OutboxRequest, RequestedAction, Revision};
+use crate::inbox::requests::{Answer, AnsweredCancel, Decision, OutboxRequest, RequestedAction, Revision};
 use crate::outbox::requests::{RequestTable, Selection};
 
 /// The requests for the messages of the agent `$1`. `LIMIT 1` forces one index lookup per request, whatever the statistics.
@@ -140,6 +140,31 @@ impl Server {
         let sql = "SELECT result, reason FROM onceward.outbox_request WHERE id = $1 AND result IS NOT NULL";
         let rows = self.ask(sql, &[(&request, Type::INT8)])?;
         Ok(rows.first().map(|row| Decision::from_columns(row.get("result"), row.get("reason"))))
+    }
+
+    pub(crate) fn answered_cancels(
+        &mut self,
+        after: i64,
+        limit: u32,
+    ) -> Result<Vec<AnsweredCancel>, DbError> {
+        if !self.run(has_table)? {
+            return Ok(Vec::new());
+        }
+        let sql = "SELECT id, coalesce(request_id, id::text) AS request_id, dedup_key, message_id, answered_at_ms
+                     FROM onceward.outbox_request
+                    WHERE id > $1 AND action = 'cancel' AND result IN ('APPLIED', 'TOO_LATE') ORDER BY id LIMIT $2";
+        let read = |row: &Row| AnsweredCancel {
+            row: row.get("id"),
+            request_id: row.get("request_id"),
+            dedup_key: row.get("dedup_key"),
+            message_id: row.get("message_id"),
+            answered_at_ms: row.get::<_, Option<i64>>("answered_at_ms").unwrap_or(0),
+        };
+        Ok(self
+            .ask(sql, &[(&after, Type::INT8), (&i64::from(limit), Type::INT8)])?
+            .iter()
+            .map(read)
+            .collect())
     }
 
     fn commit(&mut self, sql: &str, parameter: Parameter<'_>) -> Result<u64, DbError> {

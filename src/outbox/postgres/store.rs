@@ -7,7 +7,7 @@ use crate::config::{Route, Settings};
 use crate::db::DbError;
 use crate::db::migrate::{Migrations, POSTGRES};
 use crate::inbox::batches::{Member, MemberQuery};
-use crate::inbox::requests::Decision;
+use crate::inbox::requests::{AnsweredCancel, Decision};
 use crate::inbox::shared_pause::PauseOrder;
 use crate::inbox::shared_reports::{ReportPage, SharedReport};
 use crate::inbox::{Filter, Load, Record};
@@ -138,6 +138,10 @@ impl SharedStore for Server {
 
     fn request_reschedule(&mut self, key: &str, not_before_ms: i64) -> Result<Option<i64>, DbError> {
         Server::request_reschedule(self, key, not_before_ms)
+    }
+
+    fn answered_cancels(&mut self, after: i64, limit: u32) -> Result<Vec<AnsweredCancel>, DbError> {
+        Server::answered_cancels(self, after, limit)
     }
 
     fn decision(&mut self, request: i64) -> Result<Option<Decision>, DbError> {

@@ -7,7 +7,7 @@ use crate::config::{Route, Settings};
 use crate::db::DbError;
 use crate::db::migrate::Migrations;
 use crate::inbox::batches::{Member, MemberQuery};
-use crate::inbox::requests::Decision;
+use crate::inbox::requests::{AnsweredCancel, Decision};
 use crate::inbox::shared_pause::PauseOrder;
 use crate::inbox::shared_reports::{ReportPage, SharedReport};
 use crate::inbox::{Filter, Load, Record};
@@ -90,6 +90,8 @@ pub(crate) trait SharedStore: Send {
     fn request_reschedule(&mut self, key: &str, not_before_ms: i64) -> Result<Option<i64>, DbError>;
     /// The answer to that request, once there is one.
     fn decision(&mut self, request: i64) -> Result<Option<Decision>, DbError>;
+    /// The next cancellations after a row of `outbox_request`.
+    fn answered_cancels(&mut self, after: i64, limit: u32) -> Result<Vec<AnsweredCancel>, DbError>;
     /// Adds the keys of another source.
     fn import_keys(&mut self, records: &[Record], counts: &mut ImportCounts) -> Result<(), DbError>;
     /// Publishes opt-outs, or with `opt_in` their removal. Returns the database's time.

@@ -7,7 +7,7 @@ use rusqlite::params;
 use super::{BIND, MESSAGE, OutboxFile, meta, read};
 use crate::db::{DbError, Lossy, Use, from_row};
 use crate::inbox::InitialStatus;
-use crate::inbox::requests::Revision;
+use crate::inbox::requests::{AnsweredCancel, Revision};
 use crate::lifecycle::Status;
 use crate::outbox::{Place, Row, Source};
 use crate::reason::damage;
@@ -37,8 +37,8 @@ pub fn rows_after(path: &Path, id: i64, most: u32) -> Result<Vec<(Row, InitialSt
             ))?
             .query_map(params![id, most], |row| {
                 let read = read(row, Place::Outbox(row.get("id")?))?;
-let problem = read.initial.as_ref().and_then(InitialStatus::reason);
-let initial = match Status::parse(&row.get::<_, String>("status")?) {
+                let problem = read.initial.as_ref().and_then(InitialStatus::reason);
+                let initial = match Status::parse(&row.get::<_, String>("status")?) {
                     Some(status) if status.is_finished() => InitialStatus::Ended(status, row.get("reason")?),
                     _ => InitialStatus::Hold(damage::carry_over(MAY_BE_SENT, problem)),
                 };
@@ -61,6 +61,23 @@ pub(crate) fn send_times(path: &Path, after: i64, last: i64) -> Result<Vec<Revis
             .collect()
     };
     times().map_err(|error| DbError::new(path, error))
+}
+
+/// The next cancellations after a row of `outbox_request`.
+pub(crate) fn answered_cancels(path: &Path, after: i64, limit: u32) -> Result<Vec<AnsweredCancel>, DbError> {
+    const SELECT: &str = "
+        SELECT id, ifnull(request_id, '') AS request_id, dedup_key, message_id, answered_at_ms FROM outbox_request
+         WHERE id > ?1 AND action = 'cancel' AND result IN ('APPLIED', 'TOO_LATE') ORDER BY id LIMIT ?2";
+    let outbox = OutboxFile::open(path, Use::Application)?;
+    let cancels = || -> rusqlite::Result<_> {
+        if !super::requests::has_table(&outbox)? {
+            return Ok(Vec::new());
+        }
+        outbox.prepare(SELECT)?.query_map(params![after, limit], |row| {
+                from_row!(row => AnsweredCancel { row: row.get("id")?, request_id, dedup_key, message_id, answered_at_ms })
+            })?.collect()
+    };
+    cancels().map_err(|error| DbError::new(path, error))
 }
 
 /// From now on the file belongs to this agent, and no other one claims anything there.

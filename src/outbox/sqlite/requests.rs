@@ -88,7 +88,7 @@ impl SqliteOutbox {
 }
 
 /// An unmigrated file may have an unrelated table of this name.
-fn has_table(file: &OutboxFile) -> rusqlite::Result<bool> {
+pub(super) fn has_table(file: &OutboxFile) -> rusqlite::Result<bool> {
     file.prepare_cached("SELECT 1 FROM pragma_table_info('outbox_request') WHERE name = 'answered_at_ms'")?
         .exists([])
 }

@@ -79,10 +79,26 @@ impl Membership {
         })?;
         // Not before: what belongs to another agent must not be sent here.
         if may_send {
+            replay_cancels(link)?;
             self.lease = Lease::Reconciled;
         }
         Ok(if may_send { Duration::ZERO } else { SOON })
     }
+}
+
+/// Once after a restore, before the first lease.
+fn replay_cancels(link: &mut Link) -> Result<(), String> {
+    let mut after = 0;
+    while inbox::requests::needs_replay(&link.inbox, &link.source.name).map_err(inbox_failed)? {
+        let cancels = ask(link, |store, _| store.answered_cancels(after, BATCH))?;
+        after = cancels.last().map_or(after, |last| last.row);
+        let source = link.source.name.clone();
+        link.write(move |turn| match &cancels[..] {
+            [] => turn.mark_replayed(&source),
+            cancels => turn.replay_cancels(&source, cancels),
+        })?;
+    }
+    Ok(())
 }
 
 /// Nothing goes out from here any more until `adopt`, whatever outbox it came from.
