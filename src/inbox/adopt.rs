@@ -29,6 +29,11 @@ pub fn on_hold(inbox: &Connection) -> rusqlite::Result<u32> {
     inbox.query_row("SELECT count(*) FROM inbox WHERE status = 'HELD'", [], |row| row.get(0))
 }
 
+pub(crate) fn last_adoption_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
+    let actions = super::actions(inbox, &super::agent_id(inbox)?)?;
+    Ok(actions.iter().rfind(|action| action.did == "ADOPT").map(|action| action.at_ms))
+}
+
 /// The waiting messages that reused a key in an SQLite outbox. Those of PostgreSQL, marked `#0:`, have rows of their own.
 pub(crate) fn waiting_conflicts(inbox: &Connection) -> rusqlite::Result<Vec<Record>> {
     let ids: Vec<i64> = inbox

@@ -56,7 +56,7 @@ use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, 
 
 pub use self::account::AccountBalance;
 pub(crate) use self::account::{AccountFacts, AccountState};
-pub(crate) use self::adopt::waiting_conflicts;
+pub(crate) use self::adopt::{last_adoption_ms, waiting_conflicts};
 pub use self::adopt::{on_hold, unfinished};
 pub use self::alerts::{NewTrouble, heard, new_trouble};
 pub use self::changes::{

@@ -168,6 +168,7 @@ fn a_message_that_is_cancelled_after_a_restore_is_never_called_unsent() {
         says(&world.command(command), 0, "");
     }
     says(&upload(&world, &patients(0..1), &["--dry-run"]), 0, "1 possibly sent");
+    says(&world.command(&["report"]), 0, "may be missing");
     let id: String = world.ask("inbox", "SELECT message_id FROM inbox").expect("a message");
     for command in ["resend", "release"] {
         says(&world.command(&[command, &id]), 1, "may have been sent");

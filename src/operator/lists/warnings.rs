@@ -173,10 +173,7 @@ impl Plan<'_> {
 
 /// On a new machine, a batch that was started after the backup looks new.
 fn restored(inbox: &Connection) -> rusqlite::Result<Option<Remark>> {
-    let actions = inbox::actions(inbox, &inbox::agent_id(inbox)?)?;
-    let is_recent = actions
-        .iter()
-        .any(|action| action.did == "ADOPT" && action.at_ms > clock::wall_ms() - RESTORE_WARNING_MS);
+    let is_recent = inbox::last_adoption_ms(inbox)? > Some(clock::wall_ms() - RESTORE_WARNING_MS);
     Ok((is_recent || inbox::needs_adopt(inbox)?.is_some()).then(|| {
         remark!(
             "RESTORED",

@@ -35,6 +35,8 @@ pub(crate) struct Usage {
     pub total: Counts,
     /// Retention has deleted messages up to this date, so the month's counts are too low.
     pub deleted_until: Option<String>,
+    /// The date of the last `adopt`, unless it precedes the month. Messages sent after the restored backup may be missing.
+    pub restored_on: Option<String>,
     /// Other agents may send from the same outbox, and have their own reports.
     pub this_server_only: bool,
 }
@@ -136,6 +138,9 @@ impl Request for MonthlyReport {
             rows: groups.into_iter().map(|(group, counts)| UsageRow { group, counts }).collect(),
             total,
             deleted_until: deleted_ms.filter(|ms| *ms >= period.start).map(day_of),
+            restored_on: crate::inbox::last_adoption_ms(&snapshot)?
+                .filter(|ms| *ms >= period.start)
+                .map(day_of),
             this_server_only: !settings.sources.is_empty(),
         })
     }

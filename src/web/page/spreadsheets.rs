@@ -99,7 +99,14 @@ impl Spreadsheet {
                 "이 서버의 건수입니다. 다른 서버의 건수를 더해 주세요."
             )
         });
-        deleted.into_iter().chain(shared).collect()
+        let restored = usage.restored_on.as_ref().map(|day| {
+            say!(
+                words,
+                "The data was restored or moved on {day}. Messages sent between the backup and that day may be missing.",
+                "{day}에 데이터를 복원하거나 옮겼습니다. 백업 이후 그날까지 보낸 메시지는 빠져 있을 수 있습니다."
+            )
+        });
+        deleted.into_iter().chain(restored).chain(shared).collect()
     }
 
     fn headings(&self, headings: &[(&str, &str)]) -> String {
