@@ -67,7 +67,7 @@ pub fn restore(state_dir: &Path, folder: &Path) -> Result<Option<usize>, Refusal
             folder.display(),
             latest.display()
         );
-        return Err(Refusal::new(Kind::Usage, text));
+        return Err(Refusal::new(Kind::NotFound, text));
     }
     let databases = databases(state_dir);
     for Database { name, store, .. } in &databases {
