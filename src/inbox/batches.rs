@@ -3,7 +3,7 @@
 use rusqlite::Connection;
 
 use super::list::SOURCES;
-use super::{Turn, is_in_doubt, set_note};
+use super::{Turn, set_note, was_cancelled_in_doubt};
 use crate::db::Lossy;
 use crate::lifecycle::Status;
 
@@ -64,9 +64,9 @@ pub(crate) fn members(
                 AND ifnull(reason, '') NOT GLOB 'GIVEN_AWAY:*'"
         ))?
         .query_map((query.batch_key, query.with_payloads), |row| {
- let mut member = Member::read(row)?;
- member.is_in_doubt = member.status == Some(Status::Cancelled) && is_in_doubt(inbox, row.get("id")?)?;
- Ok(member) })?
+            let is_in_doubt = was_cancelled_in_doubt(inbox, row.get("id")?, row.lossy("status")?)?;
+            Ok(Member { is_in_doubt, ..Member::read(row)? })
+        })?
         .try_for_each(|member| member.map(&mut *visit))
 }
 

@@ -23,6 +23,13 @@ pub(crate) fn is_in_doubt(inbox: &Connection, id: i64) -> rusqlite::Result<bool>
     inbox.prepare_cached(sql)?.exists([id])
 }
 
+/// An operator's cancellation records a possible earlier send in `doubt`, and an application's records it in the reason.
+pub(crate) fn was_cancelled_in_doubt(inbox: &Connection, id: i64, status: Status) -> rusqlite::Result<bool> {
+    let in_reason = "SELECT 1 FROM inbox WHERE id = ?1 AND reason GLOB 'MAY_BE_SENT:*'";
+    Ok(status == Status::Cancelled
+        && (is_in_doubt(inbox, id)? || inbox.prepare_cached(in_reason)?.exists([id])?))
+}
+
 /// The reason of a message whose retries have ended.
 pub(super) fn reason(cause: Option<&str>) -> String {
     let cause = cause.map(|cause| format!(" ({cause})")).unwrap_or_default();

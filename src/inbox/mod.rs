@@ -65,7 +65,7 @@ pub use self::changes::{
 pub use self::claim::NextStatus;
 pub use self::counters::taken_over;
 pub use self::destinations::DestinationState;
-pub(crate) use self::doubt::{CANCELLED_IN_DOUBT, is_in_doubt};
+pub(crate) use self::doubt::{CANCELLED_IN_DOUBT, is_in_doubt, was_cancelled_in_doubt};
 pub(crate) use self::due::queue_heads;
 pub use self::due::{Waiting, next_due_ms};
 pub(crate) use self::epoch::last_row;

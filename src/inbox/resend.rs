@@ -48,7 +48,7 @@ pub(crate) fn eligibility(inbox: &Connection, record: &Record) -> rusqlite::Resu
         || superseded(inbox, &record.source, message)?.is_some()
     {
         Eligibility::Refused("the vendor has reported it as delivered")
-    } else if record.status == Status::Cancelled && super::is_in_doubt(inbox, record.id)? {
+    } else if super::was_cancelled_in_doubt(inbox, record.id, record.status)? {
         Eligibility::Refused(super::CANCELLED_IN_DOUBT)
     } else if !inbox.prepare_cached(HAS_PROOF)?.exists([record.id])? {
         Eligibility::Refused(why_no_proof(record.status))

@@ -114,6 +114,10 @@ fn a_restored_inbox_revives_neither_a_message_nor_an_old_time() {
         "APPLIED APPLIED TOO_LATE TOO_LATE TOO_LATE",
         "c and d may have been sent before the restore"
     );
+    for command in ["resend", "release"] {
+        let refused = shop.world.command(&[command, "c"]).text();
+        assert!(refused.contains("may have been sent"), "{refused}");
+    }
     shop.run(&["release", "--all", "--yes"]);
     assert_eq!((shop.world.count("CANCELLED"), shop.due_ms("b")), (3, Some(shop.hour(5))));
 }
@@ -147,4 +151,13 @@ fn a_restore_keeps_late_cancellations_and_held_corrections() {
         .ask("inbox", "SELECT group_concat(substr(dedup_key, 1, 9)) FROM inbox WHERE status = 'HELD'");
     assert_eq!(held, Some("replaced#".to_owned()));
     shop.run(&["check", "--ledger"]);
+}
+
+#[test]
+fn a_directory_of_dated_backups_is_not_a_backup() {
+    let shop = Shop::new();
+    let parent = shop.world.path("backups").display().to_string();
+    shop.run(&["backup", &parent, "--keep", "2"]);
+    let refused = shop.world.command(&["restore", &parent]);
+    assert!(refused.code == 66 && refused.text().contains("dated backups"), "{}", refused.text());
 }

@@ -159,7 +159,7 @@ impl Change {
         }
         if self.dry_run && changed.may_repeat > 0 {
             changed.text += &format!(
-                " {} been sent already, so customers may receive duplicates. The release itself leaves out those that the vendor reports.",
+                " {} been sent already, so customers may receive duplicates. A dry run does not ask the vendor.",
                 words::count(changed.may_repeat, "of them may have", "of them may have")
             );
         }
@@ -179,9 +179,7 @@ impl Change {
     ) -> Result<Move, String> {
         let was_fetched = record.reason.as_deref() == Some(legacy::FETCHED);
         if !was_fetched && !self.action.states().contains(&record.status) {
-            if record.status == Status::Cancelled
-                && is_in_doubt(operator, record).map_err(|refusal| refusal.text)?
-            {
+            if was_cancelled_in_doubt(operator, record).map_err(|refusal| refusal.text)? {
                 return Err(inbox::CANCELLED_IN_DOUBT.into());
             }
             return Err(unfitting(self.action, record.status));
@@ -285,8 +283,8 @@ impl Action {
     }
 }
 
-fn is_in_doubt(operator: &Operator, record: &Record) -> Result<bool, Refusal> {
-    Ok(inbox::is_in_doubt(&*operator.read()?, record.id)?)
+fn was_cancelled_in_doubt(operator: &Operator, record: &Record) -> Result<bool, Refusal> {
+    Ok(inbox::was_cancelled_in_doubt(&*operator.read()?, record.id, record.status)?)
 }
 
 /// Why an action does not fit a state, and what does.

@@ -73,9 +73,12 @@ pub(crate) fn answered_cancels(path: &Path, after: i64, limit: u32) -> Result<Ve
         if !super::requests::has_table(&outbox)? {
             return Ok(Vec::new());
         }
-        outbox.prepare(SELECT)?.query_map(params![after, limit], |row| {
+        outbox
+            .prepare(SELECT)?
+            .query_map(params![after, limit], |row| {
                 from_row!(row => AnsweredCancel { row: row.get("id")?, request_id, dedup_key, message_id, answered_at_ms })
-            })?.collect()
+            })?
+            .collect()
     };
     cancels().map_err(|error| DbError::new(path, error))
 }
