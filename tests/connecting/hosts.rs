@@ -41,7 +41,7 @@ fn the_primary_is_found_behind_a_standby_and_a_silent_host() {
     ours(&primary, &url("STANDBY,PRIMARY?sslmode=prefer"), Plain);
     ours(&primary, &url("STANDBY,PRIMARY?load_balance_hosts=random"), Plain);
     let briefly = |rest| connection(&url(rest)).with_patience(Duration::from_secs(2)).id();
-    crate::support::wait("the time of a command is enough", || briefly("SILENT,PRIMARY").is_ok());
+    briefly("SILENT,PRIMARY").expect("the time of a command is enough");
     let error = briefly("STANDBY,SILENT").expect_err("no primary").to_string();
     assert!(
         error.contains(&format!("port {}: the server is read-only", standby.port))

@@ -22,8 +22,7 @@ pub struct Proxied {
 impl Proxied {
     /// `edit` can introduce a mistake into the documented configuration.
     pub fn start(edit: impl FnOnce(&str, &World) -> String) -> Self {
-        let reserved = crate::support::ports::reserve();
-        let address = reserved;
+        let address = crate::support::ports::reserve();
         let url = format!("https://{HOST}:{}", address.port());
         let page = Page::with(|world| configure_agent(world, &url));
         let world = &page.world;

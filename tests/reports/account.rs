@@ -128,7 +128,7 @@ fn a_low_balance_is_shown_and_warned_about() {
 }
 
 #[test]
-fn only_a_check_by_name_risks_a_message_after_unknown_outcomes() {
+fn a_check_of_everything_risks_no_message_after_unknown_outcomes() {
     let world = World::with("threads = 1");
     world.faults(&["status=500"]);
     for number in 0..30 {

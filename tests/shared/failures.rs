@@ -309,12 +309,7 @@ fn messages_that_may_not_go_yet_keep_no_others_back() {
     }
     let rows = rows_read(&server) - before;
     assert!(rows < 100_000, "each claim goes through all that waits: {rows} rows");
-    // On a busy machine, the short timeout of `status` can end its count.
-    let mut status = String::new();
-    wait("status has counted the outbox", || {
-        status = worlds[0].command(&["status"]).out;
-        !status.contains("statement timeout")
-    });
+    let status = worlds[0].command(&["status"]).out;
     assert!(status.contains("10000+ queued") && status.contains("10000+ are scheduled"), "{status}");
     agent.stop();
 }

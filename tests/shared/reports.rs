@@ -168,13 +168,18 @@ fn an_opt_out_after_erasure_binds_every_server_until_one_removes_it() {
     wait("it is shared", || server.sql("SELECT count(*) FROM onceward.suppress") != "0");
     assert!(!server.dump().contains("1000000001"));
 
+    let sale =
+        [("class", "'ADVERTISING'"), ("destination", "'gateway'"), ("recipient", "'+82 10-0000-0001'")];
+    let early = other.insert_with("before the start", &sale);
     let _other = other.start();
     wait("it is indexed", || other.ask::<i64>("inbox", "SELECT count(*) FROM opt_out") > Some(0));
-    let id = other.insert_with(
-        "sale",
-        &[("class", "'ADVERTISING'"), ("destination", "'gateway'"), ("recipient", "'+82 10-0000-0001'")],
+    other.ends(&other.insert_with("sale", &sale), "SKIPPED", 0);
+    // At night, the early message may be postponed before the opt-out is indexed.
+    let stopped = format!(
+        "SELECT status = 'SKIPPED' OR reason GLOB 'WINDOW:*' FROM inbox WHERE message_id = '{early}'"
     );
-    other.ends(&id, "SKIPPED", 0);
+    wait("it is skipped or postponed", || other.ask("inbox", &stopped) == Some(true));
+    assert_eq!(other.requests(&early), 0);
     succeeds(other, &["suppress", "remove", "01000000001", "--class", "ADVERTISING"]);
     wait("it is lifted", || {
         worlds.iter().all(|world| world.ask("inbox", "SELECT count(*) FROM opt_out") == Some(0))

@@ -112,7 +112,7 @@ fn f09_a_slow_answer_ends_at_the_deadline_as_unknown() {
     for_each(Duration::from_millis(1_500), |bench| {
         let begun = Instant::now();
         bench.unknown("silence", Act::Silence, 1);
-        assert!(begun.elapsed() < Duration::from_secs(7), "{}: {:?}", bench.adapter.name, begun.elapsed());
+        assert!(begun.elapsed() < Duration::from_secs(5), "{}: {:?}", bench.adapter.name, begun.elapsed());
     });
 }
 

@@ -55,7 +55,7 @@ pub struct Server {
 
 impl Server {
     pub fn start() -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let listener = TcpListener::bind(crate::support::ports::reserve()).expect("a free port");
         let address = listener.local_addr().expect("its address");
         let (desk, stopping) = (Arc::new(Mutex::new(Desk::default())), Arc::new(AtomicBool::new(false)));
         let acceptor = {
@@ -69,7 +69,8 @@ impl Server {
                     let desk = desk.clone();
                     connections.push(std::thread::spawn(move || serve(stream.expect("accepted"), &desk)));
                 }
-                drop(listener);
+                // Dropping is not enough: a process that another test is starting holds a copy until its exec.
+                rustix::net::shutdown(listener, rustix::net::Shutdown::Both).expect("stops listening");
                 for connection in connections {
                     connection.join().expect("the server does not panic");
                 }
