@@ -4,20 +4,22 @@
 mod hand_back;
 mod lease;
 mod pause;
+mod prefetch;
 mod reconcile;
 mod reports;
 
 use std::time::{Duration, Instant};
 
 use self::lease::{Lease, Next};
+use self::prefetch::{Demand, Prefetch};
 use super::intake::Judged;
-use super::{CHANGES_WAIT, Link, inbox_failed};
+use super::{CHANGES_WAIT, Link};
+use crate::clock;
 use crate::db::DbError;
 use crate::message::MessageId;
 use crate::outbox::shared::{Session, SharedStore};
 use crate::outbox::{Look, Row};
 use crate::reason::{Reason, ReasonCode};
-use crate::{clock, inbox};
 
 /// Poll interval while the prefetch buffer is full.
 const REFILL: Duration = Duration::from_millis(10);
@@ -35,6 +37,7 @@ pub(super) struct Membership {
     next_follow: Option<Instant>,
     /// Messages that the outbox has confirmed as ours, and that are still blocked in the inbox.
     confirmed: Vec<MessageId>,
+    prefetch: Prefetch,
     last_exchange: Option<Instant>,
     /// This agent's starts, the present one last. Empty before the first reconciliation.
     runs: Vec<String>,
@@ -91,7 +94,8 @@ impl Membership {
 
     fn exchange(&mut self, link: &mut Link, look: &Look, stopping: bool) -> Result<Option<Duration>, String> {
         self.confirm(link)?; // if that has failed before
-        let claims = !stopping && link.can_claim(look);
+        // Claims are serialized across all agents, so none is made before the previous one counts towards the prefetch buffer.
+        let claims = !stopping && link.taken.is_empty() && link.can_claim(look);
         // Ingested rows do not wait, because they are sent only once the outbox has confirmed them.
         let wait =
             if link.taken.is_empty() { link.wait_for_changes(look.last_change) } else { Duration::ZERO };
@@ -99,9 +103,9 @@ impl Membership {
             return Ok(Some(wait));
         }
         link.waker.reset();
-        let busy = busy(link)?;
+        let Demand { busy, rows } = self.prefetch.demand(link)?;
         let updates = link.take_updates(look.last_change)?;
-        let rows = link.exchange(&updates, if claims { prefetch(link, &busy) } else { 0 }, &busy);
+        let rows = link.exchange(&updates, if claims { rows } else { 0 }, &busy);
         // A failed commit may have taken effect all the same.
         let rows = rows.inspect_err(|_| self.lease = Lease::Unreconciled)?;
         self.last_exchange = Some(clock::mono());
@@ -140,12 +144,12 @@ impl Membership {
     }
 
     /// Whether the workers have enough to do. The outbox hears of changes soon in any case, and gives what can only expire.
-    fn has_enough(&self, link: &Link) -> Result<bool, String> {
+    fn has_enough(&mut self, link: &Link) -> Result<bool, String> {
         let is_recent = |at| clock::mono().saturating_duration_since(at) < CHANGES_WAIT;
         Ok(self.lease != Lease::Unreconciled
             && link.taken.is_empty()
             && self.last_exchange.is_some_and(is_recent)
-            && busy(link)?.len() == link.context.enough.len())
+            && self.prefetch.demand(link)?.busy.len() == link.context.enough.len())
     }
 }
 
@@ -157,17 +161,4 @@ fn ask<T: Default>(
     let Some(outbox) = link.outbox.shared() else { return Ok(T::default()) };
     let Session { store, this } = outbox.session();
     call(store, this).map_err(|error| error.source_reason())
-}
-
-/// The destinations for which this agent claims nothing now.
-fn busy(link: &Link) -> Result<Vec<String>, String> {
-    let mut busy = inbox::busy(&link.inbox, &link.context.enough, clock::wall_ms()).map_err(inbox_failed)?;
-    busy.retain(|name| !link.context.dispatcher.failover_demand.contains(name));
-    Ok(busy)
-}
-
-/// The number of rows that this agent can send soon.
-fn prefetch(link: &Link, busy: &[String]) -> u32 {
-    let free = link.context.enough.iter().filter(|(name, _)| !busy.contains(name));
-    free.map(|(_, enough)| *enough).max().unwrap_or(1)
 }
