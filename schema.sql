@@ -396,7 +396,7 @@ CREATE TABLE vendor_account (
 CREATE TABLE vendor_opt_out (
   digest     TEXT PRIMARY KEY,
   seen_at_ms INTEGER NOT NULL,
-  pending    TEXT,                            -- the opt-out as JSON, until it is in `suppress` and in every shared outbox
+  pending    TEXT,                            -- the opt-out as JSON, until it is in `suppress`
   is_copied  INTEGER NOT NULL DEFAULT 0       -- 1: it has been added to `suppress`
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX vendor_opt_out_pending ON vendor_opt_out (is_copied) WHERE pending IS NOT NULL;

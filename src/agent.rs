@@ -135,8 +135,7 @@ impl Agent {
         let relays = Relays::new(settings, context, wakers)?;
         let (gate, outbox_files) = (to_dispatcher.requests.clone(), relays.files());
         let (relays_run, stop_relays) = bounded(0);
-        let (maintenance, stop) =
-            (Maintenance::new(files, settings, to_dispatcher.clone())?, stop_relays.clone());
+        let (maintenance, stop) = (Maintenance::new(files, to_dispatcher.clone())?, stop_relays.clone());
         let maintenance = spawn("maintenance", move || maintenance.run(&stop))?;
         let relays = spawn("relays", move || relays.run(&stop_relays))?;
         let dispatcher = spawn("dispatcher", move || {

@@ -12,8 +12,6 @@ use std::time::{Duration, Instant};
 
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 
-use self::opt_outs::OptOutCopier;
-use crate::config::Settings;
 use crate::db::{self, DbError, FilePlace, Use};
 use crate::dispatcher::ToDispatcher;
 use crate::health::Thread;
@@ -104,7 +102,6 @@ pub(crate) struct Maintenance {
     places: [FilePlace; 2],
     inbox: rusqlite::Connection,
     dispatcher: ToDispatcher,
-    opt_outs: OptOutCopier,
     /// The state in which both WALs were last truncated.
     truncated: Option<Erasure>,
     /// The state in which the files that are small enough were last rebuilt.
@@ -113,18 +110,13 @@ pub(crate) struct Maintenance {
 }
 
 impl Maintenance {
-    pub(crate) fn new(
-        files: OwnFiles,
-        settings: &Settings,
-        dispatcher: ToDispatcher,
-    ) -> Result<Self, DbError> {
+    pub(crate) fn new(files: OwnFiles, dispatcher: ToDispatcher) -> Result<Self, DbError> {
         let (places, inbox) = (files.both().map(FilePlace::of), Inbox::open_reader(&files.inbox)?);
         Ok(Self {
             files,
             places,
             inbox,
             dispatcher,
-            opt_outs: OptOutCopier::new(settings),
             truncated: None,
             rebuilt: None,
             next_rebuild: clock::mono(),
@@ -148,7 +140,7 @@ impl Maintenance {
         if self.dispatcher.trouble().is_some() || self.places.iter().any(|place| place.check().is_err()) {
             return Ok(());
         }
-        self.opt_outs.round(&self.inbox, &self.dispatcher)?;
+        opt_outs::copy_reported(&self.files, &self.inbox, &self.dispatcher)?;
         // Relays do not run before `adopt`. `check` reports a sync that fails.
         if self.dispatcher.sync_opt_outs().is_ok() {
             self.dispatcher.opt_outs.trim_log()?;

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use rusqlite::types::{FromSql, FromSqlResult, ToSql, ToSqlOutput, ValueRef};
 
 /// Reading never fails: NULL is empty, and a number is its digits.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct RawText(Vec<u8>);
 
 impl RawText {

@@ -8,6 +8,7 @@ use super::reports::KEEP_REPORT;
 use super::{Turn, note, set_note};
 use crate::db::{Lossy, from_row};
 use crate::message::{DestinationName, MessageId};
+use crate::policy::consent::OptOut;
 use crate::reports::VendorReport;
 
 /// How long a shared outbox keeps a report.
@@ -41,6 +42,11 @@ impl SharedReport {
         } else {
             &self.message_id
         }
+    }
+
+    /// The scope of the recipient's opt-out, if the report has one.
+    pub(crate) fn opt_out(&self) -> Option<OptOut> {
+        serde_json::from_str(self.opt_out.as_ref()?).ok()
     }
 }
 

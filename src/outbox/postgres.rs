@@ -36,20 +36,18 @@ use std::time::{Duration, Instant};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use self::compare::{Comparing, Joined};
-use self::opt_outs::LastRow;
 use self::row::{MESSAGE, read};
 pub use self::server::Server;
 use super::drift::Drift;
 use super::requests::RequestTable;
-use super::shared::SharedOutbox;
 pub use super::shared::name_there;
+use super::shared::{OptOutReplica, SharedOutbox};
 use super::waker::Waker;
 use super::{Compared, Look, Outbox, Row, Taken, Wanted};
 use crate::clock;
 use crate::config::Route;
 use crate::db::DbError;
 use crate::inbox::{Record, StatusChange};
-use crate::recipient::Region;
 
 /// New rows are looked for this often: behind PgBouncer nobody can wake us.
 const POLL: Duration = Duration::from_millis(250);
@@ -73,12 +71,7 @@ pub struct PostgresOutbox {
     beat: Option<i64>,
     /// When it was seen last in another place, by the server's clock. If that goes on, one of the two is a copy.
     seen_elsewhere: Option<i64>,
-    /// `outbox.db`, where this agent's list of opt-outs is; and how far it follows the list there.
-    own: PathBuf,
-    opt_outs: Option<LastRow>,
-    /// `inbox.db`, for the opt-out index.
-    inbox: Option<PathBuf>,
-    region: Region,
+    opt_outs: OptOutReplica,
     waker: Waker,
     /// Keys are remembered this long after their rows are gone.
     keys: Duration,
@@ -102,15 +95,12 @@ impl PostgresOutbox {
     /// Connects to nothing yet. `agent` is its [`name_there`], `own` its `outbox.db`.
     pub fn new(server: Server, agent: String, own: PathBuf, waker: Waker, keys: Duration) -> Self {
         Self {
+            opt_outs: OptOutReplica::new(&server.settings.name, own),
             server,
             agent,
             run: String::new(),
             beat: None,
             seen_elsewhere: None,
-            own,
-            opt_outs: None,
-            inbox: None,
-            region: Region::KOREA,
             waker,
             keys,
             doubts: false,

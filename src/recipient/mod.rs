@@ -16,7 +16,7 @@ pub(crate) mod strict;
 mod tests;
 
 pub(crate) use self::forms::{calling_code, for_korean_vendor, for_sending, replicated_forms, stored_form};
-pub(crate) use self::payload::{keys_with_payload, number_in_other_region, without_origin};
+pub(crate) use self::payload::{keys_with_payload, number_in_other_region, with_origin, without_origin};
 pub(crate) use self::phone::{Confidence, Phone};
 use self::plan::Origin;
 pub use self::region::Region;

@@ -22,6 +22,12 @@ pub(crate) fn keys_with_payload(text: &str, payload: &str, region: Region) -> Ve
     all
 }
 
+/// The recipient in a spelling that means the same without the payload.
+pub(crate) fn with_origin(text: &str, payload: &str, region: Region) -> String {
+    let number = keys_with_payload(text, payload, region).into_iter().next();
+    number.filter(|key| key.starts_with('+')).unwrap_or_else(|| text.to_owned())
+}
+
 /// The E.164 form of the recipient, if the payload overrides `region`.
 pub(crate) fn number_in_other_region(text: &str, payload: &str, region: Region) -> Option<String> {
     for_sending(text, named_region(payload).filter(|other| *other != region)?)

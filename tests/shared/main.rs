@@ -10,6 +10,7 @@ mod copies;
 mod failover;
 mod failures;
 mod hand_back;
+mod opt_outs;
 mod pause;
 mod reports;
 mod requests;

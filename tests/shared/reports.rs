@@ -185,3 +185,20 @@ fn an_opt_out_after_erasure_binds_every_server_until_one_removes_it() {
         worlds.iter().all(|world| world.ask("inbox", "SELECT count(*) FROM opt_out") == Some(0))
     });
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn an_opt_out_in_a_report_applies_although_the_owner_of_its_message_is_gone() {
+    let server = Server::start();
+    let worlds = two_agents(&server, &bizppurio("biz", "VENDOR", WEBHOOK), "");
+    let (owner, other) = (&worlds[0], &worlds[1]);
+    let agent = owner.start();
+    insert(&server, "order", 1);
+    wait("it is sent", || server.count("SENT") == 1);
+    agent.stop();
+    let _other = other.start();
+    let report = json!({"MSGID": "x", "REFKEY": column(owner, "order:1", "message_id"), "RESULT": 6626});
+    assert_eq!([post(other, &report), post(other, &report)], [200, 200]);
+    assert_eq!(server.sql("SELECT recipient, class FROM onceward.suppress"), "+821000000001|ADVERTISING");
+    wait("it applies", || other.ask("inbox", "SELECT count(*) FROM opt_out") == Some(1));
+}

@@ -3,6 +3,7 @@
 
 pub(crate) mod alias;
 mod defects;
+pub(crate) mod published;
 pub(crate) mod reported;
 mod row;
 mod wiped;
@@ -17,6 +18,9 @@ use crate::db::migrate::INBOX;
 use crate::message::{LogPosition, Message};
 use crate::policy::consent::{self, OptOut};
 use crate::recipient::Region;
+
+/// Key in `meta`: the highest `entry` that was deleted. SQLite would reuse it, and the cursors of `published.rs` would miss the new row.
+const LAST_DELETED_ENTRY: &str = "last deleted opt-out entry";
 
 /// One change of the list.
 pub(crate) enum Change {
@@ -78,15 +82,19 @@ impl Turn<'_> {
     fn add_opt_out(&self, Entry { row, keys, shape }: &Entry) -> rusqlite::Result<()> {
         let inserted = self
             .prepare_cached(
-                "INSERT INTO opt_out (recipient, destination, channel, class, id, note, at_ms, keys, shape)
-                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9) ON CONFLICT DO NOTHING",
+                "INSERT INTO opt_out (recipient, destination, channel, class, id, note, at_ms, keys, shape, entry)
+                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9,
+                         1 + max(coalesce((SELECT max(entry) FROM opt_out), 0),
+                                 coalesce((SELECT CAST(value AS INTEGER) FROM meta WHERE key = ?10), 0)))
+                 ON CONFLICT DO NOTHING",
             )?
             .execute(row.identity.params(params![
                 row.id,
                 row.note,
                 row.at_ms,
                 serde_json::json!(keys).to_string(),
-                shape
+                shape,
+                LAST_DELETED_ENTRY
             ]))?;
         if inserted == 0 {
             let mut update = self.prepare_cached(
@@ -107,6 +115,10 @@ impl Turn<'_> {
             .query_row(identity.params(&[]), |row| Ok((row.get::<_, i64>("entry")?, keys(row)?)))
             .optional()?;
         let Some((entry, keys)) = deleted else { return Ok(()) };
+        self.prepare_cached(
+            "INSERT INTO meta (key, value) VALUES (?1, ?2) ON CONFLICT (key) DO UPDATE SET value = max(CAST(value AS INTEGER), ?2)",
+        )?
+        .execute(params![LAST_DELETED_ENTRY, entry])?;
         let mut delete = self.prepare_cached("DELETE FROM opt_out_key WHERE key = ?1 AND entry = ?2")?;
         keys.iter().try_for_each(|key| delete.execute(params![key, entry]).map(drop))
     }

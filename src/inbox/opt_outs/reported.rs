@@ -8,7 +8,7 @@ use super::{Entry, OptOutRow};
 use crate::db;
 use crate::inbox::Turn;
 use crate::message::{Class, DestinationName};
-use crate::policy::consent::{self, OptOut};
+use crate::policy::consent::OptOut;
 use crate::policy::fingerprint;
 use crate::recipient::{self, Region};
 use crate::reports::{OptOutScope, VendorOptOut};
@@ -16,30 +16,21 @@ use crate::reports::{OptOutScope, VendorOptOut};
 /// `seen_at_ms` is renewed no more often, so that reading a list again writes nothing.
 const SEEN_EVERY_MS: i64 = 86_400_000;
 
-/// An opt-out on its way to `suppress` and the shared outboxes.
+/// An opt-out on its way to `suppress`.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct ReportedOptOut {
     digest: String,
-    pub recipient: String,
-    pub scope: OptOut,
-    pub note: String,
+    recipient: String,
+    scope: OptOut,
+    note: String,
     at_ms: i64,
 }
 
-/// What a [`ReportedOptOut`] waits for.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Step {
-    Copy,
-    Replicate,
-}
-
 impl ReportedOptOut {
-    pub(crate) fn waiting_for(step: Step, inbox: &Connection, limit: u32) -> rusqlite::Result<Vec<Self>> {
+    pub(crate) fn pending(inbox: &Connection, limit: u32) -> rusqlite::Result<Vec<Self>> {
         inbox
-            .prepare_cached(
-                "SELECT pending FROM vendor_opt_out WHERE pending IS NOT NULL AND is_copied = ?1 LIMIT ?2",
-            )?
-            .query_map(params![step == Step::Replicate, limit], |row| {
+            .prepare_cached("SELECT pending FROM vendor_opt_out WHERE pending IS NOT NULL LIMIT ?1")?
+            .query_map([limit], |row| {
                 serde_json::from_str(&row.get::<_, String>(0)?)
                     .map_err(|_| db::other("a row of vendor_opt_out is damaged"))
             })?
@@ -77,10 +68,8 @@ impl Turn<'_> {
         if message.recipient.is_empty() && self.add_wiped_opt_out(&message, &scope, region)? {
             return Ok(());
         }
-        // The country or region may be in the payload, where `suppress` would not see it.
-        let keys = consent::keys(&message, region);
-        let recipient = keys.first().filter(|key| key.starts_with('+')).unwrap_or(&message.recipient);
-        self.add_reported(&message.destination, recipient, scope, message.message_id.as_str(), region)
+        let recipient = recipient::with_origin(&message.recipient, &message.payload, region);
+        self.add_reported(&message.destination, &recipient, scope, message.message_id.as_str(), region)
     }
 
     pub(super) fn add_reported(
@@ -127,12 +116,10 @@ impl Turn<'_> {
         if is_indexed { Ok(()) } else { self.add_opt_out(&Entry::new(row, &[region])) }
     }
 
-    /// After the last step, only the hash remains.
-    pub(crate) fn finish_opt_out_step(&self, step: Step, done: &[ReportedOptOut]) -> rusqlite::Result<()> {
-        let mut update = self.prepare(match step {
-            Step::Copy => "UPDATE vendor_opt_out SET is_copied = 1 WHERE digest = ?1",
-            Step::Replicate => "UPDATE vendor_opt_out SET pending = NULL WHERE digest = ?1",
-        })?;
+    /// Only the hash remains.
+    pub(crate) fn mark_opt_outs_copied(&self, done: &[ReportedOptOut]) -> rusqlite::Result<()> {
+        let mut update =
+            self.prepare("UPDATE vendor_opt_out SET is_copied = 1, pending = NULL WHERE digest = ?1")?;
         done.iter().try_for_each(|one| update.execute([&one.digest]).map(drop))
     }
 

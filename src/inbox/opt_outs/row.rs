@@ -10,7 +10,7 @@ use crate::policy::opt_out_validity::RecipientKind;
 use crate::recipient::{self, Region};
 
 /// What identifies an opt-out in every copy of either database. Row ids do not: a restored file reuses them.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Identity {
     pub recipient: RawText,
     pub destination: RawText,

@@ -74,9 +74,13 @@ fn publish(
         });
         match published {
             Ok(at_ms) => first_ms = first_ms.or(Some(at_ms)),
-            Err(error) => result.warnings.push(format!(
-                "The change was not replicated to other servers: {error}. Run this command again later."
-            )),
+            Err(error) => {
+                let remedy =
+                    if opt_in { "Run this command again later" } else { "The agent retries while it runs" };
+                result
+                    .warnings
+                    .push(format!("The change was not replicated to other servers: {error}. {remedy}."));
+            }
         }
     }
     first_ms

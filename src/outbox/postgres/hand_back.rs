@@ -30,7 +30,7 @@ const PASS_ON: [&str; 2] = [
 
 impl SharedOutbox for PostgresOutbox {
     fn session(&mut self) -> Session<'_> {
-        Session { store: &mut self.server, this: &self.agent }
+        Session { store: &mut self.server, this: &self.agent, opt_outs: &mut self.opt_outs }
     }
 
     fn prepare_to_stop(&mut self, timeout: Duration) {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio_postgres::types::Type;
 
-use super::PostgresOutbox;
+use super::{PostgresOutbox, opt_outs};
 use crate::clock;
 use crate::db::DbError;
 use crate::outbox::{Look, Permission};
@@ -32,11 +32,12 @@ impl PostgresOutbox {
         if self.server.has_own_clock || !self.has_right_clock {
             clock::compared(self.has_right_clock); // else it is the same clock
         }
-        let opt_outs = row.get::<_, Option<i64>>("last_opt_out").map(|last| (row.get("this_server"), last));
-        if let Some(opt_outs) = opt_outs.filter(|last| self.opt_outs.as_ref() != Some(last)) {
-            self.follow_opt_outs(opt_outs)?;
-        }
         let is_known = row.get::<_, Option<bool>>("is_known").unwrap_or(false);
+        // Whenever the database may have lost commits, it no longer knows any agent.
+        if !is_known || row.get("is_new") {
+            self.opt_outs.enter_epoch(opt_outs::epoch(&mut self.server)?);
+        }
+        self.opt_outs.follow(&mut self.server, row.get::<_, Option<i64>>("last_opt_out").unwrap_or(0))?;
         if is_known {
             self.agents = row.get("all_agents");
         }

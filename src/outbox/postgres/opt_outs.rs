@@ -1,25 +1,15 @@
-//! Replicates opt-outs. `onceward.suppress` is a log of additions and removals. Each agent applies it to `suppress` in its own
-//! `outbox.db` before it sends anything from the shared outbox.
+//! The table `onceward.suppress`: a log of opt-outs and their removals, which every agent applies before it sends from the outbox.
 
-use rusqlite::{Connection, OptionalExtension, TransactionBehavior};
+use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
+use tokio_postgres::{Client, Error, Row};
 
-use super::{BEGIN, PostgresOutbox, Server};
-use crate::config::AgentSettings;
-use crate::db::migrate::OUTBOX;
-use crate::db::{DbError, Use};
+use super::{BEGIN, Server};
+use crate::db::DbError;
 use crate::inbox::opt_outs::OptOutRow;
-use crate::inbox::{self, Inbox};
-use crate::outbox::suppress::rows;
-use crate::outbox::suppress::search::Matches;
+use crate::outbox::shared::OptOutChange;
 use crate::policy::consent::OptOut;
-use crate::recipient::{self, Region};
-
-/// Rows that are read at once.
-const BATCH: i64 = 10_000;
-
-/// A server, and the last row there.
-pub(super) type LastRow = (String, i64);
+use crate::recipient;
 
 impl Server {
     /// Publishes opt-outs to all agents, or with `opt_in` their removal. Returns the server's time.
@@ -53,76 +43,83 @@ impl Server {
     }
 }
 
-impl PostgresOutbox {
-    /// Sets the region, and the index through which replicated removals find their rows.
-    pub(crate) fn with_opt_out_index(mut self, agent: &AgentSettings) -> Self {
-        (self.region, self.inbox) = (agent.region, Some(inbox::path(&agent.state_dir)));
-        self
-    }
-
-    /// Applies the new rows of the shared log to this agent's list. Idempotent.
-    pub(super) fn follow_opt_outs(&mut self, (server, last): LastRow) -> Result<(), DbError> {
-        let mut own = OUTBOX.open(&self.own, Use::Own)?;
-        let inbox = self.inbox.as_deref().map(Inbox::open_reader).transpose()?;
-        let key = format!("opt_outs of {}", self.server.settings.name);
-        let wrong = |error| DbError::new(&self.own, error);
-        let known: Option<String> = own
-            .query_row("SELECT value FROM outbox_meta WHERE key = ?1", [&key], |row| row.get(0))
-            .optional()
-            .map_err(wrong)?;
-        // Another server may have forgotten some, so all are read again.
-        let known = known.and_then(|known| known.strip_prefix(&server)?.trim().parse().ok());
-        let mut after: i64 = known.unwrap_or(0);
-        while after < last {
-            let rows = self.server.ask(
-                "SELECT id, recipient, destination, channel, class, note, opt_in, at_ms FROM onceward.suppress WHERE id > $1 ORDER BY id LIMIT $2",
-                &[(&after, Type::INT8), (&BATCH, Type::INT8)],
-            )?;
-            after = rows.last().map_or(last, |row| row.get("id"));
-            apply(&mut own, inbox.as_ref(), self.region, &rows).map_err(wrong)?;
-            own.execute(
-                "INSERT OR REPLACE INTO outbox_meta VALUES (?1, ?2)",
-                [&key, &format!("{server} {after}")],
-            )
-            .map_err(wrong)?;
-        }
-        self.opt_outs = Some((server, last));
-        Ok(())
-    }
+/// A disk snapshot keeps the server's identity, but the agents record it in `onceward.server` like a failover.
+pub(super) fn epoch(server: &mut Server) -> Result<String, DbError> {
+    let sql = "SELECT concat_ws('/', onceward.server_id(), (SELECT id || '/' || extract(epoch FROM since) FROM onceward.server))";
+    Ok(server.query(sql, &[])?[0].get(0))
 }
 
-/// Uses one transaction, so that no request falls between a removal and the opt-out that follows it.
-fn apply(
-    own: &mut Connection,
-    inbox: Option<&Connection>,
-    region: Region,
-    changes: &[tokio_postgres::Row],
-) -> rusqlite::Result<()> {
-    let removed: Vec<&str> =
-        changes.iter().filter(|change| change.get("opt_in")).map(|change| change.get("recipient")).collect();
-    let mut matches = Matches::of_recipients(own, inbox, region, &removed)?;
-    let tx = own.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    for change in changes {
-        let scope = OptOut {
-            destination: change.get("destination"),
-            channel: change.get("channel"),
-            class: change.get("class"),
-        };
-        let (text, at_ms) = (change.get("recipient"), change.get("at_ms"));
-        if change.get("opt_in") {
-            matches.delete(&tx, text, &scope, at_ms)?;
-        } else {
-            let stored = recipient::stored_form(text, region);
-            // The table refuses an empty recipient. A blank one is stored, so that `check` reports it.
-            let row = OptOutRow::new(
-                if stored.is_empty() { text } else { &stored },
-                &scope,
-                change.get("note"),
-                at_ms,
-            );
-            rows::insert(&tx, &row)?;
-            matches.add(row);
+pub(super) fn opt_outs_after(server: &mut Server, position: i64) -> Result<Vec<OptOutChange>, DbError> {
+    let sql = "SELECT id, recipient, destination, channel, class, note, opt_in, at_ms FROM onceward.suppress
+                WHERE id > $1 ORDER BY id LIMIT 10000";
+    let rows = server.ask(sql, &[(&position, Type::INT8)])?;
+    rows.iter().map(read).collect::<Result<_, _>>().map_err(|error| server.error(error.to_string()))
+}
+
+pub(super) fn publish_opt_outs(server: &mut Server, rows: &[OptOutRow]) -> Result<bool, DbError> {
+    server.run(async |client| {
+        // An application's uncommitted opt-out holds the lock that orders the log.
+        client.batch_execute(&format!("{BEGIN}; SET LOCAL lock_timeout = '200ms'")).await?;
+        match insert(client, rows).await {
+            Err(error) if error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) => {
+                client.batch_execute("ROLLBACK").await.map(|()| false)
+            }
+            Err(error) => Err(error),
+            Ok(()) => client.batch_execute("COMMIT").await.map(|()| true),
         }
-    }
-    tx.commit()
+    })
+}
+
+/// Adds an opt-out for the recipient of a message, unless the row is gone or redacted.
+pub(super) async fn opt_out_recipient(
+    client: &Client,
+    message_id: &str,
+    scope: &OptOut,
+    region: recipient::Region,
+) -> Result<(), Error> {
+    let sql = "SELECT recipient, payload FROM onceward.outbox WHERE message_id = $1 AND recipient <> ''";
+    let opt_out = |row: &Row| {
+        let recipient = recipient::with_origin(row.get("recipient"), row.get("payload"), region);
+        OptOutRow::new(&recipient, scope, Some("reported by the vendor"), i64::MAX)
+    };
+    let found = client.query_typed(sql, &[(&message_id, Type::TEXT)]).await?;
+    insert(client, &found.iter().map(opt_out).collect::<Vec<_>>()).await
+}
+
+/// Leaves out blank rows, and those that the table would refuse. A time in the future becomes the present, or no removal could lift the opt-out.
+async fn insert(client: &Client, rows: &[OptOutRow]) -> Result<(), Error> {
+    let sql = "INSERT INTO onceward.suppress (recipient, destination, channel, class, note, at_ms)
+               SELECT recipient, destination, channel, class, note, least(at_ms, onceward.now_ms())
+                 FROM unnest($1, $2, $3, $4, $5, $6) AS new (recipient, destination, channel, class, note, at_ms)
+                WHERE btrim(recipient) <> '' AND length(recipient) <= 200 AND class IN ('', 'TRANSACTIONAL', 'ADVERTISING')";
+    // PostgreSQL's text cannot hold NUL.
+    let column = |value: fn(&OptOutRow) -> Option<String>| -> Vec<Option<String>> {
+        rows.iter().map(|row| value(row).map(|text| text.replace('\0', " "))).collect()
+    };
+    let texts = [
+        column(|row| Some(row.identity.recipient.lossy().into())),
+        column(|row| Some(row.identity.destination.lossy().into())),
+        column(|row| Some(row.identity.channel.lossy().into())),
+        column(|row| Some(row.identity.class.lossy().into())),
+        column(|row| row.note.clone()),
+    ];
+    let times: Vec<i64> = rows.iter().map(|row| row.at_ms).collect();
+    let mut values: Vec<_> = texts.iter().map(|column| (column as _, Type::TEXT_ARRAY)).collect();
+    values.push((&times as _, Type::INT8_ARRAY));
+    client.execute_typed(sql, &values).await.map(drop)
+}
+
+fn read(row: &Row) -> Result<OptOutChange, Error> {
+    Ok(OptOutChange {
+        position: row.try_get("id")?,
+        recipient: row.try_get("recipient")?,
+        scope: OptOut {
+            destination: row.try_get("destination")?,
+            channel: row.try_get("channel")?,
+            class: row.try_get("class")?,
+        },
+        note: row.try_get("note")?,
+        is_removal: row.try_get("opt_in")?,
+        at_ms: row.try_get("at_ms")?,
+    })
 }

@@ -5,6 +5,7 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::insert::commit_durably;
+use super::opt_outs::opt_out_recipient;
 use super::{BEGIN, Server};
 use crate::db::DbError;
 use crate::inbox::shared_reports::{RETENTION_MS, ReportPage, SharedReport};
@@ -39,11 +40,21 @@ pub(super) fn publish_reports(server: &mut Server, reports: &[SharedReport]) -> 
     let digests = column(|report| hash(&[&report.account, &report.item, report.subject()].join("\n")));
     let subjects = column(|report| hash(report.subject()));
     let bodies = column(|report| serde_json::json!(report).to_string());
-    let insert = "INSERT INTO onceward.report (digest, subject, body) SELECT * FROM unnest($1, $2, $3) ON CONFLICT DO NOTHING";
+    let insert = "INSERT INTO onceward.report (digest, subject, body) SELECT * FROM unnest($1, $2, $3)
+                  ON CONFLICT DO NOTHING RETURNING digest";
+    let region = server.region;
     server.run(async |client| {
         client.batch_execute(&format!("{BEGIN}; {LOCK}")).await?;
         let columns = [&digests, &subjects, &bodies].map(|column| (column as _, Type::TEXT_ARRAY));
-        let added = client.execute_typed(insert, &columns).await?;
+        let added = client.query_typed(insert, &columns).await?;
+        for (report, digest) in reports.iter().zip(&digests) {
+            if let Some(scope) = report.opt_out()
+                && added.iter().any(|row| row.get::<_, &str>("digest") == digest)
+            {
+                opt_out_recipient(client, report.subject(), &scope, region).await?;
+            }
+        }
+        let added = added.len() as u64;
         // Retention keeps pace even if no relay is ever idle.
         client
             .execute_typed(DELETE_EXPIRED, &[(&(2 * added as i64), Type::INT8), (&RETENTION_MS, Type::INT8)])

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use super::{PostgresOutbox, Server, migrate, name_there, pause, reports};
+use super::{PostgresOutbox, Server, migrate, name_there, opt_outs, pause, reports};
 use crate::config::{Route, Settings};
 use crate::db::DbError;
 use crate::db::migrate::{Migrations, POSTGRES};
 use crate::inbox::batches::{Member, MemberQuery};
+use crate::inbox::opt_outs::OptOutRow;
 use crate::inbox::requests::{AnsweredCancel, Decision};
 use crate::inbox::shared_pause::PauseOrder;
 use crate::inbox::shared_reports::{ReportPage, SharedReport};
@@ -15,7 +16,8 @@ use crate::message::Message;
 use crate::outbox::Outbox;
 use crate::outbox::drift::Drift;
 use crate::outbox::shared::{
-    Among, ImportCounts, PauseOrders, Reassigned, ReportLog, SearchPage, SharedRow, SharedStore, SharingAgent,
+    Among, ImportCounts, OptOutChange, PauseOrders, Reassigned, ReportLog, SearchPage, SharedRow,
+    SharedStore, SharingAgent,
 };
 use crate::outbox::sqlite::own_path;
 use crate::outbox::sqlite::waiting::OutboxPage;
@@ -34,8 +36,10 @@ impl SharedStore for Server {
 
     fn into_outbox(self: Box<Self>, agent: &str, settings: &Settings, waker: Waker) -> Box<dyn Outbox> {
         let (agent, own) = (name_there(agent, &self.settings.name), own_path(&settings.agent.state_dir));
-        let outbox = PostgresOutbox::new(*self, agent, own, waker, settings.retention.keys);
-        Box::new(outbox.with_opt_out_index(&settings.agent))
+        let server = Server::in_region(*self, settings.agent.region);
+        let mut outbox = PostgresOutbox::new(server, agent, own, waker, settings.retention.keys);
+        outbox.opt_outs.use_index(&settings.agent);
+        Box::new(outbox)
     }
 
     fn has_all_keys(&mut self) -> Result<bool, DbError> {
@@ -160,6 +164,14 @@ impl SharedStore for Server {
         opt_in: bool,
     ) -> Result<i64, DbError> {
         Server::tell_opt_outs(self, recipients, covers, note, opt_in)
+    }
+
+    fn publish_opt_outs(&mut self, rows: &[OptOutRow]) -> Result<bool, DbError> {
+        opt_outs::publish_opt_outs(self, rows)
+    }
+
+    fn opt_outs_after(&mut self, position: i64) -> Result<Vec<OptOutChange>, DbError> {
+        opt_outs::opt_outs_after(self, position)
     }
 
     fn last_applied_change(&mut self, this: &str) -> Result<Option<i64>, DbError> {

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use super::SharedStore;
+use super::{OptOutReplica, SharedStore};
 use crate::db::DbError;
 
-/// A relay's connection, and the name of its agent in the outbox.
+/// A relay's connection, the name of its agent in the outbox, and its copy of the shared opt-outs.
 pub struct Session<'a> {
     pub(crate) store: &'a mut dyn SharedStore,
     pub(crate) this: &'a str,
+    pub(crate) opt_outs: &'a mut OptOutReplica,
 }
 
 /// One agent's view of a shared outbox.

@@ -2,15 +2,17 @@
 //! `postgres/`, and select it in [`connect`].
 
 mod member;
+mod opt_outs;
 mod reports;
 mod store;
 mod types;
 
 pub(crate) use self::member::{Session, SharedOutbox};
+pub(crate) use self::opt_outs::OptOutReplica;
 pub(crate) use self::reports::ReportExchange;
 pub(crate) use self::store::SharedStore;
 pub use self::types::{Among, Reassigned, SharedRow, SharingAgent};
-pub(crate) use self::types::{ImportCounts, PauseOrders, ReportLog, SearchPage};
+pub(crate) use self::types::{ImportCounts, OptOutChange, PauseOrders, ReportLog, SearchPage};
 use crate::config::SourceSettings;
 use crate::db::DbError;
 

@@ -39,9 +39,8 @@ impl ReportExchange {
     pub(crate) fn new(settings: &Settings) -> Result<Self, DbError> {
         let mut exchange = Self::default();
         for source in &settings.sources {
-            exchange
-                .logs
-                .push(Mutex::new(Log { store: connect(source)?.with_patience(TIMEOUT), failure: None }));
+            let store = connect(source)?.with_patience(TIMEOUT).in_region(settings.agent.region);
+            exchange.logs.push(Mutex::new(Log { store, failure: None }));
             let without_options = source.url.split('?').next();
             exchange.group += without_options.and_then(|url| url.rsplit('@').next()).unwrap_or_default();
         }

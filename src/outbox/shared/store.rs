@@ -2,11 +2,15 @@
 
 use std::time::Duration;
 
-use super::{Among, ImportCounts, PauseOrders, Reassigned, ReportLog, SearchPage, SharedRow, SharingAgent};
+use super::{
+    Among, ImportCounts, OptOutChange, PauseOrders, Reassigned, ReportLog, SearchPage, SharedRow,
+    SharingAgent,
+};
 use crate::config::{Route, Settings};
 use crate::db::DbError;
 use crate::db::migrate::Migrations;
 use crate::inbox::batches::{Member, MemberQuery};
+use crate::inbox::opt_outs::OptOutRow;
 use crate::inbox::requests::{AnsweredCancel, Decision};
 use crate::inbox::shared_pause::PauseOrder;
 use crate::inbox::shared_reports::{ReportPage, SharedReport};
@@ -94,6 +98,7 @@ pub(crate) trait SharedStore: Send {
     fn answered_cancels(&mut self, after: i64, limit: u32) -> Result<Vec<AnsweredCancel>, DbError>;
     /// Adds the keys of another source.
     fn import_keys(&mut self, records: &[Record], counts: &mut ImportCounts) -> Result<(), DbError>;
+
     /// Publishes opt-outs, or with `opt_in` their removal. Returns the database's time.
     fn tell_opt_outs(
         &mut self,
@@ -102,6 +107,10 @@ pub(crate) trait SharedStore: Send {
         note: Option<&str>,
         opt_in: bool,
     ) -> Result<i64, DbError>;
+    /// Publishes existing opt-outs with their own times. Returns false, without waiting long, if another transaction blocks that.
+    fn publish_opt_outs(&mut self, rows: &[OptOutRow]) -> Result<bool, DbError>;
+    /// The next page of the log of opt-outs.
+    fn opt_outs_after(&mut self, position: i64) -> Result<Vec<OptOutChange>, DbError>;
 
     /// The agents that share the outbox.
     fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError>;
@@ -135,7 +144,7 @@ pub(crate) trait SharedStore: Send {
 
     /// The state of the report log. `None` if the outbox needs a migration, in which case the next three calls fail.
     fn report_log(&mut self) -> Result<Option<ReportLog>, DbError>;
-    /// Appends the reports that the log does not have yet.
+    /// Appends the reports that the log does not have yet, and publishes their opt-outs, because a message's owner may be gone.
     fn publish_reports(&mut self, reports: &[SharedReport]) -> Result<(), DbError>;
     /// The next page of the log.
     fn reports_after(&mut self, position: i64) -> Result<ReportPage, DbError>;

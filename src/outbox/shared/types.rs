@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::inbox::Record;
 use crate::inbox::shared_pause::PauseOrder;
+use crate::policy::consent::OptOut;
 
 /// A message as its row tells it.
 #[derive(Clone, Debug)]
@@ -76,6 +77,16 @@ pub(crate) struct ImportCounts {
     pub(crate) held: u64,
     /// The same, but claimed: the import came too late for them.
     pub(crate) claimed: u64,
+}
+
+/// An entry of the shared log of opt-outs.
+pub(crate) struct OptOutChange {
+    pub(crate) position: i64,
+    pub(crate) recipient: String,
+    pub(crate) scope: OptOut,
+    pub(crate) note: Option<String>,
+    pub(crate) is_removal: bool,
+    pub(crate) at_ms: i64,
 }
 
 pub(crate) struct PauseOrders {

@@ -16,6 +16,11 @@ pub(crate) fn insert(outbox: &Connection, row: &OptOutRow) -> rusqlite::Result<b
     Ok(insert.execute(row.identity.params(params![row.note, row.at_ms]))? > 0)
 }
 
+pub(crate) fn exists(outbox: &Connection, identity: &Identity) -> rusqlite::Result<bool> {
+    let sql = "SELECT 1 FROM suppress WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)";
+    outbox.prepare_cached(sql)?.exists(identity.params(&[]))
+}
+
 /// Deletes a row unless it is newer than `until_ms`.
 pub(crate) fn delete(outbox: &Connection, identity: &Identity, until_ms: i64) -> rusqlite::Result<bool> {
     let mut delete = outbox.prepare_cached(

@@ -3,6 +3,7 @@
 
 mod hand_back;
 mod lease;
+mod opt_outs;
 mod pause;
 mod prefetch;
 mod reconcile;
@@ -11,6 +12,7 @@ mod reports;
 use std::time::{Duration, Instant};
 
 use self::lease::{Lease, Next};
+use self::opt_outs::Progress;
 use self::prefetch::{Demand, Prefetch};
 use super::intake::Judged;
 use super::{CHANGES_WAIT, Link};
@@ -23,7 +25,7 @@ use crate::reason::{Reason, ReasonCode};
 
 /// Poll interval while the prefetch buffer is full.
 const REFILL: Duration = Duration::from_millis(10);
-/// Poll interval for pauses and reports.
+/// Poll interval for pauses, reports and new local opt-outs.
 const FOLLOW_EVERY: Duration = Duration::from_millis(400);
 /// The other agents need a moment to notice that one more shares the vendors' rates.
 const NOTICE: Duration = Duration::from_millis(600);
@@ -80,13 +82,17 @@ impl Membership {
         Ok(wait)
     }
 
-    /// Applies pauses and reports: before a lease is granted, and at intervals afterwards.
+    /// Exchanges pauses, reports and opt-outs: before a lease is granted, and at intervals afterwards.
     fn follow_other_agents(&mut self, link: &mut Link, look: &Look) -> Result<(), String> {
         let now = clock::mono();
         if !matches!(self.lease, Lease::Granted { .. }) || self.next_follow.is_none_or(|next| next <= now) {
             pause::follow(link)?;
             let is_registered = look.permission.as_ref().is_some_and(|permission| permission.until.is_some());
-            let has_more = is_registered && reports::follow(link)?;
+            let mut has_more = is_registered && reports::follow(link)?;
+            if self.lease != Lease::Unreconciled && opt_outs::publish_page(link)? == Progress::More {
+                link.waker.interrupt();
+                has_more = true;
+            }
             self.next_follow = (!has_more).then_some(now + FOLLOW_EVERY);
         }
         Ok(())
@@ -159,6 +165,6 @@ fn ask<T: Default>(
     call: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,
 ) -> Result<T, String> {
     let Some(outbox) = link.outbox.shared() else { return Ok(T::default()) };
-    let Session { store, this } = outbox.session();
+    let Session { store, this, .. } = outbox.session();
     call(store, this).map_err(|error| error.source_reason())
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Lease, Membership, ask};
+use super::{Lease, Membership, ask, opt_outs};
 use crate::inbox;
 use crate::outbox::{Compared, batches};
 use crate::reason::ReasonCode;
@@ -30,6 +30,7 @@ impl Membership {
         }
         let name = source.clone();
         link.write(move |turn| turn.stop_retries_from(&name))?;
+        opt_outs::publish_all(link)?;
         let definitions =
             batches::to_share(&link.inbox, &link.context.state_dir, &source).map_err(inbox_failed)?;
         if !definitions.is_empty() {
