@@ -17,6 +17,7 @@ enum Mistake {
     AppliesATombstoneTwice,
     DoesNotCompleteAtTheNextStart,
     FreesTheRowAfterAFailover,
+    GivesUpWhileReconciling,
     DoesNotRestoreHolds,
     AStaleCopyClearsTheHold,
     ReassignSkipsClaimedRows,
@@ -178,8 +179,9 @@ impl World {
 
     fn stop(&mut self, me: usize, mistake: Option<Mistake>) -> Option<()> {
         let inbox = &mut self.inboxes[me];
+        let is_reconciling = self.phases[me] == Phase::Down;
         only_if(
-            self.phases[me] == Phase::Running
+            (self.phases[me] == Phase::Running || is_reconciling && mistake == Some(GivesUpWhileReconciling))
                 && inbox.message != Message::Sending
                 && inbox.tombstone.is_none(),
         )?;
@@ -396,6 +398,7 @@ fn every_mistake_in_a_hand_back_is_found() {
         AppliesATombstoneTwice,
         DoesNotCompleteAtTheNextStart,
         FreesTheRowAfterAFailover,
+        GivesUpWhileReconciling,
         DoesNotRestoreHolds,
         AStaleCopyClearsTheHold,
         ReassignSkipsClaimedRows,

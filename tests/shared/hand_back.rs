@@ -145,13 +145,29 @@ fn an_agent_stops_while_the_database_does_not_answer() {
     let agent = owner(&server, world, &[]);
     standby.cut_off(); // every commit hangs
     agent.stop();
-    assert_eq!((world.count("PENDING"), server.count("PUBLISHED")), (0, 4));
+    assert_eq!(server.count("PUBLISHED"), 4);
     server.crash_and_restart();
     standby.follow(&server);
     world.vendor.refuse(false).expect("open");
     let _agent = world.start();
     wait("all are sent", || server.count("SENT") == 4);
     the_vendor_agrees(world, &server);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn an_agent_keeps_its_messages_after_a_reconciliation_with_an_unknown_result() {
+    let server = Server::start();
+    let world = &agents(1, server.port, "")[0];
+    let mut agent = owner(&server, world, &[]);
+    server.sql(
+        "UPDATE onceward.agent SET compared = NULL;
+         ALTER TABLE onceward.agent ADD CONSTRAINT fails_to_join CHECK (compared IS NULL)",
+    );
+    wait("the reconciliation fails", || agent.log().contains("fails_to_join"));
+    agent.terminate();
+    assert!(agent.wait_for_end().success() && agent.log().contains("cannot hand back"));
+    assert_eq!(world.count("PENDING"), 4);
 }
 
 #[test]

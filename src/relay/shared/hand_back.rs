@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use super::{Lease, Membership};
-use crate::relay::Link;
-use crate::{kill, reason};
+use crate::relay::{Link, inbox_failed};
+use crate::{inbox, kill, reason};
 
 /// The timeout of each database call while the agent stops. The first failure ends the hand-back.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+
+const NOT_RECONCILED: &str = "the database is unreachable, or the agents are still reconciling with it";
 
 impl Membership {
     /// Follows the last round. The next start completes whatever fails here.
@@ -21,7 +23,10 @@ impl Membership {
     }
 
     fn hand_back(&mut self, link: &mut Link) -> Result<(), String> {
-        let Some(agents) = self.agents else { return Ok(()) };
+        let Some(agents) = self.agents else {
+            let unsent = inbox::could_be_sent(&link.inbox, &link.source.name).map_err(inbox_failed)?;
+            return if unsent.is_empty() { Ok(()) } else { Err(NOT_RECONCILED.into()) };
+        };
         // A lone agent keeps its holds, so that an operator can still find and release them.
         let source = link.source.name.clone();
         let count = link.write(move |turn| turn.give_up_unstarted(&source, agents > 1))?;
@@ -32,7 +37,7 @@ impl Membership {
         self.reconcile(link, look.last_change, agents)?;
         let _ = kill::point("hand-back-after-outbox");
         if self.lease == Lease::Unreconciled {
-            return Err("the outbox is not reconciled".into());
+            return Err(NOT_RECONCILED.into());
         }
         link.outbox
             .shared()

@@ -34,7 +34,7 @@ const NOTICE: Duration = Duration::from_millis(600);
 #[derive(Default)]
 pub(super) struct Membership {
     lease: Lease,
-    /// The number of running agents, if the last complete round found this one reconciled.
+    /// The number of running agents, if the last complete round found this one reconciled, and no reconciliation has begun since.
     agents: Option<u32>,
     next_follow: Option<Instant>,
     /// Messages that the outbox has confirmed as ours, and that are still blocked in the inbox.

@@ -23,6 +23,8 @@ impl Membership {
         agents: u32,
     ) -> Result<Duration, String> {
         let source = link.source.name.clone();
+        // Even an attempt that fails may commit, after which the outbox no longer shows that it has lost rows.
+        self.agents = None;
         self.lease.revoke(link, agents)?;
         // What is under way comes to its end first.
         if inbox::is_sending_from(&link.inbox, &source).map_err(inbox_failed)? {
