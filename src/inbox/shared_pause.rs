@@ -26,6 +26,10 @@ fn key(source: &str) -> String {
     format!("pauses of {source}")
 }
 
+fn local_pause_key(destination: &str) -> String {
+    format!("local pause of {destination}")
+}
+
 /// The orders from this source that the agent has applied.
 pub(crate) fn applied(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<PauseOrder>> {
     Ok(note(inbox, &key(source))?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
@@ -45,9 +49,8 @@ impl Turn<'_> {
                 self.pause(name, &by("PAUSE"))?;
                 let backdate = "UPDATE destination SET paused_at_ms = min(paused_at_ms, ?2) WHERE name = ?1";
                 self.execute(backdate, params![name, order.revision])?;
-            } else if known.iter().any(|one| one.destination == *name && one.is_paused)
-                || self.was_paused_before(order)?
-            {
+                self.note_local_pause(name, 0)?; // the order replaces it, whatever this server's clock says
+            } else if self.last_local_pause_ms(name)? <= order.revision {
                 self.resume(name, &by("RESUME"))?;
             }
             known.retain(|one| one.destination != *name);
@@ -56,9 +59,17 @@ impl Turn<'_> {
         set_note(self, &key(source), &serde_json::json!(known).to_string())
     }
 
-    /// An old order to resume must not end the pause of a server that is just being set up.
-    fn was_paused_before(&self, order: &PauseOrder) -> rusqlite::Result<bool> {
-        self.prepare("SELECT 1 FROM destination WHERE name = ?1 AND paused_at_ms <= ?2")?
-            .exists(params![order.destination, order.revision])
+    pub(super) fn note_local_pause(&self, destination: &str, at_ms: i64) -> rusqlite::Result<()> {
+        set_note(self, &local_pause_key(destination), &at_ms.to_string())
+    }
+
+    /// An order to resume that this agent reads late must not end a pause that an operator has set since.
+    fn last_local_pause_ms(&self, destination: &str) -> rusqlite::Result<i64> {
+        if let Some(at_ms) = note(self, &local_pause_key(destination))?.and_then(|text| text.parse().ok()) {
+            return Ok(at_ms);
+        }
+        // Release 0.1.0 left no note.
+        let sql = "SELECT coalesce(max(paused_at_ms), 0) FROM destination WHERE name = ?1";
+        self.query_row(sql, [destination], |row| row.get(0))
     }
 }

@@ -50,6 +50,29 @@ fn a_pause_binds_running_stopped_and_new_agents_and_survives_a_restore() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
+fn a_missed_resume_does_not_end_a_later_pause() {
+    let server = Server::start();
+    let worlds = agents(2, server.port, "");
+    let (absent, other) = (&worlds[0], &worlds[1]);
+    let is_confirmed = || {
+        server.sql("SELECT count(*) FROM onceward.pause_confirmation JOIN onceward.pause USING (revision)")
+            == "1"
+    };
+    other.command(&["pause", "--all-servers"]);
+    let agent = absent.start();
+    wait("it confirms the pause", is_confirmed);
+    agent.stop();
+    other.command(&["resume", "--all-servers"]);
+    succeeds(absent, &["pause"]);
+    let _agent = absent.start();
+    wait("it has read the resume", is_confirmed);
+    assert!(is_paused(absent));
+    other.command(&["resume", "--all-servers"]);
+    wait("a later resume applies", || !is_paused(absent));
+}
+
+#[test]
 fn without_the_database_this_server_pauses_and_the_command_fails() {
     let world = &agents(1, 1, "")[0];
     let done = world.command(&["pause", "--all-servers"]);
