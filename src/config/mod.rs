@@ -34,6 +34,7 @@ pub(crate) use self::sample::Preset;
 pub use self::sample::{SAMPLE_PASSWORD_FILE, sample};
 pub use self::secret::Secret;
 use self::secret::Secrets;
+pub(crate) use self::sections::SharedDatabase;
 pub use self::sections::{
     AgentSettings, AlertSettings, ListenSettings, RelaySettings, Repeat, RetentionSettings, RetrySettings,
     SourceSettings, WindowSettings,

@@ -131,11 +131,30 @@ pub struct SourceSettings {
     pub ca_file: Option<PathBuf>,
 }
 
+/// The databases that can hold a shared outbox.
+pub(crate) enum SharedDatabase {
+    Postgres,
+}
+
 impl SourceSettings {
     /// Whether an outbox can have this name. The agent's own is called `outbox`.
     pub fn can_be_called(name: &str) -> bool {
         let fits = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
         (1..=40).contains(&name.len()) && name.bytes().all(fits) && name != "outbox"
+    }
+
+    /// The kind of database that the URL names.
+    pub(crate) fn database(&self) -> Option<SharedDatabase> {
+        match self.url.split_once("://")?.0 {
+            "postgres" | "postgresql" => Some(SharedDatabase::Postgres),
+            _ => None,
+        }
+    }
+
+    fn validate_url(&self) -> Result<(), String> {
+        match self.database().ok_or(NOT_A_URL)? {
+            SharedDatabase::Postgres => PostgresUrl::validate_setting(&self.url, self.ca_file.as_deref()),
+        }
     }
 
     /// `above` are the sources before this one.
@@ -162,7 +181,7 @@ impl SourceSettings {
         };
         if section.are_sound(&["url", "ca_file"])
             && !source.url.is_empty()
-            && let Err(problem) = PostgresUrl::validate_setting(&source.url, source.ca_file.as_deref())
+            && let Err(problem) = source.validate_url()
         {
             section.problem("url", problem);
         }

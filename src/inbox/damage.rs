@@ -4,6 +4,7 @@ use rusqlite::types::ValueRef;
 
 use super::Turn;
 use super::claim::URGENCIES;
+use super::sharing::IS_SHARED;
 use crate::db::{Lossy, NamedRow};
 use crate::lifecycle::Status;
 use crate::message::{Class, DestinationName};
@@ -43,13 +44,13 @@ impl Turn<'_> {
     /// ends up there.
     fn park_wrongly_blocked(&self, destination: &DestinationName) -> rusqlite::Result<()> {
         let ids: Vec<i64> = self
-            .prepare_cached(
+            .prepare_cached(&format!(
                 "SELECT inbox.id FROM json_each('[1, 2, 3]') AS blocker CROSS JOIN inbox
                   WHERE inbox.id IN (SELECT head.id FROM inbox AS head INDEXED BY inbox_due
                                       WHERE status = 'PENDING' AND destination = ?1 AND behind = blocker.value LIMIT 64)
                     AND (behind & 1 AND ordering_key IS NULL
-                         OR behind & 2 AND source IN (SELECT name FROM source WHERE source.path NOT GLOB 'postgres*://*'))",
-            )?
+                         OR behind & 2 AND source IN (SELECT name FROM source WHERE NOT {IS_SHARED}))",
+            ))?
             .query_map([destination], |row| row.get("id"))?
             .collect::<rusqlite::Result<_>>()?;
         ids.into_iter().try_for_each(|id| self.park_damaged(id, "behind"))

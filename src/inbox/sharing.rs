@@ -15,6 +15,9 @@ pub const GIVEN_AWAY: &str = "GIVEN_AWAY:";
 /// Begins the reason of a message that is HELD because another agent may have sent it.
 pub const MAY_BE_SENT: &str = "MAY_BE_SENT:";
 
+/// [`outbox::is_shared`](crate::outbox::is_shared) as a condition on the table `source`.
+pub(super) const IS_SHARED: &str = "source.path GLOB '*://*'";
+
 /// Of these destinations, each with so many messages as it can send soon, those that have enough to do for now: half of that, so
 /// that not each message is fetched by itself.
 pub fn busy(inbox: &Connection, enough: &[(String, u32)], now_ms: i64) -> rusqlite::Result<Vec<String>> {
@@ -141,7 +144,7 @@ impl Turn<'_> {
             self.add_source(name, url)?;
         }
         let listed = self
-            .prepare("SELECT name FROM source WHERE path GLOB 'postgres*://*'")?
+            .prepare(&format!("SELECT name FROM source WHERE {IS_SHARED}"))?
             .query_map([], |row| row.get(0))?
             .collect::<rusqlite::Result<Vec<String>>>()?;
         for name in listed.iter().filter(|name| settings.iter().all(|(known, _)| known != name)) {

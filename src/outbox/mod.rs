@@ -180,9 +180,9 @@ pub trait Outbox: Send {
     fn wait(&mut self, longest: Duration);
 }
 
-/// Whether the path of a source is the address of a PostgreSQL server.
+/// Whether the path of a source is the URL of a database that several agents share. Paths of files are stored in canonical form.
 pub fn is_shared(path: &str) -> bool {
-    path.starts_with("postgres://") || path.starts_with("postgresql://")
+    path.contains("://")
 }
 
 /// An outbox that the agent serves.

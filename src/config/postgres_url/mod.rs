@@ -122,7 +122,6 @@ impl PostgresUrl {
 
     /// Validates a URL in the settings file, which holds no secrets and is read from any working directory.
     pub(super) fn validate_setting(text: &str, ca_file: Option<&Path>) -> Result<(), String> {
-        syntax::without_scheme(text).ok_or(NOT_A_URL)?;
         let keywords = syntax::keywords(text)?;
         if keywords.contains_key("password")
             || (text.contains("password=") && !keywords.contains_key("sslpassword"))

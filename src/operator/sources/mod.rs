@@ -185,7 +185,7 @@ impl Request for RemoveSource {
         let is_it = |source: &inbox::SourceState| source.name == name && outbox::is_shared(&source.path);
         if inbox::sources(&*operator.read()?)?.iter().any(is_it) {
             let text =
-                "this is a PostgreSQL source. Remove its [[source]] from the settings, and restart the agent";
+                "this is a shared outbox. Remove its [[source]] from the settings, and restart the agent";
             return Err(Refusal::new(Kind::Usage, text));
         }
         let by = By { who: who.to_owned(), did: "REMOVE_SOURCE", note: None };
