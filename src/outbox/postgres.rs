@@ -53,10 +53,11 @@ use crate::inbox::{Record, StatusChange};
 const POLL: Duration = Duration::from_millis(250);
 
 /// Begins a transaction that is on disk once it is committed, and that the server ends if we vanish. Nobody else's functions or
-/// operators come in between. JIT compilation would take far longer than any of our statements.
+/// operators come in between. JIT compilation would take far longer than any of our statements. Only a warning reveals that a commit
+/// has not waited for its standby.
 const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL synchronous_commit = on; SET LOCAL statement_timeout = '10s';
                      SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL search_path = pg_catalog, pg_temp;
-                     SET LOCAL jit = off";
+                     SET LOCAL jit = off; SET LOCAL client_min_messages = warning";
 
 /// This agent is listed, this is its latest start, and it has compared its messages with this server.
 const IS_KNOWN: &str = "seen_at IS NOT NULL AND run = $2 AND compared = (SELECT onceward.server_id())";

@@ -59,6 +59,38 @@ fn a_repeated_opt_out_waits_for_the_standby() {
     check_repeated_command(&["suppress", "add", "01000000002"], "suppress");
 }
 
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_repeated_erasure_waits_for_the_standby() {
+    let mut primary = Server::start();
+    let standby = primary.synchronous_standby();
+    let world = World::with(&Server::settings(primary.port));
+    primary.insert("order", 1);
+    let erase = || {
+        world
+            .program(&["erase", "--to", "01000000001", "--yes"])
+            .stdout(Stdio::null())
+            .spawn()
+            .expect("it starts")
+    };
+
+    standby.cut_off();
+    let mut first = erase();
+    wait("the commit waits for the standby", || primary.sessions_waiting_for("SyncRep") == 1);
+    primary.crash_and_restart();
+    first.wait().expect("the command exits");
+
+    let mut second = erase();
+    let has_exited = |command: &mut Child| command.try_wait().expect("a status").is_some();
+    wait("the command commits again", || {
+        primary.sessions_waiting_for("SyncRep") == 1 || has_exited(&mut second)
+    });
+    assert!(!has_exited(&mut second), "the command did not wait for the standby");
+    standby.follow(&primary);
+    second.wait().expect("the command exits");
+    wait("the standby has no recipient", || standby.sql("SELECT recipient FROM onceward.outbox").is_empty());
+}
+
 /// Crashes the primary while a command that writes to `table` waits for the standby, and runs the command again.
 fn check_repeated_command(arguments: &[&str], table: &str) {
     let mut primary = Server::start();

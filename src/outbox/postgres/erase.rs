@@ -2,6 +2,7 @@
 
 use tokio_postgres::types::Type;
 
+use super::insert::commit_durably;
 use super::people::SharedRow;
 use super::{BEGIN, Server};
 use crate::db::DbError;
@@ -84,10 +85,10 @@ impl Server {
                     ],
                 )
                 .await?;
-            client
+            let wiped = client
                 .execute_typed(&wipe, &[(&keys, Type::TEXT_ARRAY), (&recipients, Type::TEXT_ARRAY)])
                 .await?;
-            client.batch_execute("COMMIT").await
+            commit_durably(client, wiped).await
         })
     }
 }

@@ -79,7 +79,9 @@ fn refusal(error: &tokio_postgres::Error) -> Option<String> {
     let error = error.as_db_error()?;
     match error.code() {
         &SqlState::CHECK_VIOLATION => Some(error.message().trim_start_matches("onceward: ").to_owned()),
-        // It does not fit its column, or its index.
+        // Also the refusal of all writes before a transaction ID wraparound. The trigger limits every indexed value.
+        &SqlState::PROGRAM_LIMIT_EXCEEDED => None,
+        // It does not fit its column, or is nested too deeply.
         code if code.code().starts_with("22") || code.code().starts_with("54") => {
             Some(format!("PostgreSQL cannot store the message (SQLSTATE {})", code.code()))
         }

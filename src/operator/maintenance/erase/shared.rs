@@ -30,7 +30,8 @@ impl Sweep<'_> {
                 }
             }
         }
-        if self.writes && !reachable.is_empty() {
+        // Even without rows: an earlier attempt may have wiped them in a commit that has not reached the standby.
+        if self.writes {
             self.finish_rows(server.as_mut(), &this, &reachable)?;
             server.wipe(&reachable)?;
         }
@@ -46,7 +47,7 @@ impl Sweep<'_> {
         let open = rows.iter().filter(|row| !row.record.status.is_finished());
         let ids: Vec<String> = open.map(|row| row.record.message.message_id.to_string()).collect();
         // A running agent ingests unclaimed rows on hold. A later pass cancels them in the inbox, which gives each its event.
-        if self.operator.settings.with_secrets {
+        if self.operator.settings.with_secrets && !ids.is_empty() {
             server.fetch(&ids, this, legacy::FETCHED)?;
         }
         let reader = self.operator.read()?;
