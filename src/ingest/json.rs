@@ -68,7 +68,14 @@ fn explain(error: &serde_path_to_error::Error<serde_json::Error>) -> FieldError 
         );
     }
     let expected = text.rsplit_once(", expected ").map_or("", |(_, expected)| expected);
-    let field = format!("{:.60}", text.split('`').nth(1).unwrap_or_default());
+    let name = text.split('`').nth(1).unwrap_or_default();
+    // The bridges log this error, and some producers use recipients as keys.
+    let may_be_a_recipient = name.contains('@') || name.chars().filter(|one| one.is_numeric()).count() > 3;
+    let field = if may_be_a_recipient {
+        format!("the name before column {}", error.inner().column())
+    } else {
+        format!("{name:.60}")
+    };
     match text.split(" `").next() {
         Some("missing field") => FieldError::new(&field, "is missing"),
         Some("duplicate field") => FieldError::new(&field, "appears twice"),
@@ -110,6 +117,7 @@ mod tests {
         for (from, to, field) in [
             (r#""kind":"K","#, "", "kind"),
             ("kind", "knid", "knid"),
+            ("kind", "01012345678", "the name before column 37"),
             ("recipient", "kind", "kind"),
             (r#""01012345678""#, "1012345678", "recipient"),
             ("}}", r#"},"priority":"a, expected 1012345678"}"#, "priority"),
