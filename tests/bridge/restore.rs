@@ -37,6 +37,45 @@ fn a_restored_database_with_its_own_ca_takes_over_the_queue() {
     wait("the bridge continues", || rows() == "1");
 }
 
+#[test]
+#[ignore = "needs RabbitMQ and python3-pika"]
+fn a_running_bridge_does_not_feed_a_replaced_outbox() {
+    let (world, replacement, rabbitmq) = (World::new(), World::new(), RabbitMq::start());
+    let log = || std::fs::read_to_string(world.path("log")).expect("a log");
+    let (agent, socket) = (world.start(), format!("--socket={}", world.path("socket").display()));
+    let _bridge = Bridge::start(&world, &rabbitmq, "", &["--broker=env:BROKER", "--take=orders", &socket]);
+    wait("the queue is reserved", || log().contains("taking its messages"));
+    agent.stop();
+    rabbitmq.client(&["publish", "orders", MESSAGE]);
+    wait("the bridge retries", || log().contains("stay unacknowledged"));
+
+    let _agent = replacement.start();
+    std::os::unix::fs::symlink(replacement.path("socket"), world.path("socket")).expect("linked");
+    let is_stored = || replacement.ask("outbox", "SELECT count(*) FROM outbox") != Some(0);
+    wait("the bridge reports the change", || log().contains("orders.agent") || is_stored());
+    assert!(!is_stored());
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_fallback_to_a_plain_connection_is_logged() {
+    let (world, server) = (World::new(), Server::start());
+    enable_tls(&server);
+    let stranger = rcgen::generate_simple_self_signed(["stranger".to_owned()]).expect("a certificate");
+    world.write("ca.pem", &stranger.cert.pem());
+    let bridge = Command::new(programs::onceward().with_file_name("onceward-bridge"))
+        .args(["--broker=env:BROKER", "--take=orders", "--outbox=env:DATABASE", "--outbox-ca-file"])
+        .arg(world.path("ca.pem"))
+        .env("BROKER", "amqp://127.0.0.1:1")
+        .env("DATABASE", format!("postgres://postgres@127.0.0.1:{}/postgres", server.port))
+        .stderr(std::fs::File::create(world.path("log")).expect("a log"))
+        .spawn();
+    let _bridge = Bridge(bridge.expect("run `cargo build` first"));
+    let log = || std::fs::read_to_string(world.path("log")).expect("a log");
+    wait("it has tried the database, and then the broker", || log().contains("stay in the queue"));
+    assert!(log().contains("without TLS"), "{}", log());
+}
+
 fn psql(database: &str, sql: &str) -> String {
     let done =
         Command::new(programs::postgres("psql")).args(["-XAtc", sql, database]).output().expect("psql runs");

@@ -60,6 +60,7 @@ struct Settings {
 
 fn main() {
     let settings = Settings::parse();
+    onceward_bridge::print_warnings();
     let wrong = |text: String| -> ! { Settings::command().error(ErrorKind::ValueValidation, text).exit() };
     let broker =
         Broker::new(&settings.broker, settings.broker_ca_file.as_deref().or(settings.ca_file.as_deref()));

@@ -1,6 +1,7 @@
 //! The outbox that stores the messages of a queue or topic.
 
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use onceward::cli::reach::ask_agent;
 use onceward::config::{Secret, SourceSettings};
@@ -20,6 +21,32 @@ pub struct Identity {
     pub id: String,
     /// A sentence that tells an operator what gives this kind of outbox a new id.
     pub changes_when: &'static str,
+}
+
+/// Asking an agent for its identity counts its backlog, so the answer is cached for this long.
+const IDENTITY_TTL: Duration = Duration::from_secs(5);
+
+/// The identity of a receiver that can be replaced while the bridge runs.
+#[derive(Default)]
+pub struct IdentityCache(Option<(Identity, Instant)>);
+
+impl IdentityCache {
+    /// Asks the receiver, unless it has answered recently.
+    pub fn get(&mut self, receiver: &mut Receiver) -> Result<Identity> {
+        if let Some((identity, read_at)) = &self.0
+            && read_at.elapsed() < IDENTITY_TTL
+        {
+            return Ok(identity.clone());
+        }
+        let identity = receiver.identity()?;
+        self.0 = Some((identity.clone(), Instant::now()));
+        Ok(identity)
+    }
+
+    /// Must follow every failure: the next attempt may reach another outbox, which cannot deduplicate what the first one has stored.
+    pub fn clear(&mut self) {
+        self.0 = None;
+    }
 }
 
 /// It has a message on disk before it says so, and knows it when it comes again.
@@ -47,7 +74,7 @@ impl Receiver {
             },
             Self::Postgres(server) => Identity {
                 id: server.id().map_err(in_words)?,
-                changes_when: "A PostgreSQL database gets a new identity after a dump and restore, pg_upgrade or a rename",
+                changes_when: "A PostgreSQL database gets a new identity after a dump and restore into another cluster or database, pg_upgrade or a rename",
             },
         })
     }

@@ -10,7 +10,7 @@ use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::{BasicProperties, Consumer};
 use onceward_bridge::Result;
 use onceward_bridge::body::{self, BYTES_MAX, MESSAGES_MAX, Parsed};
-use onceward_bridge::receiver::Receiver;
+use onceward_bridge::receiver::{Identity, IdentityCache, Receiver};
 use tokio::time::timeout;
 use tokio_stream::StreamExt;
 
@@ -35,7 +35,8 @@ pub fn run(broker: &Broker, receiver: &mut Receiver, queue: &str) {
 
 /// Takes until the connection breaks. What was not acknowledged then comes again, and the receiver knows it.
 fn take(broker: &Broker, receiver: &mut Receiver, queue: &str) -> Result<Infallible> {
-    let identity = receiver.identity()?;
+    let mut cache = IdentityCache::default();
+    let identity = cache.get(receiver)?;
     let mut link = broker.connect()?;
     let Queues { queue, parked } = queues::set_up(broker, &link, queue, &identity)?;
     broker.wait(link.channel.basic_qos(MESSAGES_MAX, BasicQosOptions::default()))?;
@@ -46,7 +47,7 @@ fn take(broker: &Broker, receiver: &mut Receiver, queue: &str) -> Result<Infalli
     loop {
         let batch = broker.block_on(next_batch(&mut messages))?;
         let parsed: Vec<_> = batch.iter().map(parse).collect();
-        for (message, rejection) in batch.iter().zip(hand_over(receiver, &parsed)) {
+        for (message, rejection) in batch.iter().zip(hand_over(receiver, &mut cache, &identity, &parsed)?) {
             if let Some(why) = rejection {
                 park(broker, &mut link, &parked, message, &why)?;
             }
@@ -78,14 +79,22 @@ fn parse(message: &Delivery) -> Parsed {
 }
 
 /// Tries until the messages are there. They stay with us meanwhile: a queue counts how often it gives one out, and drops or
-/// parks it in the end.
-fn hand_over(receiver: &mut Receiver, batch: &[Parsed]) -> Vec<Option<String>> {
+/// parks it in the end. Fails only if the receiver is no longer the one for which the queue is `reserved`.
+fn hand_over(
+    receiver: &mut Receiver,
+    cache: &mut IdentityCache,
+    reserved: &Identity,
+    batch: &[Parsed],
+) -> Result<Vec<Option<String>>> {
     let mut failures = 0;
     loop {
-        let error = match receiver.store(batch) {
-            Ok(put) => return put,
-            Err(error) => error,
+        let stored = match cache.get(receiver) {
+            Ok(current) if current.id != reserved.id => return Err("the outbox has a new identity".into()),
+            Ok(_) => receiver.store(batch),
+            Err(error) => Err(error),
         };
+        let Err(error) = stored else { return stored };
+        cache.clear();
         failures += 1;
         if failures == 1 {
             continue; // a connection may die while nobody uses it

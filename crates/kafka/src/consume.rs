@@ -7,26 +7,23 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use onceward_bridge::body::{BYTES_MAX, MESSAGES_MAX};
-use onceward_bridge::receiver::{Identity, Receiver};
+use onceward_bridge::receiver::{Identity, IdentityCache, Receiver};
 use rdkafka::Message;
 use rdkafka::message::OwnedMessage;
 
 use crate::error::{Error, OutageLog, RETRY_INTERVAL, Result, cannot};
 use crate::group::{Group, POLL_TIMEOUT, Polled};
-use crate::offsets::Offsets;
+use crate::offsets::{Binding, CHOOSE_AGAIN, Offsets};
 use crate::park::Parker;
 use crate::record;
 use crate::settings::{ConsumeSettings, Settings};
-
-/// Asking an agent for its identity counts its backlog, so the answer is cached until this time has passed or something fails.
-const IDENTITY_TTL: Duration = Duration::from_secs(5);
 
 pub fn run(settings: &Settings, consume: &ConsumeSettings, stop: &AtomicBool) -> Result<()> {
     let mut member = Member {
         topic: &consume.topic,
         group: Group::new(&settings.kafka, consume)?,
         receiver: consume.receiver(&settings.socket),
-        identity: None,
+        identity: IdentityCache::default(),
         parker: Parker::new(&settings.kafka, consume.parked_topic()),
         owned: Vec::new(),
         partition_count: 0,
@@ -46,7 +43,7 @@ struct Member<'a> {
     topic: &'a str,
     group: Group,
     receiver: Receiver,
-    identity: Option<(Identity, Instant)>,
+    identity: IdentityCache,
     parker: Parker,
     owned: Vec<i32>,
     partition_count: i32,
@@ -72,6 +69,8 @@ struct Batch {
     bytes: usize,
     /// What to commit once the records are stored.
     next: Offsets,
+    /// What ended the batch early. The records before it are still stored.
+    failure: Option<Error>,
 }
 
 impl Member<'_> {
@@ -82,12 +81,11 @@ impl Member<'_> {
                 batch.next.retain(|partition, next| committed.get(partition) != Some(next));
                 committed.extend(&batch.next); // a failure discards this state
                 if !batch.next.is_empty() {
-                    return self.deliver(&batch);
-                }
-                if since.elapsed() > RETRY_INTERVAL {
+                    self.deliver(&batch)?;
+                } else if since.elapsed() > RETRY_INTERVAL {
                     self.outage.succeeded(); // an idle topic has no delivery that would end the outage
                 }
-                Ok(())
+                batch.failure.map_or(Ok(()), Err)
             }
             State::Paused { until } if *until <= Instant::now() => self.resume(),
             State::Paused { .. } | State::Idle => Ok(()),
@@ -125,6 +123,15 @@ impl Member<'_> {
                 Polled::End { partition, offset } => {
                     batch.next.insert(partition, offset);
                 }
+                Polled::Unreadable(cause) => {
+                    batch.failure = Some(Error::Transient(format!(
+                        "cannot read a record batch in one of the partitions {:?}: {cause}. If this lasts, skip the batch in the partition \
+                         whose lag does not fall, as docs/kafka.md describes",
+                        self.owned
+                    )));
+                    break;
+                }
+                Polled::OutOfRange => return Err(self.out_of_range()),
                 Polled::Assigned(partitions) => {
                     eprintln!("{}: assigned partitions {partitions:?}", self.topic);
                     self.owned = partitions;
@@ -140,11 +147,22 @@ impl Member<'_> {
         Ok(batch)
     }
 
+    /// librdkafka does not name the partition, so this looks for it, which also records a truncation.
+    fn out_of_range(&mut self) -> Error {
+        match self.starting_offsets() {
+            Err(fatal @ Error::Fatal(_)) => fatal,
+            Ok(_) | Err(Error::Transient(_)) => Error::Fatal(format!(
+                "an offset was out of range: records were deleted before they were consumed, or the topic was truncated or re-created. \
+                 {CHOOSE_AGAIN}. If that keeps all offsets, the topic has grown again: compare it with the result topic"
+            )),
+        }
+    }
+
     /// Pauses after a transient error, and returns a fatal one.
     fn pause(&mut self, error: Error) -> Result<()> {
         let Error::Transient(cause) = error else { return Err(error) };
         self.outage.failed(cause);
-        self.identity = None;
+        self.identity.clear();
         if matches!(self.state, State::Idle) {
             return Ok(());
         }
@@ -166,21 +184,25 @@ impl Member<'_> {
         let assigned_count = self.owned.iter().max().map_or(0, |last| last + 1);
         self.partition_count = self.group.partition_count()?.max(assigned_count);
         let commits = self.group.commits(self.partition_count)?;
-        commits.verify(&identity)?;
-        let start = |&partition: &i32| {
-            Ok((partition, commits.resume_at(partition, &self.group.available(partition)?)?))
-        };
-        self.owned.iter().map(start).collect()
+        let binding = commits.verify(&identity)?;
+        let mut ranges = Vec::new();
+        for &partition in &self.owned {
+            ranges.push((partition, self.group.available(partition)?));
+        }
+        let truncated: Offsets = ranges
+            .iter()
+            .filter_map(|(partition, range)| Some((*partition, commits.beyond_end(*partition, range)?)))
+            .collect();
+        if !truncated.is_empty() {
+            self.group.commit(&truncated, &Binding { truncated: true, ..binding })?;
+        }
+        ranges
+            .iter()
+            .map(|(partition, range)| Ok((*partition, commits.resume_at(*partition, range)?)))
+            .collect()
     }
 
     fn identity(&mut self) -> Result<Identity> {
-        if let Some((identity, read_at)) = &self.identity
-            && read_at.elapsed() < IDENTITY_TTL
-        {
-            return Ok(identity.clone());
-        }
-        let identity = self.receiver.identity().map_err(cannot("use the outbox"))?;
-        self.identity = Some((identity.clone(), Instant::now()));
-        Ok(identity)
+        self.identity.get(&mut self.receiver).map_err(cannot("use the outbox"))
     }
 }

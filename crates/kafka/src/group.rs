@@ -11,13 +11,14 @@ use std::time::Duration;
 use rdkafka::client::NativeClient;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer, ConsumerContext, DefaultConsumerContext};
+use rdkafka::error::RDKafkaErrorCode::{AutoOffsetReset, BadCompression, BadMessage, NotImplemented};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::message::OwnedMessage;
 use rdkafka::types::RDKafkaRespErr;
 use rdkafka::{ClientContext, Offset, TopicPartitionList};
 
-use crate::error::{Error, Result, cannot};
-use crate::offsets::{Binding, CHOOSE_AGAIN, Commit, Commits, Offsets};
+use crate::error::{Result, cannot};
+use crate::offsets::{Binding, Commit, Commits, Offsets};
 use crate::properties::{self, Properties};
 use crate::settings::ConsumeSettings;
 
@@ -38,6 +39,10 @@ pub enum Polled {
         partition: i32,
         offset: i64,
     },
+    /// A record batch is damaged, or in an unknown format. librdkafka would skip it.
+    Unreadable(RDKafkaErrorCode),
+    /// The broker does not have the offset from which a partition is being fetched.
+    OutOfRange,
     /// This member now owns these partitions, which are paused.
     Assigned(Vec<i32>),
     /// This member owns no partitions until the next assignment.
@@ -65,12 +70,10 @@ impl Group {
             None => Ok(Polled::Nothing),
             Some(Ok(record)) => Ok(Polled::Record(record.detach())),
             Some(Err(KafkaError::PartitionEOF(partition))) => self.end_of(partition),
-            Some(Err(KafkaError::MessageConsumption(RDKafkaErrorCode::AutoOffsetReset))) => {
-                Err(Error::Fatal(format!(
-                    "an offset is out of range: records were deleted before they were consumed, or the topic was truncated or \
-                 re-created. {CHOOSE_AGAIN}"
-                )))
-            }
+            Some(Err(KafkaError::MessageConsumption(AutoOffsetReset))) => Ok(Polled::OutOfRange),
+            Some(Err(KafkaError::MessageConsumption(
+                cause @ (BadMessage | BadCompression | NotImplemented),
+            ))) => Ok(Polled::Unreadable(cause)),
             Some(Err(error)) => Err(cannot("consume")(error)),
         }
     }

@@ -65,6 +65,7 @@ enum Command {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
+    onceward_bridge::print_warnings();
     let outcome = Settings::load(&arguments.config).and_then(|settings| match arguments.command {
         Command::Init { from } => setup::init(&settings, from),
         Command::Run => run(Box::leak(Box::new(settings))),

@@ -23,6 +23,9 @@ pub struct Binding {
     pub outbox: String,
     /// All partitions below this number have had an offset. This distinguishes a new partition from a lost offset.
     pub partitions: i32,
+    /// The offset was once beyond the end of its partition. New records may have brought it back into range, but it would skip them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub truncated: bool,
 }
 
 pub struct Commit {
@@ -49,12 +52,22 @@ impl Commits {
         }
         let first_gap = (0..i32::MAX).find(|partition| !self.0.contains_key(partition)).unwrap_or(i32::MAX);
         self.next_offset(first_gap)?;
-        Ok(Binding { outbox: outbox.id.clone(), partitions: first_gap })
+        Ok(Binding { outbox: outbox.id.clone(), partitions: first_gap, truncated: false })
     }
 
     /// Where `partition` continues, given the offsets at which the broker can serve it.
     pub fn resume_at(&self, partition: i32, available: &RangeInclusive<i64>) -> Result<i64> {
         let offset = self.next_offset(partition)?;
+        if self
+            .0
+            .get(&partition)
+            .and_then(|commit| commit.binding.as_ref())
+            .is_some_and(|binding| binding.truncated)
+        {
+            return Err(Error::Fatal(format!(
+                "offset {offset} of partition {partition} was out of range, because the topic was truncated or re-created. {CHOOSE_AGAIN}"
+            )));
+        }
         if available.contains(&offset) {
             return Ok(offset);
         }
@@ -67,6 +80,11 @@ impl Commits {
         Err(Error::Fatal(format!(
             "offset {offset} of partition {partition} is out of range ({first} to {end}): {cause}. {CHOOSE_AGAIN}"
         )))
+    }
+
+    /// The committed offset of `partition`, if it is beyond the end.
+    pub fn beyond_end(&self, partition: i32, available: &RangeInclusive<i64>) -> Option<i64> {
+        self.0.get(&partition).map(|commit| commit.offset).filter(|offset| offset > available.end())
     }
 
     /// The highest partition count in any binding.

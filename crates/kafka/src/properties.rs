@@ -116,6 +116,12 @@ impl Properties {
                 allowed.join(", ")
             ));
         }
+        // librdkafka would print its configuration, and does not redact the OAuth client secret.
+        if name == "debug" && ["conf", "all"].iter().any(|context| value.to_lowercase().contains(context)) {
+            return Err(
+                "debug cannot include conf or all, which log secrets. Try \"broker,security,cgrp\"".into()
+            );
+        }
         if !is_supported(name, &value) {
             let (_, version) = rdkafka::util::get_rdkafka_version();
             return Err(format!(

@@ -68,7 +68,7 @@ fn bind(
             available.end() - offset
         );
     }
-    group.commit(&offsets, &Binding { outbox: outbox.id.clone(), partitions })?;
+    group.commit(&offsets, &Binding { outbox: outbox.id.clone(), partitions, truncated: false })?;
     group.commits(partitions)?.verify(&outbox)?; // a commit can fail for some partitions only
     println!(
         "{report}The group {} now feeds {} into the outbox {}.",

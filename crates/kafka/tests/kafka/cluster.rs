@@ -1,7 +1,8 @@
 //! A cluster with the three topics of one test. `kcat` produces the records.
 
 use std::ffi::OsStr;
-use std::io::Write;
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::task::{Context, Poll, Waker};
@@ -89,6 +90,31 @@ impl Cluster {
             .expect("kcat runs");
         kcat.stdin.take().expect("a pipe").write_all(&[lines.as_ref(), b"\n"].concat()).expect("written");
         assert!(kcat.wait().expect("kcat exits").success());
+    }
+
+    /// Appends a batch of one record to partition 0. No client library writes such a batch, and only the mock accepts it.
+    pub fn produce_with_wrong_checksum(&self) {
+        let sized = |bytes: &[u8]| [&(bytes.len() as i32).to_be_bytes(), bytes].concat();
+        let (one, record) = (1_i32.to_be_bytes(), [12, 0, 0, 0, 1, 1, 0]);
+        // Leader epoch and format version 2; checksum, attributes, last offset and timestamps; no producer id, epoch or sequence.
+        let body = [&[0, 0, 0, 0, 2][..], &[0; 26], &[0xff; 14], &one, &record].concat();
+        let batch = [&[0; 8][..], &sized(&body)].concat();
+        let request = [
+            &[0, 0, 0, 3, 0, 0, 0, 1, 0, 0][..], // Produce version 3, correlation id, client id
+            &[0xff, 0xff, 0, 1, 0, 0, 0x10, 0],  // no transaction, acks, timeout
+            &one,
+            &(self.topic.len() as i16).to_be_bytes(),
+            self.topic.as_bytes(),
+            &one,
+            &[0; 4],
+            &sized(&batch),
+        ];
+        // Only the leader accepts it.
+        for broker in self.brokers.split(',') {
+            let mut stream = TcpStream::connect(broker).expect("the broker listens");
+            stream.write_all(&sized(&request.concat())).expect("sent");
+            stream.read_exact(&mut [0; 4]).expect("a response");
+        }
     }
 
     /// All records of the topic with this suffix.

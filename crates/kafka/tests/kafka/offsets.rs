@@ -69,10 +69,13 @@ fn an_offset_beyond_the_end_stops_until_the_operator_chooses() {
     cluster.produce(0, message("a"));
     cluster.commit(&[0, 1, 2, 3], 50, &binding(&world, 4));
     program.refuses("run", "offset 50 of partition 0 is out of range");
+    // New records bring the offsets back into range, but continuing there would skip the first of them.
+    (0..4).for_each(|partition| cluster.produce(partition, vec![message("b"); 60].join("\n")));
+    program.refuses("run", "truncated or re-created");
     program.refuses("adopt", "out of range");
     program.succeeds("adopt --from earliest");
     let _running = program.spawn("run");
-    sent_once(&world, &["a"]);
+    sent_once(&world, &["a", "b"]);
 }
 
 #[test]

@@ -56,3 +56,17 @@ fn rejected_writes_and_commits_are_retried() {
     assert_eq!(cluster.read(".parked").len(), 1);
     wait("both results are published", || cluster.read(".results").len() >= 2);
 }
+
+#[test]
+fn a_damaged_batch_is_reported_and_only_the_records_before_it_are_committed() {
+    let (cluster, world) = (Cluster::start_mock(), World::new());
+    let (_agent, program) = (world.start(), Program::new(&cluster, &world, ""));
+    program.succeeds("init --from earliest");
+    cluster.produce(0, message("before"));
+    cluster.produce_with_wrong_checksum();
+    cluster.produce(0, message("after"));
+    let mut running = program.spawn("run");
+    running.logs("cannot read a record batch");
+    assert_eq!(cluster.committed(), 1);
+    sent_once(&world, &["before"]);
+}

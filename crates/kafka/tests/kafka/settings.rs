@@ -21,6 +21,7 @@ fn unsafe_and_ineffective_settings_are_refused() {
         ("'auto.offset.reset' = 'latest'", "auto.offset.reset cannot be set"),
         ("topic.request.required.acks = 0", "acks cannot be set"),
         ("isolation.level = 'read_uncommitted'", "isolation.level cannot be set"),
+        ("debug = 'broker, Conf'", "log secrets"),
         ("client.id = 'a'\n'client.id' = 'b'", "set twice"),
         ("sasl.password = 'hunter2'", "security.protocol"),
         ("sasl.pasword = 'hunter2'", "sasl.pasword"),

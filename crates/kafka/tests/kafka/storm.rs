@@ -13,6 +13,9 @@ use crate::postgres::Server;
 use crate::program::Program;
 use crate::support::{World, wait};
 
+/// The default `threads` of a destination.
+const IN_FLIGHT_MAX: usize = 5;
+
 /// In each 20 records, one is invalid and two repeat an earlier event.
 fn value(index: usize) -> String {
     match index % 20 {
@@ -38,8 +41,8 @@ fn each_event_is_sent_once_with_a_result_and_each_invalid_record_is_parked() {
     programs[0].succeeds("init --from earliest");
     let mut consumers = Vec::from(programs.each_ref().map(|program| program.spawn("run")));
 
-    let mut produced = 0;
-    for (round, chunk) in values.chunks((count / 2).min(800)).enumerate() {
+    let (mut produced, mut kills) = (0, 0);
+    for (round, chunk) in values.chunks((count / 5).min(800)).enumerate() {
         let victim = round % 2;
         for partition in 0..PARTITIONS {
             let share = chunk.iter().skip(partition as usize).step_by(PARTITIONS as usize);
@@ -68,6 +71,7 @@ fn each_event_is_sent_once_with_a_result_and_each_invalid_record_is_parked() {
         }
         consumers.insert(victim, programs[victim].spawn("run"));
         agents.remove(victim).kill();
+        kills += 1;
         agents.insert(victim, worlds[victim].start());
     }
 
@@ -83,6 +87,7 @@ fn each_event_is_sent_once_with_a_result_and_each_invalid_record_is_parked() {
     assert_eq!(parked.iter().filter_map(Message::payload).collect::<BTreeSet<_>>(), invalid);
     drop(consumers);
     let (sent, errors) = (server.count("SENT"), server.count("ERROR"));
+    assert!(errors as usize <= kills * IN_FLIGHT_MAX, "only a request in flight at a kill may become ERROR");
     println!(
         "{count} records: {sent} SENT, {errors} ERROR, {} invalid, {} parked copies",
         invalid.len(),
