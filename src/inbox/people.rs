@@ -79,7 +79,7 @@ impl Turn<'_> {
              ON CONFLICT (name) DO UPDATE SET paused_at_ms = coalesce(paused_at_ms, ?2), paused_note = coalesce(?3, paused_note)",
         )?
         .execute(params![name, self.now_ms, by.note])?;
-        self.note_local_pause(name, self.now_ms)?;
+        self.note_pause(name, self.now_ms)?;
         self.audit(by, name, None, None)
     }
 

@@ -26,8 +26,8 @@ fn key(source: &str) -> String {
     format!("pauses of {source}")
 }
 
-fn local_pause_key(destination: &str) -> String {
-    format!("local pause of {destination}")
+fn last_pause_key(destination: &str) -> String {
+    format!("last pause of {destination}")
 }
 
 /// The orders from this source that the agent has applied.
@@ -49,8 +49,8 @@ impl Turn<'_> {
                 self.pause(name, &by("PAUSE"))?;
                 let backdate = "UPDATE destination SET paused_at_ms = min(paused_at_ms, ?2) WHERE name = ?1";
                 self.execute(backdate, params![name, order.revision])?;
-                self.note_local_pause(name, 0)?; // the order replaces it, whatever this server's clock says
-            } else if self.last_local_pause_ms(name)? <= order.revision {
+                self.note_pause(name, order.revision)?; // by the same clock as the order that will end it
+            } else if self.last_pause_ms(name)? <= order.revision {
                 self.resume(name, &by("RESUME"))?;
             }
             known.retain(|one| one.destination != *name);
@@ -59,17 +59,41 @@ impl Turn<'_> {
         set_note(self, &key(source), &serde_json::json!(known).to_string())
     }
 
-    pub(super) fn note_local_pause(&self, destination: &str, at_ms: i64) -> rusqlite::Result<()> {
-        set_note(self, &local_pause_key(destination), &at_ms.to_string())
+    pub(super) fn note_pause(&self, destination: &str, at_ms: i64) -> rusqlite::Result<()> {
+        set_note(self, &last_pause_key(destination), &at_ms.to_string())
     }
 
     /// An order to resume that this agent reads late must not end a pause that an operator has set since.
-    fn last_local_pause_ms(&self, destination: &str) -> rusqlite::Result<i64> {
-        if let Some(at_ms) = note(self, &local_pause_key(destination))?.and_then(|text| text.parse().ok()) {
+    fn last_pause_ms(&self, destination: &str) -> rusqlite::Result<i64> {
+        if let Some(at_ms) = note(self, &last_pause_key(destination))?.and_then(|text| text.parse().ok()) {
             return Ok(at_ms);
         }
         // Release 0.1.0 left no note.
         let sql = "SELECT coalesce(max(paused_at_ms), 0) FROM destination WHERE name = ?1";
         self.query_row(sql, [destination], |row| row.get(0))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::db;
+    use crate::inbox::Inbox;
+
+    #[test]
+    fn a_resume_ends_only_earlier_pauses_whichever_source_they_came_from() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("inbox.db");
+        drop(db::create(&path, db::schema("inbox")).expect("created"));
+        let mut inbox = Inbox::open(&path).expect("opens");
+        let turn = inbox.begin(9_000, "2026-12-17").expect("begins"); // this server's clock is ahead
+        for (source, revision, is_paused, stays_paused) in
+            [("shop", 2_000, true, true), ("clinic", 1_000, false, true), ("shop", 3_000, false, false)]
+        {
+            let order =
+                PauseOrder { destination: "ALL".into(), revision, is_paused, who: "root".into(), note: None };
+            turn.apply_pause_orders(source, &[order]).expect("applied");
+            assert_eq!(!turn.paused().expect("read").is_empty(), stays_paused, "after {revision}");
+        }
     }
 }
