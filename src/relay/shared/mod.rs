@@ -109,9 +109,9 @@ impl Membership {
             return Ok(Some(wait));
         }
         link.waker.reset();
-        let Demand { busy, rows } = self.prefetch.demand(link)?;
+        let Demand { busy, rows } = if claims { self.prefetch.next_claim(link)? } else { Demand::default() };
         let updates = link.take_updates(look.last_change)?;
-        let rows = link.exchange(&updates, if claims { rows } else { 0 }, &busy);
+        let rows = link.exchange(&updates, rows, &busy);
         // A failed commit may have taken effect all the same.
         let rows = rows.inspect_err(|_| self.lease = Lease::Unreconciled)?;
         self.last_exchange = Some(clock::mono());
@@ -155,7 +155,7 @@ impl Membership {
         Ok(self.lease != Lease::Unreconciled
             && link.taken.is_empty()
             && self.last_exchange.is_some_and(is_recent)
-            && self.prefetch.demand(link)?.busy.len() == link.context.enough.len())
+            && self.prefetch.free(link)?.is_empty())
     }
 }
 

@@ -18,6 +18,7 @@ const CLAIM_LASTS: Duration = Duration::from_millis(250);
 pub(super) struct Prefetch {
     measured_at: Option<Instant>,
     destinations: HashMap<String, Throughput>,
+    was_last_claim_large: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -29,27 +30,62 @@ struct Throughput {
 }
 
 /// What to claim now.
+#[derive(Default)]
 pub(super) struct Demand {
     /// The destinations for which this agent claims only expired messages.
     pub(super) busy: Vec<String>,
     pub(super) rows: u32,
 }
 
+/// The number of messages to claim for one destination.
+pub(super) struct Buffer {
+    destination: String,
+    configured: u32,
+    size: u32,
+}
+
 impl Prefetch {
-    pub(super) fn demand(&mut self, link: &Link) -> Result<Demand, String> {
+    /// The buffers that need a refill.
+    pub(super) fn free(&mut self, link: &Link) -> Result<Vec<Buffer>, String> {
         let now = clock::mono();
         if self.measured_at.is_none_or(|at| at + CLAIM_LASTS <= now) {
             let finished = counters::finished(&link.inbox).map_err(inbox_failed)?;
             let sent = finished.into_iter().filter(|(_, status, _)| *status == Status::Sent);
             self.measure(sent.map(|(name, _, count)| (name, count)), now);
         }
-        let configured = link.context.enough.iter();
-        let sizes: Vec<_> = configured.map(|(name, size)| (name.clone(), self.size(name, *size))).collect();
-        let mut busy = inbox::busy(&link.inbox, &sizes, clock::wall_ms()).map_err(inbox_failed)?;
-        busy.retain(|name| !link.context.dispatcher.failover_demand.contains(name));
-        let free = sizes.iter().filter(|(name, _)| !busy.contains(name));
-        let rows = free.map(|(_, size)| *size).max().unwrap_or(BATCH);
-        Ok(Demand { busy, rows })
+        let buffer = |(name, configured): &(String, u32)| Buffer {
+            destination: name.clone(),
+            configured: *configured,
+            size: self.size(name, *configured),
+        };
+        let mut buffers: Vec<Buffer> = link.context.enough.iter().map(buffer).collect();
+        let sizes: Vec<_> = buffers.iter().map(|one| (one.destination.clone(), one.size)).collect();
+        let busy = inbox::busy(&link.inbox, &sizes, clock::wall_ms()).map_err(inbox_failed)?;
+        let failover = &link.context.dispatcher.failover_demand;
+        buffers.retain(|one| !busy.contains(&one.destination) || failover.contains(&one.destination));
+        Ok(buffers)
+    }
+
+    pub(super) fn next_claim(&mut self, link: &Link) -> Result<Demand, String> {
+        let mut free = self.free(link)?;
+        let rows = self.choose(&mut free);
+        let names = link.context.enough.iter().map(|(name, _)| name);
+        let busy = names.filter(|name| free.iter().all(|one| one.destination != **name));
+        Ok(Demand { busy: busy.cloned().collect(), rows })
+    }
+
+    /// Keeps the buffers to claim for, and returns the claim's size. All its rows can belong to any of them, so a large claim leaves out
+    /// slow destinations, and alternates with a small one for all.
+    fn choose(&mut self, free: &mut Vec<Buffer>) -> u32 {
+        let Some(small) = free.iter().map(|one| one.configured).max() else { return BATCH };
+        let large = free.iter().map(|one| one.size).fold(small, u32::max);
+        let is_fast = |one: &Buffer| 2 * one.size >= large;
+        self.was_last_claim_large = large > small && (free.iter().all(is_fast) || !self.was_last_claim_large);
+        if !self.was_last_claim_large {
+            return small;
+        }
+        free.retain(is_fast);
+        large
     }
 
     fn measure(&mut self, totals: impl Iterator<Item = (String, i64)>, now: Instant) {
@@ -83,6 +119,25 @@ mod tests {
             let totals = [("fast".to_owned(), fast_total), ("slow".to_owned(), slow_total)];
             prefetch.measure(totals.into_iter(), start + Duration::from_secs(second));
             assert_eq!(["fast", "slow"].map(|name| prefetch.size(name, 16)), expected, "after {second} s");
+        }
+    }
+
+    #[test]
+    fn a_slow_destination_is_neither_starved_nor_part_of_a_large_claim() {
+        let mut prefetch = Prefetch::default();
+        for (sizes, expected_rows, expected_sizes) in [
+            (&[200, 16][..], 200, &[200][..]),
+            (&[200, 16], 16, &[200, 16]),
+            (&[200, 150], 200, &[200, 150]),
+            (&[200], 200, &[200]),
+            (&[16], 16, &[16]),
+        ] {
+            let mut free = sizes
+                .iter()
+                .map(|&size| Buffer { destination: String::new(), configured: 16, size })
+                .collect();
+            assert_eq!(prefetch.choose(&mut free), expected_rows, "{sizes:?}");
+            assert_eq!(free.iter().map(|one| one.size).collect::<Vec<_>>(), expected_sizes);
         }
     }
 }
