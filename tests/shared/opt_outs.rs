@@ -97,6 +97,24 @@ fn an_opt_out_is_shared_before_its_messages_are_handed_back() {
 
 #[test]
 #[ignore = "needs PostgreSQL"]
+fn an_opt_out_that_is_renewed_after_a_missed_removal_is_shared_again() {
+    let server = Server::start();
+    let worlds = agents(2, server.port, "");
+    server.sql("INSERT INTO onceward.suppress (recipient, at_ms) VALUES ('01000000001', 1000)");
+    let first = worlds[0].start();
+    wait("it has joined", || server.sql("SELECT count(compared) FROM onceward.agent") == "1");
+    first.stop();
+    server.sql("INSERT INTO onceward.suppress (recipient, at_ms, opt_in) VALUES ('01000000001', 2000, true)");
+    run_sql(&worlds[0], "UPDATE suppress SET at_ms = 3000"); // what `suppress add` does during an outage
+    let first = worlds[0].start();
+    wait("it is shared again", || server.sql("SELECT count(*) FROM onceward.suppress") == "3");
+    first.stop();
+    let _second = worlds[1].start();
+    assert!(is_skipped(&server));
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
 fn an_opt_out_that_a_restore_has_lost_is_put_back() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");

@@ -44,7 +44,8 @@ pub(super) fn publish_reports(server: &mut Server, reports: &[SharedReport]) -> 
                   ON CONFLICT DO NOTHING RETURNING digest";
     let region = server.region;
     server.run(async |client| {
-        client.batch_execute(&format!("{BEGIN}; {LOCK}")).await?;
+        // An application's uncommitted opt-out must not keep the other agents' reports waiting.
+        client.batch_execute(&format!("{BEGIN}; {LOCK}; SET LOCAL lock_timeout = '200ms'")).await?;
         let columns = [&digests, &subjects, &bodies].map(|column| (column as _, Type::TEXT_ARRAY));
         let added = client.query_typed(insert, &columns).await?;
         for (report, digest) in reports.iter().zip(&digests) {

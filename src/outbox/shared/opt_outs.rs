@@ -1,7 +1,7 @@
 //! Applies a shared outbox's log of opt-outs and removals to `suppress` in this agent's `outbox.db`. `relay/shared/opt_outs.rs` has the
 //! other direction.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 
@@ -32,6 +32,9 @@ pub(crate) struct OptOutReplica {
     /// Hashes of the opt-outs that came from the log, so that they are not published again.
     received: HashSet<u64>,
     hasher: RandomState,
+    /// Opt-outs that are newer than a removal in the log, and therefore have to be published again. The stored cursor stays before
+    /// that removal until they are.
+    renewed: BTreeMap<Identity, OptOutRow>,
 }
 
 impl OptOutReplica {
@@ -45,6 +48,7 @@ impl OptOutReplica {
             position: None,
             received: HashSet::new(),
             hasher: RandomState::new(),
+            renewed: BTreeMap::new(),
         }
     }
 
@@ -60,6 +64,7 @@ impl OptOutReplica {
         if epoch != self.epoch {
             (self.epoch, self.position) = (epoch, None);
             self.forget_received();
+            self.renewed.clear();
         }
     }
 
@@ -71,6 +76,16 @@ impl OptOutReplica {
         self.received = HashSet::new();
     }
 
+    /// Returns false if another transaction blocks it.
+    pub(crate) fn publish_renewed(&mut self, store: &mut dyn SharedStore) -> Result<bool, DbError> {
+        let rows: Vec<OptOutRow> = self.renewed.values().cloned().collect();
+        if !rows.is_empty() && !store.publish_opt_outs(&rows)? {
+            return Ok(false);
+        }
+        self.renewed.clear();
+        Ok(true)
+    }
+
     /// Applies the log up to the position `end` at least. Idempotent.
     pub(crate) fn follow(&mut self, store: &mut dyn SharedStore, end: i64) -> Result<(), DbError> {
         if self.position.unwrap_or(0) >= end {
@@ -80,7 +95,7 @@ impl OptOutReplica {
         let failed = |error| DbError::new(&path, error);
         let mut outbox = OUTBOX.open(&path, Use::Own)?;
         let inbox = self.inbox.as_deref().map(Inbox::open_reader).transpose()?;
-        let mut position = self.stored_position(&outbox).map_err(failed)?;
+        let mut position = self.position.map_or_else(|| self.stored_position(&outbox), Ok).map_err(failed)?;
         while position < end {
             let changes = store.opt_outs_after(position)?;
             let Some(last) = changes.last() else { break };
@@ -114,22 +129,24 @@ impl OptOutReplica {
         let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
         for change in changes {
             if change.is_removal {
-                let lifted = matches.delete(&tx, &change.recipient, &change.scope, change.at_ms)?;
-                // A newer opt-out stays here, but the log no longer has it in force.
-                let newer =
-                    matches.exact(&change.recipient, &change.scope).into_iter().map(|row| row.identity);
-                for identity in newer.chain(lifted) {
-                    self.received.remove(&self.hasher.hash_one(identity));
+                for lifted in matches.delete(&tx, &change.recipient, &change.scope, change.at_ms)? {
+                    self.received.remove(&self.hasher.hash_one(&lifted));
+                    self.renewed.remove(&lifted);
                 }
+                let newer = matches.exact(&change.recipient, &change.scope);
+                self.renewed.extend(newer.into_iter().map(|row| (row.identity.clone(), row)));
             } else {
                 let row = self.local_row(&tx, change)?;
                 rows::insert(&tx, &row)?;
                 self.received.insert(self.hasher.hash_one(&row.identity));
+                self.renewed.remove(&row.identity);
                 matches.add(row);
             }
         }
-        let cursor = format!("{} {position}", self.epoch);
-        tx.execute("INSERT OR REPLACE INTO outbox_meta VALUES (?1, ?2)", [&self.cursor_key, &cursor])?;
+        if self.renewed.is_empty() {
+            let cursor = format!("{} {position}", self.epoch);
+            tx.execute("INSERT OR REPLACE INTO outbox_meta VALUES (?1, ?2)", [&self.cursor_key, &cursor])?;
+        }
         tx.commit()
     }
 

@@ -89,7 +89,7 @@ impl Membership {
             pause::follow(link)?;
             let is_registered = look.permission.as_ref().is_some_and(|permission| permission.until.is_some());
             let mut has_more = is_registered && reports::follow(link)?;
-            if self.lease != Lease::Unreconciled && opt_outs::publish_page(link)? == Progress::More {
+            if opt_outs::publish_page(link)? == Progress::More {
                 link.waker.interrupt();
                 has_more = true;
             }

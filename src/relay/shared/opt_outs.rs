@@ -34,6 +34,9 @@ pub(super) fn publish_all(link: &mut Link) -> Result<(), String> {
 pub(super) fn publish_page(link: &mut Link) -> Result<Progress, String> {
     let Some(outbox) = link.outbox.shared() else { return Ok(Progress::Complete) };
     let Session { store, opt_outs: replica, .. } = outbox.session();
+    if !replica.publish_renewed(store).map_err(|error| error.source_reason())? {
+        return Ok(Progress::Blocked);
+    }
     let (source, epoch) = (link.source.name.clone(), replica.epoch().to_owned());
     link.context.dispatcher.sync_opt_outs().map_err(|error| ReasonCode::OptOuts.with(error))?;
     let mut last = published::cursor(&link.inbox, &source, &epoch).map_err(inbox_failed)?;
