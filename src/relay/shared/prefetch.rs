@@ -13,6 +13,8 @@ use crate::relay::{BATCH, Link, inbox_failed};
 
 /// One claim lasts at least this long at the measured rate. The next one begins when half of it is left.
 const CLAIM_LASTS: Duration = Duration::from_millis(250);
+/// A buffer grows no further, whatever the rate.
+const GROWN_MAX: u32 = 128;
 
 #[derive(Default)]
 pub(super) struct Prefetch {
@@ -21,12 +23,29 @@ pub(super) struct Prefetch {
     was_last_claim_large: bool,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Default)]
 struct Throughput {
     /// All messages that the destination has ever accepted.
     sent: i64,
     /// How many it accepts within [`CLAIM_LASTS`].
     per_claim: u32,
+    /// `sent` at the last claim.
+    sent_at_claim: i64,
+    /// How much of the last large claim may still be in the buffer.
+    surplus: u32,
+}
+
+impl Throughput {
+    /// After a slowdown, a large buffer lasts for minutes, and urgent messages would wait in the outbox. So claims continue at their
+    /// usual interval, but with half the size, until the surplus is gone.
+    fn is_due_despite_surplus(&self, size: u32) -> bool {
+        self.surplus > 2 * size && self.sent - self.sent_at_claim >= i64::from(size)
+    }
+
+    fn record_claim(&mut self, rows: u32) {
+        self.sent_at_claim = self.sent;
+        self.surplus = self.surplus.saturating_sub(rows).max(rows + rows / 2);
+    }
 }
 
 /// What to claim now.
@@ -42,6 +61,8 @@ pub(super) struct Buffer {
     destination: String,
     configured: u32,
     size: u32,
+    /// It is full, and is due only for half a claim.
+    has_surplus: bool,
 }
 
 impl Prefetch {
@@ -57,18 +78,29 @@ impl Prefetch {
             destination: name.clone(),
             configured: *configured,
             size: self.size(name, *configured),
+            has_surplus: false,
         };
         let mut buffers: Vec<Buffer> = link.context.enough.iter().map(buffer).collect();
         let sizes: Vec<_> = buffers.iter().map(|one| (one.destination.clone(), one.size)).collect();
         let busy = inbox::busy(&link.inbox, &sizes, clock::wall_ms()).map_err(inbox_failed)?;
         let failover = &link.context.dispatcher.failover_demand;
-        buffers.retain(|one| !busy.contains(&one.destination) || failover.contains(&one.destination));
+        buffers.retain_mut(|one| {
+            if !busy.contains(&one.destination) || failover.contains(&one.destination) {
+                return true;
+            }
+            let known = self.destinations.get(&one.destination);
+            one.has_surplus = known.is_some_and(|known| known.is_due_despite_surplus(one.size));
+            one.has_surplus
+        });
         Ok(buffers)
     }
 
     pub(super) fn next_claim(&mut self, link: &Link) -> Result<Demand, String> {
         let mut free = self.free(link)?;
         let rows = self.choose(&mut free);
+        for buffer in &free {
+            self.destinations.entry(buffer.destination.clone()).or_default().record_claim(rows);
+        }
         let names = link.context.enough.iter().map(|(name, _)| name);
         let busy = names.filter(|name| free.iter().all(|one| one.destination != **name));
         Ok(Demand { busy: busy.cloned().collect(), rows })
@@ -77,6 +109,9 @@ impl Prefetch {
     /// Keeps the buffers to claim for, and returns the claim's size. All its rows can belong to any of them, so a large claim leaves out
     /// slow destinations, and alternates with a small one for all.
     fn choose(&mut self, free: &mut Vec<Buffer>) -> u32 {
+        if let Some(full) = free.iter().find(|one| one.has_surplus) {
+            return full.size.div_ceil(2);
+        }
         let Some(small) = free.iter().map(|one| one.configured).max() else { return BATCH };
         let large = free.iter().map(|one| one.size).fold(small, u32::max);
         let is_fast = |one: &Buffer| 2 * one.size >= large;
@@ -91,15 +126,15 @@ impl Prefetch {
     fn measure(&mut self, totals: impl Iterator<Item = (String, i64)>, now: Instant) {
         let elapsed = self.measured_at.replace(now).map(|at| now.saturating_duration_since(at));
         for (name, sent) in totals {
-            let before = self.destinations.get(&name).map_or(0, |known| known.sent);
-            let per_claim =
-                elapsed.map_or(0.0, |elapsed| (sent - before) as f64 * CLAIM_LASTS.div_duration_f64(elapsed));
-            self.destinations.insert(name, Throughput { sent, per_claim: per_claim as u32 });
+            let known = self.destinations.entry(name).or_default();
+            let per_claim = elapsed
+                .map_or(0.0, |elapsed| (sent - known.sent) as f64 * CLAIM_LASTS.div_duration_f64(elapsed));
+            (known.sent, known.per_claim) = (sent, per_claim as u32);
         }
     }
 
     fn size(&self, destination: &str, configured: u32) -> u32 {
-        self.destinations.get(destination).map_or(0, |known| known.per_claim).min(BATCH).max(configured)
+        self.destinations.get(destination).map_or(0, |known| known.per_claim).min(GROWN_MAX).max(configured)
     }
 }
 
@@ -113,7 +148,7 @@ mod tests {
         for (second, fast_total, slow_total, expected) in [
             (0, 90_000, 90_000, [16, 16]), // history is no rate
             (1, 90_400, 90_020, [100, 16]),
-            (2, 99_000, 90_040, [BATCH, 16]),
+            (2, 99_000, 90_040, [GROWN_MAX, 16]),
             (3, 99_000, 90_060, [16, 16]),
         ] {
             let totals = [("fast".to_owned(), fast_total), ("slow".to_owned(), slow_total)];
@@ -134,10 +169,25 @@ mod tests {
         ] {
             let mut free = sizes
                 .iter()
-                .map(|&size| Buffer { destination: String::new(), configured: 16, size })
+                .map(|&size| Buffer { destination: String::new(), configured: 16, size, has_surplus: false })
                 .collect();
             assert_eq!(prefetch.choose(&mut free), expected_rows, "{sizes:?}");
             assert_eq!(free.iter().map(|one| one.size).collect::<Vec<_>>(), expected_sizes);
         }
+    }
+
+    #[test]
+    fn claims_continue_after_a_slowdown_until_the_surplus_is_gone() {
+        let mut throughput = Throughput::default();
+        throughput.record_claim(128);
+        let mut claimed_at = Vec::new();
+        for sent in 1..10_000 {
+            throughput.sent = sent;
+            if throughput.is_due_despite_surplus(16) {
+                throughput.record_claim(8);
+                claimed_at.push(sent);
+            }
+        }
+        assert_eq!(claimed_at, Vec::from_iter((16..=320).step_by(16)));
     }
 }
