@@ -29,8 +29,7 @@ pub(super) fn copy_reported(
 
 fn copy(outbox: &Connection, batch: &[ReportedOptOut]) -> rusqlite::Result<()> {
     let tx = Transaction::new_unchecked(outbox, TransactionBehavior::Immediate)?;
-    // A repeated opt-out gets the later time, so that an earlier removal on another server does not lift it.
-    batch.iter().try_for_each(|one| rows::insert_or_renew(&tx, &one.row()))?;
+    batch.iter().try_for_each(|one| rows::insert(&tx, &one.row()).map(drop))?;
     force_sync_on_commit(&tx)?;
     tx.commit()
 }

@@ -100,17 +100,32 @@ fn an_opt_out_is_shared_before_its_messages_are_handed_back() {
 fn an_opt_out_that_is_renewed_after_a_missed_removal_is_shared_again() {
     let server = Server::start();
     let worlds = agents(2, server.port, "");
-    server.sql("INSERT INTO onceward.suppress (recipient, at_ms) VALUES ('01000000001', 1000)");
+    server.sql("INSERT INTO onceward.suppress (recipient) VALUES ('01000000001')");
     let first = worlds[0].start();
     wait("it has joined", || server.sql("SELECT count(compared) FROM onceward.agent") == "1");
     first.stop();
-    server.sql("INSERT INTO onceward.suppress (recipient, at_ms, opt_in) VALUES ('01000000001', 2000, true)");
-    run_sql(&worlds[0], "UPDATE suppress SET at_ms = 3000"); // what `suppress add` does during an outage
+    server.sql("INSERT INTO onceward.suppress (recipient, opt_in) VALUES ('01000000001', true)");
+    run_sql(&worlds[0], "INSERT INTO suppress (recipient) VALUES ('01000000001') ON CONFLICT DO NOTHING");
     let first = worlds[0].start();
     wait("it is shared again", || server.sql("SELECT count(*) FROM onceward.suppress") == "3");
     first.stop();
     let _second = worlds[1].start();
     assert!(is_skipped(&server));
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_time_that_is_not_in_milliseconds_becomes_the_time_of_sharing() {
+    let server = Server::start();
+    let world = &agents(1, server.port, "")[0];
+    run_sql(
+        world,
+        "INSERT INTO suppress (recipient, at_ms)
+         VALUES ('01000000001', unixepoch()), ('01000000002', unixepoch() * 1000000), ('01000000003', datetime('now'))",
+    );
+    let _agent = world.start();
+    let recent = "SELECT count(*) FROM suppress WHERE at_ms / 1000 BETWEEN unixepoch() - 600 AND unixepoch()";
+    wait("removals can be compared with them", || world.ask("outbox", recent) == Some(3));
 }
 
 #[test]

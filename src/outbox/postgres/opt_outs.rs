@@ -86,12 +86,14 @@ pub(super) async fn opt_out_recipient(
     insert(client, &found.iter().map(opt_out).collect::<Vec<_>>()).await
 }
 
-/// Leaves out blank rows, and those that the table would refuse. A time in the future becomes the present, or no removal could lift the opt-out.
+/// Leaves out rows that match nothing and that the table would refuse. A time that is in the future, or not in milliseconds, becomes
+/// the present, because removals are compared by time.
 async fn insert(client: &Client, rows: &[OptOutRow]) -> Result<(), Error> {
     let sql = "INSERT INTO onceward.suppress (recipient, destination, channel, class, note, at_ms)
-               SELECT recipient, destination, channel, class, note, least(at_ms, onceward.now_ms())
+               SELECT left(recipient, 200), destination, channel, class, note,
+                      least(CASE WHEN at_ms >= 1e11 THEN at_ms END, onceward.now_ms())
                  FROM unnest($1, $2, $3, $4, $5, $6) AS new (recipient, destination, channel, class, note, at_ms)
-                WHERE btrim(recipient) <> '' AND length(recipient) <= 200 AND class IN ('', 'TRANSACTIONAL', 'ADVERTISING')";
+                WHERE btrim(recipient) <> '' AND class IN ('', 'TRANSACTIONAL', 'ADVERTISING')";
     // PostgreSQL's text cannot hold NUL.
     let column = |value: fn(&OptOutRow) -> Option<String>| -> Vec<Option<String>> {
         rows.iter().map(|row| value(row).map(|text| text.replace('\0', " "))).collect()

@@ -17,6 +17,16 @@ use crate::outbox::suppress::rows;
 use crate::outbox::suppress::search::Matches;
 use crate::recipient::{self, Region};
 
+/// Repeating an opt-out gives its row the later time, even if the insert is ignored. Otherwise an earlier removal that is still on its
+/// way would lift it. A time far in the future is replaced too, because no removal could lift that row.
+const RENEW_ON_INSERT: &str = "
+    CREATE TRIGGER IF NOT EXISTS suppress_renew BEFORE INSERT ON suppress
+    BEGIN
+      UPDATE suppress SET at_ms = NEW.at_ms
+       WHERE (recipient, destination, channel, class) = (NEW.recipient, NEW.destination, NEW.channel, NEW.class)
+         AND NEW.at_ms IS NOT NULL AND (at_ms < NEW.at_ms OR at_ms > (strftime('%s', 'now') + 300) * 1000);
+    END";
+
 /// This agent's copy of one log.
 pub(crate) struct OptOutReplica {
     /// The key of the cursor in `outbox_meta`.
@@ -95,6 +105,7 @@ impl OptOutReplica {
         let failed = |error| DbError::new(&path, error);
         let mut outbox = OUTBOX.open(&path, Use::Own)?;
         let inbox = self.inbox.as_deref().map(Inbox::open_reader).transpose()?;
+        outbox.execute_batch(RENEW_ON_INSERT).map_err(failed)?;
         let mut position = self.position.map_or_else(|| self.stored_position(&outbox), Ok).map_err(failed)?;
         while position < end {
             let changes = store.opt_outs_after(position)?;

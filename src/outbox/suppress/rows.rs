@@ -16,15 +16,6 @@ pub(crate) fn insert(outbox: &Connection, row: &OptOutRow) -> rusqlite::Result<b
     Ok(insert.execute(row.identity.params(params![row.note, row.at_ms]))? > 0)
 }
 
-/// An existing row gets the later of both times.
-pub(crate) fn insert_or_renew(outbox: &Connection, row: &OptOutRow) -> rusqlite::Result<()> {
-    let mut upsert = outbox.prepare_cached(
-        "INSERT INTO suppress (recipient, destination, channel, class, note, at_ms) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
-         ON CONFLICT (recipient, destination, channel, class) DO UPDATE SET at_ms = ?6 WHERE at_ms < ?6",
-    )?;
-    upsert.execute(row.identity.params(params![row.note, row.at_ms])).map(drop)
-}
-
 pub(crate) fn exists(outbox: &Connection, identity: &Identity) -> rusqlite::Result<bool> {
     let sql = "SELECT 1 FROM suppress WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)";
     outbox.prepare_cached(sql)?.exists(identity.params(&[]))
