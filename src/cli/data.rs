@@ -79,7 +79,7 @@ const INACTIVE_AFTER_MS: i64 = 25_000;
 fn agent_row(one: &SharingAgent) -> Vec<String> {
     let id = if one.is_this { format!("{} (this one)", one.id) } else { one.id.clone() };
     let seen = match one.seen_at_ms {
-        None => "given up".to_owned(),
+        None => "unregistered".to_owned(),
         Some(at_ms) if crate::clock::wall_ms() - at_ms < INACTIVE_AFTER_MS => print::ago(at_ms),
         Some(at_ms) => format!("{} (stopped or disconnected)", print::ago(at_ms)),
     };

@@ -34,7 +34,8 @@ pub(super) fn reserve(
     Ok(reservation.clone())
 }
 
-const TAKEN: &str = "another agent on this machine is fetching this account's reports. Stop it, or set reports = \"off\" for this agent";
+const TAKEN: &str = "another agent on this machine is fetching this account's reports. Stop it, set reports = \"off\" for this agent, \
+                     or give both the same [[source]] URLs so that they share the reports";
 
 fn bind(name: &str) -> Option<UnixDatagram> {
     UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(name).ok()?).ok()

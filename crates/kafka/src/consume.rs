@@ -32,6 +32,7 @@ pub fn run(settings: &Settings, consume: &ConsumeSettings, stop: &AtomicBool) ->
     };
     // A misconfigured member stops here, before it causes a rebalance.
     member.starting_offsets().map(drop).or_else(|error| member.pause(error))?;
+    eprintln!("{}: joining the group {}", consume.topic, consume.group);
     member.group.join()?;
     while !stop.load(Ordering::Relaxed) {
         member.step().or_else(|error| member.pause(error))?;

@@ -35,6 +35,8 @@ impl Shape {
 pub(crate) struct DefectiveRows {
     pub defect: Defect,
     ids: Vec<i64>,
+    /// Whether other servers have these rows too.
+    is_shared: bool,
 }
 
 impl DefectiveRows {
@@ -61,7 +63,14 @@ impl fmt::Display for DefectiveRows {
             "{rows} {}{more} of table suppress in outbox.db: {}. Update or delete the {rows} by id",
             ids.join(", "),
             self.defect
-        )
+        )?;
+        if self.is_shared {
+            write!(
+                formatter,
+                " on each server, or insert the same values into onceward.suppress with opt_in = true"
+            )?;
+        }
+        Ok(())
     }
 }
 
@@ -86,5 +95,6 @@ pub(crate) fn defective_rows(
         }
     }
     found.values_mut().for_each(|ids| ids.sort_unstable());
-    Ok(found.into_iter().map(|(defect, ids)| DefectiveRows { defect, ids }).collect())
+    let is_shared = !settings.sources.is_empty();
+    Ok(found.into_iter().map(|(defect, ids)| DefectiveRows { defect, ids, is_shared }).collect())
 }

@@ -83,7 +83,9 @@ impl Request for Reassign {
             (By { who: who.to_owned(), did: "REASSIGN", note: Some(from.clone()) }, self.source.clone());
         operator.write(move |turn| turn.audit(&by, &target, None, None))?;
         let free = words::count(free, "message was", "messages were");
-        let mut text = format!("{free} definitely not sent, and can now be claimed by other agents.");
+        let mut text = format!(
+            "{from} is unregistered. {free} definitely not sent, and can now be claimed by other agents."
+        );
         if doubtful > 0 {
             text += &format!(
                 " {} ERROR on this agent, even if previously on hold, because the other agent's last actions are unknown. \
