@@ -46,6 +46,10 @@ fn three_agents_are_restarted_in_turn_and_one_is_removed() {
             running.push(world.start());
         }
     }
+    // Two agents send 80 messages per second here, so a long run would outlast a single wait.
+    for sent in (0..4 * batch).step_by(1_000) {
+        wait("sending continues", || worlds[0].vendor.ledger().totals().accepted >= u64::from(sent));
+    }
     wait("all are sent", || server.count("SENT") == 4 * batch);
     reassign(&server, &worlds[0], &worlds[1]);
     assert!(handed_back > 0 && worlds.iter().all(|world| world.count("ERROR") == 0));
