@@ -21,6 +21,7 @@ pub(super) struct Prefetch {
     measured_at: Option<Instant>,
     destinations: HashMap<String, Throughput>,
     was_last_claim_large: bool,
+    last_refill: Option<Instant>,
 }
 
 #[derive(Default)]
@@ -97,6 +98,12 @@ impl Prefetch {
 
     pub(super) fn next_claim(&mut self, link: &Link) -> Result<Demand, String> {
         let mut free = self.free(link)?;
+        let now = clock::mono();
+        if !free.is_empty() {
+            self.last_refill = Some(now);
+        } else if self.last_refill.is_some_and(|at| now < at + CLAIM_LASTS) {
+            return Ok(Demand::default()); // each refill also claims the expired messages
+        }
         let rows = self.choose(&mut free);
         for buffer in &free {
             self.destinations.entry(buffer.destination.clone()).or_default().record_claim(rows);
