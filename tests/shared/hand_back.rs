@@ -149,7 +149,7 @@ fn an_agent_stops_while_the_database_does_not_answer() {
     let agent = owner(&server, world, &[]);
     standby.cut_off(); // every commit hangs
     agent.stop();
-    assert_eq!(server.count("PUBLISHED"), 4);
+    assert_eq!((world.count("PENDING"), server.count("PUBLISHED")), (0, 4));
     server.crash_and_restart();
     standby.follow(&server);
     world.vendor.refuse(false).expect("open");
