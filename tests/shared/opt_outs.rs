@@ -126,6 +126,14 @@ fn a_time_that_is_not_in_milliseconds_becomes_the_time_of_sharing() {
     let _agent = world.start();
     let recent = "SELECT count(*) FROM suppress WHERE at_ms / 1000 BETWEEN unixepoch() - 600 AND unixepoch()";
     wait("removals can be compared with them", || world.ask("outbox", recent) == Some(3));
+
+    // To a server whose clock is behind, a correct time is in the future. An older insert must not lower it.
+    run_sql(
+        world,
+        "UPDATE suppress SET at_ms = at_ms + 3600000;
+         INSERT INTO suppress (recipient) VALUES ('01000000001') ON CONFLICT DO NOTHING",
+    );
+    assert_eq!(world.ask("outbox", recent), Some(0));
 }
 
 #[test]

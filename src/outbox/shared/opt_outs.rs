@@ -18,13 +18,14 @@ use crate::outbox::suppress::search::Matches;
 use crate::recipient::{self, Region};
 
 /// Repeating an opt-out gives its row the later time, even if the insert is ignored. Otherwise an earlier removal that is still on its
-/// way would lift it. A time far in the future is replaced too, because no removal could lift that row.
+/// way would lift it. A value that is too large for milliseconds is replaced too, because no removal could lift that row. This
+/// does not depend on the local clock, which may be wrong.
 const RENEW_ON_INSERT: &str = "
     CREATE TRIGGER IF NOT EXISTS suppress_renew BEFORE INSERT ON suppress
     BEGIN
       UPDATE suppress SET at_ms = NEW.at_ms
        WHERE (recipient, destination, channel, class) = (NEW.recipient, NEW.destination, NEW.channel, NEW.class)
-         AND NEW.at_ms IS NOT NULL AND (at_ms < NEW.at_ms OR at_ms > (strftime('%s', 'now') + 300) * 1000);
+         AND NEW.at_ms IS NOT NULL AND (at_ms < NEW.at_ms OR at_ms >= 1e13);
     END";
 
 /// This agent's copy of one log.
