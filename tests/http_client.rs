@@ -10,6 +10,8 @@
 //! offer), F8 (gzip is not compiled in), H1-H4 and A7c, A7d (refused before sending here, row H). The rows with
 //! redirects switched on by mistake (DG) are unit tests of the guard.
 
+#[path = "support/ports.rs"]
+mod ports;
 mod support_http;
 
 use std::collections::HashMap;
@@ -22,7 +24,7 @@ use onceward::vendor::client::{Client, ClientSettings, Exchange};
 use support_http::Step::{
     Await, Close, Deaf, Drip, Fin, Flood, Head, Request, Reset, Settle, SlowDrain, Take, Tell,
 };
-use support_http::{Authority, BlackHole, Flaw, Security, Server, Step, dead_port, self_signed};
+use support_http::{Authority, BlackHole, Flaw, Security, Server, Step, self_signed};
 
 const OK: &str = "HTTP/1.1 200 OK\r\nContent-Length: 11\r\n\r\n{\"ok\":true}";
 /// Rows that answer must not fail because the machine is busy.
@@ -315,7 +317,7 @@ fn rows() -> Vec<Row> {
     for status in [301u16, 302, 303, 307, 308] {
         let text = format!(
             "HTTP/1.1 {status} x\r\nLocation: http://{}/other\r\nContent-Length: 0\r\n\r\n",
-            dead_port()
+            ports::reserve()
         );
         rows.push(answer("G3xx", &text, Answered(status, 0, true)));
     }
@@ -390,7 +392,7 @@ fn run(row: &Row, trust: &Trust) -> Result<(), String> {
     .unwrap();
     let scheme = if row.tls == Tls::Off { "http" } else { "https" };
     // Behind the proxy nothing listens: a call past it would be refused.
-    let target = if row.proxy { dead_port() } else { server.address };
+    let target = if row.proxy { ports::reserve() } else { server.address };
     let url = format!("{scheme}://{target}/pay?key=hunter2");
     let body = vec![b'z'; row.body];
     let mut before = (0, 0);
@@ -471,7 +473,7 @@ fn a_rows_nothing_listens_or_the_request_is_no_request() {
     let hole = BlackHole::open();
     let long_label = format!("http://{}.test/pay", "a".repeat(64));
     for (name, url, want) in [
-        ("A1", format!("http://{}/pay", dead_port()), NotSent("connection refused by 127.0.0.1:")),
+        ("A1", format!("http://{}/pay", ports::reserve()), NotSent("connection refused by 127.0.0.1:")),
         ("A2", format!("http://{}/pay", hole.address), NotSent("no connection to")),
         ("A6", long_label, NotSent("DNS lookup")),
         ("A7b", "/pay".to_owned(), NotSent("url")),
@@ -482,9 +484,11 @@ fn a_rows_nothing_listens_or_the_request_is_no_request() {
         check(want, &post(&client, &url, b"{}")).unwrap_or_else(|why| panic!("{name}: {why}"));
         assert!(begun.elapsed() < HASTY + Duration::from_secs(2), "{name} took {:?}", begun.elapsed());
     }
-    let through_dead_proxy =
-        Client::new(&ClientSettings { proxy: Some(format!("http://{}", dead_port())), ..settings(HASTY) })
-            .unwrap();
+    let through_dead_proxy = Client::new(&ClientSettings {
+        proxy: Some(format!("http://{}", ports::reserve())),
+        ..settings(HASTY)
+    })
+    .unwrap();
     let mut server = Server::start(Security::Plain, vec![vec![Request, say(OK)]]);
     let url = format!("http://{}/pay", server.address);
     check(NotSent("connection refused by"), &post(&through_dead_proxy, &url, b"{}")).unwrap();
@@ -581,13 +585,13 @@ fn get_once_asks_once_under_our_name_and_a_probe_asks_nothing() {
     let said = client.connect_only(&format!("https://{}/", expired.address)).unwrap_err();
     assert!(said.contains("expired"), "{said}");
     expired.finish();
-    let said = client.connect_only(&format!("http://{}/", dead_port())).unwrap_err();
+    let said = client.connect_only(&format!("http://{}/", ports::reserve())).unwrap_err();
     assert!(said.contains("connection refused"), "{said}");
 }
 
 #[test]
 fn the_environments_proxy_is_not_used() {
-    let dead = format!("http://{}", dead_port());
+    let dead = format!("http://{}", ports::reserve());
     let mut child = std::process::Command::new(std::env::current_exe().unwrap());
     child.args(["--exact", "get_once_asks_once_under_our_name_and_a_probe_asks_nothing"]);
     for name in ["ALL_PROXY", "all_proxy", "HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy"] {
@@ -742,7 +746,8 @@ fn chaos(security: Security, ca_file: PathBuf, pool: bool, calls: u64, seed: u64
     let (ledger, luck) = (Arc::new(Ledger::default()), Arc::new(AtomicU64::new(seed)));
     let ending = Arc::new(std::sync::atomic::AtomicBool::new(false));
     let server = {
-        let (ledger, ending, dead) = (ledger.clone(), ending.clone(), format!("http://{}/", dead_port()));
+        let (ledger, ending, dead) =
+            (ledger.clone(), ending.clone(), format!("http://{}/", ports::reserve()));
         std::thread::spawn(move || {
             std::thread::scope(|scope| {
                 for stream in listener.incoming() {

@@ -17,24 +17,26 @@ pub struct Browser {
 impl Browser {
     /// With a window as wide as the narrowest phone.
     pub fn start() -> Self {
+        // With `--port=0`, chromedriver picks a port that is free on IPv6, and exits if that port is taken on IPv4.
+        let address = crate::support::ports::reserve();
         let mut driver = Command::new("chromedriver")
-            .arg("--port=0")
+            .arg(format!("--port={}", address.port()))
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()
             .expect("chromedriver runs: it is in Debian's package chromium-driver");
-        let said = BufReader::new(driver.stdout.take().expect("piped")).lines();
-        let port = said.map_while(Result::ok).find_map(|line| {
-            let port = line.split("started successfully on port ").nth(1)?;
-            Some(port.trim_end_matches('.').to_owned())
-        });
+        let mut output = String::new();
+        let mut stdout = BufReader::new(driver.stdout.take().expect("piped"));
+        while !output.contains("started successfully") {
+            assert!(stdout.read_line(&mut output).expect("readable") > 0, "chromedriver exited:\n{output}");
+        }
         let http = ureq::Agent::config_builder()
             .http_status_as_error(false)
             .proxy(None)
             .timeout_global(Some(Duration::from_secs(60)))
             .build()
             .into();
-        let session = format!("http://127.0.0.1:{}/session", port.expect("a port"));
+        let session = format!("http://{address}/session");
         let profile = tempfile::tempdir().expect("a folder");
         let mut flags: Vec<String> = [
             "--headless",

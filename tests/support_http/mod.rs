@@ -331,11 +331,6 @@ impl Peer {
     }
 }
 
-/// A port on which a connect is refused: bound and let go.
-pub fn dead_port() -> SocketAddr {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap()
-}
-
 /// A port on which a connect is never answered, for as long as the value lives: the backlog is full.
 pub struct BlackHole {
     pub address: SocketAddr,
