@@ -20,7 +20,7 @@ pub(super) fn apply_pauses(inbox: &mut Inbox, settings: &Settings) -> Result<(),
         };
         if found.orders.iter().any(|order| order.is_paused) {
             let applied = inbox.begin(clock::wall_ms(), "").and_then(|turn| {
-                turn.apply_pause_orders(&source.name, &found.orders)?;
+                turn.apply_pause_orders(&source.name, &found.orders, found.clock_offset_ms)?;
                 turn.commit()
             });
             applied

@@ -3,6 +3,7 @@
 use rusqlite::params;
 
 use super::Turn;
+use super::shared_pause::LastPause;
 use crate::lifecycle::Status;
 use crate::message::MessageId;
 
@@ -79,7 +80,7 @@ impl Turn<'_> {
              ON CONFLICT (name) DO UPDATE SET paused_at_ms = coalesce(paused_at_ms, ?2), paused_note = coalesce(?3, paused_note)",
         )?
         .execute(params![name, self.now_ms, by.note])?;
-        self.note_pause(name, self.now_ms)?;
+        self.note_pause(name, LastPause::Local(self.now_ms))?;
         self.audit(by, name, None, None)
     }
 

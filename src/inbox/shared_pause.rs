@@ -22,6 +22,15 @@ impl PauseOrder {
     }
 }
 
+/// When a destination was last paused.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(super) enum LastPause {
+    /// On this server alone, at this time by its own clock.
+    Local(i64),
+    /// By the order with this revision.
+    Ordered(i64),
+}
+
 fn key(source: &str) -> String {
     format!("pauses of {source}")
 }
@@ -36,8 +45,13 @@ pub(crate) fn applied(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<
 }
 
 impl Turn<'_> {
-    /// Applies the orders that are new to this agent.
-    pub(crate) fn apply_pause_orders(&self, source: &str, orders: &[PauseOrder]) -> rusqlite::Result<()> {
+    /// Applies the orders that are new to this agent, whose clock is `clock_offset_ms` ahead of the database's.
+    pub(crate) fn apply_pause_orders(
+        &self,
+        source: &str,
+        orders: &[PauseOrder],
+        clock_offset_ms: i64,
+    ) -> rusqlite::Result<()> {
         let mut known = applied(self, source)?;
         for order in orders {
             if !order.is_newer_than(&known) {
@@ -49,9 +63,13 @@ impl Turn<'_> {
                 self.pause(name, &by("PAUSE"))?;
                 let backdate = "UPDATE destination SET paused_at_ms = min(paused_at_ms, ?2) WHERE name = ?1";
                 self.execute(backdate, params![name, order.revision])?;
-                self.note_pause(name, order.revision)?; // by the same clock as the order that will end it
-            } else if self.last_pause_ms(name)? <= order.revision {
+                self.note_pause(name, LastPause::Ordered(order.revision))?;
+            } else if self.last_pause_ms(name, clock_offset_ms)? <= order.revision {
                 self.resume(name, &by("RESUME"))?;
+            } else if self.paused()?.contains(name) {
+                log::warn!(
+                    "{name} stays paused here, because the pause is dated after `resume --all-servers`. Run `onceward resume` to end it"
+                );
             }
             known.retain(|one| one.destination != *name);
             known.push(order.clone());
@@ -59,18 +77,24 @@ impl Turn<'_> {
         set_note(self, &key(source), &serde_json::json!(known).to_string())
     }
 
-    pub(super) fn note_pause(&self, destination: &str, at_ms: i64) -> rusqlite::Result<()> {
-        set_note(self, &last_pause_key(destination), &at_ms.to_string())
+    pub(super) fn note_pause(&self, destination: &str, pause: LastPause) -> rusqlite::Result<()> {
+        set_note(self, &last_pause_key(destination), &serde_json::json!(pause).to_string())
     }
 
-    /// An order to resume that this agent reads late must not end a pause that an operator has set since.
-    fn last_pause_ms(&self, destination: &str) -> rusqlite::Result<i64> {
-        if let Some(at_ms) = note(self, &last_pause_key(destination))?.and_then(|text| text.parse().ok()) {
-            return Ok(at_ms);
-        }
-        // Release 0.1.0 left no note.
-        let sql = "SELECT coalesce(max(paused_at_ms), 0) FROM destination WHERE name = ?1";
-        self.query_row(sql, [destination], |row| row.get(0))
+    /// By the database's clock. An order to resume that this agent reads late must not end a pause that an operator has set since.
+    fn last_pause_ms(&self, destination: &str, clock_offset_ms: i64) -> rusqlite::Result<i64> {
+        let noted =
+            note(self, &last_pause_key(destination))?.and_then(|json| serde_json::from_str(&json).ok());
+        let local_ms: i64 = match noted {
+            Some(LastPause::Ordered(revision)) => return Ok(revision),
+            Some(LastPause::Local(at_ms)) => at_ms,
+            // Release 0.1.0 left no note.
+            None => {
+                let sql = "SELECT coalesce(max(paused_at_ms), 0) FROM destination WHERE name = ?1";
+                self.query_row(sql, [destination], |row| row.get(0))?
+            }
+        };
+        Ok(local_ms.saturating_sub(clock_offset_ms))
     }
 }
 
@@ -92,7 +116,7 @@ mod tests {
         {
             let order =
                 PauseOrder { destination: "ALL".into(), revision, is_paused, who: "root".into(), note: None };
-            turn.apply_pause_orders(source, &[order]).expect("applied");
+            turn.apply_pause_orders(source, &[order], 6_000).expect("applied");
             assert_eq!(!turn.paused().expect("read").is_empty(), stays_paused, "after {revision}");
         }
     }

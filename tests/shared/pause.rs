@@ -184,3 +184,30 @@ fn local_messages_flow_while_the_database_is_silent() {
     let _agent = world.start();
     world.ends(&world.insert("local"), "SENT", 1);
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_wrong_clock_does_not_reorder_a_local_pause_and_a_resume() {
+    const MINUTE_MS: i64 = 60_000;
+    let server = Server::start();
+    let worlds = agents(2, server.port, "");
+    let (wrong, other) = (&worlds[0], &worlds[1]);
+    let is_confirmed = || {
+        server.sql("SELECT count(*) FROM onceward.pause_confirmation JOIN onceward.pause USING (revision)")
+            == "1"
+    };
+    wrong.set_clock_off(-2 * MINUTE_MS);
+    other.command(&["resume", "--all-servers"]);
+    succeeds(wrong, &["pause"]);
+    let agent = wrong.start();
+    wait("it has read the earlier resume", is_confirmed);
+    assert!(is_paused(wrong));
+    agent.stop();
+
+    wrong.set_clock_off(2 * MINUTE_MS);
+    succeeds(wrong, &["pause"]);
+    let _agent = wrong.start();
+    other.command(&["resume", "--all-servers"]);
+    wait("it has read the later resume", is_confirmed);
+    assert!(!is_paused(wrong));
+}

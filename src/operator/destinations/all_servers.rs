@@ -116,7 +116,8 @@ fn publish(operator: &Operator, source: &str, order: PauseOrder) -> Result<Publi
         return Err(Refusal::unavailable(format!("its outbox needs `onceward migrate {source}`")));
     };
     let (source, orders) = (source.to_owned(), [PauseOrder { revision, ..order }]);
-    operator.write(move |turn| turn.apply_pause_orders(&source, &orders))?;
+    let clock_offset_ms = clock::wall_ms() - revision;
+    operator.write(move |turn| turn.apply_pause_orders(&source, &orders, clock_offset_ms))?;
     Ok(Published { store, this, revision })
 }
 

@@ -4,6 +4,7 @@ use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, Row};
 
 use super::{BEGIN, Server};
+use crate::clock;
 use crate::db::DbError;
 use crate::inbox::shared_pause::PauseOrder;
 use crate::outbox::shared::PauseOrders;
@@ -29,12 +30,19 @@ pub(super) fn pause_orders(server: &mut Server, this: &str) -> Result<Option<Pau
     if !server.has_table("pause")? {
         return Ok(None);
     }
-    let sql = "SELECT pause.*, NOT EXISTS (SELECT FROM onceward.pause_confirmation WHERE agent = $1 AND revision >= pause.revision) AS is_unconfirmed
+    let sql = "SELECT pause.*, onceward.now_ms() AS now_ms,
+                      NOT EXISTS (SELECT FROM onceward.pause_confirmation WHERE agent = $1 AND revision >= pause.revision) AS is_unconfirmed
                  FROM onceward.pause ORDER BY revision";
+    let before_ms = clock::wall_ms();
     let rows = server.query(sql, &[(&this, Type::TEXT)])?;
+    let after_ms = clock::wall_ms();
+    // The smallest offset that fits, so that a slow query does not look like a wrong clock.
+    let offset = |database_ms: i64| (before_ms - database_ms).max(0) + (after_ms - database_ms).min(0);
+    let clock_offset_ms = rows.first().map_or(0, |row| offset(row.get("now_ms")));
     let orders =
         rows.iter().map(read).collect::<Result<_, _>>().map_err(|error| server.error(error.to_string()))?;
-    Ok(Some(PauseOrders { orders, need_confirmation: rows.iter().any(|row| row.get("is_unconfirmed")) }))
+    let need_confirmation = rows.iter().any(|row| row.get("is_unconfirmed"));
+    Ok(Some(PauseOrders { orders, need_confirmation, clock_offset_ms }))
 }
 
 pub(super) fn confirm_pauses(server: &mut Server, this: &str, orders: &[PauseOrder]) -> Result<(), DbError> {

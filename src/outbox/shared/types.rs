@@ -93,6 +93,8 @@ pub(crate) struct PauseOrders {
     pub(crate) orders: Vec<PauseOrder>,
     /// Whether the agent that asks has not confirmed all of them.
     pub(crate) need_confirmation: bool,
+    /// How far this server's clock is ahead of the database's.
+    pub(crate) clock_offset_ms: i64,
 }
 
 /// The state of the log through which agents pass on delivery reports.

@@ -18,7 +18,7 @@ fn apply(link: &mut Link) -> Result<(), String> {
     if shared.orders.iter().any(|order| order.is_newer_than(&known)) {
         let (source, orders) = (link.source.name.clone(), shared.orders.clone());
         known = link.write(move |turn| {
-            turn.apply_pause_orders(&source, &orders)?;
+            turn.apply_pause_orders(&source, &orders, shared.clock_offset_ms)?;
             applied(turn, &source)
         })?;
     }
