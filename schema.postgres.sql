@@ -494,8 +494,8 @@ CREATE TABLE onceward.pause (
 -- The last revision that each agent has applied.
 CREATE TABLE onceward.pause_confirmation (agent text PRIMARY KEY, revision bigint NOT NULL);
 
--- Delivery reports that an agent received for messages that may belong to another one. They contain no recipient or text, and are
--- deleted after 30 days.
+-- Delivery reports that an agent received for messages that may belong to another one, and the vendor ids that an opt-out may name.
+-- They contain no recipient or text, and are deleted after 30 days.
 CREATE TABLE onceward.report (
   id      bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, -- assigned in commit order
   digest  text NOT NULL UNIQUE,                        -- identifies the report

@@ -19,6 +19,8 @@ pub(crate) struct Capabilities {
     pub follow_up: Option<FollowUp>,
     /// Reports arrive by webhook.
     pub webhook: bool,
+    /// A posted report of an opt-out may name only the vendor's id of the message.
+    pub opt_outs_by_vendor_ref: bool,
     /// Messages with an unknown outcome can be looked up.
     pub lookup: bool,
     /// How long a lookup rule has to say "never received" before the message is retried. None: it is never retried.

@@ -20,7 +20,7 @@ const SELECT: &str = "
       FROM report CROSS JOIN vendor_account USING (destination)";
 
 /// The columns of `report`, with the hash of the vendor account in place of the destination. This is a stored format.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct SharedReport {
     pub(crate) account: String,
     pub(crate) item: String,
@@ -35,19 +35,28 @@ pub(crate) struct SharedReport {
 }
 
 impl SharedReport {
+    pub(crate) fn message_id(&self) -> Option<&str> {
+        Some(self.message_id.as_str()).filter(|id| !id.is_empty())
+    }
+
     /// The id by which its message is found. Empty if it has none.
     pub(crate) fn subject(&self) -> &str {
-        if self.message_id.is_empty() {
-            self.vendor_ref.as_deref().unwrap_or_default()
-        } else {
-            &self.message_id
-        }
+        self.message_id().or(self.vendor_ref.as_deref()).unwrap_or_default()
     }
 
     /// The scope of the recipient's opt-out, if the report has one.
     pub(crate) fn opt_out(&self) -> Option<OptOut> {
         serde_json::from_str(self.opt_out.as_ref()?).ok()
     }
+}
+
+/// The id that a vendor account gave to a message. This is a stored format.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct VendorId {
+    pub(crate) account: String,
+    pub(crate) vendor_ref: String,
+    pub(crate) message_id: String,
 }
 
 #[derive(Default)]
@@ -100,6 +109,23 @@ pub(crate) fn foreign_before(inbox: &Connection, before: i64, now_ms: i64) -> ru
         }
     }
     Ok(page)
+}
+
+/// The vendor ids of one destination's messages from this source, whose last change is after `after` and at most `until`.
+pub(crate) fn vendor_ids(
+    inbox: &Connection,
+    source: &str,
+    destination: &str,
+    after: i64,
+    until: i64,
+) -> rusqlite::Result<Vec<VendorId>> {
+    inbox
+        .prepare_cached(
+            "SELECT account, vendor_ref, message_id FROM inbox INDEXED BY inbox_change CROSS JOIN vendor_account USING (destination)
+              WHERE source = ?1 AND destination = ?2 AND change > ?3 AND change <= ?4 AND vendor_ref <> '' AND recipient <> ''",
+        )?
+        .query_map(params![source, destination, after, until], |row| from_row!(row => VendorId { account, vendor_ref, message_id }))?
+        .collect()
 }
 
 fn read_foreign(row: &Row<'_>) -> rusqlite::Result<Option<SharedReport>> {

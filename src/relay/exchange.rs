@@ -19,7 +19,7 @@ pub(super) struct Updates {
     pub(super) taken: Vec<Taken>,
     changes: Vec<StatusChange>,
     /// The outbox's cursor afterwards.
-    last_change: i64,
+    pub(super) last_change: i64,
     /// The maximum number of changes, and of claims.
     limit: u32,
 }

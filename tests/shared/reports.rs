@@ -202,3 +202,30 @@ fn an_opt_out_in_a_report_applies_although_the_owner_of_its_message_is_gone() {
     assert_eq!(server.sql("SELECT recipient, class FROM onceward.suppress"), "+821000000001|ADVERTISING");
     wait("it applies", || other.ask("inbox", "SELECT count(*) FROM opt_out") == Some(1));
 }
+
+/// Two agents whose HTTP vendor names only its own id in a report.
+fn agents_with_vendor_ids(server: &Server) -> Vec<World> {
+    let destination = "[[destination]]\nname = 'biz'\ntype = 'http'\nurl = 'http://VENDOR/send'\nvendor_ref = '/id'
+        reports = { webhook_secret = 'file:password', vendor_ref = '/id', state = '/state', opted_out = ['stop'] }";
+    two_agents(server, destination, "")
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn an_opt_out_that_names_only_the_vendors_id_applies_although_the_owner_is_gone() {
+    let server = Server::start();
+    let worlds = agents_with_vendor_ids(&server);
+    let (owner, other) = (&worlds[0], &worlds[1]);
+    let agent = owner.start();
+    insert(&server, "order", 1);
+    wait("it is sent", || server.count("SENT") == 1);
+    agent.stop();
+    let _other = other.start();
+    assert_eq!(post(other, &json!({"id": "another system's", "state": "stop"})), 200);
+    assert_eq!(server.sql("SELECT count(*) FROM onceward.suppress"), "0");
+    let report = json!({"id": column(owner, "order:1", "vendor_ref"), "state": "stop"});
+    assert_eq!([post(other, &report), post(other, &report)], [200, 200]);
+    assert_eq!(server.sql("SELECT recipient FROM onceward.suppress"), "+821000000001");
+    insert(&server, "next", 1);
+    wait("the next message is skipped", || server.count("SKIPPED") == 1);
+}

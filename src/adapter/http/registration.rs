@@ -29,6 +29,10 @@ impl Adapter for HttpSettings {
             neutral: self.neutral.map(|_| NeutralChannels { text: true, alimtalk: false }),
             any_recipient: self.neutral.is_none(),
             webhook: self.reports.is_some(),
+            opt_outs_by_vendor_ref: self
+                .reports
+                .as_ref()
+                .is_some_and(|reports| reports.has_opt_outs_by_vendor_ref()),
             lookup: self.lookup.is_some(),
             never_received_after: self.lookup.as_ref().map(|lookup| lookup.never_received_after),
             idempotency: Some(Idempotency {

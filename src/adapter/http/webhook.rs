@@ -88,6 +88,11 @@ impl Webhook {
         }
     }
 
+    pub(super) fn has_opt_outs_by_vendor_ref(&self) -> bool {
+        self.vendor_ref.is_some()
+            && self.states.iter().any(|(meaning, values)| *meaning == Meaning::OptedOut && !values.is_empty())
+    }
+
     /// Verifies a request and reads its reports.
     pub(super) fn receive(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
         if !self.is_authentic(request) {

@@ -1,8 +1,10 @@
 //! The table `onceward.report`: a log of delivery reports that every agent reads.
 
+use std::collections::HashSet;
+
 use ring::digest::{SHA256, digest};
-use tokio_postgres::Row;
 use tokio_postgres::types::Type;
+use tokio_postgres::{Client, Error, Row};
 
 use super::insert::commit_durably;
 use super::opt_outs::opt_out_recipient;
@@ -10,6 +12,7 @@ use super::{BEGIN, Server};
 use crate::db::DbError;
 use crate::inbox::shared_reports::{RETENTION_MS, ReportPage, SharedReport};
 use crate::outbox::shared::ReportLog;
+use crate::outbox::shared::report_log::{LogEntry, new_opt_outs};
 use crate::policy::fingerprint;
 
 /// Ids are committed in order, so that an agent reading by id misses no row.
@@ -35,11 +38,11 @@ pub(super) fn report_log(server: &mut Server) -> Result<Option<ReportLog>, DbErr
     }))
 }
 
-pub(super) fn publish_reports(server: &mut Server, reports: &[SharedReport]) -> Result<(), DbError> {
-    let column = |value: fn(&SharedReport) -> String| reports.iter().map(value).collect::<Vec<_>>();
-    let digests = column(|report| hash(&[&report.account, &report.item, report.subject()].join("\n")));
-    let subjects = column(|report| hash(report.subject()));
-    let bodies = column(|report| serde_json::json!(report).to_string());
+pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), DbError> {
+    let column = |value: fn(&LogEntry) -> String| entries.iter().map(value).collect::<Vec<_>>();
+    let digests = column(|entry| hash(&entry.identity()));
+    let subjects = column(|entry| hash(entry.subject()));
+    let bodies = column(|entry| serde_json::json!(entry).to_string());
     let insert = "INSERT INTO onceward.report (digest, subject, body) SELECT * FROM unnest($1, $2, $3)
                   ON CONFLICT DO NOTHING RETURNING digest";
     let region = server.region;
@@ -47,21 +50,37 @@ pub(super) fn publish_reports(server: &mut Server, reports: &[SharedReport]) -> 
         // An application's uncommitted opt-out must not keep the other agents' reports waiting.
         client.batch_execute(&format!("{BEGIN}; {LOCK}; SET LOCAL lock_timeout = '200ms'")).await?;
         let columns = [&digests, &subjects, &bodies].map(|column| (column as _, Type::TEXT_ARRAY));
-        let added = client.query_typed(insert, &columns).await?;
-        for (report, digest) in reports.iter().zip(&digests) {
-            if let Some(scope) = report.opt_out()
-                && added.iter().any(|row| row.get::<_, &str>("digest") == digest)
-            {
-                opt_out_recipient(client, report.subject(), &scope, region).await?;
-            }
+        let inserted = client.query_typed(insert, &columns).await?;
+        let inserted: HashSet<&str> = inserted.iter().map(|row| row.get("digest")).collect();
+        let added: Vec<&LogEntry> = entries
+            .iter()
+            .zip(&digests)
+            .filter_map(|(entry, digest)| inserted.contains(digest.as_str()).then_some(entry))
+            .collect();
+        for opt_out in new_opt_outs(&added, &related(client, &added).await?) {
+            opt_out_recipient(client, opt_out.message_id, &opt_out.scope, region).await?;
         }
-        let added = added.len() as u64;
+        let added = inserted.len() as u64;
         // Retention keeps pace even if no relay is ever idle.
         client
             .execute_typed(DELETE_EXPIRED, &[(&(2 * added as i64), Type::INT8), (&RETENTION_MS, Type::INT8)])
             .await?;
         commit_durably(client, added).await
     })
+}
+
+/// See [`new_opt_outs`]. Readers of the log report a damaged row.
+async fn related(client: &Client, added: &[&LogEntry]) -> Result<Vec<LogEntry>, Error> {
+    let subjects: Vec<String> =
+        added.iter().filter(|entry| entry.can_cause_opt_out()).map(|entry| hash(entry.subject())).collect();
+    if subjects.is_empty() {
+        return Ok(Vec::new());
+    }
+    // The limit matters only if a vendor gives the same id to every message.
+    let sql = "SELECT body FROM (SELECT DISTINCT unnest($1) AS subject) AS wanted,
+                                LATERAL (SELECT body FROM onceward.report WHERE subject = wanted.subject LIMIT 100) AS found";
+    let rows = client.query_typed(sql, &[(&subjects, Type::TEXT_ARRAY)]).await?;
+    Ok(rows.iter().filter_map(|row| serde_json::from_str(row.get("body")).ok()).collect())
 }
 
 pub(super) fn reports_after(server: &mut Server, position: i64) -> Result<ReportPage, DbError> {
@@ -93,7 +112,8 @@ pub(super) fn delete_expired(server: &mut Server) -> Result<bool, DbError> {
 
 fn parse(server: &Server, rows: &[Row]) -> Result<Vec<SharedReport>, DbError> {
     let damaged = |id: i64| server.error(format!("row {id} of onceward.report is damaged. Delete it"));
-    rows.iter().map(|row| serde_json::from_str(row.get("body")).map_err(|_| damaged(row.get("id")))).collect()
+    let entry = |row: &Row| serde_json::from_str(row.get("body")).map_err(|_| damaged(row.get("id")));
+    rows.iter().filter_map(|row| entry(row).map(LogEntry::into_report).transpose()).collect()
 }
 
 /// A vendor's id may be too long for an index, or contain NUL.

@@ -15,6 +15,7 @@ use crate::inbox::{Filter, Load, Record};
 use crate::message::Message;
 use crate::outbox::Outbox;
 use crate::outbox::drift::Drift;
+use crate::outbox::shared::report_log::LogEntry;
 use crate::outbox::shared::{
     Among, ImportCounts, OptOutChange, PauseOrders, Reassigned, ReportLog, SearchPage, SharedRow,
     SharedStore, SharingAgent,
@@ -228,8 +229,8 @@ impl SharedStore for Server {
         reports::report_log(self)
     }
 
-    fn publish_reports(&mut self, reports: &[SharedReport]) -> Result<(), DbError> {
-        reports::publish_reports(self, reports)
+    fn append_to_report_log(&mut self, entries: &[LogEntry]) -> Result<(), DbError> {
+        reports::append(self, entries)
     }
 
     fn reports_after(&mut self, position: i64) -> Result<ReportPage, DbError> {

@@ -3,6 +3,7 @@
 
 mod member;
 mod opt_outs;
+pub(crate) mod report_log;
 mod reports;
 mod store;
 mod types;

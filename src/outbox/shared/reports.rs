@@ -3,6 +3,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use super::report_log::LogEntry;
 use super::{ReportLog, SharedStore, connect};
 use crate::clock;
 use crate::config::Settings;
@@ -73,7 +74,8 @@ impl ReportExchange {
     /// Makes the reports durable for their owners.
     pub(crate) fn pass_on(&self, Stored { mut taken, foreign }: Stored) -> Result<ReportsTaken, String> {
         if !foreign.is_empty() {
-            let logs = self.with_each(|store, _| store.publish_reports(&foreign));
+            let entries: Vec<LogEntry> = foreign.into_iter().map(LogEntry::Report).collect();
+            let logs = self.with_each(|store, _| store.append_to_report_log(&entries));
             if !logs
                 .map_err(|why| format!("cannot pass delivery reports to the other agents: {why}"))?
                 .is_empty()

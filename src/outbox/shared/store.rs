@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::report_log::LogEntry;
 use super::{
     Among, ImportCounts, OptOutChange, PauseOrders, Reassigned, ReportLog, SearchPage, SharedRow,
     SharingAgent,
@@ -144,9 +145,9 @@ pub(crate) trait SharedStore: Send {
 
     /// The state of the report log. `None` if the outbox needs a migration, in which case the next three calls fail.
     fn report_log(&mut self) -> Result<Option<ReportLog>, DbError>;
-    /// Appends the reports that the log does not have yet, and publishes their opt-outs, because a message's owner may be gone.
-    fn publish_reports(&mut self, reports: &[SharedReport]) -> Result<(), DbError>;
-    /// The next page of the log.
+    /// Appends the entries that the log does not have yet, and publishes their [opt-outs](super::report_log::new_opt_outs).
+    fn append_to_report_log(&mut self, entries: &[LogEntry]) -> Result<(), DbError>;
+    /// The reports in the next page of the log.
     fn reports_after(&mut self, position: i64) -> Result<ReportPage, DbError>;
     /// The reports that name one of these message ids, or only one of these vendor ids.
     fn reports_about(&mut self, ids: &[&str]) -> Result<Vec<SharedReport>, DbError>;

@@ -111,7 +111,8 @@ impl Membership {
         link.waker.reset();
         let Demand { busy, rows } = if claims { self.prefetch.next_claim(link)? } else { Demand::default() };
         let updates = link.take_updates(look.last_change)?;
-        let rows = link.exchange(&updates, rows, &busy);
+        let rows = reports::publish_vendor_ids(link, look.last_change, updates.last_change)
+            .and_then(|()| link.exchange(&updates, rows, &busy));
         // A failed commit may have taken effect all the same.
         let rows = rows.inspect_err(|_| self.lease = Lease::Unreconciled)?;
         self.last_exchange = Some(clock::mono());

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Lease, Membership, ask, opt_outs};
+use super::{Lease, Membership, ask, opt_outs, reports};
 use crate::inbox;
 use crate::outbox::{Compared, batches};
 use crate::reason::ReasonCode;
@@ -48,6 +48,7 @@ impl Membership {
             let changed = inbox::changed_after(&link.inbox, &source, told, BATCH).map_err(inbox_failed)?;
             let (ids, changes): (Vec<i64>, Vec<i64>) = changed.into_iter().unzip();
             let Some(last) = changes.last() else { break };
+            reports::publish_vendor_ids(link, told, *last)?;
             told = *last;
             let records = inbox::records(&link.inbox, &ids).map_err(inbox_failed)?;
             if link

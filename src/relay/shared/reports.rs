@@ -4,6 +4,7 @@ use super::ask;
 use crate::clock;
 use crate::inbox::shared_reports::{self, ReportCursor, ReportPage, SharedReport};
 use crate::outbox::Row;
+use crate::outbox::shared::report_log::LogEntry;
 use crate::relay::{Link, inbox_failed};
 
 /// Handles one page in each direction. True if there is more.
@@ -44,9 +45,31 @@ pub(super) fn follow(link: &mut Link) -> Result<bool, String> {
 fn republish(link: &mut Link, before: i64) -> Result<Option<i64>, String> {
     let page = shared_reports::foreign_before(&link.inbox, before, clock::wall_ms()).map_err(inbox_failed)?;
     if !page.reports.is_empty() {
-        ask(link, |store, _| store.publish_reports(&page.reports))?;
+        let entries: Vec<LogEntry> = page.reports.into_iter().map(LogEntry::Report).collect();
+        ask(link, |store, _| store.append_to_report_log(&entries))?;
     }
     Ok(page.last)
+}
+
+/// Lets any agent find the recipient of an opt-out that names only the vendor's id. Must precede writing these changes to the outbox,
+/// which moves this agent's cursor past them.
+pub(super) fn publish_vendor_ids(link: &mut Link, after_change: i64, last_change: i64) -> Result<(), String> {
+    let destinations = &link.context.intake.policy.settings().destinations;
+    let mut entries = Vec::new();
+    for destination in destinations.iter().filter(|one| one.capabilities().opt_outs_by_vendor_ref) {
+        let ids = shared_reports::vendor_ids(
+            &link.inbox,
+            &link.source.name,
+            &destination.name,
+            after_change,
+            last_change,
+        );
+        entries.extend(ids.map_err(inbox_failed)?.into_iter().map(LogEntry::VendorId));
+    }
+    if !entries.is_empty() && ask(link, |store, _| store.report_log())?.is_some() {
+        ask(link, |store, _| store.append_to_report_log(&entries))?;
+    }
+    Ok(())
 }
 
 /// The reports about claimed rows that another agent may have sent. This agent skipped them while the messages were not its own.
