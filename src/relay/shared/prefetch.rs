@@ -15,6 +15,8 @@ use crate::relay::{BATCH, Link, inbox_failed};
 const CLAIM_LASTS: Duration = Duration::from_millis(250);
 /// A buffer grows no further, whatever the rate.
 const GROWN_MAX: u32 = 128;
+/// Between frequent refills, how often a claim is made for expired messages alone.
+const EXPIRED_EVERY: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
 pub(super) struct Prefetch {
@@ -22,6 +24,7 @@ pub(super) struct Prefetch {
     destinations: HashMap<String, Throughput>,
     was_last_claim_large: bool,
     last_refill: Option<Instant>,
+    last_expired_claim: Option<Instant>,
 }
 
 #[derive(Default)]
@@ -101,8 +104,8 @@ impl Prefetch {
         let now = clock::mono();
         if !free.is_empty() {
             self.last_refill = Some(now);
-        } else if self.last_refill.is_some_and(|at| now < at + CLAIM_LASTS) {
-            return Ok(Demand::default()); // each refill also claims the expired messages
+        } else if !self.begin_expired_claim(now) {
+            return Ok(Demand::default());
         }
         let rows = self.choose(&mut free);
         for buffer in &free {
@@ -111,6 +114,17 @@ impl Prefetch {
         let names = link.context.enough.iter().map(|(name, _)| name);
         let busy = names.filter(|name| free.iter().all(|one| one.destination != **name));
         Ok(Demand { busy: busy.cloned().collect(), rows })
+    }
+
+    /// Claims are serialized across all agents, so most of these are skipped between refills. Not all: a refill takes an expired message
+    /// only if it is as urgent as the backlog.
+    fn begin_expired_claim(&mut self, now: Instant) -> bool {
+        let is_within = |at: Option<Instant>, interval| at.is_some_and(|at| now < at + interval);
+        if is_within(self.last_refill, CLAIM_LASTS) && is_within(self.last_expired_claim, EXPIRED_EVERY) {
+            return false;
+        }
+        self.last_expired_claim = Some(now);
+        true
     }
 
     /// Keeps the buffers to claim for, and returns the claim's size. All its rows can belong to any of them, so a large claim leaves out
@@ -181,6 +195,17 @@ mod tests {
             assert_eq!(prefetch.choose(&mut free), expected_rows, "{sizes:?}");
             assert_eq!(free.iter().map(|one| one.size).collect::<Vec<_>>(), expected_sizes);
         }
+    }
+
+    #[test]
+    fn expired_messages_are_claimed_despite_frequent_refills() {
+        let (mut prefetch, start) = (Prefetch::default(), clock::mono());
+        let claims = |ms: &u64| {
+            let now = start + Duration::from_millis(*ms);
+            prefetch.last_refill = Some(now);
+            prefetch.begin_expired_claim(now)
+        };
+        assert_eq!(Vec::from_iter((0..5_000).step_by(100).filter(claims)), [0, 2_000, 4_000]);
     }
 
     #[test]
