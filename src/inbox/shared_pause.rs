@@ -27,8 +27,8 @@ impl PauseOrder {
 pub(super) enum LastPause {
     /// On this server alone, at this time by its own clock.
     Local(i64),
-    /// By the order with this revision.
-    Ordered(i64),
+    /// At this time by the database's clock.
+    Shared(i64),
 }
 
 fn key(source: &str) -> String {
@@ -59,14 +59,19 @@ impl Turn<'_> {
             }
             let (name, by) =
                 (&order.destination, |did| By { who: order.who.clone(), did, note: order.note.clone() });
+            let paused_since = match self.paused()?.contains(name) {
+                true => Some(self.last_pause_ms(name, clock_offset_ms)?),
+                false => None,
+            };
+            let later_pause = paused_since.filter(|since| *since > order.revision);
             if order.is_paused {
                 self.pause(name, &by("PAUSE"))?;
                 let backdate = "UPDATE destination SET paused_at_ms = min(paused_at_ms, ?2) WHERE name = ?1";
                 self.execute(backdate, params![name, order.revision])?;
-                self.note_pause(name, LastPause::Ordered(order.revision))?;
-            } else if self.last_pause_ms(name, clock_offset_ms)? <= order.revision {
+                self.note_pause(name, LastPause::Shared(later_pause.unwrap_or(order.revision)))?;
+            } else if later_pause.is_none() {
                 self.resume(name, &by("RESUME"))?;
-            } else if self.paused()?.contains(name) {
+            } else {
                 log::warn!(
                     "{name} stays paused here, because the pause is dated after `resume --all-servers`. Run `onceward resume` to end it"
                 );
@@ -86,7 +91,7 @@ impl Turn<'_> {
         let noted =
             note(self, &last_pause_key(destination))?.and_then(|json| serde_json::from_str(&json).ok());
         let local_ms: i64 = match noted {
-            Some(LastPause::Ordered(revision)) => return Ok(revision),
+            Some(LastPause::Shared(at_ms)) => return Ok(at_ms),
             Some(LastPause::Local(at_ms)) => at_ms,
             // Release 0.1.0 left no note.
             None => {
@@ -119,5 +124,14 @@ mod tests {
             turn.apply_pause_orders(source, &[order], 6_000).expect("applied");
             assert_eq!(!turn.paused().expect("read").is_empty(), stays_paused, "after {revision}");
         }
+
+        // A local pause, at 3,000 by the database's clock, precedes two missed orders.
+        turn.pause("sms", &By { who: "root".into(), did: "PAUSE", note: None }).expect("paused");
+        for (source, revision, is_paused) in [("shop", 1_000, true), ("clinic", 2_000, false)] {
+            let order =
+                PauseOrder { destination: "sms".into(), revision, is_paused, who: "root".into(), note: None };
+            turn.apply_pause_orders(source, &[order], 6_000).expect("applied");
+        }
+        assert_eq!(turn.paused().expect("read"), ["sms"]);
     }
 }
