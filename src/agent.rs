@@ -77,7 +77,7 @@ impl Agent {
         inbox.compare_with(Witness::open(state_dir)?)?;
         if sends {
             suspend_drifted_sources(&inbox, state_dir)?;
-            shared::apply_pauses(&mut inbox, settings)?;
+            shared::prepare(&mut inbox, settings)?;
         }
         let files = OwnFiles::new(state_dir);
         if let Err(error) = files.erase_inherited(&mut inbox) {

@@ -7,12 +7,23 @@ use crate::config::Settings;
 use crate::db::DbError;
 use crate::inbox::Inbox;
 use crate::outbox::shared;
+use crate::outbox::sqlite::own_path;
 
 /// An unreachable database must not keep the local outboxes waiting for longer.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
+pub(super) fn prepare(inbox: &mut Inbox, settings: &Settings) -> Result<(), DbError> {
+    // A locked file must not prevent the start. The relays try again when they apply an opt-out.
+    if !settings.sources.is_empty()
+        && let Err(error) = shared::open_for_sharing(&own_path(&settings.agent.state_dir))
+    {
+        log::warn!("cannot prepare for sharing opt-outs: {error}");
+    }
+    apply_pauses(inbox, settings)
+}
+
 /// Applies the pauses of all servers. Messages from local outboxes need no lease, and would be sent before a relay has read them.
-pub(super) fn apply_pauses(inbox: &mut Inbox, settings: &Settings) -> Result<(), DbError> {
+fn apply_pauses(inbox: &mut Inbox, settings: &Settings) -> Result<(), DbError> {
     for source in &settings.sources {
         // The relay reports a failure, and tries again.
         let Ok(Some(found)) = shared::connect(source)?.with_patience(TIMEOUT).pause_orders("") else {

@@ -68,6 +68,8 @@ pub struct PostgresOutbox {
     agent: String,
     /// Which start of it this is. Empty until it has compared.
     run: String,
+    /// The server's identity at the last look.
+    looked_at: Option<String>,
     /// How often the server had seen this agent at the last look. It never counts down.
     beat: Option<i64>,
     /// When it was seen last in another place, by the server's clock. If that goes on, one of the two is a copy.
@@ -100,6 +102,7 @@ impl PostgresOutbox {
             server,
             agent,
             run: String::new(),
+            looked_at: None,
             beat: None,
             seen_elsewhere: None,
             waker,
@@ -137,7 +140,15 @@ impl Outbox for PostgresOutbox {
         told: i64,
         last: bool,
     ) -> Result<Option<Compared>, DbError> {
-        let comparing = Comparing { agent: &self.agent, runs, others: &self.agents, mine, told, last };
+        let comparing = Comparing {
+            agent: &self.agent,
+            runs,
+            looked_at: self.looked_at.as_deref(),
+            others: &self.agents,
+            mine,
+            told,
+            last,
+        };
         let joined = self.server.run(async |client| comparing.run(client).await)?;
         self.run = runs.last().cloned().unwrap_or_default();
         self.doubts &= !last;

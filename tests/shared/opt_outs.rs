@@ -3,10 +3,12 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
+use onceward::outbox::Outbox;
+
 use crate::failover::the_wait_is_over;
 use crate::postgres::Server;
 use crate::support::{World, programs, wait};
-use crate::{agents, succeeds};
+use crate::{agents, outbox, succeeds};
 
 /// As a program on that server would.
 fn run_sql(world: &World, sql: &str) {
@@ -145,7 +147,8 @@ fn an_opt_out_that_a_restore_has_lost_is_put_back() {
     let backup = server.dump();
     server.sql("INSERT INTO onceward.suppress (recipient) VALUES ('010-0000-0001')");
     let first = worlds[0].start();
-    wait("it has both", || listed(&worlds[0]) == "01000000001 01000000002");
+    wait("it has joined", || server.sql("SELECT count(compared) FROM onceward.agent") == "1");
+    assert_eq!(listed(&worlds[0]), "01000000001 01000000002");
     server.sql("DROP SCHEMA onceward CASCADE");
     server.sql(&backup);
     the_wait_is_over(&server);
@@ -199,4 +202,63 @@ fn an_uncommitted_opt_out_delays_sharing_but_not_sending() {
     drop(input);
     application.wait().expect("psql exits");
     wait("it is shared", || shared_log(&server) == "01000000003");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_time_in_seconds_is_not_older_than_every_removal() {
+    let server = Server::start();
+    let world = &agents(1, server.port, "")[0];
+    server.sql(
+        "INSERT INTO onceward.suppress (recipient, opt_in, at_ms)
+         SELECT recipient, opt_in, onceward.now_ms() - age FROM (VALUES ('01000000001', false, 20000), ('01000000001', true, 10000),
+                ('01000000002', true, 10000), ('01000000003', true, 10000)) AS log (recipient, opt_in, age)",
+    );
+    run_sql(
+        world,
+        "INSERT INTO suppress (recipient, at_ms)
+         VALUES ('01000000001', unixepoch()), ('01000000002', unixepoch()), ('01000000003', unixepoch() - 3600)",
+    );
+    let _agent = world.start();
+    wait("it has joined", || server.sql("SELECT count(compared) FROM onceward.agent") == "1");
+    assert_eq!(listed(world), "01000000001 01000000002");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn an_opt_out_is_renewed_before_the_agent_has_ever_read_the_log() {
+    let server = Server::start();
+    let world = &agents(1, 1, "")[0]; // an unreachable database
+    run_sql(
+        world,
+        "INSERT INTO suppress (recipient, at_ms) VALUES ('01000000001', (unixepoch() - 3600) * 1000)",
+    );
+    world.start().stop();
+    server.sql(
+        "INSERT INTO onceward.suppress (recipient, opt_in, at_ms) VALUES ('01000000001', true, onceward.now_ms() - 10000)",
+    );
+    run_sql(
+        world,
+        "INSERT INTO suppress (recipient, at_ms) VALUES ('01000000001', unixepoch()) ON CONFLICT DO NOTHING",
+    );
+    world.configure(&Server::settings(server.port));
+    let _agent = world.start();
+    assert!(is_skipped(&server));
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn an_agent_does_not_reconcile_with_a_database_that_it_has_not_looked_at() {
+    let server = Server::start();
+    let (mut outbox, backup) = (outbox(&server, "web1:shop"), server.dump());
+    let mut reconciled = |restore: bool| {
+        outbox.look().expect("a look"); // a relay then publishes its opt-outs
+        if restore {
+            server.sql("DROP SCHEMA onceward CASCADE");
+            server.sql(&backup);
+        }
+        outbox.compare(&["boot/1".into()], &[], 0, true).expect("compared");
+        server.sql("SELECT count(compared) FROM onceward.agent")
+    };
+    assert_eq!([reconciled(true), reconciled(false)], ["0", "1"]);
 }

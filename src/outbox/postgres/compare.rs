@@ -44,6 +44,8 @@ pub(super) struct Comparing<'a> {
     pub(super) agent: &'a String,
     /// Its starts, the present one last.
     pub(super) runs: &'a [String],
+    /// The server that has this agent's opt-outs, because the relay publishes them after each look.
+    pub(super) looked_at: Option<&'a str>,
     /// Who shared the outbox before.
     pub(super) others: &'a Vec<String>,
     pub(super) mine: &'a [Record],
@@ -57,6 +59,13 @@ impl Comparing<'_> {
     /// Puts back what the server has forgotten, and finds out which messages another agent has now.
     pub(super) async fn run(&self, client: &Client) -> Result<Joined, Error> {
         client.batch_execute(BEGIN).await?;
+        if let Some(looked_at) = self.looked_at.filter(|_| self.last)
+            && client.query_typed_one("SELECT onceward.server_id()", &[]).await?.get::<_, &str>(0)
+                != looked_at
+        {
+            client.batch_execute("ROLLBACK").await?;
+            return Ok(Joined::Compared(Compared::default()));
+        }
         // Nobody claims meanwhile, nor in the next 30 s if this is another server than before.
         // So this must not wait for a program that has locked a row and does not commit: it is tried again.
         client

@@ -28,6 +28,7 @@ impl PostgresOutbox {
         let sql = "SELECT * FROM onceward.look($1, $2, $3)";
         let row = self.server.query(sql, &me)?.remove(0);
         self.beat = row.get("beat");
+        self.looked_at = row.get("this_server");
         self.has_right_clock = (clock::wall_ms() - row.get::<_, i64>("now_ms")).abs() < APART_MS;
         if self.server.has_own_clock || !self.has_right_clock {
             clock::compared(self.has_right_clock); // else it is the same clock

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use rusqlite::{Connection, OptionalExtension, TransactionBehavior};
 
@@ -19,14 +19,23 @@ use crate::recipient::{self, Region};
 
 /// Repeating an opt-out gives its row the later time, even if the insert is ignored. Otherwise an earlier removal that is still on its
 /// way would lift it. A value that is too large for milliseconds is replaced too, because no removal could lift that row. This
-/// does not depend on the local clock, which may be wrong.
+/// does not depend on the local clock, which may be wrong. Programs may write seconds, and use a SQLite without `iif`.
 const RENEW_ON_INSERT: &str = "
     CREATE TRIGGER IF NOT EXISTS suppress_renew BEFORE INSERT ON suppress
     BEGIN
       UPDATE suppress SET at_ms = NEW.at_ms
        WHERE (recipient, destination, channel, class) = (NEW.recipient, NEW.destination, NEW.channel, NEW.class)
-         AND NEW.at_ms IS NOT NULL AND (at_ms < NEW.at_ms OR at_ms >= 1e13);
+         AND NEW.at_ms IS NOT NULL
+         AND (at_ms >= 1e13 OR CASE WHEN at_ms < 1e11 THEN at_ms * 1000 ELSE at_ms END
+                               < CASE WHEN NEW.at_ms < 1e11 THEN NEW.at_ms * 1000 ELSE NEW.at_ms END);
     END";
+
+/// Opens this agent's `outbox.db`, and makes it record repeated opt-outs.
+pub(crate) fn open_for_sharing(path: &Path) -> Result<Connection, DbError> {
+    let outbox = OUTBOX.open(path, Use::Own)?;
+    outbox.execute_batch(RENEW_ON_INSERT).map_err(|error| DbError::new(path, error))?;
+    Ok(outbox)
+}
 
 /// This agent's copy of one log.
 pub(crate) struct OptOutReplica {
@@ -104,9 +113,8 @@ impl OptOutReplica {
         }
         let path = self.outbox.clone();
         let failed = |error| DbError::new(&path, error);
-        let mut outbox = OUTBOX.open(&path, Use::Own)?;
+        let mut outbox = open_for_sharing(&path)?;
         let inbox = self.inbox.as_deref().map(Inbox::open_reader).transpose()?;
-        outbox.execute_batch(RENEW_ON_INSERT).map_err(failed)?;
         let mut position = self.position.map_or_else(|| self.stored_position(&outbox), Ok).map_err(failed)?;
         while position < end {
             let changes = store.opt_outs_after(position)?;

@@ -21,10 +21,11 @@ pub(crate) fn exists(outbox: &Connection, identity: &Identity) -> rusqlite::Resu
     outbox.prepare_cached(sql)?.exists(identity.params(&[]))
 }
 
-/// Deletes a row unless it is newer than `until_ms`.
+/// Deletes a row unless it is newer than `until_ms`. A time that a program has written in seconds counts as the end of that second.
 pub(crate) fn delete(outbox: &Connection, identity: &Identity, until_ms: i64) -> rusqlite::Result<bool> {
     let mut delete = outbox.prepare_cached(
-        "DELETE FROM suppress WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4) AND (at_ms <= ?5 OR ?6)",
+        "DELETE FROM suppress WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)
+            AND (iif(at_ms < 1e11, at_ms * 1000 + 999, at_ms) <= iif(?5 < 1e11, ?5 * 1000 + 999, ?5) OR ?6)",
     )?;
     Ok(delete.execute(identity.params(params![until_ms, until_ms == i64::MAX]))? > 0)
 }

@@ -168,7 +168,7 @@ impl Matches {
             found.extend(self.salts.aliases(key).iter().flat_map(|alias| self.exact(alias, scope)));
         }
         for row in found {
-            if row.at_ms <= until_ms && rows::delete(outbox, &row.identity, until_ms)? {
+            if rows::delete(outbox, &row.identity, until_ms)? {
                 deleted.push(row.identity.clone());
                 self.remove(row);
             }
