@@ -21,13 +21,20 @@ pub(crate) fn exists(outbox: &Connection, identity: &Identity) -> rusqlite::Resu
     outbox.prepare_cached(sql)?.exists(identity.params(&[]))
 }
 
-/// Deletes a row unless it is newer than `until_ms`. A time that a program has written in seconds counts as the end of that second.
+/// Deletes a row unless it is newer than `until_ms`. A program may have written either time in seconds. The row then stays if it can be
+/// the newer one by a fraction of a second.
 pub(crate) fn delete(outbox: &Connection, identity: &Identity, until_ms: i64) -> rusqlite::Result<bool> {
+    const SECONDS_BELOW: i64 = 100_000_000_000;
+    let (until_seconds, until_ms) = match until_ms {
+        ..SECONDS_BELOW => (until_ms, until_ms.saturating_mul(1000)),
+        _ => ((until_ms - 999) / 1000, until_ms),
+    };
     let mut delete = outbox.prepare_cached(
         "DELETE FROM suppress WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)
-            AND (iif(at_ms < 1e11, at_ms * 1000 + 999, at_ms) <= iif(?5 < 1e11, ?5 * 1000 + 999, ?5) OR ?6)",
+            AND (at_ms <= iif(at_ms < ?5, ?6, ?7) OR ?8)",
     )?;
-    Ok(delete.execute(identity.params(params![until_ms, until_ms == i64::MAX]))? > 0)
+    let times = params![SECONDS_BELOW, until_seconds, until_ms, until_ms == i64::MAX];
+    Ok(delete.execute(identity.params(times))? > 0)
 }
 
 /// Sets the time of a row. A replicated removal lifts only opt-outs that are not newer than itself.
@@ -103,4 +110,34 @@ pub(crate) fn remember_regions(outbox: &Connection, all: &[Region]) -> rusqlite:
             .execute("INSERT OR IGNORE INTO outbox_meta VALUES ('region ' || ?1, ?1)", [region.as_str()])?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::policy::consent::OptOut;
+
+    #[test]
+    fn a_removal_lifts_only_what_is_not_newer_in_either_unit() {
+        const SECOND: i64 = 1_800_000_000;
+        const MS: i64 = SECOND * 1000;
+        const TABLE: &str =
+            "CREATE TABLE suppress (recipient, destination, channel, class, note, at_ms INTEGER)";
+        for (opt_out, removal, is_lifted) in [
+            (MS, MS, true),
+            (MS + 1, MS, false),
+            (SECOND, SECOND, true),
+            (SECOND, MS + 500, false),
+            (SECOND, MS + 1000, true),
+            (MS + 500, SECOND, false),
+            (MS + 500, SECOND + 1, true),
+            (MS * 1000, i64::MAX, true),
+        ] {
+            let outbox = Connection::open_in_memory().expect("opens");
+            outbox.execute_batch(TABLE).expect("created");
+            let row = OptOutRow::new("01000000001", &OptOut::default(), None, opt_out);
+            insert(&outbox, &row).expect("inserted");
+            assert_eq!(delete(&outbox, &row.identity, removal), Ok(is_lifted), "{opt_out} {removal}");
+        }
+    }
 }
