@@ -32,6 +32,23 @@ fn is_skipped(server: &Server) -> bool {
     server.count("SKIPPED") == 1
 }
 
+/// Runs `meanwhile` while an application holds the lock that orders the log. The application then rolls back.
+pub fn with_uncommitted_opt_out(server: &Server, meanwhile: impl FnOnce()) {
+    let mut application = Command::new(programs::postgres("psql"))
+        .args(["-qX", "-h", "127.0.0.1", "-U", "postgres", "-p", &server.port.to_string()])
+        .stdin(Stdio::piped())
+        .spawn()
+        .expect("psql runs");
+    let mut input = application.stdin.take().expect("a pipe");
+    writeln!(input, "BEGIN; INSERT INTO onceward.suppress (recipient) VALUES ('01000000002');")
+        .expect("written");
+    let waits_in = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'psql' AND state = 'idle in transaction' AND query LIKE 'INSERT%'";
+    wait("the transaction is open", || server.sql(waits_in) == "1");
+    meanwhile();
+    drop(input);
+    application.wait().expect("psql exits");
+}
+
 #[test]
 #[ignore = "needs PostgreSQL"]
 fn a_list_from_before_the_shared_outbox_binds_a_new_server() {
@@ -185,22 +202,12 @@ fn an_uncommitted_opt_out_delays_sharing_but_not_sending() {
     let _agent = world.start();
     server.insert("early", 1);
     wait("it sends", || server.count("SENT") == 1);
-    let mut application = Command::new(programs::postgres("psql"))
-        .args(["-qX", "-h", "127.0.0.1", "-U", "postgres", "-p", &server.port.to_string()])
-        .stdin(Stdio::piped())
-        .spawn()
-        .expect("psql runs");
-    let mut input = application.stdin.take().expect("a pipe");
-    writeln!(input, "BEGIN; INSERT INTO onceward.suppress (recipient) VALUES ('01000000002');")
-        .expect("written");
-    let waits_in = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'psql' AND state = 'idle in transaction' AND query LIKE 'INSERT%'";
-    wait("the transaction is open", || server.sql(waits_in) == "1");
-    run_sql(world, "INSERT INTO suppress (recipient) VALUES ('01000000003')");
-    wait("the agent tries to share it", || server.sessions_waiting_for("advisory") == 1);
-    server.insert("later", 1);
-    wait("it still sends", || server.count("SENT") == 2);
-    drop(input);
-    application.wait().expect("psql exits");
+    with_uncommitted_opt_out(&server, || {
+        run_sql(world, "INSERT INTO suppress (recipient) VALUES ('01000000003')");
+        wait("the agent tries to share it", || server.sessions_waiting_for("advisory") == 1);
+        server.insert("later", 1);
+        wait("it still sends", || server.count("SENT") == 2);
+    });
     wait("it is shared", || shared_log(&server) == "01000000003");
 }
 

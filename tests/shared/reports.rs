@@ -1,13 +1,16 @@
 //! Several agents on one vendor account: delivery reports, `settle`, `resend` and route failover.
 
+use std::net::TcpListener;
 use std::os::unix::net::UnixStream;
 
 use onceward_sandbox::{Options, Sandbox};
+use onceward_wire::{Answer, Connection};
 use serde_json::{Value, json};
 
 use crate::failover::the_wait_is_over;
+use crate::opt_outs::with_uncommitted_opt_out;
 use crate::postgres::Server;
-use crate::support::{World, wait};
+use crate::support::{SOON, World, wait};
 use crate::{agents, succeeds};
 
 const SECRET: &str = "a-secret-that-is-long";
@@ -204,17 +207,17 @@ fn an_opt_out_in_a_report_applies_although_the_owner_of_its_message_is_gone() {
 }
 
 /// Two agents whose HTTP vendor names only its own id in a report.
-fn agents_with_vendor_ids(server: &Server) -> Vec<World> {
+fn agents_with_vendor_ids(server: &Server, vendor: &str) -> Vec<World> {
     let destination = "[[destination]]\nname = 'biz'\ntype = 'http'\nurl = 'http://VENDOR/send'\nvendor_ref = '/id'
         reports = { webhook_secret = 'file:password', vendor_ref = '/id', state = '/state', opted_out = ['stop'] }";
-    two_agents(server, destination, "")
+    two_agents(server, &destination.replace("VENDOR", vendor), "")
 }
 
 #[test]
 #[ignore = "needs PostgreSQL"]
 fn an_opt_out_that_names_only_the_vendors_id_applies_although_the_owner_is_gone() {
     let server = Server::start();
-    let worlds = agents_with_vendor_ids(&server);
+    let worlds = agents_with_vendor_ids(&server, "VENDOR");
     let (owner, other) = (&worlds[0], &worlds[1]);
     let agent = owner.start();
     insert(&server, "order", 1);
@@ -228,4 +231,28 @@ fn an_opt_out_that_names_only_the_vendors_id_applies_although_the_owner_is_gone(
     assert_eq!(server.sql("SELECT recipient FROM onceward.suppress"), "+821000000001");
     insert(&server, "next", 1);
     wait("the next message is skipped", || server.count("SKIPPED") == 1);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn an_opt_out_that_precedes_its_vendor_id_does_not_block_the_sender() {
+    let server = Server::start();
+    let vendor = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let worlds = agents_with_vendor_ids(&server, &vendor.local_addr().expect("bound").to_string());
+    let (owner, other) = (&worlds[0], &worlds[1]);
+    let agent = other.start();
+    assert_eq!(post(other, &json!({"id": "early", "state": "stop"})), 200);
+    agent.stop();
+    std::thread::spawn(move || {
+        let mut connection = Connection::new(vendor.accept().expect("a request").0, SOON, SOON);
+        let head = connection.head().expect("a head");
+        connection.body(&head).expect("a body");
+        connection.answer(&Answer::text(200, r#"{"id": "early"}"#), false).expect("answered");
+    });
+    let _owner = owner.start();
+    with_uncommitted_opt_out(&server, || {
+        insert(&server, "order", 1);
+        wait("the outbox has the result", || server.count("SENT") == 1);
+    });
+    wait("the opt-out is shared", || server.sql("SELECT count(*) FROM onceward.suppress") != "0");
 }

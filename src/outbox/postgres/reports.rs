@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use ring::digest::{SHA256, digest};
+use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, Row};
 
@@ -58,7 +59,13 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
             .filter_map(|(entry, digest)| inserted.contains(digest.as_str()).then_some(entry))
             .collect();
         for opt_out in new_opt_outs(&added, &related(client, &added).await?) {
-            opt_out_recipient(client, opt_out.message_id, &opt_out.scope, region).await?;
+            client.batch_execute("SAVEPOINT opt_out").await?;
+            match opt_out_recipient(client, opt_out.message_id, &opt_out.scope, region).await {
+                Err(error) if opt_out.is_own && error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) => {
+                    client.batch_execute("ROLLBACK TO opt_out").await?;
+                }
+                result => result?,
+            }
         }
         let added = inserted.len() as u64;
         // Retention keeps pace even if no relay is ever idle.

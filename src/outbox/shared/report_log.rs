@@ -51,6 +51,8 @@ impl LogEntry {
 pub(crate) struct MessageOptOut<'a> {
     pub(crate) message_id: &'a str,
     pub(crate) scope: OptOut,
+    /// The agent that appends is the message's sender. It also reads the report, and so has a second way to share the opt-out.
+    pub(crate) is_own: bool,
 }
 
 /// The opt-outs that the `added` entries complete. `related` has the log's entries with their subjects, the added ones included. A report
@@ -63,7 +65,8 @@ pub(crate) fn new_opt_outs<'a>(added: &[&LogEntry], related: &'a [LogEntry]) -> 
             Some(message_id) => (message_id, entry),
             None => only_message(report, related)?,
         };
-        (added.contains(&entry) || added.contains(&named_by)).then_some(MessageOptOut { message_id, scope })
+        let is_own = !added.contains(&entry);
+        (!is_own || added.contains(&named_by)).then_some(MessageOptOut { message_id, scope, is_own })
     };
     related.iter().filter_map(opt_out).collect()
 }
