@@ -73,7 +73,7 @@ impl Turn<'_> {
                 self.resume(name, &by("RESUME"))?;
             } else {
                 log::warn!(
-                    "{name} stays paused here, because the pause is dated after `resume --all-servers`. Run `onceward resume` to end it"
+                    "{name} stays paused here, because the pause is dated after `resume --all-servers`. Run `onceward resume {name}` to end it"
                 );
             }
             known.retain(|one| one.destination != *name);
