@@ -256,3 +256,20 @@ fn an_opt_out_that_precedes_its_vendor_id_does_not_block_the_sender() {
     });
     wait("the opt-out is shared", || server.sql("SELECT count(*) FROM onceward.suppress") != "0");
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_reconciliation_stores_the_vendor_ids_that_the_outbox_has_missed() {
+    let server = Server::start();
+    let owner = &agents_with_vendor_ids(&server, "VENDOR")[0];
+    let agent = owner.start();
+    insert(&server, "order", 1);
+    wait("it is sent", || server.count("SENT") == 1);
+    agent.kill();
+    // As if the agent had crashed before it wrote the result.
+    server.sql("DELETE FROM onceward.report; UPDATE onceward.agent SET told = 0; UPDATE onceward.outbox SET status = 'PUBLISHED'");
+    let _agent = owner.start();
+    wait("the outbox has the result again", || server.count("SENT") == 1);
+    let stored = server.sql("SELECT body::json ->> 'vendor_ref' FROM onceward.report");
+    assert!(!stored.is_empty() && stored == column(owner, "order:1", "vendor_ref"), "{stored}");
+}

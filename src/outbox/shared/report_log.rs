@@ -65,8 +65,9 @@ pub(crate) fn new_opt_outs<'a>(added: &[&LogEntry], related: &'a [LogEntry]) -> 
             Some(message_id) => (message_id, entry),
             None => only_message(report, related)?,
         };
-        let is_own = !added.contains(&entry);
-        (!is_own || added.contains(&named_by)).then_some(MessageOptOut { message_id, scope, is_own })
+        let (is_new_report, is_new_id) = (added.contains(&entry), added.contains(&named_by));
+        // Only a message's sender appends its vendor id.
+        (is_new_report || is_new_id).then_some(MessageOptOut { message_id, scope, is_own: !is_new_report })
     };
     related.iter().filter_map(opt_out).collect()
 }
