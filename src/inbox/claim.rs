@@ -164,16 +164,6 @@ impl Turn<'_> {
         Ok(ids.len())
     }
 
-    /// Forgets the waits that the agent itself has set: they were measured by a clock that has changed since, or their
-    /// cause is gone. Whatever still has to wait is told so again when its turn comes.
-    pub fn forget_waits(&self) -> rusqlite::Result<usize> {
-        self.execute(
-            "UPDATE inbox SET due_ms = CASE WHEN not_before_ms > created_at_ms THEN not_before_ms ELSE ?1 END
-              WHERE status = 'PENDING' AND behind = 0 AND due_ms > ?1 AND (not_before_ms <= created_at_ms OR due_ms <> not_before_ms)",
-            [self.now_ms],
-        )
-    }
-
     /// At the start: what waits for a destination that the settings do not have any more.
     pub fn park_removed(&self, destinations: &[&str]) -> rusqlite::Result<usize> {
         let known = serde_json::to_string(destinations).unwrap_or_default();

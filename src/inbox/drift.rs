@@ -57,12 +57,7 @@ impl Turn<'_> {
 
     pub(crate) fn resume_source(&self, source: &str) -> Result<()> {
         self.execute("DELETE FROM meta WHERE key = ?1", [key(source)])?;
-        self.execute(
-            "UPDATE inbox SET due_ms = CASE WHEN not_before_ms > created_at_ms THEN not_before_ms ELSE ?2 END, reason = NULL
-              WHERE status = 'PENDING' AND +source = ?1 AND reason GLOB 'SOURCE_DRIFT:*'",
-            (source, self.now_ms),
-        )?;
-        Ok(())
+        self.end_waits(source, ReasonCode::SourceDrift)
     }
 
     /// Returns true, and postpones the message, if its source is suspended.

@@ -26,7 +26,7 @@ const GIVE_UP: &str = "
                                      AND reason NOT GLOB 'ADOPTED:*' AND reason NOT GLOB 'ROW_CHANGED:*')
        -- A copy or a conflict that was made here depends on its original.
        AND dedup_key NOT GLOB '*#resend' AND substr(dedup_key, -35) NOT GLOB '#[1-9]:*'
-       -- An operator has released it ahead of its time.
+       -- An earlier version has released it ahead of its time, and changed only its due time.
        AND NOT (status = 'PENDING' AND not_before_ms > max(created_at_ms, due_ms, ?6))
        -- An outcome was unknown once, which rules out failover and resend.
        AND NOT EXISTS (SELECT 1 FROM doubt WHERE message = ?1)

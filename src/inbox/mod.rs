@@ -40,6 +40,7 @@ mod reports;
 pub(crate) mod requests;
 pub(crate) mod resend;
 mod retention;
+mod schedule;
 pub(crate) mod shared_pause;
 pub(crate) mod shared_reports;
 mod sharing;

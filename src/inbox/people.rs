@@ -49,16 +49,15 @@ impl Turn<'_> {
             // A message that goes again has all its tries before it, and its old place in the order.
             let found = self
                 .prepare_cached(
-                    "UPDATE inbox SET destination = coalesce(?3, destination), attempts = 0,
-                                      due_ms = CASE WHEN not_before_ms <= created_at_ms THEN min(created_at_ms, ?5)
-                                                    WHEN ?4 THEN ?5 ELSE not_before_ms END
+                    "UPDATE inbox SET destination = coalesce(?3, destination), attempts = 0
                       WHERE id = ?1 AND status = ?2 AND fingerprint IS NULL
                         AND NOT (status = 'ERROR' AND EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id))",
                 )?
-                .execute(params![id, from, change.destination, change.at_once, self.now_ms])?;
+                .execute(params![id, from, change.destination])?;
             if found == 0 {
                 return Ok(false);
             }
+            self.schedule_release(change, by)?;
         }
         let stays_doubtful = *to == Status::Cancelled && self.may_be_sent_elsewhere(*id)?;
         if (from != to || change.reason.is_some())

@@ -6,6 +6,7 @@ mod support;
 mod answers;
 mod interfaces;
 mod outages;
+mod send_times;
 
 use std::time::Duration;
 

@@ -1,7 +1,5 @@
 //! What cancelling and rescheduling do to a message in each state.
 
-use rusqlite::params;
-
 use super::Decision;
 use crate::db::Lossy;
 use crate::inbox::{By, Record, Turn, records};
@@ -70,20 +68,11 @@ impl Turn<'_> {
             let detail = "it would expire first. Cancel it, and insert a new message with a new dedup_key";
             return Ok(Decision::Refused(ReasonCode::PastDeadline.with(detail)));
         }
-        self.set_send_time(id, not_before_ms)?;
+        self.set_requested_time(id, not_before_ms)?;
         // As a numbered change, the new time reaches the outbox.
         self.move_on(id, status, status, record.reason.as_deref().filter(|_| status != Status::Pending))?;
         self.audit(by, message.message_id.as_str(), Some(status.as_str()), Some(status.as_str()))?;
         Ok(Decision::Applied)
-    }
-
-    /// A message counts as scheduled only if its time is after its creation, which a producer's fast clock may have put in the future.
-    pub(super) fn set_send_time(&self, id: i64, not_before_ms: i64) -> rusqlite::Result<()> {
-        self.prepare_cached(
-            "UPDATE inbox SET not_before_ms = ?2, due_ms = max(?2, ?3), created_at_ms = min(created_at_ms, ?3) WHERE id = ?1",
-        )?
-        .execute(params![id, not_before_ms, self.now_ms])
-        .map(drop)
     }
 
     /// `None` if the message has certainly not reached the vendor.
