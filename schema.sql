@@ -474,7 +474,8 @@ CREATE TABLE admission (
   recipient     INTEGER NOT NULL,             -- keyed hash of the normalised recipient
   recipient_seq INTEGER NOT NULL,             -- numbers the messages to this recipient
   content       INTEGER NOT NULL,             -- keyed hash of the recipient and the rendered payload
-  due_ms        INTEGER NOT NULL              -- the scheduled time, or at_ms
+  due_ms        INTEGER NOT NULL,             -- the scheduled time, or at_ms
+  message_id    TEXT                          -- NULL if it was counted before format version 11
 ) STRICT;
 CREATE INDEX admission_recipient ON admission (recipient, recipient_seq);
 CREATE INDEX admission_content ON admission (content, due_ms);
@@ -573,7 +574,7 @@ INSERT INTO opt_out_cursor VALUES (0, 0);
 
 -- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '10');
+INSERT INTO meta (key, value) VALUES ('schema', '11');
 
 -- Views for interactive use, with local times, masked recipients and no payloads. `onceward show` has more detail.
 

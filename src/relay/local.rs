@@ -29,6 +29,7 @@ impl Link {
         let rows = self.exchange(&updates, if claims { BATCH } else { 0 }, &[])?;
         let is_idle = rows.is_empty() && updates.is_empty();
         if !rows.is_empty() {
+            self.apply_requests_before_replacements()?;
             self.hand_over(rows, |turn, source, arrivals| {
                 let ingest =
                     |new: &Judged| turn.take_over_rendered(source, &new.arrival, new.rendered.as_ref());

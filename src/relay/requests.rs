@@ -59,6 +59,20 @@ impl Link {
         Ok(())
     }
 
+    /// A cancellation and its replacement can be committed after this round has read the requests, and before its claim. `same_text` would
+    /// then hold the replacement as a repeat. The next round writes the answers.
+    pub(super) fn apply_requests_before_replacements(&mut self) -> Result<(), String> {
+        if self.context.intake.policy.settings().limits.same_text.is_none() {
+            return Ok(());
+        }
+        let requests = self.request_table(|table| table.unanswered(Selection::Oldest(BATCH)))?;
+        if requests.is_empty() {
+            return Ok(());
+        }
+        let source = self.source.name.clone();
+        self.write(move |turn| turn.apply_requests(&source, &requests)).map(drop)
+    }
+
     /// Updates the gate, and unblocks the messages that may pass it now.
     fn report_progress(&self, progress: RequestProgress) -> Result<(), String> {
         let (gate, source) = (&self.context.dispatcher.requests, &self.source.name);

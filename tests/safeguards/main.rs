@@ -12,6 +12,7 @@ mod drain;
 mod keys;
 mod limits;
 mod readers;
+mod replacements;
 mod reports;
 mod retention;
 mod shared_outbox;

@@ -4,6 +4,7 @@
 //! each limit is one index lookup, however large it is.
 
 mod recent;
+mod repeats;
 mod steady;
 
 use std::time::Duration;
@@ -74,14 +75,6 @@ impl Hashes {
     }
 }
 
-fn has_content(inbox: &Connection, content: i64, due_ms: i64, window: Duration) -> rusqlite::Result<bool> {
-    inbox
-        .prepare_cached(
-            "SELECT 1 FROM admission WHERE content = ?1 AND due_ms > ?2 - ?3 AND due_ms < ?2 + ?3",
-        )?
-        .exists([content, due_ms, ms(window)])
-}
-
 /// The limits, within one turn.
 pub(crate) struct Limiter<'a> {
     turn: &'a Turn<'a>,
@@ -117,7 +110,7 @@ impl<'a> Limiter<'a> {
             Some(reason) => {
                 self.turn.move_on(waiting.id, Status::Pending, Status::Held, Some(reason))?;
             }
-            None => self.insert(&admission)?,
+            None => self.insert(&admission, &waiting.message)?,
         }
         self.turn
             .prepare_cached("UPDATE inbox SET limit_state = ?2 WHERE id = ?1")?
@@ -180,7 +173,9 @@ impl<'a> Limiter<'a> {
     /// Compares scheduled times, so that reminders for different days are no repeats when an outage makes them due together.
     fn is_repeat(&self, admission: &Admission, window: Duration) -> rusqlite::Result<bool> {
         let window = if admission.scheduled_ms.is_some() { window.min(SCHEDULED_WINDOW_MAX) } else { window };
-        has_content(self.turn, admission.content, admission.due_ms(), window)
+        let found = repeats::find(self.turn, admission.content, admission.due_ms(), window)?;
+        repeats::forget(self.turn, &found.unsent)?;
+        Ok(found.is_repeat)
     }
 
     fn admission(&self, message: &Message, region: Region) -> rusqlite::Result<Admission> {
@@ -195,11 +190,11 @@ impl<'a> Limiter<'a> {
         Ok(Admission { at_ms, recipient, recipient_seq, content, scheduled_ms })
     }
 
-    fn insert(&self, admission: &Admission) -> rusqlite::Result<()> {
+    fn insert(&self, admission: &Admission, message: &Message) -> rusqlite::Result<()> {
         let Admission { at_ms, recipient, recipient_seq, content, .. } = *admission;
         self.turn
-            .prepare_cached("INSERT INTO admission (at_ms, recipient, recipient_seq, content, due_ms) VALUES (?1, ?2, ?3, ?4, ?5)")?
-            .execute([at_ms, recipient, recipient_seq, content, admission.due_ms()])
+            .prepare_cached("INSERT INTO admission (at_ms, recipient, recipient_seq, content, due_ms, message_id) VALUES (?1, ?2, ?3, ?4, ?5, ?6)")?
+            .execute(params![at_ms, recipient, recipient_seq, content, admission.due_ms(), message.message_id])
             .map(drop)
     }
 

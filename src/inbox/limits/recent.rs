@@ -5,7 +5,7 @@ use std::time::Duration;
 use ring::hmac;
 use rusqlite::Connection;
 
-use super::{Hashes, KEY_NOTE, SCHEDULED_WINDOW_MAX, has_content, wall_offset_ms};
+use super::{Hashes, KEY_NOTE, SCHEDULED_WINDOW_MAX, repeats, wall_offset_ms};
 use crate::clock;
 use crate::config::Settings;
 use crate::inbox::note;
@@ -40,11 +40,7 @@ impl<'a> RecentTexts<'a> {
     }
 
     pub(crate) fn contains(&self, rendered: &Message) -> rusqlite::Result<bool> {
-        has_content(
-            self.inbox,
-            Hashes::of(&self.key, rendered, self.region).content,
-            self.due_ms,
-            self.window,
-        )
+        let content = Hashes::of(&self.key, rendered, self.region).content;
+        Ok(repeats::find(self.inbox, content, self.due_ms, self.window)?.is_repeat)
     }
 }
