@@ -254,6 +254,7 @@ CREATE TABLE inbox (
   rendered_class   TEXT,                      -- the class that applies, if the content makes it stricter than class
   message_type     TEXT,                      -- SMS, LMS, ALIMTALK, ...; NULL until the message is rendered
   limit_state   TEXT,                         -- COUNTED against [limits], or HELD by one, which a release overrides
+  former_options TEXT,                        -- JSON array of each [not_before_ms, destination] that the agent has replaced
   UNIQUE (source, dedup_key),
   CONSTRAINT status_is_known CHECK (status IN ('PENDING', 'SENDING', 'SENT', 'FAILED', 'ERROR', 'HELD', 'PARKED', 'SKIPPED', 'EXPIRED', 'CANCELLED'))
 ) STRICT;
@@ -309,6 +310,15 @@ BEGIN
     SELECT 1 FROM inbox AS other WHERE other.source = NEW.source AND other.ordering_key = NEW.ordering_key
        AND other.id <> NEW.id AND other.behind & 1 = 0
        AND (other.status = 'PENDING' OR other.status = 'SENDING' OR other.status = 'HELD' OR other.status = 'PARKED'))
+   WHERE id = NEW.id;
+END;
+
+-- The outbox row keeps the destination that the application wrote, and gets a new time only later. After schema drift, these values tell
+-- the agent's own changes from the application's.
+CREATE TRIGGER inbox_former_options AFTER UPDATE OF not_before_ms, destination ON inbox
+WHEN NEW.not_before_ms <> OLD.not_before_ms OR NEW.destination <> OLD.destination
+BEGIN
+  UPDATE inbox SET former_options = json_insert(iif(json_valid(former_options), former_options, '[]'), '$[#]', json_array(OLD.not_before_ms, OLD.destination))
    WHERE id = NEW.id;
 END;
 

@@ -1,6 +1,7 @@
 //! Suspends a source whose schema has drifted. The mark is stored, so that it outlasts a restart and a repair by hand.
 
 use rusqlite::{Connection, OptionalExtension, Result};
+use serde::Deserialize;
 
 use super::{Inbox, Turn, note, set_note};
 use crate::db::Lossy;
@@ -27,6 +28,22 @@ pub(crate) fn queued(inbox: &Connection, source: &str) -> Result<Vec<i64>> {
         )?
         .query_map([source], |row| row.get(0))?
         .collect()
+}
+
+/// A send time and a destination that a message has had.
+#[derive(Deserialize)]
+pub(crate) struct Options {
+    pub(crate) not_before_ms: i64,
+    pub(crate) destination: String,
+}
+
+/// The values that the agent has replaced by rescheduling, rerouting or failover.
+pub(crate) fn former_options(inbox: &Connection, id: i64) -> Result<Vec<Options>> {
+    let stored: Option<Option<String>> = inbox
+        .prepare_cached("SELECT former_options FROM inbox WHERE id = ?1")?
+        .query_row([id], |row| row.lossy(0))
+        .optional()?;
+    Ok(stored.flatten().and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
 }
 
 /// The name of a source's outbox table at `source add`, for the case that all its tables are dropped.

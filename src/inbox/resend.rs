@@ -12,6 +12,7 @@ use crate::policy::fingerprint;
 use crate::reason::ReasonCode;
 
 pub(crate) const KEY_SUFFIX: &str = "#resend";
+pub(crate) const ID_PREFIX: &str = "ow-r";
 
 /// One request at most can have reached the vendor, and the vendor has refused it or reported its failure on every channel.
 const HAS_PROOF: &str = "
@@ -81,7 +82,7 @@ fn why_no_proof(status: Status) -> &'static str {
 
 fn copy_id(original: &MessageId) -> MessageId {
     let digest = ring::digest::digest(&ring::digest::SHA256, original.as_str().as_bytes());
-    MessageId::new(format!("ow-r{}", fingerprint::hex(&digest.as_ref()[..13])))
+    MessageId::new(format!("{ID_PREFIX}{}", fingerprint::hex(&digest.as_ref()[..13])))
 }
 
 /// If this is a copy, and a message that it descends from was delivered after all: the reason to cancel it.

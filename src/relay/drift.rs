@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::{BATCH, Link, inbox_failed};
 use crate::clock;
+use crate::inbox::drift::{Options, former_options};
 use crate::inbox::{self, Arrival, InitialStatus, Record};
 use crate::ingest::route;
 use crate::message::Message;
@@ -77,15 +78,18 @@ impl Link {
         let rows = self.outbox.rows_with_keys(&keys).map_err(|error| error.source_reason())?;
         let row_of = |key: &str| rows.iter().find(|row| row.message.dedup_key == key);
         let (mut held, mut corrections) = (Vec::new(), Vec::new());
-        for Record { id, message, .. } in records {
+        for Record { id, message, .. } in records.iter().filter(|record| !record.wiped) {
+            let former = former_options(&self.inbox, *id).map_err(inbox_failed)?;
             match row_of(&message.dedup_key) {
+                // The row of its original is finished, so the application or retention may delete it at any time.
+                None if is_copy(message) => {}
                 None if original_key(&message.dedup_key).and_then(row_of).is_some() => {}
                 None => held.push((*id, "its row was deleted")),
                 Some(row) if fingerprint::of(&row.message) != fingerprint::of(message) => {
                     held.push((*id, "the content of its row was changed"));
                     corrections.push(self.correction(row));
                 }
-                Some(row) if has_same_options(&row.message, message) => {}
+                Some(row) if has_same_options(&row.message, message, former) => {}
                 Some(_) => held.push((*id, "the time, class or destination of its row was changed")),
             }
         }
@@ -105,17 +109,29 @@ impl Link {
     }
 }
 
-/// The key of the row behind a message that has none of its own: other content under a known key, or a resend.
-fn original_key(key: &str) -> Option<&str> {
-    let copied = key.trim_end_matches(inbox::resend::KEY_SUFFIX);
-    // A conflict in PostgreSQL has a row of its own, and another kind of suffix.
-    let conflict = copied.rsplit_once('#').filter(|(_, suffix)| fingerprint::of_wiped("", suffix).is_some());
-    Some(conflict.map_or(copied, |(original, _)| original)).filter(|original| *original != key)
+/// Whether `resend` has made this message. An application's own key can have the same suffix.
+fn is_copy(message: &Message) -> bool {
+    message.dedup_key.ends_with(inbox::resend::KEY_SUFFIX)
+        && message.message_id.as_str().starts_with(inbox::resend::ID_PREFIX)
 }
 
-fn has_same_options(row: &Message, queued: &Message) -> bool {
-    let is_immediate = |message: &Message| message.not_before_ms <= message.created_at_ms;
-    (row.not_before_ms == queued.not_before_ms || is_immediate(row) && is_immediate(queued))
+/// The key of the row behind a message that reused it with other content.
+fn original_key(key: &str) -> Option<&str> {
+    // A conflict in PostgreSQL has a row of its own, and another kind of suffix.
+    let conflict = key.rsplit_once('#').filter(|(_, suffix)| fingerprint::of_wiped("", suffix).is_some());
+    conflict.map(|(original, _)| original)
+}
+
+/// A value that the agent itself has replaced is no change by the application.
+fn has_same_options(row: &Message, queued: &Message, mut known: Vec<Options>) -> bool {
+    known.push(Options { not_before_ms: queued.not_before_ms, destination: queued.destination.to_string() });
+    let is_row_immediate = row.not_before_ms <= row.created_at_ms;
+    let has_time = |one: &Options| {
+        one.not_before_ms == row.not_before_ms
+            || is_row_immediate && one.not_before_ms <= queued.created_at_ms
+    };
+    let has_destination = |one: &Options| ["", &one.destination].contains(&row.destination.as_str());
+    known.iter().any(has_time)
+        && known.iter().any(has_destination)
         && (row.expires_at_ms, row.class) == (queued.expires_at_ms, queued.class)
-        && (row.destination.as_str().is_empty() || row.destination == queued.destination)
 }

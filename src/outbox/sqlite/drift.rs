@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
+use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{OptionalExtension, Result};
 
-use super::{MESSAGE, OutboxFile, read, shape};
+use super::{MESSAGE, OutboxFile, key, read, shape};
 use crate::db::migrate::OUTBOX;
 use crate::db::{DbError, RawText, Use};
 use crate::outbox::drift::{Drift, Kind};
@@ -56,11 +57,17 @@ pub(crate) fn inspect(path: &Path) -> Result<Drift, DbError> {
 
 pub(super) fn rows_with_keys(file: &OutboxFile, keys: &[&str]) -> Result<Vec<Row>> {
     let file = file.snapshot()?;
-    let mut select =
-        file.prepare(&format!("SELECT id, message_id, {MESSAGE} FROM outbox WHERE dedup_key = ?1"))?;
+    let mut select = file.prepare(&format!(
+        "SELECT id, message_id, {MESSAGE} FROM outbox WHERE dedup_key IN (?1, ?2, ?3) ORDER BY id"
+    ))?;
     keys.iter()
         .filter_map(|key| {
-            select.query_row([key], |row| read(row, Place::Outbox(row.get("id")?))).optional().transpose()
+            let bytes = key::original_bytes(key);
+            let as_text = bytes.as_deref().map(|bytes| ToSqlOutput::Borrowed(ValueRef::Text(bytes)));
+            select
+                .query_row((key, as_text, &bytes), |row| read(row, Place::Outbox(row.get("id")?)))
+                .optional()
+                .transpose()
         })
         .collect()
 }

@@ -16,7 +16,7 @@ pub(super) fn read(value: ValueRef<'_>) -> Option<String> {
     }
 }
 
-fn original_bytes(key: &str) -> Option<Vec<u8>> {
+pub(super) fn original_bytes(key: &str) -> Option<Vec<u8>> {
     let digits = key.strip_prefix(BINARY_KEY_PREFIX)?.split('#').next()?;
     (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok()).collect()
 }
