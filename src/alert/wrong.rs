@@ -52,8 +52,7 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
         let name = source.name;
         match source.reason {
             Some(why) if source.reason_code == Some(ReasonCode::SourceDrift) => {
-                let need = if source.state == "OK" { "lacks an index" } else { "needs repair" };
-                add(format!("The outbox {name} {need}"), why, AT_ONCE)
+                add(format!("The outbox {name} needs repair"), why, AT_ONCE)
             }
             Some(why) if source.state == "OK" => {
                 add(format!("Messages wait in the outbox {name}"), why, A_WHILE)

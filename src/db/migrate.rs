@@ -50,6 +50,9 @@ pub(crate) const POSTGRES_INITIAL: &str = include_str!("migrations/postgres/0001
 /// Applies only to `outbox.db`, because applications' files have no opt-outs. Running it again repairs the triggers.
 pub(crate) const SUPPRESS_LOG: &str = include_str!("migrations/outbox/0003_suppress_log.sql");
 
+/// A key in `outbox_meta`: the file had lost triggers before it was migrated from version 1, and is served as it was then until its repair.
+pub(crate) const INHERITED_DRIFT: &str = "inherited_drift";
+
 /// The shared outbox. The relay must keep working with every version. Agents since 0.2.0 stop at a version that they do not know, so
 /// each migration of a later release begins with `PERFORM onceward.require_agents('RELEASE')`.
 pub(crate) const POSTGRES: Migrations = Migrations(&[
@@ -132,7 +135,15 @@ impl Store {
 
     /// The statements that lead from `version` to the latest one. Applied late, they never lower the stored version.
     pub(crate) fn statements(&self, version: u32, has_opt_outs: bool) -> String {
-        self.statements_between(version, self.migrations.latest(), has_opt_outs)
+        let mut statements = self.statements_between(version, self.migrations.latest(), has_opt_outs);
+        // Only `outbox.db` has opt-outs, and it is migrated without a command and therefore without a repair.
+        if has_opt_outs && version == 1 {
+            statements += &format!(
+                "INSERT OR IGNORE INTO outbox_meta (key, value) SELECT '{INHERITED_DRIFT}', 1 WHERE 4 > (SELECT count(*) FROM sqlite_schema\n  \
+                 WHERE name IN ('outbox_same_key', 'outbox_insert', 'outbox_update', 'outbox_delete'));\n"
+            );
+        }
+        statements
     }
 
     pub(crate) fn statements_between(&self, version: u32, target: u32, has_opt_outs: bool) -> String {

@@ -49,6 +49,8 @@ pub struct Drift {
     pub(crate) differences: Vec<Difference>,
     /// The schema was repaired, and the agent has yet to compare its queued messages with their rows.
     pub(crate) was_repaired: bool,
+    /// Release 0.1.0 served the outbox despite these differences, and they cannot cause a duplicate.
+    pub(crate) is_tolerated: bool,
 }
 
 impl Object {
@@ -71,7 +73,7 @@ impl Drift {
                 is_missing: !actual.contains_key(object),
             })
             .collect();
-        Self { version, differences, was_repaired: false }
+        Self { version, differences, was_repaired: false, is_tolerated: false }
     }
 
     /// Compares with the earliest of `versions` that fits best. A schema dump keeps the tables, but not the row with their version.
@@ -100,8 +102,12 @@ impl Drift {
     }
 
     /// An index affects only speed. Anything else can break a guarantee.
-    pub(crate) fn stops_sending(&self) -> bool {
+    pub(crate) fn needs_repair(&self) -> bool {
         self.objects().any(|object| object.kind != Kind::Index)
+    }
+
+    pub(crate) fn stops_sending(&self) -> bool {
+        self.needs_repair() && !self.is_tolerated
     }
 
     pub(crate) fn objects(&self) -> impl Iterator<Item = &Object> {
@@ -114,7 +120,13 @@ impl Drift {
 
     /// What to tell the operator, unless the schema is intact.
     pub(crate) fn reason(&self, source: &str) -> Option<String> {
-        let effect = if self.stops_sending() { "Its messages are not sent" } else { "It may be slow" };
+        let effect = if self.stops_sending() {
+            "Its messages are not sent"
+        } else if self.needs_repair() {
+            "Its messages are still sent, but corrections and deletions of rows can go unnoticed"
+        } else {
+            "It may be slow"
+        };
         (!self.is_empty()).then(|| {
             ReasonCode::SourceDrift.with(format_args!(
                 "its schema has drifted: {self}. {effect} until you run `onceward migrate {source}`"

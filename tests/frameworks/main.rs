@@ -12,6 +12,7 @@ mod app;
 
 mod clinic;
 mod drift;
+mod format_1;
 mod own_changes;
 mod recipes;
 #[cfg(feature = "postgres")]

@@ -67,7 +67,7 @@ impl Verdicts {
     fn schema(&mut self, source: &str, drift: &Drift, migrations: &Migrations) {
         let (version, latest) = (drift.version, migrations.latest());
         if let Some(why) = drift.reason(source) {
-            let grade = if drift.stops_sending() { Grade::Bad } else { Grade::Warning };
+            let grade = if drift.needs_repair() { Grade::Bad } else { Grade::Warning };
             self.add(grade, &format!("source {source}"), reason::detail(&why));
         } else if version < latest {
             let text = format!(

@@ -6,9 +6,9 @@ use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{OptionalExtension, Result};
 
 use super::{MESSAGE, OutboxFile, key, read, shape};
-use crate::db::migrate::OUTBOX;
+use crate::db::migrate::{INHERITED_DRIFT, OUTBOX};
 use crate::db::{DbError, RawText, Use};
-use crate::outbox::drift::{Drift, Kind};
+use crate::outbox::drift::{Difference, Drift, Kind};
 use crate::outbox::{Place, Row};
 
 /// Remembers the last comparison, because an application's file is reopened for every look.
@@ -42,8 +42,22 @@ impl Detector {
             for key in ["name", "told"].into_iter().filter(|key| !keys.contains(&(*key).into())) {
                 drift.add_missing_row(&meta, key);
             }
+            drift.is_tolerated = (drift.version == 1 || keys.contains(&INHERITED_DRIFT.into()))
+                && drift.differences.iter().all(|difference| is_tolerable(file, difference));
         }
         Ok(drift)
+    }
+}
+
+/// The inbox validates and deduplicates every row itself. The relay needs only the columns, their row ids and the metadata.
+fn is_tolerable(file: &OutboxFile, Difference { object, is_missing }: &Difference) -> bool {
+    let has_messages =
+        ["outbox", "outbox_conflict"].iter().any(|name| file.table().rename(name) == object.table);
+    match object.kind {
+        Kind::Index => true,
+        Kind::Trigger | Kind::Unique => has_messages,
+        Kind::Column => has_messages && !is_missing && object.name != "id",
+        Kind::Table | Kind::Row | Kind::View | Kind::Function => false,
     }
 }
 

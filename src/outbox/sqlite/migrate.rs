@@ -7,7 +7,7 @@ use rusqlite::{Result, TransactionBehavior};
 
 use super::drift::Detector;
 use super::{OutboxFile, install, key, meta, repair, shape};
-use crate::db::migrate::OUTBOX;
+use crate::db::migrate::{INHERITED_DRIFT, OUTBOX};
 use crate::db::sql_text::quote_literal;
 use crate::db::{self, DbError, Use};
 use crate::kill;
@@ -104,13 +104,14 @@ impl Migration<'_> {
         if self.may_claim(file)? {
             rows += &format!(", ('served_by', {})", quote_literal(self.agent));
         }
-        if drift.stops_sending() {
+        if drift.needs_repair() {
             rows += ", ('repaired', 1)";
         }
         let (table, latest) = (file.table(), OUTBOX.migrations.latest());
         Ok(format!(
             "INSERT OR IGNORE INTO {table}_meta (key, value) VALUES {rows};\n\
              INSERT OR REPLACE INTO {table}_meta (key, value) VALUES ('schema', {latest});\n\
+             DELETE FROM {table}_meta WHERE key = '{INHERITED_DRIFT}';\n\
              UPDATE {table}_meta SET value = CAST(value AS INTEGER) WHERE key = 'told';\n\
              UPDATE {table}_meta SET value = CAST(value AS TEXT) WHERE key = 'name';\n"
         ))

@@ -47,7 +47,7 @@ pub(super) fn statements(file: &OutboxFile) -> Result<String> {
             None => script.push(table.sql.clone()),
         }
     }
-    if drift.stops_sending() {
+    if drift.needs_repair() {
         script.extend(restore_defaults(file, &fresh)?);
     }
     let theirs = old_attached
