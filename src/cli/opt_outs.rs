@@ -6,6 +6,7 @@ use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::operator::opt_outs::OptOutsChanged;
 use crate::operator::{AddOptOuts, Kind, ListOptOuts, Refusal, RemoveOptOuts};
+use crate::recipient::strict;
 
 /// What to do with the list.
 #[derive(clap::Subcommand)]
@@ -30,11 +31,23 @@ pub enum Suppress {
 pub fn run(settings: &Path, what: Suppress) -> Result<(), Refusal> {
     let context = || Context::load(settings);
     match what {
-        Suppress::Add(request) => report(&context()?.ask(&request)?, |at| request.recipients[at].clone()),
+        Suppress::Add(request) => add(&context()?, request),
         Suppress::Remove(request) => report(&context()?.ask(&request)?, |at| request.recipients[at].clone()),
         Suppress::List { wanted, json } => list(&context()?, &wanted, json),
         Suppress::Import(args) => super::import::run(settings, args),
     }
+}
+
+/// The shell splits a number with spaces into arguments, which an HTTP destination would accept as ids.
+fn add(context: &Context, mut request: AddOptOuts) -> Result<(), Refusal> {
+    let split = strict::take_split_numbers(&mut request.recipients, context.settings.agent.region);
+    for number in &split {
+        errln!("{number}: not added, because these are parts of a phone number. Put each number in quotes");
+    }
+    if !request.recipients.is_empty() {
+        report(&context.ask(&request)?, |at| request.recipients[at].clone())?;
+    }
+    if split.is_empty() { Ok(()) } else { Err(Refusal::new(Kind::BadData, "")) }
 }
 
 fn list(context: &Context, wanted: &ListOptOuts, json: bool) -> Result<(), Refusal> {

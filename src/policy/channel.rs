@@ -30,6 +30,11 @@ pub(crate) fn members(name: &str) -> &'static [&'static str] {
     }
 }
 
+/// The smallest group that a payload type belongs to.
+pub(crate) fn group_of(payload_type: &str) -> Option<&'static str> {
+    ["alimtalk", "kakao"].into_iter().find(|group| members(group).contains(&normalize(payload_type).as_str()))
+}
+
 /// Whether an opt-out of the channel `name` covers a payload type.
 pub(crate) fn covers(name: &str, payload_type: &str) -> bool {
     let (name, payload_type) = (normalize(name), normalize(payload_type));

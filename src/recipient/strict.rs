@@ -1,10 +1,12 @@
 //! The stricter reading for opt-outs, where a text that is only partly understood leaves a customer unprotected.
 
-use super::{Phone, Recipient, RecipientError, Region, find_phones, spelling};
+use super::{Confidence, Phone, Recipient, RecipientError, Region, find_phones, spelling};
 use crate::text::pattern::captures;
 
 /// This many digits beside a phone number may be a second, mistyped one.
 const LEFTOVER_DIGITS: usize = 7;
+/// As in `+33 6 12 34 56 78`.
+const GROUPS_MAX: usize = 6;
 
 /// Like [`Recipient::parse`], but refuses abbreviated numbers, and ids that look like a damaged number.
 pub(crate) fn parse(text: &str, region: Region) -> Result<Recipient, RecipientError> {
@@ -34,6 +36,37 @@ pub(crate) fn parse(text: &str, region: Region) -> Result<Recipient, RecipientEr
         }
         parsed => parsed,
     }
+}
+
+/// Whether a text has nothing but the digits and punctuation of a phone number.
+pub(crate) fn is_numeric(text: &str) -> bool {
+    spelling::clean(text).chars().all(|character| character.is_ascii_digit() || "+-()., ".contains(character))
+}
+
+/// Removes each run of numeric words in which some are a phone number only together, and returns those runs.
+pub(crate) fn take_split_numbers(words: &mut Vec<String>, region: Region) -> Vec<String> {
+    let confidence = |text: &str| match parse(text, region) {
+        Ok(Recipient::Phone(phone)) => Some(phone.confidence),
+        _ => None,
+    };
+    let is_phone = |text: &String| confidence(text) > Some(Confidence::Possible);
+    let is_part = |word: &String| is_numeric(word) && confidence(word) != Some(Confidence::Certain);
+    let is_number = |parts: &[String]| {
+        // Words of equal length are more likely a series of ids, such as 1588 1589.
+        let is_series = !parts[0].starts_with('+') && parts.iter().all(|part| part.len() == parts[0].len());
+        let is_list = !parts[0].starts_with(['0', '+']) && parts.iter().any(is_phone);
+        !is_series && !is_list && is_phone(&parts.join(" "))
+    };
+    let (mut kept, mut split) = (Vec::new(), Vec::new());
+    for run in words.chunk_by(|word, next| is_part(word) && is_part(next)) {
+        if (2..=GROUPS_MAX).any(|length| run.windows(length).any(is_number)) {
+            split.push(run.join(" "));
+        } else {
+            kept.extend_from_slice(run);
+        }
+    }
+    *words = kept;
+    split
 }
 
 /// A Korean mobile number without its 010, or with a doubled or wrong prefix.

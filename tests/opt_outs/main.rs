@@ -1,6 +1,7 @@
 //! An opt-out works, or its writer is told that it does not.
 
 mod changes;
+mod partial;
 mod restores;
 #[path = "../support/mod.rs"]
 mod support;

@@ -85,7 +85,7 @@ impl ImportOptOuts {
     /// Returns the valid recipients in their stored form, and records the others in `result`.
     fn validate(&self, scope: &Covers, settings: &Settings, result: &mut OptOutsChanged) -> Vec<String> {
         let region = settings.agent.region;
-        let (mut valid, mut has_doubtful) = (Vec::new(), false);
+        let (mut valid, mut has_doubtful, mut has_numeric_ids) = (Vec::new(), false, false);
         for (at, text) in self.recipients.iter().enumerate() {
             match recipient::strict::parse(text, region) {
                 Ok(Recipient::Phone(Phone { confidence, .. })) => {
@@ -101,6 +101,7 @@ impl ImportOptOuts {
                         result.bad.push((at, error.to_string()));
                         continue;
                     }
+                    has_numeric_ids |= recipient::strict::is_numeric(text);
                 }
             }
             // The agent judges the stored form, so an accepted opt-out must not fail `check` later.
@@ -116,6 +117,18 @@ impl ImportOptOuts {
         if has_doubtful {
             result.warnings.push(format!(
                 "Some numbers are unassigned or not from region {region}: check them, and write foreign numbers with + and the country code."
+            ));
+        }
+        if has_numeric_ids {
+            result.warnings.push(
+                "Some entries are not complete phone numbers. They block only messages to exactly that id."
+                    .into(),
+            );
+        }
+        if let Some(group) = channel::group_of(&scope.channel) {
+            result.warnings.push(format!(
+                "This channel is only one of the payload types {}. To block them all, use the channel {group}.",
+                channel::members(group).join(", ")
             ));
         }
         if !channel::is_built_in(&scope.channel) {
