@@ -11,10 +11,9 @@ use super::content::ContentSettings;
 use super::reader::{Notes, Section};
 use super::secret::{Secret, Secrets};
 use super::values::{Rate, duration, path, rate, safe_url, text, unless_empty, url, whole, yes_or_no};
-use super::{BizPpurioSettings, Capabilities};
+use super::{BizPpurioSettings, Capabilities, destination_type};
 use crate::adapter::contract::Adapter;
 use crate::adapter::http::HttpSettings;
-use crate::adapter::registry;
 use crate::recipient::Region;
 
 /// `[[destination]]`
@@ -77,23 +76,19 @@ impl VendorSettings {
 }
 
 impl DestinationSettings {
-    /// None if its type is not known: then nobody can say which keys it has. `above` are the destinations before it.
+    /// Returns its name, and its settings unless its type cannot even be guessed. `above` and `names` describe the destinations before it.
     pub(super) fn read(
         section: Section<'_>,
         threads: u32,
         region: Region,
         secrets: Secrets<'_>,
         above: &[Self],
-    ) -> Option<Self> {
-        let names = registry::names();
-        // With an unknown type, the keys that all types share are still checked, against the widest limits.
-        let kind =
-            section.required("type", "\"bizppurio\"", text(&names, |name| registry::find(name).map(Some)));
+        names: &[String],
+    ) -> (String, Option<Self>) {
+        // Without a type, the keys that all types share are still checked, against the widest limits.
+        let kind = destination_type::read(&section);
         let adapter = kind.map(|kind| (kind.read)(&section, secrets));
         let vendor = adapter.as_deref().and_then(|adapter| VendorSettings::of(adapter));
-        if kind.is_none() {
-            section.allow_any_key();
-        }
         let insecure_http = section.get("insecure_http", "false", yes_or_no);
         let address = |value: &DeValue<'_>| {
             safe_url(insecure_http)(value).map(|_| value.as_str().unwrap_or_default().to_owned())
@@ -137,7 +132,7 @@ impl DestinationSettings {
             ),
             other_vendor: adapter.filter(|_| vendor.is_none()),
             vendor: vendor.unwrap_or_else(VendorSettings::unused),
-            type_name: kind?.name,
+            type_name: kind.map_or("", |kind| kind.name),
         };
         if section.are_sound(&["timeout", "connect_timeout"]) && destination.connect_timeout > timeout {
             section.problem(
@@ -145,13 +140,13 @@ impl DestinationSettings {
                 "must not be longer than timeout, which covers the whole request",
             );
         }
-        if destination.low_balance.is_some() && !destination.capabilities().balance {
+        if kind.is_some() && destination.low_balance.is_some() && !destination.capabilities().balance {
             section.problem(
                 "low_balance",
                 "has no effect, because this vendor does not tell its balance. Remove it",
             );
         }
-        if above.iter().any(|other| other.name == destination.name && !other.name.is_empty()) {
+        if !destination.name.is_empty() && names.contains(&destination.name) {
             section.problem(
                 "name",
                 format!("is {:?}, which another destination already uses", destination.name),
@@ -165,7 +160,7 @@ impl DestinationSettings {
                         only once, so set reports = \"off\" here";
             section.problem("reports", what);
         }
-        Some(destination)
+        (destination.name.clone(), kind.map(|_| destination))
     }
 
     /// So many messages can be sent within about a second, at most four times as many as there are workers.

@@ -4,6 +4,7 @@
 mod capabilities;
 mod content;
 mod destination;
+mod destination_type;
 mod events;
 mod limits;
 pub(crate) mod postgres_url;
@@ -209,8 +210,9 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     let mut destinations: Vec<DestinationSettings> = Vec::new();
     let mut names = Vec::new();
     for section in sections {
-        let read = DestinationSettings::read(section, threads, agent.region, secrets, &destinations);
-        names.push(read.as_ref().map_or(String::new(), |destination| destination.name.clone()));
+        let (name, read) =
+            DestinationSettings::read(section, threads, agent.region, secrets, &destinations, &names);
+        names.push(name);
         destinations.extend(read);
     }
     let (mut routes, mut fallbacks) = (Vec::new(), Vec::new());

@@ -222,16 +222,27 @@ impl<'a> Section<'a> {
 
     /// All keys with their values, where names are free.
     pub(crate) fn entries(&self) -> Vec<(&'a str, &'a DeValue<'a>)> {
-        self.allow_any_key();
+        self.takes_any_key.set(true);
         let name = self.inside.trim_end_matches('.').to_owned();
         self.notes.keys.borrow_mut().push(Key { section: self.name.clone(), name, default: "{}".into() });
         let entries = self.table.into_iter().flat_map(|table| table.iter());
         entries.map(|(key, value)| (key.get_ref().as_ref(), value.get_ref())).collect()
     }
 
-    /// Reports no unknown keys here.
-    pub(crate) fn allow_any_key(&self) {
-        self.takes_any_key.set(true);
+    /// Does not report this key as unknown.
+    pub(crate) fn allow_key(&self, key: &'static str) {
+        let mut known = self.known.borrow_mut();
+        if !known.contains(&key) {
+            known.push(key);
+        }
+    }
+
+    /// The keys that `read` asks for. Its mistakes are discarded.
+    pub(crate) fn keys_read_by(&self, read: impl FnOnce(&Section<'_>)) -> Vec<&'static str> {
+        let notes = Notes::default();
+        let copy = Section::new(&notes, self.name.clone(), self.inside.clone(), self.at, self.table);
+        read(&copy);
+        copy.known.borrow().clone()
     }
 
     /// Whether the file has this key.
@@ -275,10 +286,7 @@ impl<'a> Section<'a> {
     }
 
     fn value(&self, key: &'static str) -> Option<(&'a DeValue<'a>, usize)> {
-        let mut known = self.known.borrow_mut();
-        if !known.contains(&key) {
-            known.push(key);
-        }
+        self.allow_key(key);
         self.table?.get(key).map(|value| (value.get_ref(), value.span().start))
     }
 }

@@ -181,6 +181,35 @@ fn a_template_that_no_message_can_fill_is_refused() {
 }
 
 #[test]
+fn a_wrong_type_hides_no_other_mistake() {
+    let places = |text: &str| -> Vec<String> {
+        problems(text).iter().filter_map(|problem| problem.split(' ').nth(1).map(str::to_owned)).collect()
+    };
+    let others = "timeout = '1s'\nconnect_timeout = '2s'\nthreds = 2\n";
+    let route = "[[route]]\nkind = '*'\ndestination = 'nowhere'\n";
+    for (right, name, wrong_lines) in [
+        (
+            BIZPPURIO.replace("env:P", "hunter2"),
+            "bizppurio",
+            &["type = 'bizpurio'", "type = 'x'", "type = 1", ""][..],
+        ),
+        (format!("{GATEWAY}accepted = []\n"), "http", &["type = 'HTTP'", "type = 'aligo'"]),
+        (GATEWAY.replace("url", "#"), "http", &["type = 'htpp'"]),
+        (GATEWAY.to_owned(), "http", &["type = 'x'", ""]),
+    ] {
+        let text = format!(
+            "{right}{others}{}{route}",
+            right.lines().take(2).collect::<Vec<_>>().join("\n") + "\ntype='http'\nurl='https://a.example'\n"
+        );
+        for line in wrong_lines {
+            let mut found = places(&text.replacen(&format!("type = '{name}'"), line, 1));
+            found.remove(found.iter().position(|place| place == "[[destination]].type").expect(line));
+            assert_eq!(found, places(&text), "{right}{line}");
+        }
+    }
+}
+
+#[test]
 fn threads_are_those_of_the_worker_section_unless_a_destination_has_its_own() {
     let text = format!("{GATEWAY}{BIZPPURIO}threads = 2\n[worker]\nthreads = 9");
     let settings: Settings = text.parse().expect("settings");
