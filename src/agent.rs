@@ -203,7 +203,10 @@ fn start_event_webhook(
 fn open_and_migrate(state_dir: &Path) -> Result<Inbox, StartError> {
     let outbox_path = sqlite::own_path(state_dir);
     let mut outbox = OUTBOX.open(&outbox_path, Use::Application)?;
-    let inbox = Inbox::open_at_start(state_dir).inspect_err(|_| db::skip_checkpoint_on_close(&outbox))?;
+    let inbox =
+        Inbox::open(&inbox::path(state_dir)).inspect_err(|_| db::skip_checkpoint_on_close(&outbox))?;
+    // The relay repeats this and reports errors. Litestream starts after us, and makes a full copy if it finds the WAL truncated.
+    let _ = db::wal::try_make_durable(&mut outbox);
     match OUTBOX.migrate(&mut outbox, &outbox_path) {
         // The relay works with every version, so a producer's long transaction need not keep the agent down.
         Err(error @ DbError::Locked { .. }) => {

@@ -10,6 +10,7 @@ mod named_row;
 pub mod pool;
 mod raw_text;
 pub(crate) mod sql_text;
+pub(crate) mod wal;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -214,8 +215,7 @@ fn prepare_own(connection: &Connection) -> rusqlite::Result<()> {
     Ok(())
 }
 
-/// Copies the log back into the database, and begins a new one. If a sync has failed before, the log may have a hole that only
-/// a power cut would show, and everything behind it would be gone then. Fails as locked while somebody reads in the old log.
+/// Copies the WAL into the database and truncates it. Fails as locked while a reader still uses the WAL.
 pub fn begin_new_log(connection: &Connection) -> rusqlite::Result<()> {
     let is_busy = connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0))?;
     if is_busy {

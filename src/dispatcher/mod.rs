@@ -185,10 +185,7 @@ impl Dispatcher {
             let first = channel::receive_within(&self.events, wait);
             match self.handle.health.clone().guard(Thread::Dispatcher, || self.turn(first)) {
                 Some(false) => {}
-                Some(true) => {
-                    self.handle.opt_outs.close();
-                    return self.inbox.close(&self.state_dir);
-                }
+                Some(true) => return self.handle.opt_outs.close(),
                 None => {
                     return self
                         .handle

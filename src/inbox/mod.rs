@@ -9,7 +9,6 @@ mod alerts;
 pub(crate) mod batches;
 mod changes;
 mod claim;
-mod clean_stop;
 pub(crate) mod counters;
 mod damage;
 mod destinations;
@@ -97,6 +96,7 @@ pub(crate) use self::signal::Signal;
 pub(crate) use self::take_over::known_key;
 pub use self::take_over::{Arrival, InitialStatus, new_message_id};
 use crate::db::migrate::INBOX;
+use crate::db::wal::{self, RewriteError};
 use crate::db::{self, DbError, FilePlace, Lossy, Use, from_row};
 use crate::kill;
 use crate::lifecycle::Status;
@@ -111,7 +111,7 @@ pub struct Inbox {
     last: Numbers,
     /// None where nobody compares: in tests, and until an agent starts.
     witness: Option<Witness>,
-    /// A sync of the WAL may have failed, so later commits are not durable until the WAL is truncated. See [`db::begin_new_log`].
+    /// A sync of the WAL may have failed, so later commits are not durable until the WAL is rewritten. See [`wal`].
     wal_in_doubt: bool,
 }
 
@@ -135,20 +135,30 @@ struct Numbers {
 impl Inbox {
     /// Opens an existing inbox for writing, and migrates it to the current format.
     pub fn open(path: &Path) -> Result<Self, DbError> {
-        let mut inbox = Self::open_as_it_is(path)?;
-        // Before our first write: no reader can keep an empty WAL from being truncated.
-        inbox.wal_in_doubt = db::try_truncate_wal(&inbox.connection).is_err();
+        let mut connection = Self::connect(path)?;
+        // The previous process may have ended after a failed sync.
+        let wal_in_doubt = match wal::try_make_durable(&mut connection) {
+            Ok(()) => false,
+            Err(damaged @ RewriteError::Damaged) => return Err(DbError::new(path, damaged.into())),
+            Err(RewriteError::Sqlite(_)) => true, // the dispatcher retries before its first turn
+        };
+        let mut inbox = Self { wal_in_doubt, ..Self::new(path, connection)? };
         INBOX.migrate(&mut inbox.connection, path)?;
         Ok(inbox)
     }
 
-    fn open_as_it_is(path: &Path) -> Result<Self, DbError> {
+    fn connect(path: &Path) -> Result<Connection, DbError> {
         let connection = INBOX.open(path, Use::Own)?;
         // The only CHECK constraint lists the statuses, which the type `Status` guarantees here. SQLite would evaluate it by building a
         // temporary table for each change of status.
         connection
             .pragma_update(None, "ignore_check_constraints", true)
             .map_err(|error| DbError::new(path, error))?;
+        Ok(connection)
+    }
+
+    /// Call this after the WAL is rewritten, which can reveal one more turn.
+    fn new(path: &Path, connection: Connection) -> Result<Self, DbError> {
         let last = connection
             .query_row("SELECT number, change FROM turn", [], |row| {
                 Ok(Numbers { turn: row.get("number")?, change: row.get("change")? })
@@ -160,11 +170,11 @@ impl Inbox {
             place: FilePlace::of(path),
             last,
             witness: None,
-            wal_in_doubt: true,
+            wal_in_doubt: false,
         })
     }
 
-    /// Opens the file anew and truncates its WAL: after a commit that reported an error and may be in the file all the same.
+    /// Opens the file anew and makes its WAL durable: after a commit that reported an error and may be in the file all the same.
     pub fn reopen(&mut self) -> Result<(), DbError> {
         self.distrust_wal();
         self.reconnect()
@@ -175,16 +185,20 @@ impl Inbox {
         self.wal_in_doubt = true;
     }
 
-    /// Opens the file anew. Waits for readers only if the WAL is in doubt.
+    /// Opens the file anew. Succeeds only if all of its commits are durable.
     pub(crate) fn reconnect(&mut self) -> Result<(), DbError> {
-        let anew = Self::open_as_it_is(&self.path)?;
+        let mut connection = Self::connect(&self.path)?;
         if self.wal_in_doubt {
-            db::begin_new_log(&anew.connection).map_err(|error| DbError::new(&self.path, error))?;
+            wal::make_durable(&mut connection)
+                // The old connection may be the last one to close.
+                .inspect_err(|_| db::skip_checkpoint_on_close(&self.connection))
+                .map_err(|error| DbError::new(&self.path, error.into()))?;
         }
+        let anew = Self::new(&self.path, connection)?;
         if !(self.last.turn..=self.last.turn + 1).contains(&anew.last.turn) {
             return Err(DbError::unusable(&self.path, ANOTHER_COPY));
         }
-        *self = Self { witness: self.witness.take(), wal_in_doubt: false, ..anew };
+        *self = Self { witness: self.witness.take(), ..anew };
         Ok(())
     }
 

@@ -52,8 +52,8 @@ pub struct SqliteOutbox {
     /// The agent that this outbox belongs to.
     agent: String,
     connection: Option<OutboxFile>,
-    /// Of `outbox.db`: its log may have a hole from before it was opened. See [`db::begin_new_log`].
-    has_old_log: bool,
+    /// Of `outbox.db`: a sync of its WAL may have failed before it was opened. See [`db::wal`].
+    wal_in_doubt: bool,
     /// Of `outbox.db`, which must not be replaced under the agent. Applications do so with their files.
     place: Option<FilePlace>,
     watch: Watch,
@@ -76,7 +76,7 @@ impl SqliteOutbox {
             source,
             agent: agent.to_owned(),
             connection: None,
-            has_old_log: false,
+            wal_in_doubt: false,
             place: None,
             watch,
             detector: drift::Detector::default(),
@@ -113,7 +113,7 @@ impl SqliteOutbox {
         keep_log_short(file.connection()).map_err(failed)?;
         self.place = self.is_own().then(|| FilePlace::of(path));
         self.connection = Some(file);
-        self.has_old_log = self.is_own();
+        self.wal_in_doubt = self.is_own();
         self.pace.reconnected(clock::mono());
         Ok(())
     }
@@ -121,17 +121,22 @@ impl SqliteOutbox {
     /// Runs `work` on the open file, and gives its errors the file's name.
     fn with<T>(&mut self, work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>) -> Result<T, DbError> {
         self.connect()?;
-        let Some(connection) = &self.connection else {
+        let Some(connection) = &mut self.connection else {
             return Err(DbError::unusable(
                 &self.source.path,
                 format!("its schema has drifted: {}", self.drift),
             ));
         };
-        if self.has_old_log {
-            // While a program reads in it, it goes on: taking over what is there is more urgent than waiting.
-            self.has_old_log = db::try_truncate_wal(connection.connection()).is_err();
+        let mut done = Ok(());
+        if self.wal_in_doubt {
+            done = connection.try_make_durable();
+            self.wal_in_doubt = done.is_err();
         }
-        let done = work(connection);
+        // No send depends on this file's durability, so a producer's lock postpones only the rewrite.
+        let done = match done {
+            Err(error) if !db::is_busy(&error) => Err(error),
+            _ => work(connection),
+        };
         done.map_err(|error| {
             self.connection = None;
             DbError::new(&self.source.path, error)

@@ -224,29 +224,3 @@ fn f31_dies_before_it_takes_back_a_claim_that_is_in_the_file_after_all() {
     world.ends(&id, "ERROR", 0);
     agent.stop();
 }
-
-#[test]
-fn f31_nothing_is_sent_while_a_reader_keeps_a_log_that_may_have_a_hole() {
-    let world = World::new();
-    let reader = world.open("inbox");
-    let is_sent_only_after_the_reader = |agent: &Agent, key: &str| {
-        let id = world.insert(key);
-        let me = format!("pid {}", std::process::id());
-        wait("status says who", || world.command(&["status"]).out.contains(&me));
-        assert_eq!(world.requests(&id), 0);
-        reader.execute_batch("COMMIT").expect("ended");
-        world.ends(&id, "SENT", 1);
-        assert!(agent.log().contains("until writes succeed"));
-    };
-    let read = || reader.execute_batch("BEGIN; SELECT count(*) FROM inbox").expect("reads");
-    // Maintenance could truncate the WAL just before the kill, and an empty WAL has no hole.
-    let no_maintenance = format!("maintenance-before-round:{}", world.path("never").display());
-    let agent = world.start_with(&[("FAIL_AT", "turn-before-commit:2"), ("WAIT_AT", &no_maintenance)]);
-    read();
-    is_sent_only_after_the_reader(&agent, "a commit has just failed");
-    agent.kill();
-    read();
-    let agent = world.launch(&[]);
-    is_sent_only_after_the_reader(&agent, "an agent has died and left its log");
-    agent.stop();
-}

@@ -10,4 +10,5 @@ mod destinations;
 mod disk;
 mod handover;
 mod later;
+mod readers;
 mod requests;

@@ -11,11 +11,16 @@ mod world;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use world::readers::{self, INBOX, INBOX_WAL, OUTBOX_WAL};
+
 /// There is one disk for the whole process, so one test runs at a time.
 static DISK: Mutex<()> = Mutex::new(());
 
 /// How long a run goes on if nobody says how many worlds.
 const RUN: Duration = Duration::from_secs(40);
+
+/// A damaged file can break any check of a world.
+const ANY_FAILURE: &str = "";
 
 fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()
@@ -48,12 +53,44 @@ fn no_world_sends_twice_or_loses_a_message() {
 fn a_disk_that_never_syncs_is_found_out() {
     let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
     // Such a disk also loses messages and damages files. Only the check for duplicates counts here.
-    let found = (0..2_000).any(|seed| {
-        // A world that fails leaves files open until its thread ends.
-        let panic = std::thread::spawn(move || world::run_on_a_lying_disk(seed)).join().err();
-        panic
-            .and_then(|panic| panic.downcast::<String>().ok())
-            .is_some_and(|text| text.contains(world::DUPLICATE))
-    });
+    let found = (0..2_000).any(|seed| fails_with(world::DUPLICATE, move || world::run_on_a_lying_disk(seed)));
     assert!(found, "2,000 worlds on a disk that loses claims, and nothing was sent twice");
+}
+
+#[test]
+fn a_hole_in_the_inbox_wal_is_repaired_despite_readers() {
+    let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
+    readers::hole_in_the_inbox_wal(None);
+    assert!(fails_with(world::DUPLICATE, || readers::hole_in_the_inbox_wal(Some(INBOX_WAL))));
+}
+
+#[test]
+fn a_hole_in_the_inbox_file_is_repaired_despite_readers() {
+    let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
+    readers::hole_in_the_inbox_file(None);
+    assert!(fails_with(ANY_FAILURE, || readers::hole_in_the_inbox_file(Some(INBOX))));
+}
+
+#[test]
+fn a_hole_in_the_outbox_wal_is_repaired_despite_readers() {
+    let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
+    readers::hole_in_the_outbox_wal(None);
+    assert!(fails_with(ANY_FAILURE, || readers::hole_in_the_outbox_wal(Some(OUTBOX_WAL))));
+}
+
+#[test]
+fn random_worlds_send_twice_if_the_wal_is_not_rewritten() {
+    let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
+    let found = (0..2_000)
+        .find(|&seed| fails_with(world::DUPLICATE, move || readers::run(seed, false, Some(INBOX_WAL))));
+    let seed = found.expect("2,000 worlds with holes in the WAL, and nothing was sent twice");
+    println!("world {seed} sends twice");
+    readers::run(seed, false, None);
+}
+
+/// Whether a world fails with a message that contains `text`.
+fn fails_with<T: Send + 'static>(text: &str, world: impl FnOnce() -> T + Send + 'static) -> bool {
+    // A world that fails leaves files open until its thread ends.
+    let panic = std::thread::spawn(world).join().err();
+    panic.and_then(|panic| panic.downcast::<String>().ok()).is_some_and(|message| message.contains(text))
 }

@@ -1,5 +1,7 @@
 //! One world: programs, the agent, the vendor, people, the clock and the disk, moved on step by step.
 
+pub mod readers;
+
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -43,6 +45,8 @@ pub struct Figures {
     pub power_cuts: u64,
     pub disk_faults: u64,
     pub failed_starts: u64,
+    pub kills_with_readers: u64,
+    pub power_cuts_with_readers: u64,
 }
 
 impl Figures {
@@ -55,6 +59,8 @@ impl Figures {
         self.power_cuts += other.power_cuts;
         self.disk_faults += other.disk_faults;
         self.failed_starts += other.failed_starts;
+        self.kills_with_readers += other.kills_with_readers;
+        self.power_cuts_with_readers += other.power_cuts_with_readers;
     }
     /// A simulation that tries nothing proves nothing.
     pub fn have_tried_everything(&self) {
@@ -66,6 +72,8 @@ impl Figures {
             self.kills,
             self.power_cuts,
             self.disk_faults,
+            self.kills_with_readers,
+            self.power_cuts_with_readers,
         ];
         assert!(all.into_iter().all(|count| count > 0), "something was never tried: {self:?}");
     }
@@ -174,13 +182,19 @@ struct World {
     agent: Option<Agent>,
     /// Events whose insert was acknowledged to the program.
     events: BTreeSet<String>,
+    /// Read transactions of another process.
+    readers: Vec<Connection>,
+    /// Disk faults that struck before the running agent started.
+    faults_before_start: u64,
+    /// Disables the protection against failed syncs in this file, to show that the simulation notices.
+    disabled_rewrite: Option<&'static str>,
     figures: Figures,
     story: bool,
 }
 
-/// Runs one world to its end, and checks both promises.
+/// Runs one world to its end, and checks both promises. Worlds with odd seeds have readers.
 pub fn run(seed: u64, story: bool) -> Figures {
-    World::new(seed, story).run()
+    if seed % 2 == 1 { readers::run(seed, story, None) } else { World::new(seed, story).run() }
 }
 
 /// The same on a disk that never really syncs the inbox.
@@ -206,6 +220,9 @@ impl World {
             vendor: Simulated::default(),
             agent: None,
             events: BTreeSet::new(),
+            readers: Vec::new(),
+            faults_before_start: 0,
+            disabled_rewrite: None,
             figures: Figures::default(),
             story,
         }
@@ -225,12 +242,17 @@ impl World {
                 self.end_process(End::Kill);
             }
         }
+        self.finish()
+    }
+
+    fn finish(mut self) -> Figures {
         self.say(|| "-- faults cease".into());
         simvfs::heal();
         self.vendor.script().down = false;
         self.come_to_rest();
         self.check();
         self.figures.disk_faults = simvfs::figures().1;
+        self.readers.clear();
         self.end_process(End::Kill);
         self.figures
     }
@@ -340,6 +362,7 @@ impl World {
 
     fn agent(&mut self) -> Option<&mut Agent> {
         if self.agent.is_none() {
+            self.faults_before_start = simvfs::figures().1;
             self.agent = self.start().inspect_err(|why| self.say(|| format!("no start: {why}"))).ok();
             if self.agent.is_none() {
                 self.figures.failed_starts += 1;
@@ -351,7 +374,10 @@ impl World {
 
     fn start(&self) -> Result<Agent, String> {
         let Stage { settings, outbox, inbox, .. } = stage();
-        let opened = Inbox::open(inbox).map_err(|error| error.to_string())?;
+        simvfs::drop_rewrites(self.disabled_rewrite);
+        let opened = Inbox::open(inbox);
+        simvfs::drop_rewrites(None);
+        let opened = opened.map_err(|error| error.to_string())?;
         let policy = Arc::new(Policy::new(settings));
         let opt_outs = Arc::new(OptOutList::new(outbox));
         let vendor: Arc<dyn onceward::vendor::Vendor> = Arc::new(self.vendor.clone());
@@ -400,11 +426,19 @@ impl World {
         simvfs::kill();
         DISPATCHER.take();
         self.agent = None;
-        simvfs::revive(end, self.dice.next());
+        let has_readers = u64::from(!self.readers.is_empty());
         match end {
-            End::Kill => self.figures.kills += 1,
-            End::Power => self.figures.power_cuts += 1,
+            End::Kill => {
+                self.figures.kills += 1;
+                self.figures.kills_with_readers += has_readers;
+            }
+            End::Power => {
+                self.readers.clear();
+                self.figures.power_cuts += 1;
+                self.figures.power_cuts_with_readers += has_readers;
+            }
         }
+        simvfs::revive(end, self.dice.next());
     }
 
     /// Everybody does his work until nothing moves any more.

@@ -93,6 +93,8 @@ struct Handle {
     file: usize,
     /// Of a process that is dead.
     dead: bool,
+    /// Of another process, which survives [`End::Kill`].
+    foreign: bool,
     level: i32,
     shm_shared: u8,
     shm_exclusive: u8,
@@ -117,6 +119,11 @@ struct Disk {
     on_sleep: Option<fn(i64)>,
     unsynced_names: Vec<String>,
     forgetful: &'static str,
+    /// The next sync of a file whose name ends with this suffers [`Fault::Forgets`].
+    failing_sync: Option<&'static str>,
+    opens_foreign: bool,
+    /// Writes that change no byte are dropped in files whose name ends with this.
+    drops_rewrites: Option<&'static str>,
 }
 
 static DISK: Mutex<Option<Disk>> = Mutex::new(None);
@@ -181,10 +188,29 @@ pub fn arm(calls: u64, fault: Fault) {
     disk.faults.push((at, fault));
 }
 
+/// [`Fault::Forgets`] strikes at the next sync of a file whose name ends with `suffix`.
+pub fn fail_next_sync(suffix: &'static str) {
+    disk().failing_sync = Some(suffix);
+}
+
+/// Files that `open` opens belong to another process: they keep their locks and shared memory through [`End::Kill`].
+pub fn in_other_process<T>(open: impl FnOnce() -> T) -> T {
+    disk().opens_foreign = true;
+    let opened = open();
+    disk().opens_foreign = false;
+    opened
+}
+
+/// Drops writes that change no byte in files whose name ends with `suffix`, to test that a missing rewrite is detected.
+pub fn drop_rewrites(suffix: Option<&'static str>) {
+    disk().drops_rewrites = suffix;
+}
+
 /// Takes back all faults that have not struck, and makes room.
 pub fn heal() {
     let mut disk = disk();
     disk.faults.clear();
+    disk.failing_sync = None;
     disk.full = false;
 }
 
@@ -229,7 +255,8 @@ pub fn on_sleep(hook: fn(i64)) {
     disk().on_sleep = Some(hook);
 }
 
-/// The disk as the next start finds it. Whoever still holds a file from before gets nothing but errors.
+/// The disk as the next start finds it. Whoever still holds a file from before gets nothing but errors, except
+/// another process after a kill.
 pub fn revive(end: End, seed: u64) {
     let mut disk = disk();
     let mut dice = Dice(seed);
@@ -243,7 +270,13 @@ pub fn revive(end: End, seed: u64) {
         }
         names.retain(|_, number| disk.files[*number].named || dice.below(2) == 0);
     }
+    for handle in disk.handles.values_mut().filter(|handle| end == End::Power || !handle.foreign) {
+        *handle = Handle { file: handle.file, mapped: handle.mapped, dead: true, ..Handle::default() };
+    }
     for number in names.values_mut() {
+        if disk.handles.values().any(|handle| handle.file == *number && !handle.dead) {
+            continue;
+        }
         let old = &disk.files[*number];
         let bytes = match end {
             End::Kill => old.live.clone(),
@@ -259,7 +292,6 @@ pub fn revive(end: End, seed: u64) {
         *number = disk.files.len() - 1;
     }
     disk.names = names;
-    disk.handles.values_mut().for_each(|handle| handle.dead = true);
     disk.faults.clear();
     disk.dead = false;
     disk.free_the_unused();
@@ -320,6 +352,12 @@ impl Disk {
         }
     }
 
+    fn has_suffix(&self, file: usize, suffix: Option<&str>) -> bool {
+        suffix.is_some_and(|suffix| {
+            self.names.iter().any(|(name, number)| *number == file && name.ends_with(suffix))
+        })
+    }
+
     /// Counts the call; the fault that strikes at it, if one does.
     fn strike(&mut self) -> Done<Option<Fault>> {
         if self.dead {
@@ -343,6 +381,12 @@ impl Disk {
 
     fn change(&mut self, id: u64, mut change: Change) -> Done {
         let file = self.handle(id)?.file;
+        if let Change::Write { at, bytes } = &change
+            && self.has_suffix(file, self.drops_rewrites)
+            && self.files[file].live.get(*at..at + bytes.len()) == Some(bytes)
+        {
+            return Ok(());
+        }
         let grows = match &change {
             Change::Write { at, bytes } => at + bytes.len() > self.files[file].live.len(),
             Change::Truncate(_) => false,
@@ -369,6 +413,10 @@ impl Disk {
 
     fn sync(&mut self, id: u64) -> Done {
         let file = self.handle(id)?.file;
+        if self.has_suffix(file, self.failing_sync) {
+            self.failing_sync = None;
+            self.faults.insert(0, (self.calls, Fault::Forgets));
+        }
         let struck = self.strike()?;
         if struck == Some(Fault::Torn) {
             return Err(Refusal::Io);
@@ -414,7 +462,7 @@ impl Disk {
         };
         let id = self.next_handle;
         self.next_handle += 1;
-        self.handles.insert(id, Handle { file, ..Handle::default() });
+        self.handles.insert(id, Handle { file, foreign: self.opens_foreign, ..Handle::default() });
         Ok(id)
     }
 

@@ -53,6 +53,11 @@ impl OutboxFile {
         })
     }
 
+    /// See [`db::wal::try_make_durable`].
+    pub(crate) fn try_make_durable(&mut self) -> Result<()> {
+        Ok(db::wal::try_make_durable(&mut self.connection)?)
+    }
+
     pub(crate) fn has_columns(&self, table: &str, names: &[&str]) -> Result<bool> {
         let mut select = self.prepare("SELECT 1 FROM pragma_table_info(?1) WHERE lower(name) = ?2")?;
         names.iter().try_fold(true, |all, name| Ok(all && select.exists([&*self.table.rename(table), name])?))

@@ -87,25 +87,6 @@ const OTHER: &str =
 const OLD_COPY: &str = "DELETE FROM outbox; UPDATE outbox_meta SET value = 0 WHERE key = 'told'";
 
 #[test]
-fn an_old_log_ends_as_soon_as_nobody_reads_in_it() {
-    let mut files = Files::new();
-    let log = db::beside(&files.outbox.source.path, "-wal");
-    let length = || std::fs::metadata(&log).expect("there").len();
-    let reader = Connection::open(&files.outbox.source.path).expect("opened");
-    reader
-        .execute_batch(
-            "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES ('a', 'K', '1', '{}'); BEGIN",
-        )
-        .expect("run");
-    let _: i64 = reader.query_row("SELECT count(*) FROM outbox", [], |row| row.get(0)).expect("read");
-    assert_eq!(files.outbox.look().expect("looked").waiting, 1);
-    assert_ne!(length(), 0);
-    reader.execute_batch("COMMIT").expect("run");
-    files.outbox.look().expect("looked");
-    assert_eq!(length(), 0);
-}
-
-#[test]
 fn tables_that_an_application_has_made_belong_to_the_first_agent_that_serves_them() {
     let dir = tempfile::tempdir().expect("a folder");
     let path = dir.path().join("shop.db");
