@@ -50,7 +50,7 @@ END
 build_deb() {
   local libc newline=$'\n'
   chmod -R u=rwX,go=rX "$root"
-  libc=$(find "$root"/usr/{bin,lib} -type f -perm -100 -exec objdump -T {} + | grep -o 'GLIBC_[0-9.]*' | sort -uV | tail -n 1)
+  libc=$(find "$root"/usr/{bin,lib} -type f -perm -100 -not -name onceward-litestream -exec objdump -T {} + | grep -o 'GLIBC_[0-9.]*' | sort -uV | tail -n 1)
   mkdir "$root/DEBIAN"
   cat > "$root/DEBIAN/control" <<END
 Package: $package

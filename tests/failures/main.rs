@@ -10,5 +10,6 @@ mod destinations;
 mod disk;
 mod handover;
 mod later;
+mod litestream;
 mod readers;
 mod requests;
