@@ -80,9 +80,19 @@ impl Advertiser {
         }
         marked += body;
         if !ends_with_opt_out_number(body) {
-            marked.extend(["\n무료수신거부 ", &self.opt_out_number]);
+            marked += &self.notice();
         }
         marked
+    }
+
+    /// The text without this advertiser's marks.
+    pub(crate) fn unmark(&self, text: &str) -> String {
+        let text = text.strip_prefix(&format!("{MARK}{}\n", self.name)).unwrap_or(text);
+        text.strip_suffix(&self.notice()).unwrap_or(text).to_owned()
+    }
+
+    fn notice(&self) -> String {
+        format!("\n무료수신거부 {}", self.opt_out_number)
     }
 }
 

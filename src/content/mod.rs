@@ -21,7 +21,7 @@ pub(crate) use self::number::Number;
 pub use self::preview::FinalText;
 pub(crate) use self::rendered::{MessageType, Rendered};
 pub(crate) use self::sms::{Limits, Sms, SmsType};
-pub(crate) use self::template::{Expanded, Template, expand};
+pub(crate) use self::template::{Expanded, Template, expand, names_template};
 use crate::reason::ReasonCode;
 
 /// Why content cannot be sent.

@@ -53,6 +53,11 @@ pub(crate) struct Expanded {
     pub is_advertising: bool,
 }
 
+/// Whether a payload takes its text from the settings.
+pub(crate) fn names_template(payload: &str) -> bool {
+    neutral_fields(payload).is_some_and(|fields| fields.has("template"))
+}
+
 /// Reads a producer's payload. `None` if it is vendor-specific.
 pub(crate) fn expand(payload: &str, templates: &[Template]) -> Result<Option<Expanded>, ContentError> {
     let Some(mut fields) = neutral_fields(payload) else { return Ok(None) };

@@ -12,11 +12,12 @@ use super::plan::{Plan, Planner};
 use crate::config::{Fallback, Settings};
 use crate::content::Rendered;
 use crate::destination::{Destination, Permit};
-use crate::inbox::failover::{ActiveFailover, QueuePosition, former_destinations};
-use crate::inbox::{self, Waiting};
+use crate::inbox::failover::{ActiveFailover, QueuePosition, origin};
+use crate::inbox::{self, Waiting, opt_outs};
 use crate::ingest::render;
 use crate::message::{DestinationName, Message, NotSentKind, Outcome};
-use crate::policy::{Verdict, route};
+use crate::policy::{Verdict, consent, route};
+use crate::reason::{Reason, ReasonCode};
 
 /// Messages that one turn examines per direction.
 const EXAMINED_MAX: usize = 256;
@@ -98,8 +99,8 @@ impl Failover {
 }
 
 impl Planner<'_> {
-    /// While a vendor refuses everything with status 503, a message that has a fallback must not use up its attempts there. The
-    /// returned outcome replaces the refusal.
+    /// Replaces an outcome that would cost a message its chance at the other destination. While a vendor refuses everything with
+    /// status 503, the message must not use up its attempts there. An opt-out that the worker has found is left to the next claim.
     pub(super) fn spare_for_failover(
         &self,
         destination: &mut Destination,
@@ -117,7 +118,54 @@ impl Planner<'_> {
             destination.pause_while_unavailable(self.mono);
             return Ok(Some(Outcome::NotSent { kind: NotSentKind::Postponed, code, reason, proof }));
         }
+        if let Outcome::NotSent { kind: NotSentKind::NotAllowed, reason, .. } = &reply.outcome
+            && Reason::parse(reason).code == ReasonCode::Consent
+            && origin(self.turn, &self.turn.input(done.id)?.message_id)?.is_some()
+            && let Outcome::NotSent { code, reason, proof, .. } = reply.outcome.clone()
+        {
+            return Ok(Some(Outcome::NotSent { kind: NotSentKind::Postponed, code, reason, proof }));
+        }
         Ok(None)
+    }
+
+    /// The reason to skip a rendered message, if an opt-out covers it.
+    pub(super) fn opt_out(&self, message: &Message) -> rusqlite::Result<Option<String>> {
+        let opt_outs = opt_outs::of_recipient(self.turn, message, self.region)?;
+        Ok(consent::judge_at(self.rules.policy.settings(), &opt_outs, message))
+    }
+
+    /// Moves a message back to its own destination, unless it is opted out there too. Returns whether it has moved.
+    pub(super) fn return_to_origin(&self, waiting: &Waiting) -> rusqlite::Result<bool> {
+        let origin = origin(self.turn, &waiting.message.message_id)?;
+        if let Some(origin) = origin.filter(|origin| *origin != waiting.message.destination)
+            && let Some((rendered, moved)) = self.render_for(waiting, &origin)?
+            && self.opt_out(&moved)?.is_none()
+        {
+            self.turn.fail_over(waiting, &origin, &rendered)?;
+            return Ok(true);
+        }
+        Ok(false)
+    }
+
+    /// The message as another destination would send it. `None` if it must not, or cannot, go there.
+    fn render_for(
+        &self,
+        waiting: &Waiting,
+        to: &DestinationName,
+    ) -> rusqlite::Result<Option<(Rendered, Message)>> {
+        let (turn, settings) = (self.turn, self.rules.policy.settings());
+        let may_move =
+            render::is_neutral(settings, &waiting.message) && turn.was_never_received(waiting.id)?;
+        if !may_move {
+            return Ok(None);
+        }
+        let input = turn.input(waiting.id)?;
+        let is_rendered = !render::is_needed(settings, &waiting.message, waiting.message_type);
+        let rendered = render::moved(settings, &input, is_rendered.then_some(&waiting.message), to).ok();
+        Ok(rendered.map(|rendered| {
+            let moved = rendered.apply(Message { destination: to.clone(), ..input });
+            (rendered, moved)
+        }))
     }
 }
 
@@ -205,18 +253,18 @@ impl Direction {
         let has_lost_lease =
             plan.shared.iter().any(|lease| lease.source == waiting.source && lease.until <= planner.mono);
         let may_move = route::fallback(settings, &message.kind) == Some(&self.fallback)
-            && render::is_neutral(settings, message)
             && !has_lost_lease
-            && turn.was_never_received(waiting.id)?
-            && (!self.is_return
-                || former_destinations(turn, &message.message_id)?
-                    .iter()
-                    .any(|name| name == to.name.as_str()))
+            && (!self.is_return || origin(turn, &message.message_id)?.as_ref() == Some(&to.name))
             && matches!(planner.judge(message, to, planner.is_timed_by_arrival(waiting)?), Verdict::Go(_));
         if !may_move {
             return Ok(None);
         }
-        Ok(render::checked(settings, &Message { destination: to.name.clone(), ..turn.input(waiting.id)? })
-            .ok())
+        let Some((rendered, moved)) = planner.render_for(waiting, &to.name)? else { return Ok(None) };
+        // The opt-outs of its own destination follow a message, and may cover a channel that only the fallback would use.
+        let own = if self.is_return { &to.name } else { &message.destination };
+        let is_opted_out_there = planner.opt_out(&moved)?.is_some()
+            || planner.opt_out(&Message { destination: own.clone(), ..moved })?.is_some();
+        // One that is opted out at both moves, so that the claim ends it without waiting for the outage.
+        Ok((!is_opted_out_there || planner.opt_out(message)?.is_some()).then_some(rendered))
     }
 }

@@ -14,7 +14,6 @@ use crate::inbox::limits::Limiter;
 use crate::inbox::{DestinationState, Turn, Waiting, opt_outs, resend};
 use crate::lifecycle::Status;
 use crate::message::{LogPosition, Message, Outcome};
-use crate::policy::consent;
 use crate::policy::idempotency::{Moment, NoRetry};
 use crate::policy::{Stage, Verdict};
 use crate::reason::ReasonCode;
@@ -218,9 +217,11 @@ impl Planner<'_> {
         }
         let Some(waiting) = self.ensure_rendered(waiting)? else { return Ok(None) };
         let is_timed_by_arrival = self.is_timed_by_arrival(&waiting)?;
-        let opt_outs = opt_outs::of_recipient(self.turn, &waiting.message, self.region)?;
-        if let Some(reason) = consent::judge_at(self.rules.policy.settings(), &opt_outs, &waiting.message) {
-            return self.end(id, Status::Skipped, &reason).map(|()| None);
+        if let Some(reason) = self.opt_out(&waiting.message)? {
+            if !self.return_to_origin(&waiting)? {
+                self.end(id, Status::Skipped, &reason)?;
+            }
+            return Ok(None);
         }
         match self.judge(&waiting.message, destination, is_timed_by_arrival) {
             Verdict::Go(deadline_ms) => {

@@ -45,15 +45,17 @@ impl Default for QueuePosition {
     }
 }
 
-/// The destinations that a message has been moved away from.
-pub(crate) fn former_destinations(
+/// The destination that a message had before its first move. `None` if it has never moved.
+pub(crate) fn origin(
     inbox: &Connection,
     message_id: &MessageId,
-) -> rusqlite::Result<Vec<String>> {
+) -> rusqlite::Result<Option<DestinationName>> {
     inbox
-        .prepare_cached("SELECT before FROM audit WHERE target = ?1 AND did = 'FAILOVER'")?
-        .query_map([message_id], |row| row.lossy(0))?
-        .collect()
+        .prepare_cached(
+            "SELECT before FROM audit WHERE target = ?1 AND did = 'FAILOVER' ORDER BY id LIMIT 1",
+        )?
+        .query_row([message_id], |row| row.lossy(0))
+        .optional()
 }
 
 /// Whether a message may have failed over without a record here: before a restore, or at another agent.

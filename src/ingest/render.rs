@@ -7,7 +7,7 @@ use crate::config::{DestinationSettings, Settings};
 use crate::content::{
     self, Expanded, FinalText, MessageType, Native, Neutral, Number, Rendered, Template, advertising,
 };
-use crate::message::{Class, Message};
+use crate::message::{Class, DestinationName, Message};
 use crate::reason::ReasonCode;
 use crate::recipient::{self, Region};
 
@@ -36,6 +36,52 @@ pub(crate) fn checked(settings: &Settings, input: &Message) -> Result<Rendered, 
     let rendered = render(settings, input)?;
     fitness::check(settings, &rendered.apply(input.clone()))?;
     Ok(rendered)
+}
+
+/// Like [`checked`], for a neutral message that moves to another destination. `queued` is the message as it was last rendered.
+pub(crate) fn moved(
+    settings: &Settings,
+    input: &Message,
+    queued: Option<&Message>,
+    to: &DestinationName,
+) -> Result<Rendered, Unfit> {
+    let moved = Message { destination: to.clone(), ..input.clone() };
+    require_neutral(settings, &moved)?;
+    // The input is the better source while it yields the queued text, because it still has the channels that were dropped.
+    let is_edited = |queued: &&Message| {
+        content::names_template(&input.payload)
+            && !render(settings, input)
+                .is_ok_and(|now| now.class == queued.class && now.payload.as_ref() == Some(&queued.payload))
+    };
+    let destinations = [&input.destination, to].map(|name| settings.destination(name.as_str()));
+    let (Some(queued), [Some(from), Some(destination)]) = (queued.filter(is_edited), destinations) else {
+        return checked(settings, &moved);
+    };
+    let mut content = Neutral::required(queued)?;
+    let is_advertising = queued.class == Class::Advertising;
+    remove_additions(&mut content, from, is_advertising);
+    let rendered =
+        render_neutral(&moved, Expanded { content, is_advertising }, destination, settings.agent.region)?;
+    fitness::check(settings, &rendered.apply(moved))?;
+    Ok(rendered)
+}
+
+/// Undoes what [`render_neutral`] has added for a destination.
+fn remove_additions(content: &mut Neutral, destination: &DestinationSettings, is_advertising: bool) {
+    let own = &destination.content;
+    if let Some(default) = &own.default_subject {
+        content
+            .subject
+            .take_if(|subject| subject == default || *subject == advertising::mark_subject(default));
+    }
+    if let (Some(text), Some(advertiser), true) = (&mut content.text, &own.advertiser, is_advertising) {
+        *text = advertiser.unmark(text);
+    }
+    if let Some(alimtalk) = &mut content.alimtalk
+        && let Some((name, _)) = own.alimtalk_templates.iter().find(|(_, code)| **code == alimtalk.template)
+    {
+        alimtalk.template.clone_from(name);
+    }
 }
 
 /// Renders a stored message with the current settings. `stored` is the type from its last rendering.

@@ -151,8 +151,9 @@ impl World {
             ..world
         };
         let checks_both = self.row.has_moved && mistake != Some(ChecksOnlyCurrentOptOuts);
-        if self.opted_out[vendor] || checks_both && self.opted_out[1 - vendor] {
-            return vec![("the final check finds an opt-out", finish(self, Skipped, false))];
+        if self.opted_out[vendor] || checks_both && self.opted_out[PRIMARY] {
+            let next = if self.opted_out[PRIMARY] { Skipped } else { Pending };
+            return vec![("the final check finds an opt-out", finish(self, next, false))];
         }
         let accepted = self.with(|world| {
             world.accepted[vendor] = true;

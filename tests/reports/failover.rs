@@ -5,7 +5,7 @@ use std::time::Duration;
 use onceward_sandbox::{Options, Sandbox};
 
 use crate::support::{World, wait};
-use crate::{SECRET, SMS, WEBHOOK, report, state};
+use crate::{SECRET, SMS, WEBHOOK, edit, report, state};
 
 const BIZPPURIO: &str = "type = 'bizppurio'\nurl = 'http://VENDOR'\naccount = 'branch'\npassword = 'file:password'\nfrom = '0212345678'\nrate = ''";
 const HTTP: &str =
@@ -62,12 +62,100 @@ fn neutral_messages_move_after_the_delay_and_not_during_a_pause() {
 
     assert_eq!(world.command(&["resume", "first"]).code, 0);
     world.ends(&neutral, "SENT", 0);
-    opted_out.iter().for_each(|(.., id)| world.ends(id, "SKIPPED", 0));
+    world.ends(&opted_out[0].2, "SKIPPED", 0);
     world.vendor.refuse(false).expect("open");
     world.skip(Duration::from_secs(61));
     world.ends(&native, "SENT", 1);
+    world.ends(&opted_out[1].2, "SENT", 1);
     world.ends(&text(&world, "after the recovery"), "SENT", 1);
     assert_eq!(second.ledger().order(), [neutral]);
+}
+
+#[test]
+fn a_message_returns_if_the_fallback_gets_an_opt_out_after_the_move() {
+    for is_claimed in [false, true] {
+        let (world, second) = two_vendors(BIZPPURIO, "0s");
+        world.vendor.refuse(true).expect("closed");
+        let id = text(&world, "a");
+        let row = || {
+            world.ask::<String>("inbox", "SELECT destination || ' ' || status FROM inbox").unwrap_or_default()
+        };
+        let opt_out =
+            || assert_eq!(world.command(&["suppress", "add", "01000000001", "--dest", "second"]).code, 0);
+        let _agent = if is_claimed {
+            let gate = format!("worker-before-request:{}", world.path("go").display());
+            edit(&world, "'0s'", "'1m'");
+            world.write("go", "");
+            let agent = world.start_with(&[("WAIT_AT", &gate)]);
+            wait("the first vendor is down", || state(&world, "first") == "CLOSED");
+            std::fs::remove_file(world.path("go")).expect("removed");
+            world.skip(Duration::from_secs(61));
+            wait("a worker of the fallback has it", || row() == "second SENDING");
+            opt_out();
+            world.write("go", "");
+            agent
+        } else {
+            second.refuse(true).expect("closed");
+            let agent = world.start();
+            wait("the fallback is down too", || {
+                state(&world, "second") == "CLOSED" && row() == "second PENDING"
+            });
+            opt_out();
+            second.refuse(false).expect("open");
+            world.skip(Duration::from_secs(61));
+            agent
+        };
+        wait("it has left the fallback", || !["second PENDING", "second SENDING"].contains(&row().as_str()));
+        assert_eq!(row(), "first PENDING");
+        world.vendor.refuse(false).expect("open");
+        world.skip(Duration::from_secs(61));
+        world.ends(&id, "SENT", 1);
+        assert_eq!(second.ledger().totals().accepted, 0);
+    }
+}
+
+#[test]
+fn a_moved_message_keeps_its_queued_text_and_gets_the_settings_of_the_fallback() {
+    let own = |name: &str, number: &str| {
+        format!(
+            "kakao_channel = 'shop'\nalimtalk_templates = {{ READY = '{name}' }}
+             advertising = {{ name = '{name}', opt_out_number = '080-123-{number}' }}"
+        )
+    };
+    let (world, _second) = two_vendors(&format!("{BIZPPURIO}\n{}", own("First", "1111")), "0s");
+    let more = format!(
+        "{}\n[[template]]\nname = 'ready'\ntext = 'old #{{name}}'\nalimtalk = {{ template = 'READY', text = 'old talk' }}
+         [[template]]\nname = 'sale'\nclass = 'ADVERTISING'\ntext = 'old sale'
+         [[template]]\nname = 'gone'\ntext = 'old gone'",
+        own("Second", "2222")
+    );
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
+    world.write("onceward.toml", &(settings + &more));
+    world.set_time_of_day(12);
+    world.vendor.refuse(true).expect("closed");
+    let ids = ["ready", "sale", "gone"].map(|name| {
+        insert(
+            &world,
+            name,
+            &format!(r#"{{"template":"{name}","variables":{{"name":"Kim"}}}}"#),
+            "01000000001",
+        )
+    });
+    assert_eq!(world.command(&["resume"]).code, 0); // ingests them
+    edit(&world, "'old ", "'new ");
+    edit(&world, "'gone'", "'other'");
+
+    let _agent = world.start();
+    let sent = ids.map(|id| {
+        world.ends(&id, "SENT", 0);
+        let sql = format!("SELECT rendered_payload FROM inbox WHERE message_id = '{id}'");
+        let payload: String = world.ask("inbox", &sql).expect("rendered");
+        assert!(!payload.contains("new"), "{payload}");
+        serde_json::from_str::<serde_json::Value>(&payload).expect("JSON")
+    });
+    assert_eq!([&sent[0]["text"], &sent[0]["alimtalk"]["template"]], ["old Kim", "Second"]);
+    assert_eq!(sent[1]["text"], "(광고)Second\nold sale\n무료수신거부 080-123-2222");
+    assert_eq!(sent[2]["text"], "old gone");
 }
 
 #[test]

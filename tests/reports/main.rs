@@ -36,6 +36,13 @@ fn world(reports: &str) -> World {
     world
 }
 
+/// Replaces text in the settings.
+fn edit(world: &World, old: &str, new: &str) {
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
+    assert!(settings.contains(old), "{old}");
+    world.write("onceward.toml", &settings.replace(old, new));
+}
+
 fn insert(world: &World, key: &str, payload: &str) -> String {
     world.insert_with(key, &[("destination", "'biz'"), ("payload", &format!("'{payload}'"))])
 }

@@ -162,12 +162,12 @@ pub(crate) fn of_recipient(
     for key in alias::Salts::in_index(inbox)?.expand(consent::keys(message, region)) {
         scopes.extend(with_key(inbox, &key)?.iter().map(|entry| entry.row.identity.scope()));
     }
-    if !scopes.is_empty() {
-        // After a failover, the opt-outs of both destinations apply.
-        let former = super::failover::former_destinations(inbox, &message.message_id)?;
-        for scope in
-            scopes.iter_mut().filter(|scope| former.iter().any(|name| scope.covers_destination(name)))
-        {
+    if scopes.iter().all(|scope| scope.destination.is_empty()) {
+        return Ok(scopes);
+    }
+    // A failover must not evade the opt-outs of the message's own destination.
+    if let Some(origin) = super::failover::origin(inbox, &message.message_id)? {
+        for scope in scopes.iter_mut().filter(|scope| scope.covers_destination(origin.as_str())) {
             scope.destination.clear();
         }
     }
