@@ -1,9 +1,9 @@
 //! The first commit of an agent, which settles what the previous one left unfinished.
 
-use crate::clock;
 use crate::config::Settings;
 use crate::inbox::Inbox;
 use crate::policy::{Policy, idempotency};
+use crate::{clock, systemd};
 
 /// What a start finds.
 pub(super) struct Found {
@@ -15,7 +15,7 @@ pub(super) struct Found {
     pub(super) shared: Vec<String>,
 }
 
-/// Cleans up after the last agent: messages that were being sent, waits by an old clock, destinations that were removed.
+/// Cleans up after the last agent: messages that were being sent, waits by an old clock, destinations that were renamed or removed.
 pub(super) fn clean_up(
     inbox: &mut Inbox,
     settings: &Settings,
@@ -25,6 +25,7 @@ pub(super) fn clean_up(
     let names: Vec<&str> =
         settings.destinations.iter().map(|destination| destination.name.as_str()).collect();
     let turn = inbox.begin(now_ms, &policy.day(now_ms))?;
+    systemd::extending_timeout("checking destination names", || turn.follow_renames(settings))?;
     if settings.events.webhook.is_some() {
         turn.subscribe_webhook()?;
     }

@@ -97,7 +97,7 @@ impl AccountFacts {
 }
 
 /// A URL may contain a token.
-fn hash(destination: &DestinationSettings) -> String {
+pub(super) fn hash(destination: &DestinationSettings) -> String {
     fingerprint::of_parts("", "", &destination.account())
 }
 

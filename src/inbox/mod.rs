@@ -30,6 +30,7 @@ mod list;
 pub(crate) mod listed;
 pub(crate) mod logins;
 mod lookups;
+pub(crate) mod names;
 pub(crate) mod opt_outs;
 mod overview;
 mod people;

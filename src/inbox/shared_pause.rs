@@ -3,6 +3,7 @@
 use rusqlite::{Connection, params};
 use serde::{Deserialize, Serialize};
 
+use super::names::Names;
 use super::{By, Turn, note, set_note};
 
 /// A `pause --all-servers` or `resume --all-servers`.
@@ -52,14 +53,17 @@ impl Turn<'_> {
         orders: &[PauseOrder],
         clock_offset_ms: i64,
     ) -> rusqlite::Result<()> {
-        let mut known = applied(self, source)?;
+        let (mut known, names) = (applied(self, source)?, Names::read(self)?);
         for order in orders {
             if !order.is_newer_than(&known) {
                 continue;
             }
-            let (name, by) =
-                (&order.destination, |did| By { who: order.who.clone(), did, note: order.note.clone() });
-            let paused_since = match self.paused()?.contains(name) {
+            let (name, by) = (names.current(&order.destination), |did| By {
+                who: order.who.clone(),
+                did,
+                note: order.note.clone(),
+            });
+            let paused_since = match self.paused()?.iter().any(|paused| paused == name) {
                 true => Some(self.last_pause_ms(name, clock_offset_ms)?),
                 false => None,
             };
@@ -76,7 +80,7 @@ impl Turn<'_> {
                     "{name} stays paused here, because the pause is dated after `resume --all-servers`. Run `onceward resume {name}` to end it"
                 );
             }
-            known.retain(|one| one.destination != *name);
+            known.retain(|one| one.destination != order.destination);
             known.push(order.clone());
         }
         set_note(self, &key(source), &serde_json::json!(known).to_string())

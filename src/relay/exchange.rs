@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::intake::Judged;
 use super::{BATCH, CHANGES_WAIT, Link, RETRY, inbox_failed};
+use crate::inbox::names::Names;
 use crate::inbox::{self, StatusChange, Turn};
 use crate::message::MessageId;
 use crate::outbox::{Look, Place, Row, Taken, Wanted};
@@ -127,11 +128,13 @@ impl Link {
     /// Hands rows to the dispatcher. They are marked PUBLISHED with the next exchange; if this fails, they come again.
     pub(super) fn hand_over(
         &mut self,
-        rows: Vec<Row>,
+        mut rows: Vec<Row>,
         ingest: impl Fn(&Turn<'_>, &str, &[Judged]) -> rusqlite::Result<Vec<MessageId>> + Send + 'static,
     ) -> Result<(), String> {
         let _ = kill::point("relay-before-handover");
         self.context.dispatcher.sync_opt_outs().map_err(|error| ReasonCode::OptOuts.with(error))?;
+        let names = Names::read(&self.inbox).map_err(inbox_failed)?;
+        rows.iter_mut().for_each(|row| names.update(&mut row.message));
         let opt_outs = self
             .opt_outs_of(&rows)
             .map_err(|error| ReasonCode::OptOuts.with(format_args!("inbox.db: {error}")))?;

@@ -6,6 +6,7 @@ mod lookups;
 mod matching;
 mod opt_outs;
 mod regions;
+mod renames;
 mod resend;
 #[path = "../support/mod.rs"]
 mod support;

@@ -7,6 +7,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 use serde::{Deserialize, Serialize};
 
 use crate::config::Settings;
+use crate::inbox::names::Names;
 use crate::policy::channel;
 use crate::policy::consent::OptOut;
 use crate::policy::opt_out_validity::{Defect, RecipientKind, defect};
@@ -78,6 +79,7 @@ pub(crate) fn defective_rows(
     inbox: &Connection,
     settings: &Settings,
 ) -> rusqlite::Result<Vec<DefectiveRows>> {
+    let names = Names::under(inbox, settings)?;
     let mut next_shape =
         inbox.prepare_cached("SELECT shape FROM opt_out WHERE shape > ?1 ORDER BY shape LIMIT 1")?;
     let mut ids = inbox.prepare_cached("SELECT id FROM opt_out WHERE shape = ?1 LIMIT ?2")?;
@@ -85,7 +87,11 @@ pub(crate) fn defective_rows(
     for _ in 0..SHAPES_MAX {
         let Some(next) = next_shape.query_row([&stored], |row| row.get(0)).optional()? else { break };
         stored = next;
-        let shape = serde_json::from_str::<Shape>(&stored);
+        let shape = serde_json::from_str::<Shape>(&stored).map(|mut shape| {
+            let written = shape.scope.destination.trim().to_ascii_lowercase();
+            shape.scope.destination = names.current(&written).to_owned();
+            shape
+        });
         if let Some(defect) =
             shape.map_or(Some(Defect::Unreadable), |shape| defect(shape.kind, &shape.scope, settings))
         {

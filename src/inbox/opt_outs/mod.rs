@@ -12,6 +12,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 pub(crate) use self::defects::defective_rows;
 pub(crate) use self::row::{Entry, Identity, OptOutRow};
+use super::names::Names;
 use super::{By, Turn};
 use crate::db::Lossy;
 use crate::db::migrate::INBOX;
@@ -165,6 +166,7 @@ pub(crate) fn of_recipient(
     if scopes.iter().all(|scope| scope.destination.is_empty()) {
         return Ok(scopes);
     }
+    Names::read(inbox)?.extend_opt_outs(&mut scopes);
     // A failover must not evade the opt-outs of the message's own destination.
     if let Some(origin) = super::failover::origin(inbox, &message.message_id)? {
         for scope in scopes.iter_mut().filter(|scope| scope.covers_destination(origin.as_str())) {

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::flow::{name, names};
 use super::obstacle::Obstacles;
 use crate::clock;
+use crate::inbox::names::Names;
 use crate::inbox::shared_pause::{PauseOrder, applied};
 use crate::operator::{Operator, Pause, Refusal, Request, Resume};
 use crate::outbox::shared::SharedStore;
@@ -139,6 +140,8 @@ impl Operator {
     pub(crate) fn is_paused_everywhere(&self, name: &str) -> bool {
         let orders =
             self.settings.sources.iter().filter_map(|source| applied(&*self.read().ok()?, &source.name).ok());
-        orders.flatten().any(|order| order.is_paused && order.destination == name)
+        let names = self.read().ok().and_then(|inbox| Names::read(&inbox).ok()).unwrap_or_default();
+        let orders = orders.flatten().filter(|order| names.current(&order.destination) == name);
+        orders.max_by_key(|order| order.revision).is_some_and(|order| order.is_paused)
     }
 }

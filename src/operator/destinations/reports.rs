@@ -2,6 +2,7 @@
 
 use crate::adapter::contract::{WebhookError, WebhookRequest};
 use crate::clock;
+use crate::inbox::names::Names;
 use crate::message::DestinationName;
 use crate::operator::{Kind, Operator, Refusal};
 
@@ -24,6 +25,12 @@ impl Operator {
         destination: &str,
         request: &WebhookRequest<'_>,
     ) -> Result<(), Refusal> {
+        // The vendor may still post to the address of a former name.
+        let names = match self.settings.destination(destination) {
+            Some(_) => Names::default(),
+            None => Names::read(&*self.read()?)?,
+        };
+        let destination = names.current(destination);
         // Secrets that were not loaded are empty, and anybody could sign with them.
         let known = self.settings.destination(destination).filter(|_| self.settings.with_secrets);
         let posted = match known.map(|known| known.adapter().read_webhook(request)) {

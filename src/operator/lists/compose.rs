@@ -7,6 +7,7 @@ use super::key::RowKey;
 use super::{ListError, ListOptions, RowRemark};
 use crate::config::Settings;
 use crate::content::{Neutral, Number, Template, variables};
+use crate::inbox::names::Names;
 use crate::ingest::list::mailing::{self, Mailing};
 use crate::ingest::table::Row;
 use crate::ingest::validate;
@@ -40,6 +41,7 @@ impl<'a> Composer<'a> {
         mailing: Mailing<'a>,
         options: &ListOptions,
         batch: &Definition,
+        names: &Names,
         settings: &Settings,
     ) -> Result<Self, ListError> {
         let template = template(options, settings)?;
@@ -56,7 +58,10 @@ impl<'a> Composer<'a> {
                 template.class
             },
             destination: destination(
-                options.destination.as_deref().or(batch.destination.as_deref()),
+                options
+                    .destination
+                    .as_deref()
+                    .or(batch.destination.as_deref().map(|name| names.current(name))),
                 kind,
                 settings,
             )?,

@@ -12,6 +12,7 @@ use super::plan::Plan;
 use super::witness::Stage;
 use super::{ListError, ListReport, schedule, store};
 use crate::inbox::By;
+use crate::inbox::names::Names;
 use crate::ingest::list::mailing::Mailing;
 use crate::ingest::table::shown;
 use crate::message::{Class, Message};
@@ -127,7 +128,8 @@ impl ListOptions {
             Some(confirmation) => confirmed_time(confirmation),
             None => schedule::resolve(self.at.as_deref(), &batch, &agent.timezone)?,
         };
-        let composer = Composer::new(mailing, self, &batch.definition, &operator.settings)?;
+        let names = Names::under(&*operator.read()?, &operator.settings).map_err(Refusal::from)?;
+        let composer = Composer::new(mailing, self, &batch.definition, &names, &operator.settings)?;
         let mut plan = Plan::new(operator, &composer, &batch.members, time_ms)?;
         self.describe(&mut plan, &batch.definition, time_ms);
         if confirmation.is_some() && confirmation != plan.report.confirmation.as_deref() {

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::{Covers, OptOutsChanged, find, in_outbox, record, replicate, scope, sync};
 use crate::db::Use;
 use crate::inbox::By;
+use crate::inbox::names::Names;
 use crate::operator::{Operator, Refusal, Request};
 use crate::outbox::suppress::log;
 use crate::recipient::{Recipient, RecipientError};
@@ -44,15 +45,26 @@ impl Request for RemoveOptOuts {
             dispatcher.sync_opt_outs().map_err(|error| Refusal::try_again(error.to_string()))?;
         }
         let mut matches = find(operator, &valid)?;
+        let is_listed = |scope: &Covers| valid.iter().any(|text| !matches.exact(text, scope).is_empty());
         // An existing row can be removed even if its scope is invalid.
-        if valid.iter().all(|text| matches.exact(text, &scope).is_empty()) {
+        if !is_listed(&scope) {
             scope::validate(&scope, operator)?;
         }
+        // Rows keep the name that their destination had when they were added.
+        let mut scopes: Vec<Covers> = Names::read(&*operator.read()?)?
+            .aliases(&scope.destination)
+            .map(|name| Covers { destination: name.clone(), ..scope.clone() })
+            .filter(is_listed)
+            .collect();
+        scopes.push(scope);
         let mut spellings = valid.clone();
         in_outbox(operator, Use::Own, |outbox| {
             let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
             for text in &valid {
-                let deleted = matches.delete(&tx, text, &scope, i64::MAX)?;
+                let mut deleted = Vec::new();
+                for scope in &scopes {
+                    deleted.extend(matches.delete(&tx, text, scope, i64::MAX)?);
+                }
                 result.changed += u32::from(!deleted.is_empty());
                 spellings.extend(deleted.iter().map(|identity| identity.recipient.lossy().into_owned()));
             }
@@ -60,7 +72,7 @@ impl Request for RemoveOptOuts {
             tx.commit()
         })?;
         result.unchanged = valid.len() as u32 - result.changed;
-        replicate::removals(operator, &spellings, &scope, &mut result);
+        scopes.iter().for_each(|scope| replicate::removals(operator, &spellings, scope, &mut result));
         sync(operator, &mut result);
         if find(operator, &valid)?.rows().next().is_some() {
             result.warnings.push("Other opt-outs still apply: see `onceward suppress list NUMBER`.".into());

@@ -3,6 +3,7 @@
 use super::in_outbox;
 use crate::content::MessageType;
 use crate::db::Use;
+use crate::inbox::names::Names;
 use crate::ingest::render;
 use crate::message::Message;
 use crate::operator::Operator;
@@ -21,11 +22,14 @@ pub(crate) fn opted_out(operator: &Operator, messages: &[&Message]) -> Vec<bool>
     else {
         return Vec::new();
     };
+    let names = inbox.and_then(|inbox| Names::under(&inbox, &operator.settings).ok()).unwrap_or_default();
     let is_covered = |message: &Message| {
         let mut routed = message.clone();
+        names.update(&mut routed);
         // Rendering a rendered message changes neither its class nor its channels.
         let rendered = render::predict(&operator.settings, &mut routed);
         let mut scopes = matches.scopes(&consent::keys(message, region));
+        names.extend_opt_outs(&mut scopes);
         scopes.retain(|scope| rendered.message_type != MessageType::Invalid || scope.covers_all_channels());
         consent::judge_at(&operator.settings, &scopes, &rendered.apply(routed)).is_some()
     };

@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use crate::clock;
+use crate::inbox::names::Names;
 use crate::inbox::{self, counters};
 use crate::lifecycle::Status;
 use crate::relay::{BATCH, Link, inbox_failed};
@@ -113,6 +114,9 @@ impl Prefetch {
         }
         let names = link.context.enough.iter().map(|(name, _)| name);
         let busy = names.filter(|name| free.iter().all(|one| one.destination != **name));
+        // Rows may still have a destination's former name.
+        let former = Names::read(&link.inbox).map_err(inbox_failed)?;
+        let busy = busy.flat_map(|name| former.aliases(name).chain([name]));
         Ok(Demand { busy: busy.cloned().collect(), rows })
     }
 
