@@ -41,7 +41,7 @@ impl OwnFiles {
         Self { inbox: inbox::path(state_dir), outbox: sqlite::own_path(state_dir) }
     }
 
-    fn both(&self) -> [&Path; 2] {
+    pub(crate) fn both(&self) -> [&Path; 2] {
         [&self.inbox, &self.outbox]
     }
 
@@ -90,9 +90,15 @@ impl OwnFiles {
         Ok(())
     }
 
-    /// Returns false if a reader or writer kept a WAL from being truncated.
-    pub(crate) fn truncate_wals(&self) -> Result<bool, DbError> {
-        Ok(truncate_wal(&self.inbox)? & truncate_wal(&self.outbox)?)
+    /// Returns the files in which a reader or writer kept the WAL from being truncated.
+    pub(crate) fn truncate_wals(&self) -> Result<Vec<PathBuf>, DbError> {
+        let mut blocked = Vec::new();
+        for path in self.both() {
+            if !truncate_wal(path)? {
+                blocked.push(path.to_owned());
+            }
+        }
+        Ok(blocked)
     }
 }
 
@@ -161,7 +167,7 @@ impl Maintenance {
             self.files.rebuild(erasure, AUTOMATIC_REBUILD_BYTES_MAX, &self.dispatcher)?;
             self.rebuilt = Some(erasure);
         }
-        self.truncated = self.files.truncate_wals()?.then_some(erasure);
+        self.truncated = self.files.truncate_wals()?.is_empty().then_some(erasure);
         Ok(())
     }
 }

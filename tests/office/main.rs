@@ -6,6 +6,7 @@ mod postgres;
 mod support;
 
 mod erase;
+mod erase_elsewhere;
 mod exports;
 mod page;
 mod vendor_list;

@@ -1,5 +1,6 @@
 //! `purge`: deletes at once what retention would delete in small steps over the next days.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -58,8 +59,8 @@ impl Request for Purge {
     }
 }
 
-/// Removes what is left of wiped messages from the bytes of both files. Returns false if a reader still holds a WAL.
-pub(super) fn erase(operator: &Operator) -> Result<bool, Refusal> {
+/// Removes what is left of wiped messages from the bytes of both files. Returns those in which a reader still holds the WAL.
+pub(super) fn erase(operator: &Operator) -> Result<Vec<PathBuf>, Refusal> {
     let files = OwnFiles::new(&operator.settings.agent.state_dir);
     let erasure = Erasure::read(&*operator.read()?)?;
     let (mut awaited, mut since) = (0, clock::mono());
@@ -72,7 +73,10 @@ pub(super) fn erase(operator: &Operator) -> Result<bool, Refusal> {
         std::thread::sleep(POLL);
     }
     files.rebuild(erasure, u64::MAX, operator.running()?)?;
-    Ok(retry_truncation(|| files.truncate_wals(), |result| matches!(result, Ok(false)))?)
+    Ok(retry_truncation(
+        || files.truncate_wals(),
+        |result| result.as_ref().is_ok_and(|blocked| !blocked.is_empty()),
+    )?)
 }
 
 /// Repeats a WAL truncation while it is blocked. SQLite's own busy timeout would keep all writers out while it waits for a reader.

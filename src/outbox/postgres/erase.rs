@@ -4,10 +4,12 @@ use tokio_postgres::types::Type;
 
 use super::insert::commit_durably;
 use super::people::SharedRow;
+use super::requests::has_table;
 use super::{BEGIN, Server};
 use crate::db::DbError;
 use crate::inbox::erase::cancel_reason;
 use crate::inbox::{Record, reason_in_outbox};
+use crate::reason::ReasonCode;
 use crate::recipient::RecipientSearch;
 
 /// A condition that keeps every text that can match the search whose needle is the given parameter. A text with few ASCII
@@ -34,6 +36,27 @@ impl Server {
             _ => customer.matches(&message.recipient, &message.payload),
         });
         Ok(rows)
+    }
+
+    /// See [`SharedStore::request_cancels`](crate::outbox::shared::SharedStore::request_cancels).
+    pub(crate) fn request_cancels(&mut self, keys: &[&str]) -> Result<Vec<(String, i64)>, DbError> {
+        const HAS_OLD_AGENT: &str = "SELECT FROM onceward.agent WHERE seen_at IS NOT NULL AND onceward.release_order(version) < '{0,2,0}'";
+        const INSERT: &str = "INSERT INTO onceward.outbox_request (dedup_key, action) SELECT unnest($1), 'cancel' RETURNING dedup_key, id";
+        // The trigger adds a request for each conflict of a key, but a conflict can be another customer's message.
+        const REFUSE_OTHERS: &str = "
+            UPDATE onceward.outbox_request SET result = 'REFUSED', reason = $2, answered_at_ms = onceward.now_ms()
+             WHERE result IS NULL AND xmin = pg_current_xact_id()::xid AND dedup_key <> ALL ($1)";
+        let reason = ReasonCode::OtherContent.with("it is not a message of the erased customer");
+        self.run(async |client| {
+            if !has_table(client).await? || !client.query_typed(HAS_OLD_AGENT, &[]).await?.is_empty() {
+                return Ok(Vec::new());
+            }
+            client.batch_execute(BEGIN).await?;
+            let rows = client.query_typed(INSERT, &[(&keys, Type::TEXT_ARRAY)]).await?;
+            client.execute_typed(REFUSE_OTHERS, &[(&keys, Type::TEXT_ARRAY), (&reason, Type::TEXT)]).await?;
+            client.batch_execute("COMMIT").await?;
+            Ok(rows.iter().map(|row| (row.get("dedup_key"), row.get("id"))).collect())
+        })
     }
 
     /// Writes the final status of one of this agent's rows. While the agent is stopped, no relay does that.

@@ -195,7 +195,7 @@ pub(super) async fn reopen(client: &Client, mine: &[Record]) -> Result<(), Error
     client.execute_typed(&reopen, &[(&keys, Type::TEXT_ARRAY)]).await.map(drop)
 }
 
-async fn has_table(client: &Client) -> Result<bool, Error> {
+pub(super) async fn has_table(client: &Client) -> Result<bool, Error> {
     client
         .query_typed_one("SELECT pg_catalog.to_regclass('onceward.outbox_request') IS NOT NULL", &[])
         .await?

@@ -205,6 +205,10 @@ impl SharedStore for Server {
         Server::finish_own(self, record, this)
     }
 
+    fn request_cancels(&mut self, keys: &[&str]) -> Result<Vec<(String, i64)>, DbError> {
+        Server::request_cancels(self, keys)
+    }
+
     fn wipe(&mut self, rows: &[SharedRow]) -> Result<(), DbError> {
         Server::wipe(self, rows)
     }

@@ -129,6 +129,9 @@ pub(crate) trait SharedStore: Send {
     /// Every row of one customer.
     fn rows_of_customer(&mut self, customer: &RecipientSearch, this: &str)
     -> Result<Vec<SharedRow>, DbError>;
+    /// Asks the owners of these keys to cancel their messages, copies and retries. Returns the row of each request by its key, or nothing
+    /// if the outbox needs a migration or has an agent that ignores requests.
+    fn request_cancels(&mut self, keys: &[&str]) -> Result<Vec<(String, i64)>, DbError>;
     /// Writes the final status of one of this agent's rows.
     fn finish_own(&mut self, record: &Record, this: &str) -> Result<(), DbError>;
     /// Cancels those of these rows that are unclaimed, and redacts the finished ones.

@@ -13,6 +13,7 @@ pub(crate) use self::outcome::{Erased, Leftover, Remainder};
 use self::sweep::Sweep;
 use super::purge;
 use crate::inbox::{self, By};
+use crate::maintenance::OwnFiles;
 use crate::operator::text::words;
 use crate::operator::{Kind, Operator, Refusal, Request};
 use crate::recipient::RecipientSearch;
@@ -53,6 +54,7 @@ impl Request for Erase {
                 "must be the full number, not its last digits",
             ));
         }
+        let mut blocked = Vec::new();
         if self.confirm {
             repeat_until_clean(operator, &mut sweep)?;
             let target = words::masked(&self.to);
@@ -61,10 +63,12 @@ impl Request for Erase {
             })?;
             let _ = kill::point("erase-before-rebuild");
             match purge::erase(operator) {
-                Ok(true) => {}
-                Ok(false) => sweep.leave(Remainder::FileBytes, "another program is reading the databases"),
+                Ok(paths) => blocked = paths,
                 Err(refusal) => sweep.leave(Remainder::FileBytes, &refusal.text),
             }
+        }
+        for path in OwnFiles::new(&operator.settings.agent.state_dir).both() {
+            sweep.leave_file(path, blocked.iter().any(|one| one == path));
         }
         sweep.finish()
     }

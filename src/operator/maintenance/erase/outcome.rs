@@ -36,6 +36,7 @@ pub(crate) enum Remainder {
     Keys,
     UnknownOutcomes,
     Copies,
+    Replica,
 }
 
 impl Remainder {
@@ -47,8 +48,8 @@ impl Remainder {
         let text = match self {
             Self::InFlight => "Some messages are still being sent or ingested. Erase again while the agent is running.".into(),
             Self::Unreachable => format!("An outbox cannot be reached, and its messages may still be sent ({detail}). Erase again."),
-            Self::FileBytes => format!("Deleted text may remain in the database files ({detail}). Erase again."),
-            Self::WaitingElsewhere => format!("The server {detail} has messages that it may still send. Erase there now."),
+            Self::FileBytes => format!("Deleted text may remain in the database files ({detail}). Stop the program that is reading them, or fix the error, and erase again."),
+            Self::WaitingElsewhere => format!("The server {detail} has not confirmed the cancellation, and may still send. Erase there, or erase again once its agent is running."),
             Self::OtherAgent => format!("The server {detail} keeps its own copies. Erase there, too."),
             Self::ApplicationFile => format!("The application {detail} has its own tables, and its file may keep deleted text until it runs VACUUM."),
             Self::Postgres => format!("PostgreSQL ({detail}) keeps old row versions until VACUUM FULL, and in its WAL archives."),
@@ -56,6 +57,7 @@ impl Remainder {
             Self::Keys => format!("Keys stay to prevent duplicates, including {detail} with the number in it."),
             Self::UnknownOutcomes => format!("Unknown outcomes stay open ({detail}). They can be settled, but not sent again."),
             Self::Copies => "Backups, the .old-* files of a restore, downloaded files, notes typed by staff and the vendor's records are not erased. Opt-outs stay.".into(),
+            Self::Replica => "A replica, such as Litestream's, still has the data. Once the erasure is complete with Litestream stopped, delete the replica and the hidden .*-litestream folder beside each database, and start Litestream again.".into(),
         };
         Leftover { code: self, detail: detail.to_owned(), text }
     }

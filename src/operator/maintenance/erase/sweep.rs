@@ -1,7 +1,9 @@
 //! A pass over the inbox and every outbox.
 
 use std::collections::HashMap;
+use std::path::Path;
 
+use super::shared::RemoteCancel;
 use super::{Erased, Leftover, Remainder};
 use crate::db::{self, DbError};
 use crate::inbox::{self, By, Record};
@@ -44,12 +46,21 @@ pub(super) struct Sweep<'a> {
     by: By,
     /// By source and key, so that a message in two stores counts once.
     pub seen: HashMap<(String, String), Effect>,
+    pub remote_cancels: Vec<RemoteCancel>,
     leftovers: Vec<Leftover>,
 }
 
 impl<'a> Sweep<'a> {
     pub(super) fn new(operator: &'a Operator, customer: RecipientSearch, by: By, writes: bool) -> Self {
-        Self { operator, customer, writes, by, seen: HashMap::new(), leftovers: Vec::new() }
+        Self {
+            operator,
+            customer,
+            writes,
+            by,
+            seen: HashMap::new(),
+            remote_cancels: Vec::new(),
+            leftovers: Vec::new(),
+        }
     }
 
     /// Returns how many rows it found.
@@ -79,6 +90,20 @@ impl<'a> Sweep<'a> {
         let leftover = remainder.with(detail);
         if !self.leftovers.contains(&leftover) {
             self.leftovers.push(leftover);
+        }
+    }
+
+    /// Names the program that has blocked the truncation of a file's WAL. Any such reader may be replicating the file.
+    pub(super) fn leave_file(&mut self, path: &Path, is_blocked: bool) {
+        if is_blocked {
+            let locked = DbError::Locked { path: path.to_owned(), holder: db::holder::in_words(path) };
+            self.leave(Remainder::FileBytes, &locked.to_string());
+        }
+        // Litestream keeps copies of pages in this folder, also after it has stopped.
+        let cache =
+            path.with_file_name(format!(".{}-litestream", path.file_name().unwrap_or_default().display()));
+        if is_blocked || cache.exists() {
+            self.leave(Remainder::Replica, "");
         }
     }
 
@@ -124,12 +149,11 @@ impl<'a> Sweep<'a> {
         // VACUUM can renumber the rows of an application's own tables, so that decision is not ours.
         if source.name != OWN {
             self.leave(Remainder::ApplicationFile, &source.name);
-            if self.writes
-                && let Err(error) = retry_truncation(
-                    || eraser.truncate_wal(),
-                    |result| result.as_ref().is_err_and(db::is_busy),
-                )
-            {
+            let is_blocked = |result: &rusqlite::Result<()>| result.as_ref().is_err_and(db::is_busy);
+            let truncated =
+                if self.writes { retry_truncation(|| eraser.truncate_wal(), is_blocked) } else { Ok(()) };
+            self.leave_file(&source.path, is_blocked(&truncated));
+            if let Some(error) = truncated.err().filter(|error| !db::is_busy(error)) {
                 self.leave(Remainder::FileBytes, &in_file(error).to_string());
             }
         }

@@ -42,10 +42,12 @@ fn korean(Leftover { code, detail, .. }: &Leftover) -> String {
             )
         }
         Remainder::FileBytes => {
-            "삭제한 내용이 데이터베이스 파일에 남아 있을 수 있습니다. 다시 삭제해 주세요.".into()
+            format!(
+                "삭제한 내용이 데이터베이스 파일에 남아 있을 수 있습니다. 서버 담당자가 파일을 읽고 있는 프로그램을 중지하거나 오류를 해결한 뒤 다시 삭제해 주세요. 담당자에게 전달할 내용: {detail}"
+            )
         }
         Remainder::WaitingElsewhere => {
-            format!("{detail} 서버에 발송 대기 중인 메시지가 있습니다. 지금 그 서버에서도 삭제해 주세요.")
+            format!("{detail} 서버가 취소를 확인하지 않아 메시지가 발송될 수 있습니다. 그 서버에서도 삭제하거나, 그 서버가 실행 중일 때 다시 삭제해 주세요.")
         }
         Remainder::OtherAgent => {
             format!("{detail} 서버는 사본을 따로 보관합니다. 그 서버에서도 삭제해 주세요.")
@@ -60,6 +62,9 @@ fn korean(Leftover { code, detail, .. }: &Leftover) -> String {
         Remainder::Keys => format!("중복 발송을 막는 키는 유지되며, 그중 {detail}개에 번호가 들어 있습니다."),
         Remainder::UnknownOutcomes => {
             format!("결과 미확인 {detail}건은 답변만 기록할 수 있고 다시 보낼 수 없습니다.")
+        }
+        Remainder::Replica => {
+            "Litestream 등의 복제본에는 정보가 그대로 남아 있습니다. 서버 담당자가 복제를 중지한 상태에서 다시 삭제한 뒤, 복제본을 지우고 새로 만들어야 합니다.".into()
         }
         Remainder::Copies => {
             "백업, 내려받은 파일, 담당자 메모, 발송 업체의 기록은 삭제되지 않습니다. 수신 거부는 유지됩니다."
