@@ -244,7 +244,7 @@ CREATE TABLE inbox (
   taken_at_ms   INTEGER NOT NULL,             -- when the agent ingested the message
   status        TEXT NOT NULL,
   attempts      INTEGER NOT NULL DEFAULT 0,
-  reason        TEXT,
+  reason        TEXT,                         -- CODE: detail. A HELD message can have several, separated by semicolons
   vendor_code   TEXT,
   vendor_ref    TEXT,                         -- id assigned by the vendor
   delivery      TEXT,                         -- DELIVERED or UNDELIVERED, from delivery reports
@@ -282,7 +282,9 @@ WHEN OLD.status <> NEW.status AND NOT (
   OR (OLD.status = 'SENDING' AND NEW.status <> 'HELD' AND NEW.status <> 'CANCELLED' AND (NEW.status <> 'PENDING' OR NEW.reason IS NOT OLD.reason))
   OR ((OLD.status = 'HELD' OR OLD.status = 'PARKED') AND NEW.status <> 'SENDING')
   OR (OLD.status = 'ERROR' AND (NEW.status = 'SENT' OR NEW.status = 'FAILED' OR NEW.status = 'CANCELLED' OR (NEW.status = 'PENDING' AND NEW.reason IS NOT OLD.reason)))
-  OR (OLD.status = 'FAILED' AND NEW.status = 'SENT'))
+  OR (OLD.status = 'FAILED' AND NEW.status = 'SENT')
+  OR (OLD.status = 'CANCELLED' AND (NEW.status = 'SENT' OR NEW.status = 'FAILED' OR NEW.status = 'ERROR')
+      AND EXISTS (SELECT 1 FROM doubt WHERE message = OLD.id)))
 BEGIN
   SELECT RAISE(ABORT, 'onceward: this change of status is not allowed; use onceward hold, release, cancel or settle');
 END;
@@ -336,12 +338,16 @@ CREATE TABLE attempt (
   PRIMARY KEY (message, number)
 ) STRICT, WITHOUT ROWID;
 
--- Messages that may have been sent although they are not in ERROR: a request to a receiver that deduplicates had an unknown outcome.
+-- Messages that the customer may have, whatever their status and their holds say.
 CREATE TABLE doubt (
   message         INTEGER PRIMARY KEY,        -- inbox.id
   scope           INTEGER NOT NULL,           -- hash of the receiver's settings and the boot id; a retry needs the same
-  until_uptime_ms INTEGER,                    -- end of the idempotency window since boot; NULL: the message has ended
-  until_ms        INTEGER NOT NULL            -- the same by the wall clock
+  until_uptime_ms INTEGER,                    -- end of the idempotency window since boot; NULL unless the cause is RETRY
+  until_ms        INTEGER NOT NULL,           -- the same by the wall clock
+  cause           TEXT NOT NULL DEFAULT 'RETRY', -- RETRY: a request to a receiver that deduplicates had an unknown outcome
+                                              -- RESTORE: the last restore may have lost a send
+                                              -- UNRECORDED: an earlier restore, or another agent, may have sent it
+  is_traceable    INTEGER NOT NULL DEFAULT 1  -- 0 if it may have been sent under another id, account or route, so that a lookup can miss it
 ) STRICT;
 CREATE INDEX doubt_until ON doubt (until_uptime_ms);
 
@@ -593,7 +599,8 @@ SELECT id, message_id, source, dedup_key, kind, destination,
        CASE WHEN length(recipient) > 8 THEN substr(recipient, 1, 3) || '****' || substr(recipient, -2) ELSE '****' END AS recipient,
        status, delivery, attempts, reason,
        datetime(created_at_ms / 1000, 'unixepoch', 'localtime') AS created,
-       datetime(updated_at_ms / 1000, 'unixepoch', 'localtime') AS since
+       datetime(updated_at_ms / 1000, 'unixepoch', 'localtime') AS since,
+       EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id) AS in_doubt
   FROM inbox;
 
 -- Queued and in-flight messages, and what each is waiting for.
@@ -629,8 +636,10 @@ SELECT 'outbox', name, state, datetime(since_ms / 1000, 'unixepoch', 'localtime'
 UNION ALL
 SELECT 'message', message_id, status, since, reason,
        CASE status WHEN 'ERROR' THEN 'Ask the vendor, then: onceward settle ' || message_id || ' --sent, --failed or --not-sent'
-                   WHEN 'HELD' THEN 'onceward release ' || message_id || ', or cancel'
-                   WHEN 'PARKED' THEN 'onceward release ' || message_id || ', or cancel'
+                   WHEN 'HELD' THEN CASE WHEN in_doubt THEN 'It may have been sent. Ask the vendor, then: ' ELSE '' END
+                                    || 'onceward release ' || message_id || ', or cancel'
+                   WHEN 'PARKED' THEN CASE WHEN in_doubt THEN 'It may have been sent. Ask the vendor, then: ' ELSE '' END
+                                    || 'onceward release ' || message_id || ', or cancel'
                    ELSE 'It was not sent' END
   FROM v_message
  WHERE (status = 'ERROR' OR status = 'PARKED' OR status = 'HELD'
@@ -639,7 +648,9 @@ SELECT 'message', message_id, status, since, reason,
      OR (status <> 'CANCELLED' AND since > datetime('now', 'localtime', '-7 days')))
 UNION ALL
 SELECT 'message', message_id, delivery, since, reason, 'It was sent and did not arrive: onceward show ' || message_id
-  FROM v_message WHERE delivery = 'UNDELIVERED' AND status = 'SENT' AND since > datetime('now', 'localtime', '-7 days');
+  FROM v_message WHERE delivery = 'UNDELIVERED' AND status = 'SENT' AND since > datetime('now', 'localtime', '-7 days')
+   AND NOT EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = v_message.source AND copy.dedup_key = v_message.dedup_key || '#resend'
+                      AND copy.status NOT IN ('CANCELLED', 'SKIPPED', 'EXPIRED', 'FAILED'));
 
 -- Finished messages by status for today, or for the latest day that has any. Days follow the configured time zone.
 CREATE VIEW v_today AS

@@ -17,6 +17,7 @@ use crate::db::migrate::OUTBOX;
 use crate::db::{self, DbError, Use};
 use crate::dispatcher::{Dispatcher, Event, Rules, ToDispatcher, Workers};
 use crate::event_webhook::{Endpoint, EventWebhook};
+use crate::inbox::moving::Retirement;
 use crate::inbox::{self, Inbox, Witness};
 use crate::lock::{Lock, LockError};
 use crate::maintenance::{Maintenance, OwnFiles};
@@ -74,6 +75,9 @@ impl Agent {
         let state_dir = &settings.agent.state_dir;
         let lock = Lock::take(state_dir)?;
         let mut inbox = open_and_migrate(state_dir)?;
+        if inbox.is_retired()? {
+            return Err(StartError::Settings(Retirement::EXPLANATION.into()));
+        }
         inbox.compare_with(Witness::open(state_dir)?)?;
         if sends {
             suspend_drifted_sources(&inbox, state_dir)?;

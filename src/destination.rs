@@ -3,6 +3,7 @@
 
 mod account;
 mod breaker;
+mod comparison;
 mod polls;
 mod unavailable;
 mod unknown;
@@ -253,6 +254,7 @@ impl Destination {
     /// A person wants it tried now.
     pub fn try_now(&mut self, now: Instant) {
         self.slow_until = None;
+        *self.comparison() = Default::default();
         let kinds = self.kinds.iter_mut().map(|kind| &mut kind.breaker);
         kinds
             .chain([&mut self.link, &mut self.account.breaker, &mut self.answers])

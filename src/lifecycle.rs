@@ -82,6 +82,11 @@ impl Status {
         !matches!(self, Pending | Sending | Held | Parked)
     }
 
+    /// Whether it can still be sent, and no request is in flight.
+    pub(crate) fn is_waiting(self) -> bool {
+        matches!(self, Pending | Held | Parked)
+    }
+
     /// Whether a person has to do something.
     pub fn needs_a_person(self) -> bool {
         matches!(self, Error | Held | Parked)
@@ -93,7 +98,7 @@ impl Status {
     }
 }
 
-/// From, to, when.
+/// From, to, when. Besides these, a message that was CANCELLED in doubt can turn out to be SENT, FAILED or ERROR.
 pub const MOVES: &[(Status, &[Status], &str)] = &[
     (Pending, &[Sending], "claimed for a free worker, in a synced commit"),
     (Pending, &[Skipped, Expired, Parked], "no longer allowed; too late; its destination was removed"),

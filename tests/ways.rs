@@ -121,7 +121,9 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 }
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that works once.
-const COMMANDS_ALONE: [&str; 8] = [
+const COMMANDS_ALONE: [&str; 10] = [
+    "adopt_moved",
+    "release_restored",
     "migrate",
     "migration_script",
     "import_keys",

@@ -25,6 +25,7 @@ pub(crate) use self::registration::TYPE;
 pub use self::settings::HttpSettings;
 use self::template::ENCODED;
 use super::client::{Client, ClientSettings, Exchange, NO_REQUEST};
+use super::{NoReports, rest};
 use super::{Prepared, Unfit, Vendor, not_sent};
 use crate::clock;
 use crate::config::{DestinationSettings, Secret};
@@ -89,6 +90,43 @@ fn borrowed<'a>(headers: &'a [Header<'_>]) -> Vec<(&'a str, &'a str)> {
     headers.iter().map(|(name, value)| (*name, value.as_ref())).collect()
 }
 
+impl Http {
+    /// One lookup. `None` if the receiver has answered, and does not claim to have the message.
+    fn ask(&self, message_id: &MessageId) -> Result<Option<LookedUp>, NoReports> {
+        let Some(lookup) = &self.settings.lookup else { return Ok(None) };
+        let failed = |outcome| match outcome {
+            Outcome::NotSent { reason, .. } | Outcome::Unknown { reason, .. } => {
+                NoReports { reason, wait: None }
+            }
+            _ => NoReports { reason: ReasonCode::AccessDenied.with("login failed"), wait: None },
+        };
+        self.ready().map_err(|reply| failed(reply.outcome))?;
+        let encoded_id = utf8_percent_encode(message_id.as_str(), ENCODED).to_string();
+        let url = &lookup.url.replace("{message_id}", &encoded_id);
+        // A receiver that deduplicates by `webhook-id` must not take the lookup for the message.
+        let id = &format!("lookup-{}-{encoded_id}", clock::wall_ms());
+        let token = self.token();
+        let headers = self
+            .headers(&Request { method: "GET", url, id, body: b"", token: token.as_ref() })
+            .map_err(failed)?;
+        let answer = match self.client.get_once(url, &borrowed(&headers)).0 {
+            Exchange::Answered(answer) => answer,
+            Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
+                return Err(NoReports { reason, wait: None });
+            }
+        };
+        if let (Some(session), Some(token), 401) = (&self.session, &token, answer.status) {
+            session.tokens.forget(token);
+        }
+        match lookup.judge(self.settings.vendor_ref.as_deref(), &answer) {
+            None if lookup.means_not_found(&answer) => Ok(None),
+            None if answer.status < 300 => Err(rest::unexpected("matches no rule of `lookup`")),
+            None => Err(rest::query_failed(&answer, None)),
+            verdict => Ok(verdict),
+        }
+    }
+}
+
 impl Vendor for Http {
     fn prepare(&self, message: &Message) -> Result<Prepared, Unfit> {
         encode::prepare(&self.settings, self.region, message)
@@ -131,22 +169,7 @@ impl Vendor for Http {
     }
 
     fn look_up(&self, message_id: &MessageId) -> Option<LookedUp> {
-        let lookup = self.settings.lookup.as_ref()?;
-        self.ready().ok()?;
-        let encoded_id = utf8_percent_encode(message_id.as_str(), ENCODED).to_string();
-        let url = &lookup.url.replace("{message_id}", &encoded_id);
-        // A receiver that deduplicates by `webhook-id` must not take the lookup for the message.
-        let id = &format!("lookup-{}-{encoded_id}", clock::wall_ms());
-        let token = self.token();
-        let headers =
-            self.headers(&Request { method: "GET", url, id, body: b"", token: token.as_ref() }).ok()?;
-        let (Exchange::Answered(answer), _) = self.client.get_once(url, &borrowed(&headers)) else {
-            return None;
-        };
-        if let (Some(session), Some(token), 401) = (&self.session, &token, answer.status) {
-            session.tokens.forget(token);
-        }
-        lookup.judge(self.settings.vendor_ref.as_deref(), &answer)
+        self.ask(message_id).ok().flatten()
     }
 
     fn probe(&self) -> Result<String, String> {

@@ -7,7 +7,9 @@ use super::flow::source_row;
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::config::Settings;
+use crate::operator::AdoptMoved;
 use crate::operator::maintenance::{backup, rotation};
+use crate::operator::maintenance::{moving, restore};
 use crate::operator::text::words;
 use crate::operator::{
     AddSourceTable, Adopt, Kind, ListSources, Migrate, MigrationScript, Purge, Refusal, RemoveSource,
@@ -101,6 +103,17 @@ pub struct BackupArgs {
     /// Create a dated backup inside the directory, and keep only the newest N of them
     #[arg(long, value_name = "N", value_parser = backups_to_keep)]
     keep: Option<NonZeroUsize>,
+    /// Retire this server, and make the backup from which another one continues; stop the agent first
+    #[arg(long = "final", conflicts_with = "keep")]
+    is_final: bool,
+}
+
+/// Arguments of `adopt`.
+#[derive(clap::Args)]
+pub struct AdoptArgs {
+    /// State that the data is from `backup --final`, and that no server has run from that backup. Nothing is put on hold
+    #[arg(long)]
+    moved: bool,
 }
 
 fn backups_to_keep(text: &str) -> Result<NonZeroUsize, &'static str> {
@@ -118,6 +131,15 @@ pub struct FolderArgs {
 pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     let (settings, _) = Settings::load_despite_mistakes(settings)?;
     let (state_dir, zone) = (&settings.agent.state_dir, &settings.agent.timezone);
+    if args.is_final {
+        moving::final_backup(state_dir, zone, &args.folder)?;
+        outln!(
+            "This server is retired: it sends nothing, and outbox.db refuses new messages. Its final backup is in {}.\n\
+             Restore that on the new server, and run `onceward adopt --moved` there. To call the move off, do the same here.",
+            args.folder.display()
+        );
+        return Ok(());
+    }
     let Some(keep) = args.keep else {
         backup::backup(state_dir, zone, &args.folder)?;
         outln!("Backed up both databases to {}.", args.folder.display());
@@ -140,22 +162,7 @@ pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
 /// Puts the databases of a backup in place.
 pub fn restore(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
     let (settings, _) = Settings::load_despite_mistakes(settings)?;
-    let opt_outs = backup::restore(&settings.agent.state_dir, &args.folder)?;
-    outln!("Restored. The previous databases were kept, with .old- in their names.");
-    match opt_outs {
-        Some(0) => {}
-        Some(newer) => {
-            outln!(
-                "{} newer than the backup and still in force.",
-                words::count(newer as u32, "opt-out is", "opt-outs are")
-            );
-        }
-        None => outln!(
-            "The previous outbox.db is unreadable, so opt-outs newer than the backup were kept only if the previous inbox.db had \
-             them. Check `onceward suppress list` before you continue."
-        ),
-    }
-    outln!("Nothing is sent until you run `onceward adopt`.");
+    outln!("{}", restore::run(&settings.agent.state_dir, &args.folder)?);
     Ok(())
 }
 
@@ -171,8 +178,8 @@ pub fn purge(context: &Context) -> Result<(), Refusal> {
 }
 
 /// Goes on with databases that were restored or copied.
-pub fn adopt(context: &Context) -> Result<(), Refusal> {
-    let adopted = context.ask(&Adopt {})?;
+pub fn adopt(context: &Context, args: &AdoptArgs) -> Result<(), Refusal> {
+    let adopted = if args.moved { context.ask(&AdoptMoved {})? } else { context.ask(&Adopt {})? };
     outln!("{}", adopted.text);
     for (name, why) in &adopted.left {
         errln!("{name}: {why}");

@@ -1,5 +1,6 @@
 //! `queue`, `show`, `hold`, `release`, `cancel` and `settle`.
 
+use std::io::IsTerminal;
 use std::path::Path;
 
 use jiff::tz::TimeZone;
@@ -11,13 +12,16 @@ use super::print::{self, ago, errln, outln, time};
 use super::reach::Context;
 use super::vendor_list::{self, ListArgs};
 use crate::clock;
+use crate::operator::ReleaseRestored;
+use crate::operator::messages::batch::Changed;
 use crate::operator::messages::queue::{Page, Summary};
 use crate::operator::messages::show::Story;
 use crate::operator::text::words;
 use crate::operator::{
     Action, Change, ChangeOverLimit, Fate, Filter, Kind, Limit, Queue, Refusal, Settle, Show,
 };
-use crate::reason::{self, ReasonCode};
+use crate::reason::Holds;
+use crate::reason::ReasonCode;
 
 /// On a terminal a list shows so much of a key. Its end tells most: there is the number of the order.
 const KEY_WIDTH: usize = 24;
@@ -90,7 +94,7 @@ fn row(message: &Summary, with_destination: bool, zone: &TimeZone) -> Vec<String
     let at = message.agent.as_deref().map(|agent| format!("at {}", words::host(agent)));
     let reason: Vec<&str> = at.as_deref().into_iter().chain(due.as_deref()).chain(reason).collect();
     // Other content under a known key has a long fingerprint behind it.
-    let is_other = reason::code(message.reason.as_deref()) == Some(ReasonCode::OtherContent);
+    let is_other = Holds::parse(message.reason.as_deref()).has(ReasonCode::OtherContent);
     let key = message
         .dedup_key
         .rsplit_once('#')
@@ -227,11 +231,17 @@ pub struct ReleaseArgs {
     /// Apply to all messages that this limit has held
     #[arg(long, value_name = "LIMIT", conflicts_with_all = ["all", "messages", "source", "Filters"])]
     over_limit: Option<Limit>,
+    /// Lift the hold that `adopt` has put on messages, and no other
+    #[arg(long, conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit", "now"])]
+    restored: bool,
+    /// With --restored: only messages that are not yet due
+    #[arg(long, requires = "restored", conflicts_with_all = ["all", "messages", "source", "Filters", "over_limit", "now"])]
+    scheduled: bool,
     /// Ignore the scheduled time and send as soon as possible; also applies to PENDING messages
     #[arg(long)]
     now: bool,
-    /// Confirm --all when it has no filter, or includes messages that may already have been sent
-    #[arg(long, requires = "all")]
+    /// Confirm --restored, --all without a filter, and the release of messages that may already have been sent
+    #[arg(long)]
     yes: bool,
     #[command(flatten)]
     change: ChangeArgs,
@@ -259,15 +269,53 @@ pub fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
 pub fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
     let action = if args.now { Action::ReleaseNow } else { Action::Release };
     match args.over_limit {
-        Some(limit) => change_over_limit(context, action, limit, args.change),
+        _ if args.restored => release_restored(context, args),
+        Some(limit) => change_over_limit(context, action, limit, args.change, args.yes),
         None => change(context, action, args.change, args.yes),
+    }
+}
+
+fn release_restored(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
+    const WARNING: &str =
+        "Sends, cancellations and opt-outs since the backup are unknown, unless the restore could read them.";
+    let request =
+        ReleaseRestored { scheduled: args.scheduled, dry_run: args.change.dry_run, note: args.change.note };
+    if !args.yes && !request.dry_run {
+        let plan = context.ask(&ReleaseRestored { dry_run: true, ..request })?;
+        if plan.changed + plan.still_held == 0 {
+            return ids::report(plan);
+        }
+        return Err(Refusal::new(Kind::Usage, format!("{} {WARNING} Confirm with --yes", plan.text)));
+    }
+    let changed = context.ask(&request)?;
+    if changed.may_repeat > 0 {
+        errln!("{WARNING} A customer may get a message twice, or against their wish.");
+    }
+    ids::report(changed)
+}
+
+/// Asks on a terminal before a release that no vendor can check. Scripts only get the warning.
+fn confirm_unverified(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result<(), Refusal> {
+    if !std::io::stdin().is_terminal() {
+        return Ok(());
+    }
+    let plan = plan()?;
+    if plan.unverified == 0 {
+        return Ok(());
+    }
+    errln!("{}\nRelease anyway? [y/N]", plan.text);
+    let mut answer = String::new();
+    std::io::stdin().read_line(&mut answer)?;
+    match answer.trim().to_lowercase().as_str() {
+        "y" | "yes" => Ok(()),
+        _ => Err(Refusal::new(Kind::No, "nothing was released")),
     }
 }
 
 /// Cancels messages.
 pub fn cancel(context: &Context, args: CancelArgs) -> Result<(), Refusal> {
     match args.over_limit {
-        Some(limit) => change_over_limit(context, Action::Cancel, limit, args.change),
+        Some(limit) => change_over_limit(context, Action::Cancel, limit, args.change, true),
         None => change(context, Action::Cancel, args.change, args.yes),
     }
 }
@@ -277,8 +325,12 @@ fn change_over_limit(
     action: Action,
     limit: Limit,
     args: ChangeArgs,
+    is_sure: bool,
 ) -> Result<(), Refusal> {
     let request = ChangeOverLimit { limit, action, dry_run: args.dry_run, note: args.note };
+    if !is_sure && !args.dry_run {
+        confirm_unverified(|| context.ask(&ChangeOverLimit { dry_run: true, ..request.clone() }))?;
+    }
     ids::report(context.ask(&request)?)
 }
 
@@ -304,7 +356,7 @@ fn change(context: &Context, action: Action, mut args: ChangeArgs, is_sure: bool
     };
     if args.all && !args.dry_run && !is_sure {
         let plan = context.ask(&Change { dry_run: true, ..request.clone() })?;
-        if plan.may_repeat > 0 || (is_everything && plan.changed > 0) {
+        if plan.may_repeat > 0 || (is_everything && plan.changed + plan.still_held > 0) {
             let text = format!(
                 "{} Review the messages with `onceward queue`, then narrow the filter, or confirm with --yes",
                 plan.text
@@ -312,7 +364,15 @@ fn change(context: &Context, action: Action, mut args: ChangeArgs, is_sure: bool
             return Err(Refusal::new(Kind::Usage, text));
         }
     }
-    ids::apply(args.messages, |messages| context.ask(&Change { messages, ..request.clone() }))
+    let asks =
+        matches!(action, Action::Release | Action::ReleaseNow) && !(args.all || args.dry_run || is_sure);
+    ids::apply(args.messages, |messages| {
+        let request = Change { messages, ..request.clone() };
+        if asks {
+            confirm_unverified(|| context.ask(&Change { dry_run: true, ..request.clone() }))?;
+        }
+        context.ask(&request)
+    })
 }
 
 /// Arguments of `settle`.

@@ -139,7 +139,7 @@ enum Command {
     /// Restore both databases from a backup; stop the agent first
     Restore(data::FolderArgs),
     /// Resume after a restore or copy, holding messages that may have been sent
-    Adopt,
+    Adopt(data::AdoptArgs),
     /// Upgrade or repair the outbox schema in applications' databases
     Migrate(data::MigrateArgs),
     /// Manage outboxes in applications' own databases
@@ -234,7 +234,7 @@ impl Command {
             Self::Logins(command) => logins::run(&context()?, command),
             Self::Backup(args) => data::backup(path, &args),
             Self::Restore(args) => data::restore(path, &args),
-            Self::Adopt => data::adopt(&context()?),
+            Self::Adopt(args) => data::adopt(&context()?, &args),
             Self::Migrate(args) => data::migrate(&context()?, args),
             Self::Source(what) => data::source(&context()?, what),
             Self::Suppress(what) => opt_outs::run(path, what),

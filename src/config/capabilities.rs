@@ -23,6 +23,8 @@ pub(crate) struct Capabilities {
     pub opt_outs_by_vendor_ref: bool,
     /// Messages with an unknown outcome can be looked up.
     pub lookup: bool,
+    /// A lookup searches the messages to one recipient, so a single one covers all ids of an event.
+    pub looks_up_by_recipient: bool,
     /// How long a lookup rule has to say "never received" before the message is retried. None: it is never retried.
     pub never_received_after: Option<Duration>,
     /// The vendor tells the account's balance.

@@ -25,7 +25,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0008_vendor_reports.sql"),
         include_str!("migrations/inbox/0009_logins.sql"),
         include_str!("migrations/inbox/0010_wiped_opt_outs.sql"),
-        include_str!("migrations/inbox/0011_b.sql"),
+        include_str!("migrations/inbox/0011_doubt_cause.sql"),
     ]),
 };
 
@@ -131,6 +131,12 @@ impl Store {
             (None, Some(version)) => Ok(version),
             (stored, _) => self.migrations.supported(stored.flatten().as_deref()).map_err(super::other),
         }
+    }
+
+    /// For a salvaged file that has the tables of the latest format. A stored version stays.
+    pub(crate) fn assume_latest(&self, connection: &Connection) -> rusqlite::Result<()> {
+        let sql = format!("INSERT OR IGNORE INTO {} (key, value) VALUES ('schema', ?1)", self.meta_table);
+        connection.execute(&sql, [self.migrations.latest()]).map(drop)
     }
 
     /// The statements that lead from `version` to the latest one. Applied late, they never lower the stored version.

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::Destination;
+use super::comparison::Comparison;
 use crate::adapter::NoReports;
 use crate::config::{DestinationSettings, FollowUp};
 
@@ -28,6 +29,7 @@ pub(super) struct Polls {
     look_ups_paused_until: Instant,
     /// The messages that are being looked up.
     looking_up: Vec<i64>,
+    comparison: Comparison,
     follow_up: Option<FollowUp>,
     /// Fetches and lookups alternate while both are due.
     fetched_last: bool,
@@ -82,6 +84,7 @@ impl Polls {
             next_look_up: can.lookup.then_some(now),
             look_ups_paused_until: now,
             looking_up: Vec::new(),
+            comparison: Comparison::default(),
             follow_up: can.follow_up,
             fetched_last: false,
             message_since_poll: true,
@@ -191,6 +194,10 @@ impl Destination {
     pub(crate) fn look_up_is_next(&self, now: Instant) -> bool {
         let is_due = |next: Option<Instant>| next.is_some_and(|next| next <= now);
         is_due(self.polls.next_look_up) && (self.polls.fetched_last || !is_due(self.polls.next_fetch()))
+    }
+
+    pub(crate) fn comparison(&mut self) -> &mut Comparison {
+        &mut self.polls.comparison
     }
 
     pub(crate) fn look_ups_in_flight(&self) -> &[i64] {

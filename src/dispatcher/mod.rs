@@ -260,6 +260,8 @@ impl Dispatcher {
         let turn = self.inbox.begin(now.ms, &self.rules.policy.day(now.ms))?;
         if last.is_none() {
             turn.start_counters(plan.destinations.iter().map(|one| one.name.as_str()))?;
+            turn.note_names(self.rules.policy.settings())?;
+            turn.note_routes(self.rules.policy.settings())?;
             // Only an agent that sends has loaded the credentials.
             for destination in plan.destinations.iter().filter(|_| self.sends) {
                 turn.note_account(&destination.name, destination.receiver.account)?;
@@ -290,11 +292,14 @@ impl Dispatcher {
         if housekeeping {
             turn.check_can_record()?;
             turn.stop_overdue_retries(clock::uptime_ms(mono), EXPIRED_MAX)?;
+            planner.attempt("recover lost copies", |turn| turn.continue_copy_search())?;
         }
         if housekeeping && let Some(limiter) = &planner.limiter {
             planner.attempt("delete old counts of [limits]", |_| limiter.expire())?;
         }
-        if housekeeping && now.trusted {
+        // Until `adopt`, a copy does not know what became of its messages, so none of them may expire.
+        let is_copy = inbox::needs_adopt(&turn)?.is_some();
+        if housekeeping && now.trusted && !is_copy {
             turn.expire(EXPIRED_MAX)?;
             planner.attempt("expire fallbacks", |turn| turn.expire_fallbacks(EXPIRED_MAX))?;
             planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
@@ -304,8 +309,7 @@ impl Dispatcher {
             turn.forget_waits()?;
         }
         let paused = turn.paused()?;
-        // Until `adopt`, if this is a copy.
-        plan.may_send &= inbox::needs_adopt(&turn)?.is_none();
+        plan.may_send &= !is_copy;
         for destination in &mut plan.destinations {
             destination.paused = paused.iter().any(|name| name == "ALL" || name == destination.name.as_str());
         }

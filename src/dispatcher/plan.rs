@@ -10,8 +10,10 @@ use crate::clock::{self, Now};
 use crate::db;
 use crate::destination::{Destination, Permit, State};
 use crate::health::{Health, Thread};
+use crate::inbox::adopt;
+use crate::inbox::doubt::Cause;
 use crate::inbox::limits::Limiter;
-use crate::inbox::{DestinationState, Turn, Waiting, opt_outs, resend};
+use crate::inbox::{DestinationState, Turn, Waiting, opt_outs};
 use crate::lifecycle::Status;
 use crate::message::{LogPosition, Message, Outcome};
 use crate::policy::idempotency::{Moment, NoRetry};
@@ -115,7 +117,7 @@ impl Planner<'_> {
         };
         if unknown != Unknown::Error && matches!(reply.outcome, Outcome::Unknown { .. }) {
             let elapsed = self.mono.saturating_duration_since(done.began);
-            self.turn.add_doubt(done.id, destination.receiver.doubt(elapsed, self.moment()))?;
+            self.turn.add_retry_doubt(done.id, destination.receiver.doubt(elapsed, self.moment()))?;
         }
         let mut next = next_status(outcome, unknown, done.attempt, &self.rules.retry, self.now.ms);
         if next.status == Status::Pending
@@ -137,7 +139,7 @@ impl Planner<'_> {
         id: i64,
         destination: &Destination,
     ) -> rusqlite::Result<Option<Result<Duration, NoRetry>>> {
-        Ok(self.turn.doubt(id)?.map(|doubt| destination.receiver.time_left(doubt, self.moment())))
+        Ok(self.turn.retry_doubt(id)?.map(|doubt| destination.receiver.time_left(doubt, self.moment())))
     }
 
     fn moment(&self) -> Moment {
@@ -206,13 +208,21 @@ impl Planner<'_> {
         if self.turn.apply_late_cancel(id)? || !self.requests.admits(self.turn, &waiting)? {
             return Ok(None);
         }
-        let window_end = match self.retry_window(id, destination)?.transpose() {
+        let retry_window = match self.turn.doubt(id)? {
+            None => None,
+            Some(Cause::Retry) => self.retry_window(id, destination)?,
+            // Only a release ends such doubt, so this message has returned to the queue in another way.
+            Some(Cause::Restore | Cause::Unrecorded) => {
+                return self.turn.hold(&[id], adopt::MAY_BE_SENT).map(|()| None);
+            }
+        };
+        let window_end = match retry_window.transpose() {
             Ok(left) => left.map(|left| self.mono + left),
             Err(cause) => {
                 return self.turn.stop_retries(id, Status::Pending, Some(&cause.to_string())).map(|()| None);
             }
         };
-        if let Some(reason) = resend::superseded(self.turn, &waiting.source, &waiting.message)? {
+        if let Some(reason) = self.turn.needless_copy(id, &waiting.message)? {
             return self.end(id, Status::Cancelled, &reason).map(|()| None);
         }
         let Some(waiting) = self.ensure_rendered(waiting)? else { return Ok(None) };

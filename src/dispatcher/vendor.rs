@@ -3,11 +3,15 @@
 use super::Job;
 use super::plan::{Plan, Planner};
 use crate::destination::Destination;
-use crate::inbox::failover::may_have_moved_unrecorded;
+use crate::inbox::doubt::{Grounds, objection};
 use crate::inbox::{Signal, Waiting};
 use crate::lifecycle::Status;
 use crate::message::{MessageId, Outcome};
+use crate::policy::route;
 use crate::reports::LookedUp;
+
+/// Messages in doubt that one turn examines for one destination.
+const COMPARED_MAX: usize = 256;
 
 impl Planner<'_> {
     /// In the first turn: restores the account trouble that the last agent left.
@@ -101,14 +105,18 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Lets a free worker fetch reports, or look up an ERROR. False if nothing is to be done now.
+    /// Lets a free worker fetch reports, or look up a message. False if nothing is to be done now.
     fn poll(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<bool> {
         let destination = &mut plan.destinations[at];
         if destination.next_poll(self.mono).is_none_or(|next| self.mono < next) {
             return Ok(false);
         }
         if destination.look_up_is_next(self.mono) {
-            let next = self.turn.next_lookup_except(&destination.name, destination.look_ups_in_flight())?;
+            let next =
+                match self.turn.next_lookup_except(&destination.name, destination.look_ups_in_flight())? {
+                    None => self.next_to_compare(destination)?,
+                    next => next,
+                };
             if let Some((id, message_id)) = next {
                 destination.start_look_up_of(id, self.mono);
                 plan.jobs.push((at, Job::LookUp(id, message_id)));
@@ -121,7 +129,25 @@ impl Planner<'_> {
         Ok(fetches)
     }
 
-    /// Settles an ERROR as the vendor says, if it knows.
+    /// The next message in doubt that this destination's vendor may have.
+    fn next_to_compare(&self, destination: &mut Destination) -> rusqlite::Result<Option<(i64, MessageId)>> {
+        let settings = self.rules.policy.settings();
+        for _ in 0..COMPARED_MAX {
+            let Some(after) = destination.comparison().position(self.mono) else { break };
+            let next = self.turn.next_in_doubt(after)?;
+            destination.comparison().advance(next, self.mono);
+            let Some(id) = next else { break };
+            let message = self.turn.input(id)?;
+            if route::possible_destinations(settings, &message).contains(destination.name.as_str())
+                && !destination.look_ups_in_flight().contains(&id)
+            {
+                return Ok(Some((id, message.message_id)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Settles a message as the vendor says, if it knows.
     pub(super) fn looked_up(
         &self,
         destination: &mut Destination,
@@ -130,11 +156,10 @@ impl Planner<'_> {
         answer: Option<&LookedUp>,
     ) -> rusqlite::Result<()> {
         let never_received = answer.is_some_and(|found| found.status == Status::Pending);
-        // This vendor's "never received" says nothing about a fallback.
-        let may_be_elsewhere =
-            self.rules.policy.settings().neutral_destination(destination.name.as_str()).is_some()
-                && may_have_moved_unrecorded(self.turn, id)?;
-        let is_believed = destination.finish_look_up(id, never_received, self.mono) && !may_be_elsewhere;
+        let can_fail_over =
+            self.rules.policy.settings().neutral_destination(destination.name.as_str()).is_some();
+        let may_go = never_received && objection(self.turn, id, Grounds::Lookup { can_fail_over })?.is_none();
+        let is_believed = destination.finish_look_up(id, may_go, self.mono);
         self.attempt("record a lookup", |turn| match answer {
             Some(found) if is_believed || !never_received => turn.settle_by_lookup(id, message_id, found),
             _ => turn.look_up_later(id),

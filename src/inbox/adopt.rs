@@ -1,12 +1,45 @@
-//! What `adopt` does to the inbox: what may have been sent waits for a person, unless an outbox knows better.
+//! What `adopt` does to the inbox: it takes in what the outboxes know, and puts the messages that still wait on hold.
 
-use rusqlite::{Connection, OptionalExtension, params};
+use rusqlite::{Connection, params};
 
-use super::{Arrival, InitialStatus, Record, Turn, records};
-use crate::db::Lossy;
+use super::doubt::{Cause, trace};
+use super::{Arrival, By, InitialStatus, Turn, event_group, named, records};
 use crate::lifecycle::Status;
+use crate::message::Message;
 use crate::policy::fingerprint;
-use crate::reason::{ReasonCode, damage};
+use crate::reason::{self, Holds, ReasonCode};
+
+/// The restore's hold on a message in doubt.
+pub const MAY_BE_SENT: &str = "ADOPTED: another agent, or this one before a restore, may have sent it";
+/// The restore's hold on a message whose whole history is known.
+pub(crate) const NOT_SENT: &str =
+    "ADOPTED: it was waiting when the databases were restored, and has not been sent";
+
+/// A row of an outbox that is being adopted.
+pub(crate) struct AdoptedRow {
+    pub(crate) message: Message,
+    pub(crate) state: RowState,
+    /// The backup had this very row, so the history that is lost knew it by the same id.
+    pub(crate) is_from_backup: bool,
+}
+
+pub(crate) enum RowState {
+    Ended(Status, Option<String>),
+    /// `holds` includes the row's invalid column, if it has one.
+    Open {
+        is_ingested: bool,
+        holds: String,
+    },
+}
+
+/// How far the inbox is trusted about the rows of one outbox.
+#[derive(Clone, Copy)]
+pub(crate) struct Knowledge {
+    /// The state of the messages that it has is current, unless they are in doubt.
+    pub(crate) is_current: bool,
+    /// A new row that was created after this time, and that the inbox lacks, was never sent.
+    pub(crate) complete_after_ms: Option<i64>,
+}
 
 /// The next messages after that row that wait, for whatever reason; of one source, or of all.
 pub fn unfinished(
@@ -24,52 +57,80 @@ pub fn unfinished(
         .collect()
 }
 
-/// How many messages are HELD.
-pub fn on_hold(inbox: &Connection) -> rusqlite::Result<u32> {
-    inbox.query_row("SELECT count(*) FROM inbox WHERE status = 'HELD'", [], |row| row.get(0))
-}
-
 pub(crate) fn last_adoption_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
     let actions = super::actions(inbox, &super::agent_id(inbox)?)?;
     Ok(actions.iter().rfind(|action| action.did == "ADOPT").map(|action| action.at_ms))
 }
 
-/// The waiting messages that reused a key in an SQLite outbox. Those of PostgreSQL, marked `#0:`, have rows of their own.
-pub(crate) fn waiting_conflicts(inbox: &Connection) -> rusqlite::Result<Vec<Record>> {
-    let ids: Vec<i64> = inbox
-        .prepare("SELECT id FROM inbox WHERE status IN ('PENDING', 'PARKED', 'HELD') AND dedup_key GLOB '*#[1-9]:*' ORDER BY id")?
-        .query_map([], |row| row.get(0))?
-        .collect::<rusqlite::Result<_>>()?;
-    let mut found = records(inbox, &ids)?;
-    found.retain(|record| fingerprint::original_key(&record.message.dedup_key).is_some());
-    Ok(found)
-}
-
 impl Turn<'_> {
-    /// Adds the conflicts of a replaced inbox, on hold.
-    pub(crate) fn keep_conflicts(&self, conflicts: Vec<Record>) -> rusqlite::Result<()> {
-        let held = ReasonCode::OtherContent.with("its dedup_key was used before, with other content");
-        conflicts.into_iter().try_for_each(|Record { source, message, reason, .. }| {
-            let initial = InitialStatus::Hold(damage::carry_over(&held, reason.as_deref()));
-            self.take_over(&source, &Arrival { message, initial }).map(drop)
-        })
+    /// Adds what an outbox row knows to the inbox: its key, its result, its holds and its erasure.
+    pub(crate) fn adopt_row(
+        &self,
+        source: &str,
+        row: &AdoptedRow,
+        knowledge: Knowledge,
+        by: &By,
+    ) -> rusqlite::Result<()> {
+        let initial = match &row.state {
+            RowState::Ended(status, reason) => InitialStatus::Ended(*status, reason.clone()),
+            RowState::Open { .. } => InitialStatus::Wait,
+        };
+        let last_known = self.last_row()?;
+        let message_id = self.take_over(source, &Arrival { message: row.message.clone(), initial })?;
+        let Some(id) = named(self, message_id.as_str(), None)?.pop() else { return Ok(()) };
+        let is_current = knowledge.is_current && id <= last_known && self.doubt(id)?.is_none();
+        match &row.state {
+            _ if is_current && matches!(row.state, RowState::Open { .. }) => Ok(()),
+            RowState::Open { is_ingested, holds } => {
+                let is_new = knowledge.complete_after_ms.is_some_and(|ms| row.message.created_at_ms > ms)
+                    && !is_ingested;
+                self.add_holds(id, &Holds::parse(Some(holds)))?;
+                self.hold_for_restore(id, !is_new)?;
+                // It may repeat an insert that was lost, and that was sent under another id.
+                let has_new_id = !(*is_ingested || row.is_from_backup)
+                    && trace::generated_at_ms(&row.message.message_id).is_some();
+                if has_new_id && id > last_known { self.lose_trace(id) } else { Ok(()) }
+            }
+            RowState::Ended(..) => {
+                if !is_current {
+                    self.add_doubt(id, Cause::Restore)?;
+                }
+                self.adopt_erasure(id, &row.message, by)
+            }
+        }
     }
 
-    /// Puts these messages on hold, if they still wait. Those that somebody holds already get the new reason, so that nobody
-    /// releases them unwarned.
-    pub fn hold(&self, ids: &[i64], reason: &str) -> rusqlite::Result<()> {
-        for id in ids {
-            let previous: Option<String> = self
-                .prepare_cached("SELECT reason FROM inbox WHERE id = ?1")?
-                .query_row([id], |row| row.lossy("reason"))
-                .optional()?
-                .flatten();
-            let reason = damage::carry_over(reason, previous.as_deref());
-            for from in [Status::Pending, Status::Parked, Status::Held] {
-                if self.move_on(*id, from, Status::Held, Some(&reason))? {
-                    break;
-                }
+    /// A wiped row may stand for an erasure, which has also stopped the other messages of its event to that customer.
+    fn adopt_erasure(&self, id: i64, row: &Message, by: &By) -> rusqlite::Result<()> {
+        if fingerprint::of_wiped(&row.recipient, &row.payload).is_none() {
+            return Ok(());
+        }
+        let Some(record) = records(self, &[id])?.pop().filter(|record| !record.wiped) else { return Ok(()) };
+        for member in event_group::members(self, &record.source, &record.message.dedup_key)? {
+            if member.message.recipient == record.message.recipient {
+                self.erase(member.id, by)?;
             }
+        }
+        Ok(())
+    }
+
+    /// Puts a waiting message on hold. With `adds_doubt`, it is in doubt even if the restore had left none.
+    pub(crate) fn hold_for_restore(&self, id: i64, adds_doubt: bool) -> rusqlite::Result<()> {
+        let reason = if adds_doubt || self.doubt(id)?.is_some() { MAY_BE_SENT } else { NOT_SENT };
+        self.add_holds(id, &Holds::parse(Some(reason)))?;
+        if adds_doubt {
+            self.add_doubt(id, Cause::Restore)?;
+        }
+        Ok(())
+    }
+
+    /// Settles the messages in doubt for which reports are stored already.
+    pub(crate) fn settle_by_stored_reports(&self) -> rusqlite::Result<()> {
+        let mut after = 0;
+        while let Some(id) = self.next_in_doubt(after)? {
+            self.apply_reports(id)?;
+            self.recover_copies_of(id)?;
+            after = id;
         }
         Ok(())
     }
@@ -79,9 +140,18 @@ impl Turn<'_> {
         let status: Status = self
             .prepare_cached("SELECT status FROM inbox WHERE id = ?1")?
             .query_row([id], |row| row.get(0))?;
-        if status != Status::Sending && status.may_become(ended) {
+        let reached_vendor = matches!(ended, Status::Sent | Status::Failed | Status::Error);
+        let was_cancelled_too_late =
+            status == Status::Cancelled && reached_vendor && self.has_incomplete_history(id)?;
+        if status != Status::Sending && status.may_become(ended) || was_cancelled_too_late {
             self.move_on(id, status, ended, reason)?;
         }
-        Ok(())
+        if reason::code(reason).is_some_and(ReasonCode::implies_doubt) {
+            self.add_doubt(id, Cause::Unrecorded)
+        } else if reached_vendor {
+            Ok(())
+        } else {
+            self.remove_restore_doubt(Some(id))
+        }
     }
 }

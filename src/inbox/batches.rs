@@ -3,7 +3,7 @@
 use rusqlite::Connection;
 
 use super::list::SOURCES;
-use super::{Turn, set_note, was_cancelled_in_doubt};
+use super::{Turn, doubt, set_note};
 use crate::db::Lossy;
 use crate::lifecycle::Status;
 
@@ -19,6 +19,8 @@ pub(crate) struct Member {
     pub(crate) payload: Option<String>,
     pub(crate) not_before_ms: Option<i64>,
     pub(crate) is_undelivered: bool,
+    /// Only the inbox knows this.
+    pub(crate) is_delivered: bool,
     /// It was cancelled after a restore or failover, and may have been sent before.
     pub(crate) is_in_doubt: bool,
 }
@@ -32,6 +34,7 @@ impl Member {
             not_before_ms: row.lossy("not_before_ms")?,
             is_undelivered: row.lossy("is_undelivered")?,
             is_in_doubt: false,
+            is_delivered: false,
         })
     }
 }
@@ -56,17 +59,17 @@ pub(crate) fn members(
     query: MemberQuery<'_>,
     visit: &mut dyn FnMut(Member),
 ) -> rusqlite::Result<()> {
-    inbox
-        .prepare(&format!(
-            "SELECT id, dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms,
+    let doubt = doubt::cause_sql(inbox)?;
+    inbox.prepare(&format!(
+            "SELECT status = 'CANCELLED' AND {doubt} IS NOT NULL AS is_in_doubt, delivery IS 'DELIVERED' AS is_delivered,
+                    dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms,
                     delivery IS 'UNDELIVERED' AS is_undelivered
                FROM inbox WHERE source IN ({SOURCES}) AND dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'
                 AND ifnull(reason, '') NOT GLOB 'GIVEN_AWAY:*'"
         ))?
         .query_map((query.batch_key, query.with_payloads), |row| {
-            let is_in_doubt = was_cancelled_in_doubt(inbox, row.get("id")?, row.lossy("status")?)?;
-            Ok(Member { is_in_doubt, ..Member::read(row)? })
-        })?
+            Ok(Member { is_in_doubt: row.get("is_in_doubt")?, is_delivered: row.get("is_delivered")?, ..Member::read(row)? })
+})?
         .try_for_each(|member| member.map(&mut *visit))
 }
 

@@ -85,8 +85,8 @@ impl Turn<'_> {
             None => (next.status, columns.reason.map(str::to_owned)),
         };
         // Whatever stopped this request says nothing about an earlier one with an unknown outcome.
-        if status != Status::Pending && self.remove_doubt(id)? && status != Status::Sent {
-            (status, reason) = (Status::Error, Some(super::doubt::reason(columns.reason)));
+        if status != Status::Pending && self.remove_retry_doubt(id)? && status != Status::Sent {
+            (status, reason) = (Status::Error, Some(super::doubt::retries::reason(columns.reason)));
         }
         let finishes = status.is_finished() || status.needs_a_person();
         self.prepare_cached(FINISH)?.execute(params![

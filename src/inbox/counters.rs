@@ -40,27 +40,6 @@ pub(crate) fn finished(inbox: &Connection) -> rusqlite::Result<Vec<(String, Stat
         .collect()
 }
 
-/// Copies the counters into a restored inbox, unless the backup is ahead, as it is on a new server.
-pub(crate) fn carry_over(present: &Connection, restored: &mut Connection) -> rusqlite::Result<()> {
-    let enqueued = taken_over(present)?;
-    if enqueued < taken_over(restored)? {
-        return Ok(());
-    }
-    let tx = restored.transaction()?;
-    set_note(&tx, ENQUEUED, &enqueued.to_string())?;
-    if let Some(labels) = note(present, LABELS)? {
-        set_note(&tx, LABELS, &labels)?;
-    }
-    tx.execute("DELETE FROM tally WHERE day = ?1 AND status <> 'DELIVERED'", [EVER])?;
-    for (destination, status, count) in finished(present)? {
-        tx.execute(
-            "INSERT INTO tally (day, destination, status, count) VALUES (?1, ?2, ?3, ?4)",
-            params![EVER, destination, status, count],
-        )?;
-    }
-    tx.commit()
-}
-
 impl Turn<'_> {
     /// Counts the row that was just inserted into `inbox`.
     pub(super) fn count_enqueued(&self) -> rusqlite::Result<()> {

@@ -5,7 +5,7 @@ use serde::Deserialize;
 
 use super::{Inbox, Turn, note, set_note};
 use crate::db::Lossy;
-use crate::reason::{self, ReasonCode};
+use crate::reason::ReasonCode;
 
 /// How long a due message of a suspended source is set aside. Resuming the source ends the wait.
 const RECHECK_MS: i64 = 600_000;
@@ -88,18 +88,8 @@ impl Turn<'_> {
         Ok(is_suspended)
     }
 
-    /// Holds a message whose row may no longer ask for it. A message that waits for a more serious reason keeps that reason.
+    /// Holds a message whose row may no longer ask for it.
     pub(crate) fn hold_for_drift(&self, id: i64, what_happened: &str) -> Result<()> {
-        use ReasonCode::{Adopted, Damaged, MayBeSent, OtherContent, Reassigned, RowChanged};
-        let stored: Option<Option<String>> = self
-            .prepare_cached("SELECT reason FROM inbox WHERE id = ?1 AND status <> 'PENDING'")?
-            .query_row([id], |row| row.lossy(0))
-            .optional()?;
-        if let Some(Adopted | Damaged | MayBeSent | OtherContent | Reassigned | RowChanged) =
-            reason::code(stored.flatten().as_deref())
-        {
-            return Ok(());
-        }
         self.hold(
             &[id],
             &ReasonCode::RowChanged.with(format_args!("{what_happened} while the outbox schema had drifted")),

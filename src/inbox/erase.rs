@@ -11,7 +11,7 @@ use crate::reason::ReasonCode;
 use crate::recipient::RecipientSearch;
 
 /// A key in `meta`. It keeps retention from forgetting a message's key earlier because it was wiped earlier.
-fn early_mark(id: i64) -> String {
+pub(super) fn early_mark(id: i64) -> String {
     format!("erased early {id}")
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use rusqlite::{Connection, OptionalExtension, params};
 use serde::{Deserialize, Serialize};
 
+use super::doubt::{Grounds, objection};
 use super::due::{read_waiting, waiting_columns};
 use super::{By, Turn, Waiting, note, set_note};
 use crate::content::Rendered;
@@ -127,16 +128,9 @@ impl Turn<'_> {
         Ok(ahead as usize >= count)
     }
 
-    /// Whether no vendor can have this message. One that was ever in doubt does not qualify, even if it was later settled as not sent.
+    /// Whether no vendor can have this message. One that was ever in doubt does not qualify, even if a person has released it since.
     pub(crate) fn was_never_received(&self, id: i64) -> rusqlite::Result<bool> {
-        self.prepare_cached(
-            "SELECT 1 FROM inbox WHERE id = ?1 AND status = 'PENDING'
-                AND NOT EXISTS (SELECT 1 FROM doubt WHERE message = ?1)
-                AND NOT EXISTS (SELECT 1 FROM attempt WHERE message = ?1 AND outcome <> 'NOT_SENT')
-                AND NOT EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id)
-                AND NOT EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id AND before = 'ERROR')",
-        )?
-        .exists([id])
+        Ok(objection(self, id, Grounds::NeverRequested)?.is_none())
     }
 
     /// Moves a message that [`Self::was_never_received`]. It keeps its id, and its place in the order.

@@ -6,9 +6,12 @@
 
 use rusqlite::{Connection, params};
 
+use super::doubt::{Grounds, Objection, objection};
+use super::records;
 use super::{Record, Turn, could_be_sent, drift, needs_adopt};
 use crate::lifecycle::Status;
 use crate::message::MessageId;
+use crate::reason::ReasonCode;
 
 /// A condition on `inbox` that leaves tombstones out.
 pub(super) const IS_NO_TOMBSTONE: &str = "(status <> 'CANCELLED' OR dedup_key NOT GLOB '#handed-back:*')";
@@ -23,16 +26,12 @@ const GIVE_UP: &str = "
                      dedup_key = ?2 || id || ':' || dedup_key, message_id = message_id || '#' || id, behind = behind & ~4
      WHERE id = ?1
        AND (status = 'PENDING' OR ?4 AND (status = 'HELD' OR status = 'PARKED') AND reason <> ''
-                                     AND reason NOT GLOB 'ADOPTED:*' AND reason NOT GLOB 'ROW_CHANGED:*')
+                                     AND reason NOT GLOB 'ADOPTED:*' AND reason NOT GLOB '*ROW_CHANGED:*')
        -- A copy or a conflict that was made here depends on its original.
        AND dedup_key NOT GLOB '*#resend' AND substr(dedup_key, -35) NOT GLOB '#[1-9]:*'
        -- An earlier version has released it ahead of its time, and changed only its due time.
        AND NOT (status = 'PENDING' AND not_before_ms > max(created_at_ms, due_ms, ?6))
-       -- An outcome was unknown once, which rules out failover and resend.
-       AND NOT EXISTS (SELECT 1 FROM doubt WHERE message = ?1)
-       AND NOT EXISTS (SELECT 1 FROM attempt WHERE message = ?1 AND outcome <> 'NOT_SENT')
-       AND NOT EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id)
-       AND NOT EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id AND before = 'ERROR')";
+       ";
 
 impl Turn<'_> {
     /// Gives up the waiting messages of a source, and counts them. This is no result, so it has neither events nor tallies.
@@ -44,7 +43,7 @@ impl Turn<'_> {
         let ids = could_be_sent(self, source)?.into_iter();
         ids.map(|id| {
             // The outbox row does not show a cancellation that came during an attempt.
-            if self.apply_late_cancel(id)? {
+            if self.apply_late_cancel(id)? || !self.outbox_can_carry_history(id)? {
                 return Ok(0);
             }
             give_up.execute(params![
@@ -57,6 +56,18 @@ impl Turn<'_> {
             ])
         })
         .sum()
+    }
+
+    /// An outbox row can say that a held message may have been sent, but not that an outcome was unknown once, which rules out failover
+    /// and resend.
+    fn outbox_can_carry_history(&self, id: i64) -> rusqlite::Result<bool> {
+        Ok(match objection(self, id, Grounds::NeverRequested)? {
+            None => true,
+            Some(Objection::IncompleteHistory) => {
+                records(self, &[id])?.iter().any(|record| record.holds().has(ReasonCode::MayBeSent))
+            }
+            Some(_) => false,
+        })
     }
 }
 

@@ -10,9 +10,11 @@ use std::path::{Path, PathBuf};
 
 use rusqlite::Connection;
 
+use super::doubt;
 use super::{Inbox, Turn, note, set_note};
 use crate::db::{self, DbError};
 use crate::policy::fingerprint::random;
+use serde::{Deserialize, Serialize};
 
 /// The witness: three lines with the last turn, the agent's id and the machine's. A copy of the state folder does not take it
 /// along.
@@ -46,6 +48,21 @@ impl Witness {
             io::Error::new(error.kind(), what)
         };
         Ok(Self { file: open().map_err(named)? })
+    }
+
+    /// For commands that run as root, which must not create it.
+    pub(crate) fn open_to_read(state_dir: &Path) -> io::Result<Self> {
+        Ok(Self { file: File::open(witness_dir(state_dir).join("witness"))? })
+    }
+
+    /// Whether an inbox with this agent and turn is the one that was written last on this machine.
+    pub(crate) fn confirms(&self, agent: &str, turn: i64) -> bool {
+        matches!(self.doubt(agent, turn), Ok(None))
+    }
+
+    /// Whether this agent has committed a later turn on this machine.
+    pub(crate) fn saw_later_turn(&self, agent: &str, turn: i64) -> bool {
+        self.confirms(agent, i64::MAX) && !self.confirms(agent, turn)
     }
 
     /// Begins anew, for this agent.
@@ -115,16 +132,67 @@ pub fn needs_adopt(inbox: &Connection) -> rusqlite::Result<Option<String>> {
     note(inbox, "held")
 }
 
-/// Whether a row already existed at the last `adopt`. Part of its history, such as a failover or a resend, may then be missing.
+/// Whether a row existed at the last `adopt` that followed a loss of history. A failover or a resend of it may then be missing.
 pub(crate) fn predates_adoption(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
     inbox
         .prepare_cached("SELECT 1 FROM meta WHERE key = 'adopted up to' AND ?1 <= CAST(value AS INTEGER)")?
         .exists([id])
 }
 
-/// Marks an inbox as a copy: nothing is taken over or sent until `adopt`. The first reason stays. Returns whether this is the first.
+/// Marks an inbox as a copy: its open messages are in doubt, and nothing is taken over or sent until `adopt`. The first reason stays.
+/// Returns whether this is the first.
 pub fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bool> {
-    Ok(inbox.execute("INSERT OR IGNORE INTO meta VALUES ('held', ?1)", [why])? > 0)
+    if needs_adopt(inbox)?.is_some() {
+        return Ok(false);
+    }
+    // The doubt comes first, because the caller may have no transaction.
+    doubt::doubt_all(inbox)?;
+    set_note(inbox, "held", why).map(|()| true)
+}
+
+/// A key in `meta` until `adopt`, and in `outbox_meta`. The two files of one restore have the same value.
+pub(crate) const RESTORE_TOKEN: &str = "restore";
+
+pub(crate) fn restore_token(inbox: &Connection) -> rusqlite::Result<Option<String>> {
+    note(inbox, RESTORE_TOKEN)
+}
+
+/// Returns the new token.
+pub(crate) fn set_restore_token(inbox: &Connection) -> rusqlite::Result<String> {
+    let token = random::<8>();
+    set_note(inbox, RESTORE_TOKEN, &token).map(|()| token)
+}
+
+/// What the witness has confirmed about the inbox that a restore replaced and merged. It is stored until `adopt`.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Witnessed {
+    pub(crate) agent: String,
+    pub(crate) turn: i64,
+    /// That inbox had every message that was created later than this and that the agent has ingested.
+    pub(crate) complete_after_ms: i64,
+    /// The backup was an earlier state of that inbox, so no history is missing.
+    pub(crate) continues_backup: bool,
+}
+
+impl Witnessed {
+    const KEY: &str = "witnessed";
+
+    pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
+        Ok(note(inbox, Self::KEY)?.and_then(|json| serde_json::from_str(&json).ok()))
+    }
+
+    pub(crate) fn store(&self, inbox: &Connection) -> rusqlite::Result<()> {
+        set_note(inbox, Self::KEY, &serde_json::json!(self).to_string())
+    }
+
+    /// For a copy of a restored inbox, about which the witness has said nothing.
+    pub(crate) fn revoke(inbox: &Connection) -> rusqlite::Result<()> {
+        if note(inbox, Self::KEY)?.is_some() {
+            doubt::doubt_all(inbox)?;
+            inbox.execute("DELETE FROM meta WHERE key = ?1", [Self::KEY])?;
+        }
+        Ok(())
+    }
 }
 
 impl Inbox {
@@ -134,6 +202,9 @@ impl Inbox {
             let doubt = witness.doubt(&agent_id(&self.connection)?, self.last.turn);
             if let Some(doubt) = doubt.map_err(|error| db::other(format!("witness file: {error}")))? {
                 mark_as_copy(&self.connection, doubt)?;
+            }
+            if Witnessed::read(&self.connection)?.is_some_and(|one| !witness.confirms(&one.agent, one.turn)) {
+                Witnessed::revoke(&self.connection)?;
             }
             needs_adopt(&self.connection)
         };
@@ -162,37 +233,22 @@ impl Turn<'_> {
 
     /// After `adopt`: messages flow again. The witness begins anew before the commit: if that fails, they do not fit, and stay held.
     pub fn clear_copy_mark(&self) -> rusqlite::Result<()> {
+        if !Witnessed::read(self)?.is_some_and(|witnessed| witnessed.continues_backup) {
+            set_note(self, "adopted up to", &self.last_row()?.to_string())?;
+        }
+        self.resume_sending()
+    }
+
+    /// The same for an inbox that has its whole history.
+    pub(super) fn resume_sending(&self) -> rusqlite::Result<()> {
         if let Some(witness) = self.witness {
             let begun = witness.begin(&agent_id(self)?, self.number());
             begun.map_err(|error| db::other(format!("cannot write the witness file: {error}")))?;
         }
-        self.execute("DELETE FROM meta WHERE key = 'held'", [])?;
-        self.execute(
-            "INSERT OR REPLACE INTO meta SELECT 'adopted up to', coalesce(max(id), 0) FROM inbox",
-            [],
-        )?;
-        Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_witness_fits_only_the_inbox_that_its_agent_wrote_last() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let witness = Witness::open(&folder.path().join("state/")).expect("made");
-        let fits = |agent, turn| witness.doubt(agent, turn).expect("read").is_none();
-        assert!(!fits("a", 0), "there was none");
-        witness.begin("a", 5).expect("written");
-        witness.saw(7);
-        for (agent, turn, expected) in [("a", 6, false), ("a", 7, true), ("a", 8, true), ("b", 7, false)] {
-            assert_eq!(fits(agent, turn), expected, "{agent} {turn}");
-        }
-        let text = std::fs::read_to_string(folder.path().join("state-witness/witness")).expect("there");
-        let elsewhere = text.replace(&format!("{}\n", machine()), "another machine\n");
-        std::fs::write(folder.path().join("state-witness/witness"), elsewhere).expect("written");
-        assert!(!fits("a", 7), "this is a clone");
+        self.remove_note("held")?;
+        self.remove_note(Witnessed::KEY)?;
+        self.remove_note(RESTORE_TOKEN)?;
+        self.forget_backup_rows()?;
+        super::moving::FinalMark::remove(self)
     }
 }

@@ -27,7 +27,7 @@ pub struct Filter {
     /// Only to this recipient: a number written in any way, or its last four digits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
-    /// Only with this `dedup_key`, also those that came under it with other content; `*` stands for anything.
+    /// Only with this `dedup_key`, also its copies and those that came under it with other content; `*` stands for anything.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// Only of this kind; `*` stands for anything.
@@ -70,10 +70,9 @@ const BY_KEY: &str = "INDEXED BY sqlite_autoindex_inbox_2"; // of UNIQUE (source
 const BY_NUMBER: &str = "INDEXED BY inbox_to";
 const UNDELIVERED: &str = "INDEXED BY inbox_undelivered";
 
-/// Other content under the key ? has the key and its own fingerprint, like `ORDER:7#3:90ab...`.
-const OTHER_CONTENT: &str =
-    "(length(dedup_key) = length(?) + 35 AND substr(dedup_key, length(?) + 1) GLOB '#[0-9]:*')";
-
+/// The key ?, or that of one of its conflicts or copies, like `ORDER:7#3:90ab...#resend`.
+const OF_EVENT: &str = "(replace(substr(dedup_key, length(?) + 1), '#resend', '') = ''
+    OR length(replace(substr(dedup_key, length(?) + 1), '#resend', '')) = 35 AND substr(dedup_key, length(?) + 1) GLOB '#[0-9]:*')";
 /// The blocks of `inbox_to` between ?1 and ?2.
 const BLOCKS: &str = "recipient <> '' AND id / 2000 IN (WITH RECURSIVE block (number) AS (
     SELECT ?1 / 2000 UNION ALL SELECT number + 1 FROM block WHERE number < (?2 - 1) / 2000) SELECT number FROM block)";
@@ -124,7 +123,7 @@ impl Filter {
                 None if column == "dedup_key" => {
                     and("dedup_key >= ?", pattern.clone());
                     and("dedup_key < ? || '$'", pattern.clone());
-                    and(&format!("(dedup_key = ? OR {OTHER_CONTENT})"), pattern.clone());
+                    and(OF_EVENT, pattern.clone());
                 }
                 None => and(&format!("{column} = ?"), pattern.clone()),
                 Some((begin, _)) => {

@@ -23,18 +23,18 @@ pub(crate) struct Unsettled {
     pub latest_ms: i64,
 }
 
-/// All ERRORs, the messages held after a restore, and former ERRORs that wait to be sent again.
+/// All ERRORs, the messages in doubt, and those of either kind that wait to be sent again.
 pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> {
-    let requested = requested_ms(inbox)?;
+    let (requested, doubt) = (requested_ms(inbox)?, super::doubt::cause_sql(inbox)?);
     inbox
         .prepare(&format!(
             "SELECT id, message_id, vendor_ref, recipient, payload, destination, coalesce({requested}, created_at_ms) AS earliest_ms,
                     coalesce({requested}, updated_at_ms) AS latest_ms
                FROM inbox WHERE id IN (
                  SELECT id FROM inbox WHERE status = 'ERROR'
-                 UNION SELECT id FROM inbox WHERE status = 'HELD' AND (reason GLOB 'ADOPTED:*' OR reason GLOB 'MAY_BE_SENT:*')
+                 UNION SELECT id FROM inbox WHERE status IN ('HELD', 'PARKED', 'CANCELLED') AND {doubt} IS NOT NULL
                  UNION SELECT inbox.id FROM audit CROSS JOIN inbox ON message_id = target
-                        WHERE before = 'ERROR' AND after = 'PENDING' AND status IN ('PENDING', 'HELD', 'PARKED'))
+                        WHERE (did = 'OVERRULE' OR before = 'ERROR' AND after = 'PENDING') AND status IN ('PENDING', 'HELD', 'PARKED'))
               ORDER BY id"
         ))?
         .query_map([], |row| from_row!(row => Unsettled { id, message_id, vendor_ref, recipient, payload, destination, earliest_ms, latest_ms }))?
@@ -67,9 +67,12 @@ impl Turn<'_> {
             self.query_row("SELECT status FROM inbox WHERE id = ?1", [id], |row| row.lossy::<Status>(0))
                 .optional()
         };
-        let Some(from) =
-            status()?.filter(|from| *from != to && (*from == Status::Pending || from.needs_a_person()))
-        else {
+        let is_in_doubt = self.has_incomplete_history(id)?;
+        let is_open = |from: &Status| match from {
+            Status::Cancelled => is_in_doubt,
+            from => from.is_waiting() || *from == Status::Error,
+        };
+        let Some(from) = status()?.filter(|from| *from != to && is_open(from)) else {
             return status();
         };
         let reason = match to {

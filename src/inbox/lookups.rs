@@ -5,6 +5,7 @@ mod findings;
 use rusqlite::{OptionalExtension, params};
 
 pub(crate) use self::findings::LookupFindings;
+use super::doubt::{Grounds, objection};
 use super::{By, Move, Signal, Turn, note, set_note};
 use crate::db::Lossy;
 use crate::lifecycle::Status;
@@ -55,7 +56,9 @@ impl Turn<'_> {
         found: &LookedUp,
     ) -> rusqlite::Result<bool> {
         let LookedUp { status, code, vendor_ref } = found;
-        if *status == Status::Pending && !self.may_go_again(message_id)? {
+        if *status == Status::Pending
+            && objection(self, id, Grounds::Lookup { can_fail_over: false })?.is_some()
+        {
             return self.look_up_later(id);
         }
         let reason = match status {
@@ -84,12 +87,18 @@ impl Turn<'_> {
             let message = self.input(id)?;
             self.signal(&message.destination, Signal::Settled { id, kind: message.kind });
         }
-        self.keep_lookup_verdict(id, found)?;
+        self.keep_lookup_verdict(id, message_id, found)?;
         Ok(is_changed)
     }
 
     /// Stores a verdict that the vendor had the message as a report. It also counts if a person has requeued the message meanwhile.
-    pub(crate) fn keep_lookup_verdict(&self, id: i64, found: &LookedUp) -> rusqlite::Result<()> {
+    /// `asked_for` is the id of the message, or that of another message of its event.
+    pub(crate) fn keep_lookup_verdict(
+        &self,
+        id: i64,
+        asked_for: &MessageId,
+        found: &LookedUp,
+    ) -> rusqlite::Result<()> {
         let (progress, text) = match found.status {
             Status::Sent => {
                 (Progress::Accepted, ReasonCode::Lookup.with("a lookup showed that the vendor accepted it"))
@@ -102,8 +111,8 @@ impl Turn<'_> {
         };
         let message = self.input(id)?;
         let report = VendorReport {
-            item: format!("lookup/{}/{}", message.message_id, found.status),
-            message_id: Some(message.message_id),
+            item: format!("lookup/{asked_for}/{}", found.status),
+            message_id: Some(asked_for.clone()),
             vendor_ref: found.vendor_ref.clone(),
             progress,
             code: Some(found.code.clone()),
@@ -114,6 +123,7 @@ impl Turn<'_> {
         found
             .vendor_ref
             .iter()
+            .filter(|_| *asked_for == message.message_id)
             .try_for_each(|vendor_ref| self.match_early_reports(&message.destination, id, vendor_ref))
     }
 
@@ -125,18 +135,5 @@ impl Turn<'_> {
             set_note(self, &format!("account since {destination}"), &self.next.get().change.to_string())?;
         }
         Ok(())
-    }
-
-    /// "Never received" proves nothing if the request went to another account, and it does not overrule a person who stopped the retries.
-    fn may_go_again(&self, message_id: &MessageId) -> rusqlite::Result<bool> {
-        self.prepare_cached(
-            "SELECT NOT EXISTS (SELECT 1 FROM audit WHERE target = ?1
-                                   AND (did = 'LOOKUP' AND after = 'PENDING' OR did IN ('HOLD', 'CANCEL') AND after = 'ERROR'))
-                AND NOT EXISTS (SELECT 1 FROM report WHERE message_id = ?1)
-                AND NOT EXISTS (SELECT 1 FROM inbox WHERE message_id = ?1 AND fingerprint IS NOT NULL)
-                AND NOT EXISTS (SELECT 1 FROM inbox JOIN meta ON key = 'account since ' || destination
-                                 WHERE message_id = ?1 AND change <= CAST(value AS INTEGER))",
-        )?
-        .query_row([message_id], |row| row.get(0))
     }
 }

@@ -4,7 +4,7 @@
 //! one purpose.
 
 mod account;
-mod adopt;
+pub(crate) mod adopt;
 mod alerts;
 pub(crate) mod batches;
 mod changes;
@@ -12,16 +12,18 @@ mod claim;
 pub(crate) mod counters;
 mod damage;
 mod destinations;
-mod doubt;
+pub(crate) mod doubt;
 pub(crate) mod drift;
 mod due;
 mod epoch;
 pub(crate) mod erase;
 mod erasure;
+pub(crate) mod event_group;
 pub(crate) mod events;
 pub(crate) mod failover;
 pub(crate) mod hand_back;
 mod hash_key;
+mod holds;
 mod identity;
 mod keys;
 pub mod ledger;
@@ -30,6 +32,9 @@ mod list;
 pub(crate) mod listed;
 pub(crate) mod logins;
 mod lookups;
+mod lost_copies;
+pub(crate) mod merge;
+pub(crate) mod moving;
 pub(crate) mod names;
 pub(crate) mod opt_outs;
 mod overview;
@@ -57,8 +62,8 @@ use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, 
 
 pub use self::account::AccountBalance;
 pub(crate) use self::account::{AccountFacts, AccountState};
-pub(crate) use self::adopt::{last_adoption_ms, waiting_conflicts};
-pub use self::adopt::{on_hold, unfinished};
+pub(crate) use self::adopt::last_adoption_ms;
+pub use self::adopt::unfinished;
 pub use self::alerts::{NewTrouble, heard, new_trouble};
 pub use self::changes::{
     StatusChange, UNDELIVERED, changes_after, last_change, last_changes_of, reason_in_outbox,
@@ -66,16 +71,20 @@ pub use self::changes::{
 pub use self::claim::NextStatus;
 pub use self::counters::taken_over;
 pub use self::destinations::DestinationState;
-pub(crate) use self::doubt::{CANCELLED_IN_DOUBT, is_in_doubt, was_cancelled_in_doubt};
+pub(crate) use self::holds::held_for;
+pub use self::holds::on_hold;
+
 pub(crate) use self::due::queue_heads;
 pub use self::due::{Waiting, next_due_ms};
 pub(crate) use self::epoch::last_row;
 pub(crate) use self::erasure::Erasure;
 pub use self::events::EventWebhookStatus;
+pub(crate) use self::identity::{
+    RESTORE_TOKEN, Witnessed, machine, predates_adoption, restore_token, set_restore_token,
+};
 pub use self::identity::{
     Witness, agent_id, mark_as_copy, needs_adopt, new_agent_id, path, set_agent_id, witness_dir,
 };
-pub(crate) use self::identity::{machine, predates_adoption};
 pub(crate) use self::keys::{BINARY_KEY_PREFIX, by_key_after, has_lost_keys};
 pub use self::list::{Filter, Matches, has_key, named};
 pub use self::logins::{Login, StoredLogin, login};
@@ -332,17 +341,24 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Moves a message from one state to another; false if it is not in that state any more. A message in doubt can only become SENT or
-    /// ERROR: any other move makes it ERROR, and returns false.
+    /// Moves a message from one state to another; false if it is not in that state any more. A message that waits for a retry
+    /// after an unknown outcome can only become SENT or ERROR: any other move makes it ERROR, and returns false.
     pub fn move_on(&self, id: i64, from: Status, to: Status, reason: Option<&str>) -> rusqlite::Result<bool> {
-        if !matches!(to, Status::Sent | Status::Error) && !from.is_finished() && self.doubt(id)?.is_some() {
+        if !matches!(to, Status::Sent | Status::Error)
+            && !from.is_finished()
+            && self.retry_doubt(id)?.is_some()
+        {
             return self.stop_retries(id, from, reason).map(|()| false);
         }
         let moved = self
             .prepare_cached("UPDATE inbox SET status = ?3, reason = ?4, change = ?5, updated_at_ms = ?6, behind = behind & ~4 WHERE id = ?1 AND status = ?2")?
             .execute(params![id, from, to, reason, self.next_change(), self.now_ms])?;
         if moved == 1 && (from.is_finished() || to.is_finished()) {
-            self.remove_doubt(id)?;
+            if matches!(to, Status::Sent | Status::Failed) {
+                self.remove_doubt(id)?;
+            } else {
+                self.remove_retry_doubt(id)?;
+            }
             let destination = self
                 .prepare_cached("SELECT destination FROM inbox WHERE id = ?1")?
                 .query_row([id], |row| row.lossy(0))?;

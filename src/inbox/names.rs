@@ -53,6 +53,9 @@ struct Configured {
 /// The account of each name in `inbox.db`. Release 0.1.0 did not record accounts.
 type Stored = BTreeMap<String, Option<String>>;
 
+/// Whether a stored name stands for a configured destination.
+type IsSame<'a> = &'a dyn Fn(&String, &Configured) -> bool;
+
 /// How the settings differ from those of the last start.
 #[derive(Default)]
 struct Changes {
@@ -112,7 +115,7 @@ impl Names {
         let same_profile = |old: &String, new: &Configured| {
             same_account(old, new) && self.configured.get(old) == Some(&new.profile)
         };
-        let rules: [&dyn Fn(&String, &Configured) -> bool; 4] = [
+        let rules: [IsSame<'_>; 4] = [
             &|old, new| *old == new.name && same_profile(old, new),
             &same_profile,
             &|old, new| *old == new.name && (same_account(old, new) || stored[old].is_none()),

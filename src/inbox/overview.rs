@@ -124,11 +124,15 @@ pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, L
 /// What was sent and did not reach the customer, in the words of its index.
 pub(super) const NOT_ARRIVED: &str = "delivery = 'UNDELIVERED' AND status = 'SENT'";
 
+/// The event of such a message stands where its copy does, unless that ended unsent or failed.
+const HAS_LIVE_COPY: &str = "EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.dedup_key = inbox.dedup_key || '#resend'
+                                        AND copy.status NOT IN ('CANCELLED', 'SKIPPED', 'EXPIRED', 'FAILED'))";
+
 /// What of this is of the last week. Nobody can do anything with such a message here, so it has
 /// to leave the lists by itself.
 pub(super) fn undelivered_since(now_ms: i64) -> String {
     let since_ms = (now_ms / 86_400_000 - 7) * 86_400_000; // the same text all day: prepared once
-    format!("{NOT_ARRIVED} AND updated_at_ms > {since_ms}")
+    format!("{NOT_ARRIVED} AND updated_at_ms > {since_ms} AND NOT {HAS_LIVE_COPY}")
 }
 
 /// How many messages wait only because the clock may be wrong.

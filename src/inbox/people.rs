@@ -2,8 +2,9 @@
 
 use rusqlite::params;
 
-use super::Turn;
+use super::doubt::{Grounds, objection};
 use super::shared_pause::LastPause;
+use super::{Turn, records};
 use crate::lifecycle::Status;
 use crate::message::MessageId;
 
@@ -38,20 +39,19 @@ pub struct By {
 }
 
 impl Turn<'_> {
-    /// Changes a message. False if it is not in that state any more.
+    /// Changes a message. False if it is not in that state any more, or must not be sent.
     pub fn change(&self, change: &Move, by: &By) -> rusqlite::Result<bool> {
         let Move { id, from, to, .. } = change;
+        let before = records(self, &[*id])?.pop();
         if *to == Status::Pending {
             // The vendor had it, whatever the person believes.
-            if self.apply_reports(*id)? {
+            if self.apply_reports(*id)? || objection(self, *id, Grounds::Person)?.is_some() {
                 return Ok(false);
             }
             // A message that goes again has all its tries before it, and its old place in the order.
             let found = self
                 .prepare_cached(
-                    "UPDATE inbox SET destination = coalesce(?3, destination), attempts = 0
-                      WHERE id = ?1 AND status = ?2 AND fingerprint IS NULL
-                        AND NOT (status = 'ERROR' AND EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id))",
+"UPDATE inbox SET destination = coalesce(?3, destination), attempts = 0 WHERE id = ?1 AND status = ?2",
                 )?
                 .execute(params![id, from, change.destination])?;
             if found == 0 {
@@ -59,16 +59,18 @@ impl Turn<'_> {
             }
             self.schedule_release(change, by)?;
         }
-        let stays_doubtful = *to == Status::Cancelled && self.may_be_sent_elsewhere(*id)?;
+
         if (from != to || change.reason.is_some())
             && !self.move_on(*id, *from, *to, change.reason.as_deref())?
         {
             return Ok(false);
         }
-        if stays_doubtful {
-            self.add_lasting_doubt(*id)?;
-        }
         self.audit(by, change.message_id.as_str(), Some(from.as_str()), Some(to.as_str()))?;
+        if *to == Status::Pending && from != to {
+            self.overrule_doubt(*id, &change.message_id, by)?;
+            before.iter().try_for_each(|record| self.add_holds(*id, &record.dormant_holds()))?;
+            records(self, &[*id])?.iter().try_for_each(|record| self.cancel_superseded_copies(record, by))?;
+        }
         Ok(true)
     }
 

@@ -3,6 +3,7 @@
 use rusqlite::{Connection, OptionalExtension, Row};
 use serde::{Deserialize, Serialize};
 
+use super::doubt::{self, Cause};
 use super::{MESSAGE, message, rendered};
 use crate::content::{MessageType, Rendered};
 use crate::db::{Lossy, NamedRow, from_row};
@@ -44,6 +45,8 @@ pub struct Record {
     pub delivery: Option<String>,
     /// Its text and its number were deleted after their time.
     pub wiped: bool,
+    /// Why the customer may have it, although its status does not say so.
+    pub(crate) doubt: Option<Cause>,
 }
 
 impl Record {
@@ -59,10 +62,11 @@ impl Record {
 
 /// These messages, in this order. What is gone meanwhile is left out.
 pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>> {
-    let rendered = rendered::columns(inbox)?;
+    let (rendered, doubt) = (rendered::columns(inbox)?, doubt::cause_sql(inbox)?);
     let mut statement = inbox.prepare_cached(&format!(
         "SELECT {MESSAGE}, id, source, status, behind & 1 AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
                 vendor_ref, delivery, fingerprint IS NOT NULL AS wiped, {rendered},
+                {doubt} AS doubt,
                 (SELECT max(started_at_ms) FROM attempt WHERE message = inbox.id) AS asked_at_ms FROM inbox WHERE id = ?1"
     ))?;
     let mut found = Vec::with_capacity(ids.len());
@@ -76,7 +80,7 @@ fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
     let row = &NamedRow::new(row)?;
     from_row!(row => Record {
         message: message(row)?, id, source, status, behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
-        vendor_ref, delivery, wiped, asked_at_ms, rendered: rendered::read(row)?
+        vendor_ref, delivery, wiped, asked_at_ms, rendered: rendered::read(row)?, doubt: row.lossy::<Option<String>>("doubt")?.as_deref().map(Cause::parse)
     })
 }
 
@@ -172,13 +176,9 @@ pub fn actions(inbox: &Connection, target: &str) -> rusqlite::Result<Vec<AuditEn
 
 /// The message that came later under the same key with other content, and is HELD.
 pub fn other_content(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<MessageId>> {
-    inbox
-        .prepare_cached(
-            "SELECT message_id FROM inbox WHERE source = ?1 AND dedup_key > ?2 || '#' AND dedup_key < ?2 || '$'
-                AND status = 'HELD' AND reason GLOB 'OTHER_CONTENT:*' LIMIT 1",
-        )?
-        .query_row((&record.source, &record.message.dedup_key), |row| row.lossy(0))
-        .optional()
+    let event = super::event_group::members(inbox, &record.source, &record.message.dedup_key)?;
+    let conflict = event.into_iter().find(|member| member.id != record.id && member.is_held_conflict());
+    Ok(conflict.map(|conflict| conflict.message.message_id))
 }
 
 /// The message that goes first of those with the same `ordering_key`, if it is another one: its id and state.

@@ -69,11 +69,11 @@ impl Turn<'_> {
         destination: &DestinationName,
         reports: &[VendorReport],
     ) -> rusqlite::Result<ReportsTaken> {
-        let mut taken = ReportsTaken::default();
+        let (mut taken, mut has_unknown_copy) = (ReportsTaken::default(), false);
         for report in reports {
             let message_id = match (&report.message_id, &report.vendor_ref) {
                 (None, Some(vendor_ref)) => self.message_with_ref(destination, vendor_ref)?,
-                (message_id, _) => message_id.clone(),
+                (message_id, _) => message_id.as_ref().map(|id| self.current_id(id)).transpose()?,
             };
             if !self.keep_report(destination, message_id.as_ref(), report)? {
                 continue;
@@ -81,8 +81,14 @@ impl Turn<'_> {
             taken.new += 1;
             match self.apply_to_message(destination, message_id.as_ref(), report.vendor_ref.as_deref())? {
                 Some(is_settled) => taken.settled += usize::from(is_settled),
-                None => taken.strange += 1,
+                None => {
+                    taken.strange += 1;
+                    has_unknown_copy |= message_id.as_ref().is_some_and(super::event_group::is_copy_id);
+                }
             }
+        }
+        if has_unknown_copy {
+            self.start_copy_search()?;
         }
         Ok(taken)
     }

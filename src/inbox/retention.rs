@@ -15,6 +15,7 @@ use crate::config::RetentionSettings;
 use crate::content::Native;
 use crate::db::Lossy;
 use crate::lifecycle::Status;
+use crate::message::MessageId;
 use crate::policy::fingerprint;
 
 /// A step is over after so many rows, or after this time.
@@ -166,6 +167,7 @@ impl Turn<'_> {
         self.prepare_cached("DELETE FROM lookup WHERE message = ?1")?.execute([id])?;
         self.prepare_cached("DELETE FROM attempt WHERE message = ?1")?.execute([id])?;
         self.prepare_cached("DELETE FROM report WHERE message_id = ?1")?.execute([&message_id])?;
+        self.unlink_ids(&MessageId::new(&message_id))?;
         self.prepare_cached("DELETE FROM audit WHERE target = ?1")?.execute([&message_id])?;
         self.prepare_cached("DELETE FROM request WHERE message_id = ?1")?.execute([&message_id])?;
         Ok(true)

@@ -118,6 +118,7 @@ impl Turn<'_> {
         for id in ids {
             for from in [Status::Pending, Status::Held, Status::Parked, Status::Error] {
                 if self.move_on(*id, from, Status::Cancelled, Some(&reason))? {
+                    self.remove_doubt(*id)?;
                     self.prepare_cached(
                         "UPDATE inbox SET dedup_key = dedup_key || '#' || id, message_id = message_id || '#' || id WHERE id = ?1",
                     )?

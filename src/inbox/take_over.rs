@@ -3,6 +3,9 @@
 use rusqlite::{Connection, OptionalExtension, params};
 
 use super::Turn;
+use super::doubt::Cause;
+use super::event_group::conflict_id;
+use super::predates_adoption;
 use crate::clock::wall_ms;
 use crate::content::Rendered;
 use crate::db::Lossy;
@@ -11,6 +14,7 @@ use crate::message::{Class, Message, MessageId};
 use crate::policy::fingerprint;
 use crate::reason::ReasonCode;
 use crate::reason::damage;
+use crate::reason::{self, Holds};
 
 /// A message that a relay hands over.
 #[derive(Clone, Debug)]
@@ -58,7 +62,7 @@ impl InitialStatus {
 
 /// The row that a dedup_key stands for already.
 pub(crate) struct Known {
-    id: i64,
+    pub id: i64,
     pub message_id: MessageId,
     pub fingerprint: String,
 }
@@ -79,9 +83,6 @@ impl Turn<'_> {
         let Arrival { message, initial } = arrival;
         self.restore_key(source, &message.message_id, &message.dedup_key)?;
         if self.insert(source, message, initial, rendered)? {
-            if let InitialStatus::Hold(_) | InitialStatus::Ended(..) = initial {
-                self.apply_reports(self.last_insert_rowid())?;
-            }
             return Ok(message.message_id.clone());
         }
         let Some(known) = known_key(self, source, &message.dedup_key)? else {
@@ -102,11 +103,24 @@ impl Turn<'_> {
             "its dedup_key was already used with different content by {}",
             known.message_id
         ));
-        let reason = damage::carry_over(&reason, initial.reason());
-        let other = Message { message_id: new_message_id(), dedup_key, ..message.clone() };
+        let reason = match initial {
+            InitialStatus::Hold(holds) => {
+                Holds::parse(Some(holds)).with(&Holds::parse(Some(&reason))).to_string()
+            }
+            _ => damage::carry_over(&reason, initial.reason()),
+        };
+        let mut other =
+            Message { message_id: conflict_id(&known.message_id, &content), dedup_key, ..message.clone() };
         let initial =
             if let InitialStatus::Ended(..) = initial { initial } else { &InitialStatus::Hold(reason) };
-        self.insert(source, &other, initial, rendered)?;
+        if !self.insert(source, &other, initial, rendered)? {
+            other.message_id = new_message_id();
+            self.insert(source, &other, initial, rendered)?;
+        }
+        // The same conflict may have come, and been released, in the history that a restore has lost.
+        if predates_adoption(self, known.id)? {
+            self.add_doubt(self.last_row()?, Cause::Unrecorded)?;
+        }
         Ok(other.message_id)
     }
 
@@ -166,13 +180,22 @@ impl Turn<'_> {
                 class.as_str(),
                 rendered.map(|rendered| rendered.message_type.as_str()),
             ])?;
-        if inserted == 1 {
-            self.count_enqueued()?;
+        if inserted == 0 {
+            return Ok(false);
         }
-        if inserted == 1 && status.is_finished() && !matches!(initial, InitialStatus::Ended(..)) {
+        let id = self.last_insert_rowid();
+        self.count_enqueued()?;
+        if status.is_finished() && !matches!(initial, InitialStatus::Ended(..)) {
             self.count(&message.destination, status.as_str(), 1);
         }
-        Ok(inserted == 1)
+        if let InitialStatus::Hold(_) | InitialStatus::Ended(..) = initial {
+            // An outbox row has no other place for doubt than its reason.
+            if reason::code(initial.reason()).is_some_and(ReasonCode::implies_doubt) {
+                self.add_doubt(id, Cause::Unrecorded)?;
+            }
+            self.apply_reports(id)?;
+        }
+        Ok(true)
     }
 }
 

@@ -13,7 +13,8 @@ pub mod alerts {
 
 #[doc(hidden)]
 pub mod backup {
-    pub use crate::operator::maintenance::backup::{backup, restore};
+    pub use crate::operator::maintenance::backup::backup;
+    pub use crate::operator::maintenance::restore::restore;
 }
 
 #[doc(hidden)]

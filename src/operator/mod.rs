@@ -49,7 +49,7 @@ pub use self::messages::enqueue::Enqueue;
 use self::messages::enqueue::PreviewEnqueue;
 pub(crate) use self::messages::events::ReadEvents;
 pub(crate) use self::messages::export::{ExportMessages, ExportNumbers};
-pub(crate) use self::messages::over_limit::{ChangeOverLimit, Limit};
+pub(crate) use self::messages::held::{ChangeOverLimit, Limit, ReleaseRestored};
 pub use self::messages::queue::Queue;
 pub(crate) use self::messages::reschedule::Reschedule;
 pub(crate) use self::messages::resend::Resend;
@@ -61,6 +61,7 @@ pub(crate) use self::opt_outs::ImportOptOuts;
 pub use self::opt_outs::{AddOptOuts, ListOptOuts, RemoveOptOuts};
 pub use self::refusal::{Kind, Refusal};
 pub(crate) use self::sources::AddSourceTable;
+pub(crate) use self::sources::adopt::AdoptMoved;
 pub use self::sources::adopt::{Adopt, Adopted};
 pub(crate) use self::sources::import_keys::ImportKeys;
 pub use self::sources::sharing::Reassign;
@@ -71,6 +72,7 @@ use crate::db::pool::{Pool, Reader};
 use crate::dispatcher::{ToDispatcher, WriteError};
 use crate::health::Health;
 pub use crate::inbox::Filter;
+use crate::inbox::moving::Retirement;
 use crate::inbox::{self, SourceState, Turn};
 use crate::outbox;
 use crate::outbox::shared::ReportExchange;
@@ -123,7 +125,7 @@ macro_rules! requests {
 }
 requests! {
     GetStatus Queue Show Change Reschedule Settle Resend Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
-    Enqueue ListSources AddSourceTable RemoveSource Adopt Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
+    Enqueue ListSources AddSourceTable RemoveSource Adopt AdoptMoved ReleaseRestored Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
     Reassign ImportKeys SwitchAllServers
@@ -143,6 +145,11 @@ impl Operator {
 
     /// Why nothing is sent while no agent runs.
     pub fn not_running(&self) -> Option<String> {
+        if self.dispatcher.is_none()
+            && self.read().is_ok_and(|reader| Retirement::exists(&reader).unwrap_or(false))
+        {
+            return Some(Retirement::EXPLANATION.into());
+        }
         let start = match self.settings.file.as_path() {
             file if file == Path::new(DEFAULT_PATH) => "sudo systemctl start onceward".to_owned(),
             file => format!("onceward --config {} run", file.display()),

@@ -201,7 +201,8 @@ fn an_action_changes_what_it_fits_and_nothing_else() {
     use Action::*;
     for (action, from, to) in [
         (Hold, State::Pending, Some(State::Held)),
-        (Hold, State::Held, None),
+        (Hold, State::Held, Some(State::Held)),
+        (Hold, State::Parked, None),
         (Hold, State::Sending, None),
         (Release, State::Held, Some(State::Pending)),
         (Release, State::Parked, Some(State::Pending)),
@@ -234,7 +235,8 @@ fn an_action_changes_what_it_fits_and_nothing_else() {
         assert_eq!(world.state("k"), to.unwrap_or(from), "{action:?} {from}: {done:?}");
         assert_eq!(done.refused.iter().filter(|refused| refused.unknown).count(), 1);
         let story = world.ask(Show { message: "k".into(), ..Show::default() });
-        assert_eq!(story.audit.len(), usize::from(to.is_some()));
+        // A cancellation that is too late is recorded, because it still stops retries.
+        assert_eq!(story.audit.len(), usize::from(to.is_some() || action == Cancel));
         assert!(story.audit.iter().all(|done| done.who == "alice" && done.note.as_deref() == Some("why")));
     }
 }
@@ -271,8 +273,8 @@ fn what_may_reach_a_customer_twice_is_counted_before_it_goes() {
     for key in ["copied", "held"] {
         world.add(key, State::Held, |_| {});
     }
-    let adopt = "UPDATE inbox SET reason = 'ADOPTED: by a test' WHERE dedup_key = 'copied'";
-    world.operator.write(move |turn| turn.execute(adopt, [])).expect("written");
+    let doubt = "INSERT INTO doubt (message, scope, until_ms, cause) SELECT id, 0, 0, 'UNRECORDED' FROM inbox WHERE dedup_key = 'copied'";
+    world.operator.write(move |turn| turn.execute(doubt, [])).expect("written");
     for (action, may_repeat) in [(Action::Release, 1), (Action::Cancel, 0)] {
         let all = Some(Filter::default());
         let planned = world.ask(Change { action, all, dry_run: true, ..Change::default() });
@@ -281,7 +283,7 @@ fn what_may_reach_a_customer_twice_is_counted_before_it_goes() {
 }
 
 #[test]
-fn a_key_finds_all_that_came_under_it_and_an_action_has_to_say_which() {
+fn a_key_finds_all_that_came_under_it_and_only_an_id_cancels_the_conflict() {
     let world = World::new();
     world.add("k", State::Pending, |_| {});
     world.add("k", State::Pending, |message| message.payload = r#"{"another":"text"}"#.into());
@@ -291,7 +293,9 @@ fn a_key_finds_all_that_came_under_it_and_an_action_has_to_say_which() {
     let cancel = |name: &str| {
         world.ask(Change { action: Action::Cancel, messages: vec![name.into()], ..Change::default() }).changed
     };
-    assert_eq!([cancel("k"), cancel(&other.message_id), cancel("k")], [0, 1, 1]);
+    let hold = world.ask(Change { messages: vec!["k".into()], ..Change::default() });
+    assert!(hold.changed == 0 && hold.refused[0].why.contains("Specify a message ID"), "{hold:?}");
+    assert_eq!([cancel("k"), cancel("k"), cancel(&other.message_id)], [1, 0, 1]);
 }
 
 #[test]

@@ -17,6 +17,7 @@ pub mod put;
 mod repair;
 mod requests;
 mod retention;
+pub(crate) mod retirement;
 mod row;
 mod shape;
 pub mod waiting;

@@ -1,6 +1,9 @@
 //! Which destination a kind goes to: the first route that matches. `*` stands for any text.
 
+use std::collections::BTreeSet;
+
 use crate::config::{Fallback, Route, Settings};
+use crate::message::Message;
 
 /// The destination of a kind, if a route names one.
 pub fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str> {
@@ -11,6 +14,19 @@ pub fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str> {
 pub(crate) fn fallback<'a>(settings: &'a Settings, kind: &str) -> Option<&'a Fallback> {
     let route = settings.routes.iter().find(|route| matches(&route.kind, kind))?;
     settings.fallbacks.iter().find(|fallback| fallback.route == *route)
+}
+
+/// The destinations whose vendors may have a message, if part of its history is missing. A destination that is no longer in the settings
+/// may have been replaced by any other.
+pub(crate) fn possible_destinations<'a>(settings: &'a Settings, message: &'a Message) -> BTreeSet<&'a str> {
+    let mut names = BTreeSet::from([message.destination.as_str()]);
+    if settings.destination(message.destination.as_str()).is_none() {
+        names.extend(settings.destinations.iter().map(|one| one.name.as_str()));
+    }
+    if let Some(fallback) = fallback(settings, &message.kind) {
+        names.extend([fallback.route.destination.as_str(), &fallback.destination]);
+    }
+    names
 }
 
 fn matches(pattern: &str, text: &str) -> bool {

@@ -133,7 +133,7 @@ codes! {
     InDoubt = "IN_DOUBT",
     /// The commit before the request failed.
     ClaimFailed = "CLAIM_FAILED",
-    /// The data was restored or copied, so the message may have been sent.
+    /// The data was restored or copied.
     Adopted = "ADOPTED",
     /// A lost agent owned the message and may have sent it.
     Reassigned = "REASSIGNED",

@@ -1,7 +1,7 @@
 //! Remembers that an outbox row had an invalid value. The inbox has only a stand-in for that value, so the message must never
-//! be released. The stored form is `DAMAGED: COLUMN problem`, alone or after another reason and a semicolon.
+//! be released. The stored form is `DAMAGED: COLUMN problem`, as one of its [`Holds`].
 
-use super::{Reason, ReasonCode};
+use super::{Holds, ReasonCode};
 
 /// Every column but `dedup_key`, which is stored without loss even if it is invalid.
 const COLUMNS: [&str; 12] = [
@@ -21,22 +21,16 @@ const COLUMNS: [&str; 12] = [
 
 /// The invalid column and its problem, if the reason names one.
 pub(crate) fn invalid_column(stored: &str) -> Option<&str> {
-    use ReasonCode::*;
-    let Reason { code, detail } = Reason::parse(stored);
-    let damage = match code {
-        Damaged => detail,
-        Adopted | MayBeSent | OtherContent | Reassigned => {
-            detail.split_once(&format!("; {}", Damaged.with("")))?.1
-        }
-        _ => return None,
-    };
+    let damage = Holds::parse(Some(stored)).iter().find(|reason| reason.code == ReasonCode::Damaged)?.detail;
     COLUMNS.contains(&damage.split(' ').next()?).then_some(damage)
 }
 
 /// A reason that replaces `previous` and still names its invalid column.
 pub(crate) fn carry_over(reason: &str, previous: Option<&str>) -> String {
     match previous.and_then(invalid_column).filter(|_| invalid_column(reason).is_none()) {
-        Some(damage) => format!("{reason}; {}", ReasonCode::Damaged.with(damage)),
+        Some(damage) => Holds::parse(Some(reason))
+            .with(&Holds::parse(Some(&ReasonCode::Damaged.with(damage))))
+            .to_string(),
         None => reason.to_owned(),
     }
 }

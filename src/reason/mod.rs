@@ -3,11 +3,13 @@
 
 mod code;
 pub(crate) mod damage;
+mod holds;
 pub(crate) mod legacy;
 #[cfg(test)]
 mod tests;
 
 pub use self::code::ReasonCode;
+pub(crate) use self::holds::Holds;
 
 /// Maximum length of a detail in an alert, in characters.
 const ALERT_DETAIL_MAX: usize = 80;

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use super::{BATCH, Link, inbox_failed};
 use crate::clock;
 use crate::inbox::drift::{Options, former_options};
+use crate::inbox::names::Names;
 use crate::inbox::{self, Arrival, InitialStatus, Record};
 use crate::ingest::route;
 use crate::message::Message;
@@ -75,14 +76,16 @@ impl Link {
         let keys: Vec<&str> = records.iter().map(|record| record.message.dedup_key.as_str()).collect();
         let keys: Vec<&str> =
             keys.iter().copied().chain(keys.iter().filter_map(|key| original_key(key))).collect();
-        let rows = self.outbox.rows_with_keys(&keys).map_err(|error| error.source_reason())?;
+        let mut rows = self.outbox.rows_with_keys(&keys).map_err(|error| error.source_reason())?;
+        let names = Names::read(&self.inbox).map_err(inbox_failed)?;
+        rows.iter_mut().for_each(|row| names.update(&mut row.message));
         let row_of = |key: &str| rows.iter().find(|row| row.message.dedup_key == key);
         let (mut held, mut corrections) = (Vec::new(), Vec::new());
-        for Record { id, message, .. } in records.iter().filter(|record| !record.wiped) {
+        for record @ Record { id, message, .. } in records.iter().filter(|record| !record.wiped) {
             let former = former_options(&self.inbox, *id).map_err(inbox_failed)?;
             match row_of(&message.dedup_key) {
                 // The row of its original is finished, so the application or retention may delete it at any time.
-                None if is_copy(message) => {}
+                None if record.is_copy() => {}
                 None if original_key(&message.dedup_key).and_then(row_of).is_some() => {}
                 None => held.push((*id, "its row was deleted")),
                 Some(row) if fingerprint::of(&row.message) != fingerprint::of(message) => {
@@ -107,12 +110,6 @@ impl Link {
         let damage = row.initial.as_ref().and_then(InitialStatus::reason).unwrap_or_default();
         Arrival { message, initial: InitialStatus::Hold(damage.to_owned()) }
     }
-}
-
-/// Whether `resend` has made this message. An application's own key can have the same suffix.
-fn is_copy(message: &Message) -> bool {
-    message.dedup_key.ends_with(inbox::resend::KEY_SUFFIX)
-        && message.message_id.as_str().starts_with(inbox::resend::ID_PREFIX)
 }
 
 /// The key of the row behind a message that reused it with other content.

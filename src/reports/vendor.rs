@@ -107,6 +107,8 @@ pub(crate) struct AwaitedReport {
 pub(crate) struct LookupQuery {
     /// Its recipient and payload are redacted after `[retention] bodies`.
     pub message: Message,
+    /// The ids of its originals and of the copies that a restore may have lost. They have the same recipient.
+    pub related_ids: Vec<MessageId>,
     /// The request was made between these times, by our clock. After a restore they can be days apart.
     pub earliest_ms: i64,
     pub latest_ms: i64,

@@ -1,13 +1,17 @@
-//! Asks the vendor about one message whose outcome is unknown, and stores the findings.
+//! Asks the vendor about one message that it may have, and stores the findings.
 
 use super::Fetcher;
 use crate::adapter::NoReports;
 use crate::adapter::contract::{Found, Queries};
 use crate::dispatcher::ToDispatcher;
+use crate::lifecycle::Status;
+use crate::message::Message;
 use crate::reports::LookedUp;
+use crate::reports::LookupQuery;
 
 impl Fetcher {
-    /// Returns the verdict of a lookup rule, on which the caller has to act.
+    /// Asks for every id that the message's text can have, until one is found. Returns the verdict of a lookup rule about the message itself, on
+    /// which the caller has to act.
     pub(crate) fn look_up(
         &self,
         queries: &dyn Queries,
@@ -15,8 +19,36 @@ impl Fetcher {
         dispatcher: &ToDispatcher,
     ) -> Result<Option<LookedUp>, NoReports> {
         let query = self.write(dispatcher, move |turn, _| turn.lookup_query(id))?;
-        match queries.find(&query) {
-            Ok(Found::ByRule(verdict)) => return Ok(Some(verdict)),
+        let found = self.find(queries, id, &query, dispatcher)?;
+        let is_settled = match &found {
+            Found::Ours(_) => true,
+            Found::ByRule(verdict) => verdict.status != Status::Pending,
+            Found::Similar(_) | Found::Nothing => false,
+        };
+        if !is_settled && !self.capabilities.looks_up_by_recipient {
+            for related in &query.related_ids {
+                let message = Message { message_id: related.clone(), ..query.message.clone() };
+                let related_query = LookupQuery { message, related_ids: Vec::new(), ..query };
+                if let Found::ByRule(verdict) = self.find(queries, id, &related_query, dispatcher)? {
+                    let related = related.clone();
+                    self.write(dispatcher, move |turn, _| turn.keep_lookup_verdict(id, &related, &verdict))?;
+                }
+            }
+        }
+        Ok(if let Found::ByRule(verdict) = found { Some(verdict) } else { None })
+    }
+
+    /// One lookup. Stores all that it finds, except the verdict of a rule.
+    fn find(
+        &self,
+        queries: &dyn Queries,
+        id: i64,
+        query: &LookupQuery,
+        dispatcher: &ToDispatcher,
+    ) -> Result<Found, NoReports> {
+        let found = queries.find(query);
+        match found.clone() {
+            Ok(Found::ByRule(_)) => {}
             Ok(Found::Ours(mut reports)) => {
                 for report in &mut reports {
                     report.message_id.get_or_insert_with(|| query.message.message_id.clone());
@@ -27,12 +59,10 @@ impl Fetcher {
                 self.write(dispatcher, move |turn, _| turn.store_resemblances(id, &found))?
             }
             Ok(Found::Nothing) => self.write(dispatcher, move |turn, _| turn.store_resemblances(id, &[]))?,
-            Err(error) => {
-                let NoReports { reason, wait } = error.clone();
+            Err(NoReports { reason, wait }) => {
                 self.write(dispatcher, move |turn, name| turn.store_lookup_error(name, id, &reason, wait))?;
-                return Err(error);
             }
         }
-        Ok(None)
+        found
     }
 }

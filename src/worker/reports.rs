@@ -23,7 +23,7 @@ pub struct Fetcher {
     destination: DestinationName,
     /// None for a library user's own [`Vendor`], which has only the public methods.
     pub(super) queries: Option<Arc<dyn Queries>>,
-    capabilities: Capabilities,
+    pub(super) capabilities: Capabilities,
     timers: Mutex<Timers>,
     exchange: Arc<ReportExchange>,
 }

@@ -25,7 +25,7 @@ fn a_restore_invalidates_every_cursor_and_reuses_no_id() {
     assert_eq!([&in_backup, &after_backup, ""].map(|query| get(&world, query).0), [410, 410, 200]);
     assert_eq!(world.command(&["events", "--follow", &format!("--{after_backup}")]).code, 1);
     let after = events(&world);
-    assert_eq!(summary(&after), ["a SENT", "c SENT", "d SENT"]);
+    assert_eq!(summary(&after), ["a SENT", "b SENT", "c SENT", "d SENT"]);
     assert_eq!(after[0], before[0]);
     assert_ne!(after[1]["id"], before[1]["id"]);
 }

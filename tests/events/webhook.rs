@@ -121,6 +121,7 @@ fn a_new_webhook_skips_history_and_loses_nothing_in_a_crash_or_a_restore() {
     wait_until_delivered(&world);
     agent.stop();
 
+    world.lose_disk();
     run(&world, &["restore", &backup]);
     let _agent = world.start();
     assert_eq!(status(&world)["pending"], 1);

@@ -52,11 +52,30 @@ fn a_backup_from_before_the_last_upload_closes_the_batch() {
     for (name, code, text) in
         [("none", 1, "history is missing"), ("some", 1, "history is missing"), ("all", 0, "2 on hold, 1 new")]
     {
+        lose_databases(&world);
         says(&world.command(&["restore", &folder(name)]), 0, "");
         says(&world.command(&["adopt"]), 0, "");
         says(&upload(&world, &patients(0..3), &["--yes"]), code, text);
     }
     assert_eq!(codes(&send(&world, &patients(0..4), &[])["warnings"]), ["ON_HOLD"]);
+}
+
+#[test]
+fn a_restore_over_intact_files_keeps_the_batch_open() {
+    let world = clinic("");
+    let backup = back_up(&world, "backup");
+    send(&world, &patients(0..2), &[]);
+    for command in [&["restore", &backup][..], &["adopt"]] {
+        says(&world.command(command), 0, "");
+    }
+    says(&upload(&world, &patients(0..3), &["--yes"]), 0, "2 on hold, 1 new");
+}
+
+/// The witness directory stays.
+fn lose_databases(world: &World) {
+    for name in ["inbox", "outbox"] {
+        std::fs::remove_file(world.database(name)).expect("deleted");
+    }
 }
 
 fn back_up(world: &World, name: &str) -> String {
@@ -104,6 +123,7 @@ fn a_backup_whose_outbox_is_from_before_the_upload_closes_the_batch() {
     let inbox = rusqlite::Connection::open(world.path("after/inbox.db")).expect("opened");
     inbox.execute("DELETE FROM inbox WHERE id > 1", []).expect("only one row was ingested by then");
     drop(inbox);
+    lose_databases(&world);
     assert_closed_by_restore(&world, &backup);
 }
 
@@ -164,6 +184,7 @@ fn a_message_that_is_cancelled_after_a_restore_is_never_called_unsent() {
     let world = clinic("");
     send(&world, &patients(0..1), &[]);
     let folder = back_up(&world, "backup");
+    lose_databases(&world);
     for command in [&["restore", &folder][..], &["adopt"], &["cancel", "--batch", "flu"]] {
         says(&world.command(command), 0, "");
     }

@@ -235,9 +235,7 @@ fn after_a_restore_release_asks_the_fallback_too() {
     let agent = world.start();
     world.ends(&id, "SENT", 0);
     agent.stop();
-    std::fs::remove_dir_all(world.path("state/outbox"))
-        .and(std::fs::create_dir(world.path("state/outbox")))
-        .expect("emptied");
+    world.lose_disk();
     for command in [&["restore", &backup][..], &["adopt"]] {
         let done = world.command(command);
         assert_eq!(done.code, 0, "{}", done.text());

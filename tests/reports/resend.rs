@@ -64,7 +64,7 @@ fn only_proven_failures_are_copied_and_only_once() {
 }
 
 #[test]
-fn a_late_delivery_cancels_a_copy_that_waits_or_needs_a_retry() {
+fn a_late_delivery_stops_a_copy_that_waits_or_needs_a_retry() {
     let world = world(WEBHOOK);
     let _agent = world.start();
     let [waits, retries] = ["waits", "retries"].map(|key| send(&world, key, SMS));
@@ -76,8 +76,8 @@ fn a_late_delivery_cancels_a_copy_that_waits_or_needs_a_retry() {
     let copy = copy_of(&world, "retries").expect("a copy");
     world.ends(&copy, "ERROR", 1);
     report(&world, &retries, DELIVERED);
-    succeeds(&world, &["settle", &copy, "--not-sent", "--note", "asked"]);
-    world.ends(&copy, "CANCELLED", 1);
+    assert!(world.exits(1, &["settle", &copy, "--not-sent", "--note", "asked"]).contains("delivered"));
+    world.ends(&copy, "ERROR", 1);
 
     succeeds(&world, &["pause"]);
     succeeds(&world, &["resend", "waits"]);
@@ -96,6 +96,7 @@ fn a_restore_does_not_let_the_copy_go_out_again() {
     let copy = copy_of(&world, "a").expect("a copy");
     world.ends(&copy, "SENT", 1);
     agent.stop();
+    world.lose_disk();
     succeeds(&world, &["restore", &backup]);
     succeeds(&world, &["adopt"]);
     let _agent = world.start();

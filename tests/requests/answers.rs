@@ -167,7 +167,9 @@ fn cancelling_ends_idempotent_retries_but_is_too_late() {
 fn cancelling_a_sent_message_still_stops_its_waiting_copy() {
     let shop = Shop::new();
     let _agent = shop.world.start();
-    shop.commit(&[&shop.book("a", 0), &shop.book("a#resend", 1)]);
+    // Only the first of these has the id of a copy. The second is another event of the application.
+    let copy = "UPDATE outbox SET message_id = 'ow-r1' WHERE dedup_key = 'a#resend'";
+    shop.commit(&[&shop.book("a", 0), &shop.book("a#resend", 1), copy, &shop.book("a#resend#resend", 1)]);
     shop.wait_for("a", "SENT");
     shop.commit(&[&cancel("a")]);
     assert_eq!((shop.results().as_str(), shop.world.count("CANCELLED")), ("TOO_LATE", 1));

@@ -104,6 +104,7 @@ fn a_restored_inbox_revives_neither_a_message_nor_an_old_time() {
     shop.commit(&[&cancel("a"), &shop.reschedule("b", 5)]);
     shop.results();
     agent.kill();
+    shop.world.lose_disk();
     shop.run(&["restore", &backup]);
     shop.run(&["adopt"]);
     let _agent = shop.world.start();

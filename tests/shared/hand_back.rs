@@ -261,7 +261,7 @@ fn a_late_cancel_follows_a_reassigned_message() {
     reassign(&server, &worlds[0], &worlds[1]);
     wait("the heir has it", || worlds[1].count("ERROR") == 1);
     let settle = ["settle", "order:1", "--not-sent", "--note", "asked"];
-    assert!(refusal(&worlds[1], &settle).contains("the application has cancelled it"));
+    assert!(refusal(&worlds[1], &settle).contains("has cancelled it"));
 }
 
 #[test]
@@ -278,4 +278,24 @@ fn a_late_cancel_of_an_unowned_message_leaves_nothing_to_release() {
     wait("it is ingested", || world.count("HELD") + world.count("CANCELLED") > 0);
     assert_eq!(world.count("HELD"), 0);
     wait("its row shows that", || server.count("CANCELLED") == 1);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_hold_follows_a_reassigned_message() {
+    let server = Server::start();
+    let worlds = agents(2, server.port, "");
+    let first = owner(&server, &worlds[0], &[]);
+    wait("it is held", || worlds[0].command(&["hold", "order:1", "--note", "wrong price"]).code == 0);
+    wait("its row says so", || {
+        server.sql("SELECT count(*) FROM onceward.outbox WHERE reason LIKE 'HOLD:%'") == "1"
+    });
+    first.kill();
+    let _heir = worlds[1].start();
+    wait("it is registered", || server.sql("SELECT count(*) FROM onceward.agent") == "2");
+    reassign(&server, &worlds[0], &worlds[1]);
+    wait("the heir has them", || worlds[1].count("ERROR") == 4);
+    succeeds(&worlds[1], &["settle", "order:1", "--not-sent", "--note", "asked"]);
+    let held = worlds[1].ask::<String>("inbox", "SELECT reason FROM inbox WHERE status = 'HELD'");
+    assert_eq!(held.as_deref(), Some("HOLD: wrong price"));
 }

@@ -245,6 +245,22 @@ impl World {
         command
     }
 
+    /// Runs a command that must exit with this code, and returns all that it printed.
+    #[track_caller]
+    pub fn exits(&self, code: i32, arguments: &[&str]) -> String {
+        let done = self.command(arguments);
+        assert_eq!(done.code, code, "{arguments:?}: {}", done.text());
+        done.text()
+    }
+
+    /// A dead disk, or a new server: the state and witness folders are deleted, and `init` makes empty ones.
+    pub fn lose_disk(&self) {
+        for folder in ["state", "state-witness"] {
+            std::fs::remove_dir_all(self.path(folder)).expect("deleted");
+        }
+        self.exits(0, &["init"]);
+    }
+
     /// Runs a command to its end.
     pub fn command(&self, arguments: &[&str]) -> Done {
         let output = self.program(arguments).output().expect("it runs");

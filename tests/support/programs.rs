@@ -3,8 +3,12 @@
 use std::path::{Path, PathBuf};
 
 /// The agent. Cargo builds it only for the tests of its own package, so those of other packages need `cargo build` first.
+/// `ONCEWARD_UNDER_TEST` names another build, such as an earlier release.
 #[track_caller]
 pub fn onceward() -> PathBuf {
+    if let Some(path) = std::env::var_os("ONCEWARD_UNDER_TEST") {
+        return path.into();
+    }
     if let Some(path) = option_env!("CARGO_BIN_EXE_onceward") {
         return path.into();
     }

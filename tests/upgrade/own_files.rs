@@ -76,6 +76,7 @@ fn restore_migrates_a_backup_and_recovers_its_doubt() {
     let world = fixture::world();
     let backup = || ["backup/inbox.db", "backup/outbox.db"].map(|name| bytes(&world.path(name)));
     let before = backup();
+    world.lose_disk();
     Current.run(&world, &["restore", "backup"]);
     assert_equals_fresh(&world);
     assert!(backup() == before, "the backup has changed");
@@ -86,7 +87,10 @@ fn restore_migrates_a_backup_and_recovers_its_doubt() {
     Current.run(&world, &["adopt"]);
     fixture::wait_until_idle(&world);
     assert_requests(&world, &[]);
-    Current.run(&world, &["release", "--all", "--yes"]);
+    // The first release lifts the restore's hold, and the second one the others.
+    for _ in 0..2 {
+        Current.run(&world, &["release", "--all", "--yes"]);
+    }
     fixture::wait_until_idle(&world);
     agent.stop();
     for id in UNFINISHED_IN_DOUBT {

@@ -75,6 +75,15 @@ impl LookUpSettings {
         ]
     }
 
+    /// Whether a response that matches no rule is the receiver's way to say that it has found nothing. Without a `never_received` rule,
+    /// that can be any JSON, such as an empty list. A portal's page never is.
+    pub(super) fn means_not_found(&self, answer: &Answer) -> bool {
+        let [.., never_received] = self.rules();
+        matches!(answer.status, 404 | 410)
+            || never_received.is_empty()
+                && (answer.status == 204 || answer.status == 200 && answer.json().is_some())
+    }
+
     /// Reads a response, which must match exactly one outcome. `pointer` locates the vendor's id.
     pub(super) fn judge(&self, pointer: Option<&str>, answer: &Answer) -> Option<LookedUp> {
         let json = answer.json();

@@ -4,13 +4,16 @@ use std::sync::Arc;
 
 use super::auth::Scheme;
 use super::{Http, encode};
+use crate::adapter::NoReports;
 use crate::adapter::Unfit;
 use crate::adapter::client::ClientSettings;
+use crate::adapter::contract::Found;
 use crate::adapter::contract::{Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest};
 use crate::adapter::fitness::Fit;
 use crate::config::{Capabilities, DestinationSettings, HttpSettings, Idempotency, NeutralChannels};
 use crate::content::Limits;
 use crate::message::Message;
+use crate::reports::LookupQuery;
 
 pub(crate) const TYPE: AdapterType = AdapterType {
     name: "http",
@@ -76,7 +79,11 @@ impl Adapter for HttpSettings {
     }
 }
 
-impl Queries for Http {}
+impl Queries for Http {
+    fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
+        Ok(self.ask(&query.message.message_id)?.map_or(Found::Nothing, Found::ByRule))
+    }
+}
 
 #[cfg(test)]
 mod tests {

@@ -33,7 +33,7 @@ pub(super) struct Search {
 }
 
 impl Search {
-    pub fn of(LookupQuery { message, earliest_ms, latest_ms }: &LookupQuery) -> Self {
+    pub fn of(LookupQuery { message, earliest_ms, latest_ms, .. }: &LookupQuery) -> Self {
         Self {
             start: timestamp(earliest_ms.saturating_sub(CLOCK_SKEW_MS)),
             end: timestamp(latest_ms.saturating_add(CLOCK_SKEW_MS)),

@@ -84,14 +84,17 @@ impl Queries for Solapi {
         let mut filter = vec![("dateType", "CREATED"), ("startDate", &start), ("endDate", &end)];
         filter.extend(to.as_deref().map(|to| ("to", to)));
 
+        let ids = || query.related_ids.iter().chain([&query.message.message_id]);
         let (mut ours, mut next) = (Vec::new(), None);
         for _ in 0..LOOKUP_PAGES_MAX {
             let page = self.page(LIST, &filter, next.as_deref())?;
-            let is_ours = |row: &&Value| row["customFields"][ID_FIELD] == query.message.message_id.as_str();
+            let is_ours = |row: &&Value| ids().any(|id| row["customFields"][ID_FIELD] == id.as_str());
             ours.extend(decode::rows(&page)?.filter(is_ours).cloned());
             next = decode::next_key(&page);
             let found = decode::found(&ours);
-            if next.is_none() || matches!(found, Found::Ours(_)) {
+            let is_wanted =
+                |report: &VendorReport| report.message_id.as_ref() == Some(&query.message.message_id);
+            if next.is_none() || matches!(&found, Found::Ours(reports) if reports.iter().any(is_wanted)) {
                 return Ok(found);
             }
         }

@@ -67,6 +67,7 @@ impl Adapter for SolapiSettings {
             follow_up: keys::report_interval(&self.reports).map(|after| FollowUp { after, batch: BATCH }),
             webhook: matches!(self.reports, Reports::Webhook(_)),
             lookup: true,
+            looks_up_by_recipient: true,
             balance: true,
             poll_opt_outs: self.opt_out_poll,
             probe_logs_in: true,

@@ -107,6 +107,7 @@ impl Adapter for TwilioSettings {
             follow_up: self.poll.map(|after| FollowUp { after, batch: BATCH }),
             webhook: self.callback_url.is_some(),
             lookup: true,
+            looks_up_by_recipient: true,
             balance: true,
             probe_logs_in: true,
             ..Capabilities::default()

@@ -132,7 +132,7 @@ impl<'a> Limiter<'a> {
     /// The reason to hold the message for `same_text`, if there is one.
     fn repeated_text(&self, admission: &Admission, message: &Message) -> rusqlite::Result<Option<String>> {
         if let Some(window) = self.limits.same_text
-            && !message.dedup_key.ends_with(super::resend::KEY_SUFFIX)
+            && !message.dedup_key.ends_with(super::event_group::COPY_SUFFIX)
             && self.is_repeat(admission, window)?
         {
             return Ok(Some(
@@ -214,25 +214,6 @@ impl Turn<'_> {
     pub(crate) fn forget_admissions(&self) -> rusqlite::Result<()> {
         self.execute("DELETE FROM admission WHERE seq > 0", []).map(drop)
     }
-}
-
-/// The ids of the next messages that were HELD for `code` no later than the change `as_of`. Advances `after`, which starts at 0.
-pub(crate) fn held(
-    inbox: &Connection,
-    code: ReasonCode,
-    as_of: i64,
-    after: &mut i64,
-) -> rusqlite::Result<Vec<String>> {
-    inbox
-        .prepare_cached(
-            "SELECT id, message_id FROM inbox WHERE status = 'HELD' AND id > ?1 AND reason GLOB ?2 || ':*' AND change <= ?3
-              ORDER BY id LIMIT 1000",
-        )?
-        .query_map(params![after.to_owned(), code.as_str(), as_of], |row| {
-            *after = row.get("id")?;
-            row.lossy("message_id")
-        })?
-        .collect()
 }
 
 /// The number of messages that were counted after a time of the wall clock.

@@ -7,16 +7,11 @@ use rusqlite::{Connection, OptionalExtension, Result};
 
 use crate::clock::ms;
 use crate::db::Lossy;
-use crate::inbox::{Turn, predates_adoption};
+use crate::inbox::{Turn, doubt};
 
 /// A message that was given to another agent has another id here, so it is not found and still counts.
-const ENDED_UNSENT: &str = "
-    SELECT id FROM inbox WHERE message_id = ?1 AND status IN ('CANCELLED', 'EXPIRED', 'SKIPPED')
-       AND ifnull(reason, '') NOT GLOB 'MAY_BE_SENT:*'
-       AND NOT EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id)
-       AND NOT EXISTS (SELECT 1 FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT')
-       AND NOT EXISTS (SELECT 1 FROM report WHERE message_id = ?1)
-       AND NOT EXISTS (SELECT 1 FROM audit WHERE target = ?1 AND before = 'ERROR')";
+const ENDED_UNSENT: &str =
+    "SELECT id FROM inbox WHERE message_id = ?1 AND status IN ('CANCELLED', 'EXPIRED', 'SKIPPED')";
 
 #[derive(Default)]
 pub(super) struct Found {
@@ -52,6 +47,5 @@ pub(super) fn forget(turn: &Turn<'_>, admissions: &[i64]) -> Result<()> {
 
 fn ended_unsent(inbox: &Connection, message_id: &str) -> Result<bool> {
     let id = inbox.prepare_cached(ENDED_UNSENT)?.query_row([message_id], |row| row.get(0)).optional()?;
-    // A restore may have lost the record of a request.
-    id.map_or(Ok(false), |id| Ok(!predates_adoption(inbox, id)?))
+    id.map_or(Ok(false), |id| doubt::was_never_requested(inbox, id))
 }

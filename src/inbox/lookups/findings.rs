@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension, params};
 
+use crate::inbox::event_group::Lineage;
+use crate::inbox::records;
 use crate::inbox::{Signal, Turn};
 use crate::message::DestinationName;
 use crate::reports::{LookupQuery, Resemblance};
@@ -44,6 +46,18 @@ impl Turn<'_> {
 
     pub(crate) fn lookup_query(&self, id: i64) -> rusqlite::Result<LookupQuery> {
         let message = self.outgoing(id)?;
+        if self.has_incomplete_history(id)?
+            && let Some(record) = records(self, &[id])?.pop()
+        {
+            let lineage = Lineage::of(self, &record)?;
+            let earliest_ms = lineage.created_at_ms().min(self.now_ms);
+            return Ok(LookupQuery {
+                message,
+                related_ids: lineage.related_ids(),
+                earliest_ms,
+                latest_ms: self.now_ms,
+            });
+        }
         let started_ms: Option<i64> = self
             .prepare_cached(
                 "SELECT max(ms) FROM (SELECT started_at_ms AS ms FROM attempt WHERE message = ?1 AND outcome = 'UNKNOWN'
@@ -56,7 +70,7 @@ impl Turn<'_> {
             Some(ms) => (ms, self.now_ms.clamp(ms, ms + REQUEST_MAX_MS)),
             None => (message.created_at_ms.min(self.now_ms), self.now_ms),
         };
-        Ok(LookupQuery { message, earliest_ms, latest_ms })
+        Ok(LookupQuery { message, related_ids: Vec::new(), earliest_ms, latest_ms })
     }
 
     /// Adds to the resemblances that earlier lookups found. Those that belong to another message of ours are left out.

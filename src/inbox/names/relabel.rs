@@ -40,6 +40,14 @@ impl Turn<'_> {
     pub(crate) fn follow_renames(&self, settings: &Settings) -> rusqlite::Result<()> {
         let (before, stored, configured) = (Names::read(self)?, stored(self)?, Configured::all(settings));
         let changes = before.changes(&stored, &configured);
+        // The rows of a removed destination stay, so only those of the last start count.
+        let was_configured =
+            |name: &String| before.configured.is_empty() || before.configured.contains_key(name);
+        let is_gone = |account: &String| configured.iter().all(|one| one.account != *account);
+        if stored.iter().any(|(name, account)| was_configured(name) && account.as_ref().is_some_and(is_gone))
+        {
+            self.lose_all_traces()?;
+        }
         let mut staying = Vec::new();
         // Two steps, because names may be swapped. No destination's name has a `~`.
         for old in changes.renames.keys() {
@@ -69,12 +77,22 @@ impl Turn<'_> {
                 }
             }
         }
-        let (names, json) =
-            (before.after(&changes, &configured), |names| serde_json::json!(names).to_string());
-        if note(self, KEY)? != Some(json(&names)) {
-            set_note(self, KEY, &json(&names))?;
+        let names = before.after(&changes, &configured);
+        if names.former != before.former || !changes.renames.is_empty() {
+            self.store_names(&names)?;
         }
         Ok(())
+    }
+
+    /// In the first turn, together with the accounts: the destinations with which the next start compares its own.
+    pub(crate) fn note_names(&self, settings: &Settings) -> rusqlite::Result<()> {
+        let configured = Configured::all(settings).into_iter().map(|one| (one.name, one.profile)).collect();
+        self.store_names(&Names { configured, ..Names::read(self)? })
+    }
+
+    fn store_names(&self, names: &Names) -> rusqlite::Result<()> {
+        let json = serde_json::json!(names).to_string();
+        if note(self, KEY)?.as_ref() == Some(&json) { Ok(()) } else { set_note(self, KEY, &json) }
     }
 
     fn relabel(&self, from: &str, to: &str) -> rusqlite::Result<()> {

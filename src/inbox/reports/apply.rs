@@ -4,6 +4,7 @@ use rusqlite::params;
 
 use super::ALL_CHANNELS;
 use crate::db::{Lossy, from_row};
+use crate::inbox::doubt::WAS_OVERRULED;
 use crate::inbox::{Signal, Turn};
 use crate::lifecycle::Status;
 use crate::message::{DestinationName, MessageId};
@@ -69,8 +70,11 @@ impl Turn<'_> {
             self.note_delivery(&subject, delivery)?;
         }
         self.signal_causes(&subject, &reports, delivery);
-        let Some(next) = status_after_report(subject.status, delivery) else { return Ok(false) };
-        self.remove_doubt(id)?;
+        // The cancellation came too late.
+        let was_open = subject.status == Status::Cancelled && self.has_incomplete_history(id)?;
+        let status = if was_open { Status::Error } else { subject.status };
+        let Some(next) = status_after_report(status, delivery) else { return Ok(false) };
+        self.remove_retry_doubt(id)?;
         self.signal(&subject.destination, Signal::Settled { id, kind: subject.kind });
         self.move_on(id, subject.status, next, Some(&ReasonCode::Report.with(&decisive.text)))
     }
@@ -158,10 +162,9 @@ impl Turn<'_> {
 
     /// The vendor may have such a message twice, and the failure of one copy says nothing about the other.
     fn was_retried_after_error(&self, id: i64) -> rusqlite::Result<bool> {
-        self.prepare_cached(
-            "SELECT 1 FROM inbox JOIN audit ON target = message_id
-              WHERE inbox.id = ?1 AND attempts > 0 AND before = 'ERROR' AND after = 'PENDING'",
-        )?
+        self.prepare_cached(&format!(
+            "SELECT 1 FROM inbox WHERE id = ?1 AND attempts > 0 AND {WAS_OVERRULED}"
+        ))?
         .exists([id])
     }
 

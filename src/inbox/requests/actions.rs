@@ -1,63 +1,110 @@
-//! What cancelling and rescheduling do to a message in each state.
+//! What cancelling and rescheduling do to the messages of an event, in each state. Requests in an outbox, commands, the API and the page
+//! all end here.
 
 use super::Decision;
-use crate::db::Lossy;
-use crate::inbox::{By, Record, Turn, records};
+use crate::inbox::doubt::Cause;
+use crate::inbox::{By, Record, Turn, event_group};
 use crate::lifecycle::Status;
 use crate::reason::ReasonCode;
 
+/// What a cancellation does to one message.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Cancellation {
+    Stops,
+    /// It becomes CANCELLED, but may have been sent before a restore or by another agent.
+    StopsInDoubt,
+    /// It was waiting for a retry after an unknown outcome, and becomes ERROR.
+    StopsRetries,
+    /// It was or may have been passed to the vendor. It is never retried or resent.
+    TooLate,
+    /// It has ended without a request.
+    Needless,
+}
+
+impl Cancellation {
+    pub(crate) fn of(record: &Record) -> Self {
+        match (record.status.is_waiting(), record.doubt) {
+            (true, None) => Self::Stops,
+            (true, Some(Cause::Retry)) => Self::StopsRetries,
+            (true, Some(Cause::Restore | Cause::Unrecorded)) => Self::StopsInDoubt,
+            (false, _) if why_too_late(record).is_some() => Self::TooLate,
+            (false, _) => Self::Needless,
+        }
+    }
+}
+
 impl Turn<'_> {
-    /// The message with this key, and its conflicts and resent copies.
+    /// The messages that a row of `outbox_request` covers. PostgreSQL marks its conflicts with `#0:`, and gives each a request of its own.
     pub(super) fn messages_of_key(&self, source: &str, key: &str) -> rusqlite::Result<Vec<Record>> {
-        let similar: Vec<(i64, String)> = self
-            .prepare_cached(
-                "SELECT id, dedup_key FROM inbox WHERE source = ?1 AND dedup_key = ?2 UNION ALL
-                 SELECT id, dedup_key FROM inbox WHERE source = ?1 AND dedup_key > ?2 || '#' AND dedup_key < ?2 || '$'",
-            )?
-            .query_map([source, key], |row| Ok((row.get("id")?, row.lossy("dedup_key")?)))?
-            .collect::<rusqlite::Result<_>>()?;
-        let ids: Vec<i64> =
-            similar.iter().filter(|(_, other)| derives_from(other, key)).map(|(id, _)| *id).collect();
-        records(self, &ids)
+        let mut messages = event_group::members(self, source, key)?;
+        messages.retain(|record| !record.message.dedup_key[key.len()..].starts_with("#0:"));
+        Ok(messages)
     }
 
-    /// Stops all of these messages that still wait. The request is in time only if none of them may have been sent.
-    pub(super) fn cancel_all(&self, messages: &[Record], by: &By) -> rusqlite::Result<Decision> {
-        let mut first_too_late = None;
-        for record in messages {
-            let too_late = self.why_too_late(record)?;
-            if matches!(record.status, Status::Pending | Status::Held | Status::Parked) {
-                // A possible send stays in the reason, for operators and for later requests.
-                let code = if too_late.is_some() { ReasonCode::MayBeSent } else { ReasonCode::Withdrawn };
-                let remark = if too_late.is_some() { ", but it may have been sent before" } else { "" };
-                let reason = code.with(format_args!("the application cancelled it{remark}"));
-                let is_cancelled =
-                    self.move_on(record.id, record.status, Status::Cancelled, Some(&reason))?;
-                let after = if is_cancelled { Status::Cancelled } else { Status::Error };
-                self.audit(
-                    by,
-                    record.message.message_id.as_str(),
-                    Some(record.status.as_str()),
-                    Some(after.as_str()),
-                )?;
-            }
-            if too_late.is_some() {
-                self.record_late_cancel(&record.message.message_id, by)?;
-            }
-            first_too_late = first_too_late.or(too_late);
+    /// Cancels a message, as read in this turn. An operator gives a `reason`, and an application does not.
+    pub(crate) fn cancel(
+        &self,
+        record: &Record,
+        reason: Option<&str>,
+        by: &By,
+    ) -> rusqlite::Result<Cancellation> {
+        let (effect, message_id) = (Cancellation::of(record), &record.message.message_id);
+        if record.status.is_waiting() {
+            let withdrawn = match effect {
+                Cancellation::Stops => ReasonCode::Withdrawn.with("the application cancelled it"),
+                _ => ReasonCode::MayBeSent
+                    .with("the application cancelled it, but it may have been sent before"),
+            };
+            let is_cancelled =
+                self.move_on(record.id, record.status, Status::Cancelled, reason.or(Some(&withdrawn)))?;
+            let after = if is_cancelled { Status::Cancelled } else { Status::Error };
+            self.audit(by, message_id.as_str(), Some(record.status.as_str()), Some(after.as_str()))?;
         }
-        Ok(first_too_late.map_or(Decision::Applied, Decision::TooLate))
+        if matches!(effect, Cancellation::TooLate | Cancellation::StopsRetries) {
+            self.record_late_cancel(record, by)?;
+        }
+        Ok(effect)
+    }
+
+    /// An application's cancellation. It is in time only if none of the messages may have been sent.
+    pub(super) fn cancel_all(&self, messages: &[Record], by: &By) -> rusqlite::Result<Decision> {
+        for record in messages {
+            self.cancel(record, None, by)?;
+        }
+        Ok(messages.iter().find_map(why_too_late).map_or(Decision::Applied, Decision::TooLate))
+    }
+
+    /// Gives a new send time to the waiting messages of an event, the first of which is the one that was named. Held key conflicts
+    /// follow the others, but do not decide the result.
+    pub(crate) fn reschedule(
+        &self,
+        messages: &[Record],
+        not_before_ms: i64,
+        by: &By,
+    ) -> rusqlite::Result<Option<Decision>> {
+        let Some((named, derived)) = messages.split_first() else { return Ok(None) };
+        let (conflicts, others): (Vec<&Record>, Vec<&Record>) = derived
+            .iter()
+            .filter(|record| !record.status.is_finished())
+            .partition(|record| record.is_held_conflict());
+        let is_replaced = named.status.is_finished() && !others.is_empty();
+        let mut decision = Decision::Applied;
+        for record in std::iter::once(named).filter(|_| !is_replaced).chain(others) {
+            let own = self.reschedule_one(record, not_before_ms, by)?;
+            if decision == Decision::Applied {
+                decision = own;
+            }
+        }
+        for record in conflicts.into_iter().filter(|_| decision == Decision::Applied) {
+            self.reschedule_one(record, not_before_ms, by)?;
+        }
+        Ok(Some(decision))
     }
 
     /// Gives a message, as read in this turn, a new send time. A HELD or PARKED one stays so.
-    pub(crate) fn reschedule(
-        &self,
-        record: &Record,
-        not_before_ms: i64,
-        by: &By,
-    ) -> rusqlite::Result<Decision> {
+    fn reschedule_one(&self, record: &Record, not_before_ms: i64, by: &By) -> rusqlite::Result<Decision> {
         let Record { id, status, ref message, .. } = *record;
-        if let Some(reason) = self.why_too_late(record)? {
+        if let Some(reason) = why_too_late(record) {
             return Ok(Decision::TooLate(reason));
         }
         if status.is_finished() {
@@ -74,45 +121,16 @@ impl Turn<'_> {
         self.audit(by, message.message_id.as_str(), Some(status.as_str()), Some(status.as_str()))?;
         Ok(Decision::Applied)
     }
-
-    /// `None` if the message has certainly not reached the vendor.
-    fn why_too_late(&self, record: &Record) -> rusqlite::Result<Option<String>> {
-        let is_doubtful = record.status == Status::Error
-            || self.doubt(record.id)?.is_some()
-            || self.may_be_sent_elsewhere(record.id)?;
-        let detail = match record.status {
-            Status::Sending => "its request is in flight",
-            Status::Sent => "the vendor has already accepted it",
-            Status::Failed => "it was passed to the vendor, and has failed",
-            _ if is_doubtful => "it may have been sent already",
-            _ => return Ok(None),
-        };
-        Ok(Some(ReasonCode::AlreadyStarted.with(detail)))
-    }
 }
 
-/// Whether `other` is `key`, with or without the suffixes that the agent appends. Applications' own keys may contain `#` too.
-fn derives_from(other: &str, key: &str) -> bool {
-    // PostgreSQL marks its conflicts with `0:`, and gives each a request of its own.
-    let is_fingerprint = |suffix: &str| match suffix.as_bytes() {
-        [b'1'..=b'9', b':', hash @ ..] => hash.len() == 32 && hash.iter().all(u8::is_ascii_hexdigit),
-        _ => false,
+/// `None` if the message has certainly not reached the vendor.
+fn why_too_late(record: &Record) -> Option<String> {
+    let detail = match record.status {
+        Status::Sending => "its request is in flight",
+        Status::Sent => "the vendor has already accepted it",
+        Status::Failed => "it was passed to the vendor, and has failed",
+        status if status == Status::Error || record.doubt.is_some() => "it may have been sent already",
+        _ => return None,
     };
-    other == key
-        || other.rsplit_once('#').is_some_and(|(rest, suffix)| {
-            (suffix == "resend" || is_fingerprint(suffix)) && derives_from(rest, key)
-        })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_agents_own_suffixes_belong_to_a_key() {
-        let conflict = format!("A#1#3:{}", "f".repeat(32));
-        for other in ["A#1", "A#1#resend", "A#1#resend#resend", &conflict, &format!("{conflict}#resend")] {
-            assert!(derives_from(other, "A#1") && !derives_from(other, "A"), "{other}");
-        }
-    }
+    Some(ReasonCode::AlreadyStarted.with(detail))
 }

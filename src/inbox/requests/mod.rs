@@ -11,8 +11,9 @@ use std::ops::Range;
 
 use rusqlite::{OptionalExtension, params};
 
+pub(crate) use self::actions::Cancellation;
 pub(crate) use self::blocked::is_blocked;
-pub(crate) use self::late_cancel::was_cancelled_late;
+pub(crate) use self::late_cancel::was_cancelled;
 pub(crate) use self::replay::{AnsweredCancel, needs_replay};
 pub(crate) use self::revision::{Revision, revision};
 use super::{By, Record, Turn};
@@ -183,8 +184,13 @@ impl Turn<'_> {
             (Some(RequestedAction::Cancel), Some(_)) => {
                 self.cancel_all(messages, &by_application(source, "CANCEL"))?
             }
-            (Some(RequestedAction::Reschedule { not_before_ms }), Some(record)) => {
-                self.reschedule(record, not_before_ms, &by_application(source, RESCHEDULE))?
+            (Some(RequestedAction::Reschedule { not_before_ms }), Some(_)) => {
+                let Some(decision) =
+                    self.reschedule(messages, not_before_ms, &by_application(source, RESCHEDULE))?
+                else {
+                    return Ok(None);
+                };
+                decision
             }
         };
         let message_id = original.map_or("", |record| record.message.message_id.as_str());
@@ -197,5 +203,5 @@ impl Turn<'_> {
 }
 
 fn by_application(source: &str, did: &'static str) -> By {
-    By { who: format!("application ({source})"), did, note: None }
+    By { who: format!("{}{source})", late_cancel::APPLICATION), did, note: None }
 }

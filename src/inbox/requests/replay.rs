@@ -4,7 +4,7 @@
 use rusqlite::Connection;
 
 use super::by_application;
-use crate::inbox::resend::KEY_SUFFIX;
+use crate::inbox::event_group::version_key;
 use crate::inbox::{Record, Turn, agent_id, note, predates_adoption, set_note};
 
 /// A row of `outbox_request` that was answered with APPLIED or TOO_LATE.
@@ -41,7 +41,7 @@ impl Turn<'_> {
                 continue;
             }
             let mut messages = self.messages_of_key(source, &cancel.dedup_key)?;
-            let origin = |record: &Record| record.message.dedup_key.trim_end_matches(KEY_SUFFIX).to_owned();
+            let origin = |record: &Record| version_key(&record.message.dedup_key).to_owned();
             let covered: Vec<String> =
                 messages.iter().filter(|record| cancel.covers(record)).map(origin).collect();
             messages.retain(|record| covered.contains(&origin(record)));

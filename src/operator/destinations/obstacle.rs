@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 
 use super::status::DestinationStatus;
 use crate::config::DestinationSettings;
+use crate::inbox::moving::FinalMark;
 use crate::inbox::{self, DestinationRow};
 use crate::operator::text::words;
 use crate::operator::{Operator, Refusal};
@@ -18,7 +19,7 @@ pub const PRACTICE: &str =
 pub struct Obstacles<'a> {
     operator: &'a Operator,
     all: Vec<DestinationRow>,
-    /// Why the inbox has to be adopted first.
+    /// Why the inbox has to be adopted first, and how.
     copy: Option<String>,
     now_ms: i64,
 }
@@ -27,7 +28,15 @@ impl<'a> Obstacles<'a> {
     /// As they are now.
     pub fn now(operator: &'a Operator) -> Result<Self, Refusal> {
         let reader = operator.read()?;
-        let (all, copy) = (inbox::destinations(&reader)?, inbox::needs_adopt(&reader)?);
+        let command = match FinalMark::read(&reader)? {
+            Some(_) => {
+                "`onceward adopt --moved` if no server has run from this final backup, and otherwise `onceward adopt`"
+            }
+            None => "`onceward adopt`",
+        };
+        let copy =
+            inbox::needs_adopt(&reader)?.map(|why| format!("{why}. To send from this data, run {command}"));
+        let all = inbox::destinations(&reader)?;
         Ok(Self { operator, all, copy, now_ms: clock::wall_ms() })
     }
 
@@ -39,8 +48,7 @@ impl<'a> Obstacles<'a> {
     /// What can stop all messages beside a pause, in a word; and why, if it does.
     pub fn causes(&self) -> [(&'static str, Option<String>); 4] {
         let Operator { dispatcher, settings, .. } = self.operator;
-        let copy =
-            self.copy.as_ref().map(|why| format!("{why}. To send from this data, run `onceward adopt`"));
+        let copy = self.copy.clone();
         let trouble = dispatcher.as_ref().and_then(|dispatcher| dispatcher.trouble());
         let dir = &settings.agent.state_dir;
         let full =

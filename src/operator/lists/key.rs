@@ -69,7 +69,7 @@ impl RowKey {
         Self { recipient: digest(secret, e164), row }
     }
 
-    /// `None` for a derived key, such as that of a resent copy.
+    /// `None` for a derived key, such as that of a conflict.
     pub(super) fn parse(dedup_key: &str) -> Option<Self> {
         let mut parts = dedup_key.splitn(3, ':').nth(2)?.splitn(2, '-');
         let recipient = hex::FromHex::from_hex(parts.next()?).ok()?;

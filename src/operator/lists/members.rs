@@ -1,11 +1,12 @@
-//! The messages that a batch already has: the union of its outbox and the inbox, because either may have lost some.
+//! The events that a batch already has: the union of its outbox and the inbox, because either may have lost some.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hasher};
 
 use super::key::RowKey;
 use super::store;
 use crate::inbox::batches::{self, Member, MemberQuery};
+use crate::inbox::event_group::version_key;
 use crate::lifecycle::Status;
 use crate::operator::{Operator, Refusal};
 use crate::outbox::OWN;
@@ -29,18 +30,48 @@ impl Known {
 
 pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) -> Result<Members, Refusal> {
     let mut members = Members::new();
-    let mut add = |Member { key, status, payload, not_before_ms, is_undelivered, is_in_doubt }| {
-        let content = payload.as_deref().map(content_hash);
-        let known =
-            Known { status, content, not_before_ms: not_before_ms.unwrap_or(0), is_undelivered, is_in_doubt };
-        members.extend(RowKey::parse(&key).map(|key| (key, known)));
-    };
+    // By row and generation. A later store replaces what an earlier one said.
+    let (mut copies, mut delivered) = (BTreeMap::new(), BTreeSet::new());
+    let mut add =
+        |Member { key, status, payload, not_before_ms, is_undelivered, is_delivered, is_in_doubt }| {
+            let Some(row) = RowKey::parse(version_key(&key)) else { return };
+            let content = payload.as_deref().map(content_hash);
+            let known = Known {
+                status,
+                content,
+                not_before_ms: not_before_ms.unwrap_or(0),
+                is_undelivered,
+                is_in_doubt,
+            };
+            match key.len() - version_key(&key).len() {
+                0 => members.insert(row, known),
+                generation => copies.insert((row, generation), known),
+            };
+            delivered.extend(is_delivered.then_some(row));
+        };
     if source != OWN {
         store::open(operator, source)?.members(query, &mut add)?;
     }
     store::open(operator, OWN)?.members(query, &mut add)?;
     // Last, because it has the latest status.
     batches::members(&*operator.read()?, query, &mut add)?;
+    // An event stands where its latest copy does, unless that ended unsent.
+    for ((row, _), copy) in copies {
+        let is_unsent = matches!(copy.status, Some(Status::Cancelled | Status::Skipped | Status::Expired))
+            && !copy.is_in_doubt;
+        match members.get_mut(&row) {
+            Some(_) if is_unsent => {}
+            Some(known) => {
+                *known = Known { content: known.content, not_before_ms: known.not_before_ms, ..copy }
+            }
+            None => drop(members.insert(row, copy)),
+        }
+    }
+    for row in delivered {
+        members.entry(row).and_modify(|known| {
+            (known.status, known.is_undelivered, known.is_in_doubt) = (Some(Status::Sent), false, false);
+        });
+    }
     Ok(members)
 }
 

@@ -12,7 +12,7 @@ mod schedule;
 mod send;
 mod store;
 mod warnings;
-mod witness;
+pub(crate) mod witness;
 
 pub(crate) use self::compose::DEFAULT_KIND;
 pub(crate) use self::key::BatchName;

@@ -1,6 +1,7 @@
 //! What this machine remembers of a batch, in the directory that backups and restores do not touch. Without it, the databases
 //! cannot show that they have every row that was ever uploaded.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -10,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::identity::Batch;
 use crate::inbox;
+use crate::inbox::moving::FinalMark;
 use crate::operator::{Kind, Operator, Refusal};
 use crate::outbox::OWN;
 use crate::outbox::batches::Definition;
@@ -66,14 +68,17 @@ impl Witness {
     }
 
     fn read(path: &Path) -> io::Result<Option<Self>> {
-        let text = match fs::read_to_string(path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            text => text?,
-        };
-        Ok(Some(match text.trim().parse() {
+        match fs::read_to_string(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            text => Self::parse(&text?).map(Some),
+        }
+    }
+
+    fn parse(text: &str) -> io::Result<Self> {
+        Ok(match text.trim().parse() {
             Ok(revision) => Self { revision, ..Self::default() }, // the first format
-            Err(_) => serde_json::from_str(&text)?,
-        }))
+            Err(_) => serde_json::from_str(text)?,
+        })
     }
 
     fn write(&self, path: &Path) -> io::Result<()> {
@@ -85,13 +90,53 @@ impl Witness {
     }
 }
 
+/// The witnesses of all batches by file name, for a planned move.
+pub(crate) fn export(state_dir: &Path) -> Result<BTreeMap<String, String>, Refusal> {
+    let folder = inbox::witness_dir(state_dir);
+    let read = || -> io::Result<_> {
+        let mut all = BTreeMap::new();
+        for entry in fs::read_dir(&folder)? {
+            let name = entry?.file_name().to_string_lossy().into_owned();
+            if is_witness(&name) {
+                let text = fs::read_to_string(folder.join(&name))?;
+                all.insert(name, text);
+            }
+        }
+        Ok(all)
+    };
+    read().map_err(|error| failure(&folder, &error))
+}
+
+/// Makes this machine confirm exactly the batches that the old one confirmed.
+pub(crate) fn import(operator: &Operator, mark: &FinalMark) -> Result<(), Refusal> {
+    let definitions = super::identity::local_definitions(operator)?;
+    for (name, text) in mark.batch_witnesses.iter().filter(|(name, _)| is_witness(name)) {
+        let file = inbox::witness_dir(&operator.settings.agent.state_dir).join(name);
+        let mut witness = Witness::parse(text).map_err(|error| failure(&file, &error))?;
+        let batch = definitions.iter().find(|batch| path(operator, batch) == file);
+        if let Some(batch) = batch.filter(|batch| witness.origin == Some(origin_on(&mark.machine, batch))) {
+            witness.origin = Some(origin(batch));
+        }
+        witness.write(&file).map_err(|error| failure(&file, &error))?;
+    }
+    Ok(())
+}
+
+fn is_witness(file_name: &str) -> bool {
+    file_name.strip_prefix("batch-").is_some_and(|digest| digest.bytes().all(|byte| byte.is_ascii_hexdigit()))
+}
+
 fn path(operator: &Operator, batch: &Definition) -> PathBuf {
     let name = hex::encode(digest(&SHA256, batch.name.as_bytes()));
     inbox::witness_dir(&operator.settings.agent.state_dir).join(format!("batch-{name:.32}"))
 }
 
 fn origin(batch: &Definition) -> String {
-    hex::encode(digest(&SHA256, format!("{} {}", inbox::machine(), batch.secret).as_bytes()))
+    origin_on(&inbox::machine(), batch)
+}
+
+fn origin_on(machine: &str, batch: &Definition) -> String {
+    hex::encode(digest(&SHA256, format!("{machine} {}", batch.secret).as_bytes()))
 }
 
 fn failure(path: &Path, error: &io::Error) -> Refusal {

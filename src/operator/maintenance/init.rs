@@ -117,11 +117,17 @@ fn make(
 /// of a lost file, which would damage the new one.
 pub(super) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Refusal> {
     let time = clock::local(clock::wall_ms(), &TimeZone::UTC);
-    let aside = db::beside(path, &time.strftime(".old-%Y%m%dT%H%M%SZ").to_string());
-    for suffix in ["", "-wal", "-shm"] {
-        let old = db::beside(path, suffix);
-        if old.exists() {
-            std::fs::rename(&old, db::beside(&aside, suffix)).map_err(|error| cannot(&old, &error))?;
+    let name = time.strftime(".old-%Y%m%dT%H%M%SZ").to_string();
+    let aside = std::iter::once(name.clone())
+        .chain((2_u32..).map(|count| format!("{name}-{count}")))
+        .map(|name| db::beside(path, &name))
+        .find(|aside| !aside.exists())
+        .expect("the names never run out");
+    for suffix in ["-wal", "-shm", ""] {
+        let (old, aside) = (db::beside(path, suffix), db::beside(&aside, suffix));
+        // A link leaves the database in place until the new one replaces it, so that a restore after a crash still finds one to merge.
+        if old.exists() && !(suffix.is_empty() && std::fs::hard_link(&old, &aside).is_ok()) {
+            std::fs::rename(&old, aside).map_err(|error| cannot(&old, &error))?;
         }
     }
     let folder = path.parent().unwrap_or(Path::new("."));

@@ -5,5 +5,7 @@ pub(crate) mod erase;
 pub(crate) mod init;
 pub(crate) mod last_backup;
 pub(crate) mod migrate;
+pub(crate) mod moving;
 pub(crate) mod purge;
+pub(crate) mod restore;
 pub(crate) mod rotation;

@@ -5,7 +5,9 @@ use std::collections::HashSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::vendor_check::can_be_verified;
 use crate::config::Settings;
+use crate::inbox::doubt::Cause;
 use crate::inbox::{self, By, Move, Record, Turn};
 use crate::ingest::render;
 use crate::lifecycle::Status;
@@ -17,7 +19,7 @@ use crate::policy::fingerprint;
 pub(super) const BATCH: usize = 256;
 /// An answer names no more messages that were left as they were.
 const REFUSED_MAX: usize = 100;
-const RETRIES_STOPPED: &str = "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`";
+pub(super) const RETRIES_STOPPED: &str = "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`";
 
 /// What was done.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -36,6 +38,12 @@ pub struct Changed {
     /// Number of released messages that may have been sent before a restore or by another copy: these customers may get them twice.
     #[serde(default)]
     pub may_repeat: u32,
+    /// How many of those have a vendor that cannot be asked whether it has them.
+    #[serde(default)]
+    pub unverified: u32,
+    /// Number of messages that lost one hold and still have another. They are not counted in `changed`.
+    #[serde(default)]
+    pub still_held: u32,
     /// Number of released messages that reuse the key of another message. Only the page shows it.
     #[serde(skip)]
     pub conflicts: u32,
@@ -96,72 +104,119 @@ impl Changes<'_> {
 
     /// All messages that the filter leaves.
     pub fn all(&self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
-        let mut before = Some(i64::MAX);
-        while let Some(last) = before {
-            let found = filter.find_in(
-                self.operator.settings.agent.region,
-                &*self.operator.read()?,
-                last,
-                u32::MAX,
-            )?;
-            for ids in found.ids.chunks(BATCH) {
-                let records = inbox::records(&*self.operator.read()?, ids)?;
-                let plan = |record: &Record| self.plan_one(record, record.message.message_id.as_str(), done);
-                let moves = records.iter().filter_map(plan).collect();
-                self.write(moves, done)?;
-            }
-            before = found.next;
-        }
-        Ok(())
+        self.all_where(filter, |_| true, done)
     }
 
-    fn plan_one(&self, record: &Record, name: &str, done: &mut Changed) -> Option<Move> {
+    pub(super) fn all_where(
+        &self,
+        filter: &Filter,
+        is_meant: impl Fn(&Record) -> bool,
+        done: &mut Changed,
+    ) -> Result<(), Refusal> {
+        for_each_match(self.operator, filter, |records| {
+            let plan = |record: Record| self.plan_one(&record, record.message.message_id.as_str(), done);
+            let moves = records.into_iter().filter(&is_meant).filter_map(plan).collect();
+            self.write(moves, done)
+        })
+    }
+
+    fn plan_one(&self, record: &Record, name: &str, done: &mut Changed) -> Option<Planned> {
         let plan = (self.plan)(record).map_err(|why| done.refuse(name, false, why)).ok()?;
-        let may_repeat = plan.to == Status::Pending && words::may_be_sent(record.reason.as_deref());
-        done.may_repeat += u32::from(may_repeat);
+        if plan.to == Status::Pending && record.has_incomplete_history() {
+            done.may_repeat += 1;
+            done.unverified += u32::from(!can_be_verified(self.operator, record));
+        }
         let is_conflict = fingerprint::original_key(&record.message.dedup_key).is_some();
         done.conflicts += u32::from(plan.to == Status::Pending && is_conflict);
         let is_list_row = record.message.dedup_key.starts_with(inbox::batches::PREFIX);
         done.has_list_rows |= is_list_row && plan.to == Status::Pending && plan.from != Status::Pending;
-        Some(plan)
+        let is_partial = match plan.to {
+            Status::Pending => !record.dormant_holds().is_empty(),
+            _ => self.by.did == "RELEASE",
+        };
+        Some(Planned { change: plan, holds: record.holds().to_string(), is_partial })
     }
 
-    fn write(&self, moves: Vec<Move>, done: &mut Changed) -> Result<(), Refusal> {
-        if self.dry_run || moves.is_empty() {
-            done.changed += moves.len() as u32;
-            return Ok(());
-        }
-        let (by, settings) = (self.by.clone(), self.operator.settings.clone());
-        let (changed, stopped, late) = self.operator.write(move |turn| {
-            let (mut late, mut stopped) = (Vec::new(), 0);
-            for one in &moves {
-                let was_in_doubt = turn.doubt(one.id)?.is_some();
-                if turn.change(one, &by)? {
-                    render_again(turn, one, &settings)?;
-                    continue;
+    fn write(&self, moves: Vec<Planned>, done: &mut Changed) -> Result<(), Refusal> {
+        let outcomes: Vec<Written> = if self.dry_run || moves.is_empty() {
+            moves.iter().map(|_| Written::Done).collect()
+        } else {
+            let (moves, by, settings) = (moves.clone(), self.by.clone(), self.operator.settings.clone());
+            self.operator
+                .write(move |turn| moves.iter().map(|one| one.write(turn, &by, &settings)).collect())?
+        };
+        for (one, outcome) in moves.iter().zip(outcomes) {
+            let id = one.change.message_id.as_str();
+            match outcome {
+                Written::Done if one.is_partial => done.still_held += 1,
+                Written::Done => done.changed += 1,
+                Written::RetriesStopped => {
+                    done.retries_stopped += 1;
+                    done.refuse(id, false, RETRIES_STOPPED.into());
                 }
-                let why = if was_in_doubt && turn.doubt(one.id)?.is_none() {
-                    turn.audit(
-                        &by,
-                        one.message_id.as_str(),
-                        Some(one.from.as_str()),
-                        Some(Status::Error.as_str()),
-                    )?;
-                    stopped += 1;
-                    RETRIES_STOPPED
-                } else {
-                    "its state has just changed. Check it with `onceward show`, then try again"
-                };
-                late.push((one.message_id.clone(), why));
+                Written::Outdated => {
+                    done.refuse(
+                        id,
+                        false,
+                        "its state has just changed. Check it with `onceward show`, then try again".into(),
+                    );
+                }
             }
-            Ok((moves.len() - late.len(), stopped, late))
-        })?;
-        done.changed += changed as u32;
-        done.retries_stopped += stopped;
-        for (message_id, why) in late {
-            done.refuse(message_id.as_str(), false, why.into());
         }
         Ok(())
+    }
+}
+
+/// Visits the messages that a filter leaves, in batches.
+pub(super) fn for_each_match(
+    operator: &Operator,
+    filter: &Filter,
+    mut visit: impl FnMut(Vec<Record>) -> Result<(), Refusal>,
+) -> Result<(), Refusal> {
+    let mut before = Some(i64::MAX);
+    while let Some(last) = before {
+        let found = filter.find_in(operator.settings.agent.region, &*operator.read()?, last, u32::MAX)?;
+        for ids in found.ids.chunks(BATCH) {
+            let records = inbox::records(&*operator.read()?, ids)?;
+            visit(records)?;
+        }
+        before = found.next;
+    }
+    Ok(())
+}
+
+#[derive(Clone)]
+struct Planned {
+    change: Move,
+    /// The holds that the plan is based on. One that was added since must not be lost.
+    holds: String,
+    /// A release that leaves another hold.
+    is_partial: bool,
+}
+
+enum Written {
+    Done,
+    RetriesStopped,
+    Outdated,
+}
+
+impl Planned {
+    fn write(&self, turn: &Turn<'_>, by: &By, settings: &Settings) -> rusqlite::Result<Written> {
+        let change = &self.change;
+        let Some(record) = inbox::records(turn, &[change.id])?
+            .pop()
+            .filter(|record| record.holds().to_string() == self.holds)
+        else {
+            return Ok(Written::Outdated);
+        };
+        if turn.change(change, by)? {
+            return render_again(turn, change, settings).map(|()| Written::Done);
+        }
+        if record.doubt != Some(Cause::Retry) || turn.retry_doubt(change.id)?.is_some() {
+            return Ok(Written::Outdated);
+        }
+        turn.audit(by, change.message_id.as_str(), Some(change.from.as_str()), Some(Status::Error.as_str()))?;
+        Ok(Written::RetriesStopped)
     }
 }
 
@@ -174,18 +229,6 @@ fn render_again(turn: &Turn<'_>, change: &Move, settings: &Settings) -> rusqlite
 }
 
 impl Changed {
-    /// Adds the result of another batch of named messages.
-    pub(super) fn add(&mut self, batch: Self) {
-        self.changed += batch.changed;
-        self.left += batch.left;
-        self.retries_stopped += batch.retries_stopped;
-        self.may_repeat += batch.may_repeat;
-        self.conflicts += batch.conflicts;
-        self.has_list_rows |= batch.has_list_rows;
-        self.refused.extend(batch.refused);
-        self.refused.truncate(REFUSED_MAX);
-    }
-
     pub(super) fn refuse(&mut self, name: &str, unknown: bool, why: String) {
         self.left += 1;
         if self.refused.len() < REFUSED_MAX {
@@ -197,7 +240,7 @@ impl Changed {
     pub fn say(&mut self, one: &str, many: &str) {
         let (one, many) = (format!("message {one}"), format!("messages {many}"));
         let said = match (self.changed, self.left - self.retries_stopped) {
-            (0, _) if self.retries_stopped == 0 => "Nothing was changed.".into(),
+            (0, _) if self.retries_stopped + self.still_held == 0 => "No status was changed.".into(),
             (changed, 0) => format!("{}.", words::count(changed, &one, &many)),
             (changed, left) => {
                 format!(

@@ -3,14 +3,16 @@
 use serde::{Deserialize, Serialize};
 
 use super::batch::{Changed, Changes};
+use super::cancel::Canceller;
 use super::edit_check::EditCheck;
 use super::queue::nothing_matches;
-use super::report_check::ReportCheck;
 use super::stop_batch::stop_in_outbox;
+use super::vendor_check::VendorCheck;
 use crate::adapter::{Unfit, fitness};
 use crate::clock;
 use crate::config::Settings;
 use crate::content::Template;
+use crate::inbox::doubt::CANCELLED_IN_DOUBT;
 use crate::inbox::{self, By, Move, Record};
 use crate::ingest::{render, route};
 use crate::lifecycle::Status;
@@ -18,6 +20,7 @@ use crate::message::Message;
 use crate::operator::text::words;
 use crate::operator::{Filter, Kind, Operator, Queue, Refusal, Request};
 use crate::policy::number;
+use crate::reason::Holds;
 use crate::reason::damage;
 use crate::reason::{Reason, ReasonCode, legacy};
 
@@ -65,69 +68,133 @@ impl Request for Change {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
-        let reports = ReportCheck::new(operator);
-        let edits = EditCheck::default();
-        let changes = Changes {
-            operator,
-            by: By { who: who.to_owned(), did: self.action.name(), note: self.note.clone() },
-            dry_run: self.dry_run,
-            plan: &|record| self.plan(record, operator, &reports, &edits),
+        self.run(operator, who, if self.all.is_some() { Lift::InBulk } else { Lift::All })
+    }
+}
+
+/// Which holds a release lifts.
+#[derive(Clone, Copy)]
+pub(crate) enum Lift {
+    All,
+    /// Only the hold of a restore or a failover, where a message has one, because that was put on all messages without regard to why
+    /// they waited. Otherwise all.
+    InBulk,
+    Only(ReasonCode),
+}
+
+impl Lift {
+    fn leaves(self, holds: Holds<'_>) -> Holds<'_> {
+        match self {
+            Self::Only(code) => holds.without(code),
+            Self::InBulk if holds.iter().any(|hold| hold.code.implies_doubt()) => {
+                holds.without(ReasonCode::Adopted).without(ReasonCode::MayBeSent)
+            }
+            Self::InBulk | Self::All => Holds::default(),
+        }
+    }
+}
+
+/// A [`Change`] that is being carried out.
+pub(super) struct Run<'a> {
+    change: &'a Change,
+    operator: &'a Operator,
+    by: By,
+    lift: Lift,
+    vendors: VendorCheck<'a>,
+    edits: EditCheck,
+    canceller: Canceller<'a>,
+    changed: Changed,
+}
+
+impl<'a> Run<'a> {
+    pub(super) fn new(change: &'a Change, operator: &'a Operator, who: &str, lift: Lift) -> Self {
+        let by = By { who: who.to_owned(), did: change.action.name(), note: change.note.clone() };
+        let canceller = Canceller::new(operator, by.clone(), change.dry_run);
+        let (vendors, edits) = (VendorCheck::new(operator), EditCheck::default());
+        Self { change, operator, by, lift, vendors, edits, canceller, changed: Changed::default() }
+    }
+
+    /// Messages that the agent has, by id or key.
+    pub(super) fn named(&mut self, names: &[String], source: Option<&str>) -> Result<(), Refusal> {
+        match self.change.action {
+            Action::Cancel => self.canceller.named(names, source, &mut self.changed),
+            _ => self.with_changes(|changes, changed| changes.named(names, source, changed)),
+        }
+    }
+
+    /// Everything that a filter leaves and the action fits, wherever it is.
+    fn matching(&mut self, filter: &Filter) -> Result<(), Refusal> {
+        let (change, operator) = (self.change, self.operator);
+        let wanted = |states: &[Status]| -> Vec<Status> {
+            states
+                .iter()
+                .copied()
+                .filter(|status| filter.states().is_none_or(|wanted| wanted.contains(status)))
+                .collect()
         };
-        let mut changed = match (&self.all, self.messages.as_slice()) {
-            (Some(filter), []) => {
-                let mut states = self.action.states().to_vec();
-                states.retain(|status| filter.states().is_none_or(|wanted| wanted.contains(status)));
-                let mut narrower = Filter { states, ..filter.clone() };
-                // Outboxes first: what is taken over meanwhile is found in the inbox then.
-                let stopped = stop_in_outbox(operator, self, &narrower, &changes.by)?;
-                let in_outboxes =
-                    if stopped.is_some() { 0 } else { count_in_outboxes(&narrower, operator, who)? };
-                let mut changed =
-                    Changed { in_outboxes, changed: stopped.unwrap_or(0), ..Changed::default() };
-                if in_outboxes > 0 {
-                    let more = words::count(in_outboxes, "message was", "messages were");
-                    changed.text = format!(
-                        " At least {more} still in an outbox and unchanged. Run this again in a moment, or delete the rows from the outbox."
-                    );
-                }
-                if self.stops() && narrower.states.contains(&Status::Pending) {
-                    let fetched = operator.fetch_all(&narrower, self.dry_run, &mut changed);
-                    match self.dry_run {
-                        true => changed.changed += fetched.len() as u32,
-                        false => changes.named(&fetched, None, &mut changed)?,
-                    }
-                }
-                if filter.as_of.is_none() {
-                    narrower.as_of = Some(inbox::last_change(&*operator.read()?)?);
-                }
-                changed.as_of = narrower.as_of;
-                if !narrower.states.is_empty() {
-                    changes.all(&narrower, &mut changed)?;
-                }
-                if changed.changed + changed.left + changed.in_outboxes == 0 {
-                    changed.text.insert_str(0, &nothing_matches(filter, self.action.states()));
-                    return Ok(changed);
-                }
-                changed
+        let mut narrower = Filter { states: wanted(change.action.states()), ..filter.clone() };
+        // Outboxes first: what is taken over meanwhile is found in the inbox then.
+        match stop_in_outbox(operator, change, &narrower, &self.by)? {
+            Some(stopped) => self.changed.changed = stopped,
+            None => self.changed.in_outboxes = count_in_outboxes(&narrower, operator, &self.by.who)?,
+        }
+        if self.changed.in_outboxes > 0 {
+            let more = words::count(self.changed.in_outboxes, "message was", "messages were");
+            self.changed.text = format!(
+                " At least {more} still in an outbox and unchanged. Run this again in a moment, or delete the rows from the outbox."
+            );
+        }
+        if change.stops() && narrower.states.contains(&Status::Pending) {
+            let fetched = operator.fetch_all(&narrower, change.dry_run, &mut self.changed);
+            match change.dry_run {
+                true => self.changed.changed += fetched.len() as u32,
+                false => self.named(&fetched, None)?,
             }
-            (None, [_, ..]) => {
-                let (mut names, mut changed) = (self.messages.clone(), Changed::default());
-                let source = self.source.as_deref();
-                if self.stops() {
-                    operator.fetch_named(&mut names, source, self.dry_run, &mut changed)?;
-                }
-                changes.named(&names, source, &mut changed)?;
-                changed
-            }
-            _ => {
-                return Err(Refusal::new(
-                    Kind::Usage,
-                    "specify either message IDs or keys, or a filter, but not both",
-                ));
-            }
+        }
+        if filter.as_of.is_none() {
+            narrower.as_of = Some(inbox::last_change(&*operator.read()?)?);
+        }
+        self.changed.as_of = narrower.as_of;
+        narrower.states.extend(match change.action {
+            Action::Hold => wanted(&[Status::Held]),
+            Action::Cancel if filter.states().is_none() => vec![Status::Sending, Status::Error],
+            _ => Vec::new(),
+        });
+        match change.action {
+            _ if narrower.states.is_empty() => Ok(()),
+            Action::Cancel => self.canceller.all(&narrower, &mut self.changed),
+            action => self.with_changes(|changes, changed| {
+                changes.all_where(
+                    &narrower,
+                    |record| action != Action::Hold || !record.holds().has(ReasonCode::Hold),
+                    changed,
+                )
+            }),
+        }
+    }
+
+    fn with_changes(
+        &mut self,
+        work: impl FnOnce(&Changes<'_>, &mut Changed) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        let Self { change, operator, by, lift, vendors, edits, changed, .. } = self;
+        let plan = &|record: &Record| match change.action {
+            Action::Hold => change.plan_hold(record),
+            _ => change.plan_release(record, *lift, operator, vendors, edits),
         };
-        self.summarize(&mut changed);
-        Ok(changed)
+        work(&Changes { operator, by: by.clone(), dry_run: change.dry_run, plan }, changed)
+    }
+
+    pub(super) fn finish(mut self) -> Changed {
+        self.canceller.finish(&mut self.changed);
+        let Changed { changed, left, in_outboxes, still_held, .. } = self.changed;
+        match &self.change.all {
+            Some(filter) if changed + left + in_outboxes + still_held == 0 => {
+                self.changed.text.insert_str(0, &nothing_matches(filter, self.change.action.states()));
+            }
+            _ => self.change.summarize(&mut self.changed),
+        }
+        self.changed
     }
 }
 
@@ -143,8 +210,29 @@ fn count_in_outboxes(filter: &Filter, operator: &Operator, who: &str) -> Result<
 }
 
 impl Change {
+    pub(crate) fn run(&self, operator: &Operator, who: &str, lift: Lift) -> Result<Changed, Refusal> {
+        let mut run = Run::new(self, operator, who, lift);
+        match (&self.all, self.messages.as_slice()) {
+            (Some(filter), []) => run.matching(filter)?,
+            (None, [_, ..]) => {
+                let (mut names, source) = (self.messages.clone(), self.source.as_deref());
+                if self.stops() {
+                    operator.fetch_named(&mut names, source, self.dry_run, &mut run.changed)?;
+                }
+                run.named(&names, source)?;
+            }
+            _ => {
+                return Err(Refusal::new(
+                    Kind::Usage,
+                    "specify either message IDs or keys, or a filter, but not both",
+                ));
+            }
+        }
+        Ok(run.finish())
+    }
+
     /// Puts the counts into words.
-    pub(super) fn summarize(&self, changed: &mut Changed) {
+    fn summarize(&self, changed: &mut Changed) {
         match (self.action, self.dry_run) {
             (Action::Hold, false) => changed.say("is on hold", "are on hold"),
             (Action::Release, false) => changed.say("is released", "are released"),
@@ -159,9 +247,21 @@ impl Change {
         }
         if self.dry_run && changed.may_repeat > 0 {
             changed.text += &format!(
-                " {} been sent already, so customers may receive duplicates. A dry run does not ask the vendor.",
-                words::count(changed.may_repeat, "of them may have", "of them may have")
+                " {} of them may have been sent already, so customers may receive duplicates. The vendor has not been asked yet.",
+                changed.may_repeat
             );
+        }
+        if changed.unverified > 0 {
+            changed.text += &format!(
+                " Warning: for {} that may have been sent already, no lookup can rule that out. The customer may get it twice; `onceward settle --from` compares with the vendor's history.",
+                words::count(changed.unverified, "message", "messages")
+            );
+        }
+        if changed.still_held > 0 {
+            let many = words::count(changed.still_held, "message has", "messages have");
+            let verb = if self.dry_run { "would" } else { "will" };
+            changed.text +=
+                &format!(" {many} another hold, and {verb} keep waiting: see `onceward queue --trouble`.");
         }
     }
 
@@ -169,47 +269,62 @@ impl Change {
         matches!(self.action, Action::Hold | Action::Cancel)
     }
 
-    /// What this action does to a message, or why it does not fit.
-    fn plan(
+    /// A message that is HELD for another reason gets the operator's hold too.
+    fn plan_hold(&self, record: &Record) -> Result<Move, String> {
+        let fits = match record.status {
+            Status::Pending => true,
+            Status::Held => {
+                !record.holds().has(ReasonCode::Hold) || record.reason.as_deref() == Some(legacy::FETCHED)
+            }
+            _ => false,
+        };
+        if !fits {
+            return Err(unfitting(self.action, record));
+        }
+        let own = ReasonCode::Hold.with(self.note.as_deref().unwrap_or(legacy::NO_NOTE));
+        Ok(with_holds(record, &record.holds().with(&Holds::parse(Some(&own)))))
+    }
+
+    fn plan_release(
         &self,
         record: &Record,
+        lift: Lift,
         operator: &Operator,
-        reports: &ReportCheck<'_>,
+        vendors: &VendorCheck<'_>,
         edits: &EditCheck,
     ) -> Result<Move, String> {
-        let was_fetched = record.reason.as_deref() == Some(legacy::FETCHED);
-        if !was_fetched && !self.action.states().contains(&record.status) {
-            if was_cancelled_in_doubt(operator, record).map_err(|refusal| refusal.text)? {
-                return Err(inbox::CANCELLED_IN_DOUBT.into());
-            }
-            return Err(unfitting(self.action, record.status));
+        if !self.action.states().contains(&record.status) {
+            return Err(unfitting(self.action, record));
         }
-        let to = match self.action {
-            Action::Hold => Status::Held,
-            Action::Release | Action::ReleaseNow => Status::Pending,
-            Action::Cancel => Status::Cancelled,
-        };
-        if (record.status, to) == (Status::Pending, Status::Pending) && record.due_ms <= clock::wall_ms() {
+        if record.status == Status::Pending && record.due_ms <= clock::wall_ms() {
             return Err("it is already due".into());
         }
-        let goes = to == Status::Pending;
-        if goes {
-            edits.allows(record, &operator.settings)?;
+        let change = with_holds(record, &lift.leaves(record.holds()));
+        if change.to != Status::Pending {
+            return Ok(change);
         }
-        if goes && !self.dry_run && words::may_be_sent(record.reason.as_deref()) {
-            reports.allows_resend(record)?;
+        edits.allows(record, &operator.settings)?;
+        if record.has_incomplete_history() && !self.dry_run {
+            vendors.allows_sending(record)?;
         }
-        let why = self.note.as_deref().unwrap_or(legacy::NO_NOTE);
-        let code = if self.action == Action::Hold { ReasonCode::Hold } else { ReasonCode::Cancel };
         Ok(Move {
-            id: record.id,
-            message_id: record.message.message_id.clone(),
-            from: record.status,
-            to,
-            reason: (!goes).then(|| code.with(why)),
             at_once: self.action == Action::ReleaseNow,
-            destination: if goes { can_go(record, operator)? } else { None },
+            destination: can_go(record, operator)?,
+            ..change
         })
+    }
+}
+
+/// The change that leaves a waiting message with exactly these holds.
+fn with_holds(record: &Record, holds: &Holds<'_>) -> Move {
+    Move {
+        id: record.id,
+        message_id: record.message.message_id.clone(),
+        from: record.status,
+        to: holds.status(),
+        reason: (!holds.is_empty()).then(|| holds.to_string()),
+        at_once: false,
+        destination: None,
     }
 }
 
@@ -283,13 +398,16 @@ impl Action {
     }
 }
 
-fn was_cancelled_in_doubt(operator: &Operator, record: &Record) -> Result<bool, Refusal> {
-    Ok(inbox::was_cancelled_in_doubt(&*operator.read()?, record.id, record.status)?)
-}
-
 /// Why an action does not fit a state, and what does.
-fn unfitting(action: Action, status: Status) -> String {
-    match status {
+pub(super) fn unfitting(action: Action, record: &Record) -> String {
+    match record.status {
+        Status::Cancelled if record.doubt.is_some() => CANCELLED_IN_DOUBT,
+        Status::Sending if action == Action::Cancel => "its request is in flight, so it is too late to cancel. It will not be retried",
+        Status::Sent if action == Action::Cancel => "the vendor has already accepted it. It will not be resent",
+        Status::Failed if action == Action::Cancel => "the vendor has rejected it. It will not be resent",
+        Status::Error if action == Action::Cancel => {
+            "it may have been sent already, and will not be sent again. Ask the vendor, then use `onceward settle` with --sent or --failed"
+        }
         Status::Pending => "it is already queued. Use `--now` to send it as soon as possible",
         Status::Sending => "its request is in flight",
         Status::Sent => "the vendor has already accepted it",

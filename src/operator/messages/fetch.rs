@@ -1,5 +1,7 @@
 //! Fetches messages from a shared outbox, so that `hold` and `cancel` can stop them before another agent sends them.
 
+use std::collections::BTreeSet;
+
 use std::time::Duration;
 
 use super::batch::Changed;
@@ -66,7 +68,7 @@ impl Operator {
         let waiting = self.fetch(source, true, &mut Changed::default(), &mut |server, this| {
             let rows = server.free(&unknown, this)?;
             for message in rows.iter().map(|row| &row.record.message) {
-                found.extend([message.message_id.to_string(), message.dedup_key.clone()]);
+                found.extend(BTreeSet::from([message.message_id.to_string(), message.dedup_key.clone()]));
             }
             Ok(rows)
         });

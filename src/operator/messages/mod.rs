@@ -1,18 +1,18 @@
 //! Requests about messages: enqueue, list, show, hold, release, cancel and settle.
 
 pub(crate) mod batch;
+mod cancel;
 pub(crate) mod change;
 mod edit_check;
 pub(crate) mod enqueue;
 pub(crate) mod events;
 pub(crate) mod export;
 mod fetch;
+pub(crate) mod held;
 pub(crate) mod known;
 pub(crate) mod lines;
 pub(crate) mod named;
-pub(crate) mod over_limit;
 pub(crate) mod queue;
-mod report_check;
 pub(crate) mod reschedule;
 pub(crate) mod resend;
 pub(crate) mod settle;
@@ -20,4 +20,5 @@ pub(crate) mod show;
 mod stop_batch;
 pub(crate) mod story;
 pub(crate) mod usage;
+pub(crate) mod vendor_check;
 pub(crate) mod vendor_list;

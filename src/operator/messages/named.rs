@@ -87,18 +87,29 @@ impl Operator {
         name: &str,
         source: Option<&str>,
     ) -> Result<Record, Refusal> {
+        let record = self.find_event(reader, name, source)?;
+        match inbox::other_content(reader, &record)? {
+            Some(other) if record.message.message_id.as_str() != name => {
+                let (first, status) = (&record.message.message_id, record.status);
+                let text = format!(
+                    "two messages have this key: {first}, which is {status}, and {other} with different content, which \
+                     is HELD. Specify a message ID"
+                );
+                Err(Refusal::new(Kind::Conflict, text))
+            }
+            _ => Ok(record),
+        }
+    }
+
+    /// The same for an action on a whole event, whose key is clear even if it has conflicts.
+    pub(super) fn find_event(
+        &self,
+        reader: &Connection,
+        name: &str,
+        source: Option<&str>,
+    ) -> Result<Record, Refusal> {
         match self.find(reader, name, source)? {
-            Found::Taken(record) => match inbox::other_content(reader, &record)? {
-                Some(other) if record.message.message_id.as_str() != name => {
-                    let (first, status) = (&record.message.message_id, record.status);
-                    let text = format!(
-                        "two messages have this key: {first}, which is {status}, and {other} with different content, which \
-                         is HELD. Specify a message ID"
-                    );
-                    Err(Refusal::new(Kind::Conflict, text))
-                }
-                _ => Ok(record),
-            },
+            Found::Taken(record) => Ok(record),
             Found::InOutbox(_, source, why) => {
                 let why = why.map(|why| format!(" ({why})")).unwrap_or_default();
                 let outbox = words::outbox(&source);

@@ -93,6 +93,9 @@ pub struct Summary {
     /// The message is unfinished, and an opt-out will stop it.
     #[serde(default)]
     pub opted_out: bool,
+    /// The customer may have it although its status does not say so, for example after a restore.
+    #[serde(default)]
+    pub in_doubt: bool,
 }
 
 impl Request for Queue {
@@ -251,6 +254,7 @@ impl From<&Record> for Summary {
             attempts: record.attempts,
             due_ms: (record.status == Status::Pending).then_some(record.due_ms),
             asked_at_ms: record.asked_at_ms,
+            in_doubt: record.doubt.is_some(),
             updated_at_ms: record.updated_at_ms,
             ..Self::in_outbox(&record.outgoing(), &record.source)
         }
@@ -297,6 +301,7 @@ impl Summary {
             asked_at_ms: None,
             updated_at_ms: message.created_at_ms,
             opted_out: false,
+            in_doubt: false,
         }
     }
 }

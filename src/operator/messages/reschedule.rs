@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::batch::Changed;
 use super::named::Found;
+use crate::inbox::event_group;
 use crate::inbox::requests::{Decision, RESCHEDULE, VALID_TIMES};
 use crate::inbox::{self, By};
 use crate::ingest::render;
@@ -44,7 +45,7 @@ impl Request for Reschedule {
         let mut text = format!("Rescheduled for {}.", send_time(settings, class, self.not_before_ms));
         let records =
             inbox::records(&reader, &inbox::named(&reader, &self.message, self.source.as_deref())?)?;
-        if let Some(record) = records.iter().find(|record| record.status.needs_a_person()) {
+        if let Some(record) = records.iter().find(|record| !record.holds().is_empty()) {
             text += &format!(" It stays {} until you run `onceward release`.", record.status);
         }
         Ok(Changed { text, changed: 1, ..Changed::default() })
@@ -71,12 +72,10 @@ impl Reschedule {
             }
             return Ok(decision);
         }
-        let id = operator.find_taken(&*operator.read()?, &self.message, source)?.id;
+        let named = operator.find_event(&*operator.read()?, &self.message, source)?;
+        let is_by_key = named.is_named_by_key(&self.message);
         let decision = operator.write(move |turn| {
-            inbox::records(turn, &[id])?
-                .first()
-                .map(|record| turn.reschedule(record, not_before_ms, &by))
-                .transpose()
+            turn.reschedule(&event_group::named_by(turn, &named, is_by_key)?, not_before_ms, &by)
         })?;
         decision.ok_or_else(|| Refusal::not_found("the message has just been deleted by retention"))
     }

@@ -6,8 +6,11 @@ use serde::{Deserialize, Serialize};
 use super::batch::{BATCH, Changed};
 use super::change::can_go;
 use super::edit_check::EditCheck;
-use super::report_check::ReportCheck;
+use super::vendor_check::VendorCheck;
 use crate::clock;
+use crate::inbox::doubt::Objection;
+use crate::inbox::event_group::is_superseded;
+use crate::inbox::requests::was_cancelled;
 use crate::inbox::resend::{Eligibility, eligibility};
 use crate::inbox::{self, By, Record};
 use crate::lifecycle::Status;
@@ -34,12 +37,13 @@ impl Request for Resend {
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
         let mut run = Run {
             operator,
-            reports: ReportCheck::new(operator),
+            reports: VendorCheck::new(operator),
             edits: EditCheck::default(),
             by: By { who: who.to_owned(), did: "RESEND", note: self.note.clone() },
             dry_run: self.dry_run,
             changed: Changed::default(),
             already_copied: 0,
+            outdated: 0,
         };
         match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => run.matching(filter)?,
@@ -70,12 +74,14 @@ fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, S
 
 struct Run<'a> {
     operator: &'a Operator,
-    reports: ReportCheck<'a>,
+    reports: VendorCheck<'a>,
     edits: EditCheck,
     by: By,
     dry_run: bool,
     changed: Changed,
     already_copied: u32,
+    /// Matches of a filter that were superseded or withdrawn.
+    outdated: u32,
 }
 
 impl Run<'_> {
@@ -119,8 +125,17 @@ impl Run<'_> {
         for ids in ids.chunks(BATCH) {
             let mut records = inbox::records(&*self.operator.read()?, ids)?;
             // Otherwise repeating the command would copy the copies that have failed again.
-            records.retain(|record| !record.message.dedup_key.ends_with(inbox::resend::KEY_SUFFIX));
-            self.copy(records)?;
+            records.retain(|record| !record.is_copy());
+            let mut current = Vec::new();
+            for record in records {
+                let reader = self.operator.read()?;
+                if was_cancelled(&reader, record.id)? || is_superseded(&reader, &record)? {
+                    self.outdated += 1;
+                } else {
+                    current.push(record);
+                }
+            }
+            self.copy(current)?;
         }
         Ok(())
     }
@@ -169,23 +184,36 @@ impl Run<'_> {
                 self.changed.changed += 1;
                 self.changed.may_repeat += 1;
             }
-            Eligibility::AlreadyCopied => self.already_copied += 1,
-            Eligibility::Refused(why) => self.changed.refuse(id, false, (*why).to_owned()),
+            Eligibility::Refused(Objection::Copied) => self.already_copied += 1,
+            Eligibility::Refused(objection) => self.changed.refuse(id, false, objection.to_string()),
+            Eligibility::KeyTaken => {
+                self.changed.refuse(
+                    id,
+                    false,
+                    "another message already has its key followed by #resend".into(),
+                );
+            }
         }
     }
 
     fn summary(self) -> Changed {
-        let Self { mut changed, already_copied, dry_run, .. } = self;
+        let Self { mut changed, already_copied, outdated, dry_run, .. } = self;
+        if outdated > 0 {
+            let skipped = words::count(outdated, "message was", "messages were");
+            changed.text +=
+                &format!(" {skipped} skipped, because of a cancellation or a released correction.");
+        }
         if already_copied > 0 {
             changed.text +=
                 &format!(" {} already resent.", words::count(already_copied, "message was", "messages were"));
-        } else if changed.changed + changed.left == 0 {
+        } else if changed.changed + changed.left + outdated == 0 {
             changed.text += " No failed or undelivered message matches.";
         }
         if changed.may_repeat > 0 {
             let held = words::count(changed.may_repeat, "copy starts", "copies start");
-            changed.text +=
-                &format!(" {held} on hold, because a restore may have lost the record of an earlier resend.");
+            changed.text += &format!(
+                " {held} on hold, because a restore may have lost the record of an earlier resend: see `onceward release --restored`."
+            );
         }
         if dry_run {
             changed.say("would be resent", "would be resent");

@@ -5,10 +5,10 @@ use serde::{Deserialize, Serialize};
 use super::batch::{Changed, Changes};
 use super::change::can_go;
 use super::edit_check::EditCheck;
-use super::report_check::ReportCheck;
-use crate::inbox::requests::was_cancelled_late;
+use super::vendor_check::VendorCheck;
 use crate::inbox::{By, Move, Record};
 use crate::lifecycle::Status;
+use crate::operator::text::words;
 use crate::operator::{Kind, Operator, Refusal, Request};
 use crate::reason::{ReasonCode, legacy};
 
@@ -51,7 +51,7 @@ impl Request for Settle {
              a mistake causes a duplicate";
             return Err(Refusal::new(Kind::Usage, text));
         }
-        let reports = ReportCheck::new(operator);
+        let reports = VendorCheck::new(operator);
         let edits = EditCheck::default();
         let changes = Changes {
             operator,
@@ -66,6 +66,12 @@ impl Request for Settle {
             Fate::Failed => changed.say("is FAILED", "are FAILED"),
             Fate::NotSent => changed.say("will be sent again", "will be sent again"),
         }
+        if changed.still_held > 0 {
+            changed.text += &format!(
+                " {} on hold again, as before the reassignment: see `onceward queue --state HELD`.",
+                words::count(changed.still_held, "message is", "messages are")
+            );
+        }
         Ok(changed)
     }
 }
@@ -75,11 +81,19 @@ impl Settle {
         &self,
         record: &Record,
         operator: &Operator,
-        reports: &ReportCheck<'_>,
+        reports: &VendorCheck<'_>,
         edits: &EditCheck,
     ) -> Result<Move, String> {
-        if record.status != Status::Error {
-            return Err(format!("only messages in ERROR can be settled, and this one is {}", record.status));
+        let can_get_result = record.has_incomplete_history()
+            && matches!(record.status, Status::Held | Status::Parked | Status::Cancelled);
+        if can_get_result && record.status.is_waiting() && self.fate == Fate::NotSent {
+            return Err(format!("it is {}. To send it, use `onceward release`", record.status));
+        }
+        if record.status != Status::Error && !can_get_result {
+            return Err(format!(
+                "only messages in ERROR or in doubt can be settled, and this one is {}",
+                record.status
+            ));
         }
         let (to, fate) = match self.fate {
             Fate::Sent => (Status::Sent, legacy::SETTLED_SENT),
@@ -87,15 +101,9 @@ impl Settle {
             Fate::NotSent => (Status::Pending, legacy::SETTLED_NOT_SENT),
         };
         let goes = to == Status::Pending;
-        if goes && record.delivery.as_deref() == Some("DELIVERED") {
-            return Err("the vendor has reported that it was delivered".into());
-        }
-        if goes && is_cancelled(record, operator).map_err(|refusal| refusal.text)? {
-            return Err("the application has cancelled it. Settle it with --failed instead".into());
-        }
         if goes {
             edits.allows(record, &operator.settings)?;
-            reports.allows_resend(record)?;
+            reports.allows_sending(record)?;
         }
         let how = self.note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
         Ok(Move {
@@ -108,9 +116,4 @@ impl Settle {
             destination: if goes { can_go(record, operator)? } else { None },
         })
     }
-}
-
-fn is_cancelled(record: &Record, operator: &Operator) -> Result<bool, Refusal> {
-    let reader = operator.read()?;
-    Ok(was_cancelled_late(&reader, record.id)?)
 }

@@ -77,6 +77,7 @@ impl Stop {
         let id = inbox::named(turn, message_id.as_str(), None)?
             .pop()
             .ok_or(rusqlite::Error::QueryReturnedNoRows)?;
+        turn.doubt_if_restored(id)?;
         let reason = Some(self.reason.clone());
         turn.change(
             &Move {

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::change::can_go;
 use crate::clock;
+use crate::inbox::doubt::{Cause, Grounds, objection};
 use crate::inbox::{self, Record};
 use crate::lifecycle::Status;
 use crate::message::MessageId;
@@ -12,7 +13,7 @@ use crate::operator::destinations::obstacle::Obstacles;
 use crate::operator::text::words;
 use crate::operator::{Operator, Refusal};
 use crate::policy::{Policy, Stage, Verdict};
-use crate::reason::{self, Reason, ReasonCode};
+use crate::reason::{Reason, ReasonCode};
 
 /// Something that you can do with a message.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -59,15 +60,28 @@ impl Telling<'_> {
     pub fn sentences(&self) -> Result<(String, String), Refusal> {
         let record = self.record;
         let at = self.obstacles.time(record.updated_at_ms);
-        let why = words::reason(record.reason.as_deref().unwrap_or("no reason given"));
-        let is_in_doubt = inbox::is_in_doubt(self.reader, record.id)?;
-        let doubt = "It may have been sent: an earlier request had an unknown outcome.";
+        let holds: Vec<&str> = record.holds().iter().map(|hold| hold.detail.trim_end_matches('.')).collect();
+        let why = match holds.len() {
+            0 | 1 => words::reason(record.reason.as_deref().unwrap_or("no reason given")).to_owned(),
+            _ => holds.join("; also: "),
+        };
+        let doubt = match record.doubt {
+            None => "",
+            Some(Cause::Retry) => "It may have been sent: an earlier request had an unknown outcome.",
+            Some(Cause::Restore | Cause::Unrecorded) => {
+                "It may have been sent: part of its history may be missing here."
+            }
+        };
         Ok(match record.status {
-            Status::Pending if is_in_doubt => (
+            Status::Pending if record.has_incomplete_history() => (doubt.into(), self.waits_for()?),
+ Status::Pending if record.doubt.is_some() => (
                 format!("{doubt} It is retried with the same idempotency key, and becomes ERROR unless a retry is accepted in time."),
                 self.waits_for()?,
             ),
-            status if is_in_doubt && !matches!(status, Status::Sending | Status::Sent | Status::Error) => {
+            Status::Held | Status::Parked if record.doubt.is_some() => {
+                (format!("{doubt} It has been on hold since {at}: {why}."), self.waits_for_you())
+            }
+            status if record.doubt.is_some() && !matches!(status, Status::Sending | Status::Sent | Status::Error) => {
                 (format!("{doubt} It became {status} at {at}: {why}."), String::new())
             }
             Status::Pending => (self.tried(), self.waits_for()?),
@@ -146,10 +160,9 @@ impl Telling<'_> {
             Status::Held | Status::Parked => {
                 let mut all = vec![choice("To cancel it:", "cancel", "")];
                 if self.can_go().is_ok() {
-                    let reason = self.record.reason.as_deref();
-                    let send = if words::may_be_sent(reason) {
+                    let send = if self.record.doubt.is_some() {
                         "To send it (a duplicate, if it was already sent):"
-                    } else if reason::code(reason) == Some(ReasonCode::OtherContent) {
+                    } else if self.record.is_held_conflict() {
                         "To send it as a second message for the same key:"
                     } else {
                         "To send it:"
@@ -158,15 +171,20 @@ impl Telling<'_> {
                 }
                 all
             }
-            Status::Error => vec![
-                choice("Ask the vendor. If it was sent:", "settle", " --sent"),
-                choice("If it did not arrive and should not be sent again:", "settle", " --failed"),
-                choice(
-                    "If the vendor never received it and it should be sent again:",
-                    "settle",
-                    " --not-sent --note \"HOW YOU KNOW\"",
-                ),
-            ],
+            Status::Error => {
+                let mut all = vec![
+                    choice("Ask the vendor. If it was sent:", "settle", " --sent"),
+                    choice("If it did not arrive and should not be sent again:", "settle", " --failed"),
+                ];
+                if !matches!(objection(self.reader, self.record.id, Grounds::Person), Ok(Some(_))) {
+                    all.push(choice(
+                        "If the vendor never received it and it should be sent again:",
+                        "settle",
+                        " --not-sent --note \"HOW YOU KNOW\"",
+                    ));
+                }
+                all
+            }
             Status::Failed | Status::Sent
                 if super::resend::is_possible(self.record, self.operator, self.reader) =>
             {

@@ -97,7 +97,8 @@ impl Server {
                 .await?;
             let doubtful = client
                 .execute_typed(
-                    "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = $3, claimed_by = $2, claimed_at_ms = onceward.now_ms()
+                    "UPDATE onceward.outbox SET status = 'PUBLISHING', claimed_by = $2, claimed_at_ms = onceward.now_ms(),
+                            reason = concat_ws('; ', $3, substring(reason FROM '(?:^|; )((?:HOLD|ROW_CHANGED|LIMIT_[A-Z_]+): .*)'))
                       WHERE claimed_by = $1 AND status IN ('PUBLISHING', 'PUBLISHED', 'ERROR')",
                     &[(from, Type::TEXT), (to, Type::TEXT), (&reason, Type::TEXT)],
                 )

@@ -80,6 +80,7 @@ impl Server {
                     not_before_ms: row.get("not_before_ms"),
                     is_undelivered: row.get::<_, Option<bool>>("is_undelivered") == Some(true),
                     is_in_doubt: false,
+                    is_delivered: false,
                 });
             }
         }

@@ -203,7 +203,7 @@ impl Comparing<'_> {
                 continue;
             }
             let waits = !one.status.is_finished();
-            let is_doubted = reason::code(one.reason.as_deref()) == Some(ReasonCode::MayBeSent);
+            let is_doubted = one.holds().has(ReasonCode::MayBeSent);
             match self.find(client, one).await? {
                 Found::Anothers => compared.lost.push(one.id),
                 // The agent that had it since has ended it: before that, its row cannot be deleted.

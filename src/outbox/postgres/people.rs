@@ -2,6 +2,8 @@
 
 use tokio_postgres::types::{ToSql, Type};
 
+use crate::inbox::doubt::Cause;
+
 use super::erase::may_match;
 use super::{BEGIN, MESSAGE, Server, like, patterns, read};
 use crate::config::Route;
@@ -253,6 +255,7 @@ fn shared_row(
     let did_not_arrive = status == "SENT" && reason::code(reason.as_deref()) == Some(ReasonCode::Undelivered);
     let taken_at_ms = row.get::<_, Option<i64>>("claimed_at_ms").unwrap_or(message.created_at_ms);
     let record = Record {
+        doubt: reason::code(row.get("reason")).filter(|code| code.implies_doubt()).map(|_| Cause::Unrecorded),
         id: 0,
         source: source.to_owned(),
         status: Status::parse(status).unwrap_or(Status::Pending),

@@ -6,6 +6,7 @@ use crate::inbox::InitialStatus;
 use crate::ingest::row::{Key, ParsedRow, RawRow};
 use crate::message::MessageId;
 use crate::outbox::{Place, Row};
+use crate::reason::Holds;
 use crate::reason::damage::carry_over;
 use crate::reason::{Reason, ReasonCode};
 
@@ -37,29 +38,11 @@ pub(super) fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
             crate::lifecycle::Status::Error,
             Some(carry_over(&reason, damage.as_deref())),
         )),
-        // It was PARKED at the agent that handed it back.
-        Some(reason) if !is_hold(Reason::parse(&reason).code) => {
-            Some(InitialStatus::Park(damage.unwrap_or(reason)))
-        }
-        // An operator's note would replace the reason of a plain hold, so an invalid row is parked instead.
-        Some(reason) if damage.is_none() || Reason::parse(&reason).code != ReasonCode::Hold => {
+        Some(reason) if Holds::parse(Some(&reason)).iter().any(|hold| hold.code.is_hold()) => {
             Some(InitialStatus::Hold(carry_over(&reason, damage.as_deref())))
         }
-        _ => damage.map(InitialStatus::Park),
+        // It was PARKED at the agent that handed it back.
+        reason => damage.or(reason).map(InitialStatus::Park),
     };
     Ok(Row { place: Place::Outbox(row.try_get("id")?), message, initial })
-}
-
-fn is_hold(code: ReasonCode) -> bool {
-    use ReasonCode::*;
-    matches!(
-        code,
-        Hold | RowChanged
-            | OtherContent
-            | Adopted
-            | MayBeSent
-            | LimitSameText
-            | LimitPerRecipient
-            | LimitTotal
-    )
 }

@@ -6,14 +6,14 @@ use rusqlite::params;
 
 use super::{BIND, MESSAGE, OutboxFile, meta, read};
 use crate::db::{DbError, Lossy, Use, from_row};
-use crate::inbox::InitialStatus;
+use crate::inbox::adopt::RowState;
 use crate::inbox::requests::{AnsweredCancel, Revision};
+use crate::inbox::{InitialStatus, RESTORE_TOKEN};
 use crate::lifecycle::Status;
 use crate::outbox::{Place, Row, Source};
-use crate::reason::damage;
+use crate::reason::Holds;
 
-/// Why a row of an outbox that was adopted waits for a person.
-pub const MAY_BE_SENT: &str = "ADOPTED: another agent, or this one before a restore, may have sent it";
+pub use crate::inbox::adopt::MAY_BE_SENT;
 
 /// The agent that a file belongs to, if it belongs to one.
 pub fn served_by(source: &Source) -> Result<Option<String>, DbError> {
@@ -27,22 +27,40 @@ pub fn served_by(source: &Source) -> Result<Option<String>, DbError> {
     }
 }
 
+/// See [`RESTORE_TOKEN`].
+pub(crate) fn restore_token(path: &Path) -> Result<Option<String>, DbError> {
+    meta(&OutboxFile::open(path, Use::Application)?, RESTORE_TOKEN).map_err(|error| DbError::new(path, error))
+}
+
 /// The next rows after that one, each with the state in which it begins here: as the outbox knows it, or HELD.
 pub fn rows_after(path: &Path, id: i64, most: u32) -> Result<Vec<(Row, InitialStatus)>, DbError> {
+    let initial = |state| match state {
+        RowState::Ended(status, reason) => InitialStatus::Ended(status, reason),
+        RowState::Open { holds, .. } => {
+            InitialStatus::Hold(Holds::parse(Some(&holds)).with(&Holds::parse(Some(MAY_BE_SENT))).to_string())
+        }
+    };
+    Ok(states_after(path, id, most)?.into_iter().map(|(row, state)| (row, initial(state))).collect())
+}
+
+/// The next rows after that one, each with what the outbox knows of it.
+pub(crate) fn states_after(path: &Path, id: i64, limit: u32) -> Result<Vec<(Row, RowState)>, DbError> {
     let outbox = OutboxFile::open(path, Use::Application)?;
     let rows = || -> rusqlite::Result<_> {
         outbox
-            .prepare(&format!(
-                "SELECT id, message_id, {MESSAGE}, status, reason FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2"
-            ))?
-            .query_map(params![id, most], |row| {
+            .prepare(&format!("SELECT id, message_id, {MESSAGE}, status, reason FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2"))?
+            .query_map(params![id, limit], |row| {
                 let read = read(row, Place::Outbox(row.get("id")?))?;
-                let problem = read.initial.as_ref().and_then(InitialStatus::reason);
-                let initial = match Status::parse(&row.get::<_, String>("status")?) {
-                    Some(status) if status.is_finished() => InitialStatus::Ended(status, row.get("reason")?),
-                    _ => InitialStatus::Hold(damage::carry_over(MAY_BE_SENT, problem)),
+                let (status, reason): (String, Option<String>) = (row.lossy("status")?, row.lossy("reason")?);
+                let state = match Status::parse(&status) {
+                    Some(status) if status.is_finished() => RowState::Ended(status, reason),
+                    _ => {
+                        let problem = Holds::parse(read.initial.as_ref().and_then(InitialStatus::reason));
+                        let holds = Holds::parse(reason.as_deref()).with(&problem).to_string();
+                        RowState::Open { is_ingested: status != "PENDING" && status != "PUBLISHING", holds }
+                    }
                 };
-                Ok((read, initial))
+                Ok((read, state))
             })?
             .collect()
     };

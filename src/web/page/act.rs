@@ -28,7 +28,7 @@ impl Visit<'_> {
         let (then, back) = (full_stop(&words.waits(&free, &self.overview)), self.message_at(&one.message_id));
         let (to, fate) = (one.recipient.as_str(), self.field("fate"));
         let conflict = if matches!(path, "/release" | "/now") { self.conflict(one, false)? } else { None };
-        Ok(self.whole("one.html", context! { conflict, path, fate, to, what, reason, then, back }))
+        Ok(self.whole("one.html", context! { may_repeat => one.in_doubt && matches!(path, "/release" | "/now"), conflict, path, fate, to, what, reason, then, back }))
     }
 
     pub(super) fn ask_to_stop(&self) -> Result<Answer, Refusal> {

@@ -7,7 +7,7 @@ use super::story::text_in;
 use crate::lifecycle::Status;
 use crate::operator::messages::queue::Summary;
 use crate::operator::messages::show::Story;
-use crate::operator::text::words::may_be_sent;
+
 use crate::operator::{Kind, Refusal, Request, Show};
 use crate::policy::fingerprint::original_key;
 use crate::reason::ReasonCode;
@@ -51,7 +51,7 @@ impl Visit<'_> {
     }
 
     fn conflict_warning(&self, original: Option<&Summary>) -> &'static str {
-        let certain = original.filter(|original| !may_be_sent(original.reason.as_deref()));
+        let certain = original.filter(|original| !original.in_doubt);
         match certain.map(|original| original.status) {
             Some(Status::Sent | Status::Sending) => self.words.say(
                 "The original has been sent. If you send this one too, both will have gone out.",

@@ -10,6 +10,7 @@ use super::Visit;
 use super::words::full_stop;
 use crate::lifecycle::Status;
 use crate::operator::messages::batch::Changed;
+use crate::operator::messages::change::Lift;
 use crate::operator::{Action, Change, Filter, Kind, Queue, Refusal, Request};
 
 /// Messages of one step. The script sends the next form by itself; without it, a person does.
@@ -26,7 +27,7 @@ impl Visit<'_> {
         let (all, who) = (Some(self.kept(action)?), &self.login.who);
         let counted =
             Change { action, all, dry_run: true, ..Change::default() }.answer(self.operator, who)?;
-        let Changed { changed: count, left, may_repeat, conflicts, as_of, .. } = counted;
+        let Changed { changed: count, left, may_repeat, conflicts, as_of, still_held, .. } = counted;
         let first =
             Queue { filter: self.kept(action)?, after: None, limit: STEP }.answer(self.operator, who)?;
         let kinds: BTreeSet<&str> = first.messages.iter().map(|one| one.kind.as_str()).collect();
@@ -35,7 +36,8 @@ impl Visit<'_> {
         let then = self.words.all_stopped(&self.overview).map(full_stop);
         let cancels = action == Action::Cancel;
         let (fields, back) = ([("as_of", as_of.unwrap_or(0)), ("of", count.into())], self.list_at());
-        let values = context! { count, cancels, left, kinds, then, back, fields => fields.to_vec() };
+        let values =
+            context! { count, cancels, left, still_held, kinds, then, back, fields => fields.to_vec() };
         Ok(self
             .whole("many.html", context! { may_repeat => !cancels && may_repeat > 0, conflicts, ..values }))
     }
@@ -54,10 +56,12 @@ impl Visit<'_> {
             page.messages.into_iter().filter(|one| one.agent.is_none()).map(|one| one.message_id).collect();
         let step = match messages.is_empty() {
             true => Changed::default(),
-            false => Change { action, messages, ..Change::default() }.answer(self.operator, who)?,
+            false => {
+                Change { action, messages, ..Change::default() }.run(self.operator, who, Lift::InBulk)?
+            }
         };
         let done = number("done").unwrap_or(0) + i64::from(step.changed);
-        let left = number("left").unwrap_or(0) + i64::from(step.left);
+        let left = number("left").unwrap_or(0) + i64::from(step.left + step.still_held);
         let of = number("of").unwrap_or(done).max(done);
         let (goes_on, after) = (page.next.is_some(), page.next.unwrap_or(0));
         let fields = [("as_of", as_of), ("of", of), ("done", done), ("left", left), ("after", after)];

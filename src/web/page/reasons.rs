@@ -2,7 +2,9 @@
 //! Korean page shows none except for notes that people wrote.
 
 use super::words::Words;
+use crate::inbox::adopt;
 use crate::operator::text::words;
+use crate::reason::Holds;
 use crate::reason::{Reason, ReasonCode, Settlement};
 
 impl Words {
@@ -10,7 +12,11 @@ impl Words {
     pub fn reason(&self, stored: Option<&str>) -> String {
         match stored {
             None | Some("") => self.say("No reason was given", "기록된 사유가 없습니다").to_owned(),
-            Some(stored) => self.explain(Reason::parse(stored)),
+            Some(stored) => Holds::parse(Some(stored))
+                .iter()
+                .map(|reason| self.explain(reason))
+                .collect::<Vec<_>>()
+                .join(". "),
         }
     }
 
@@ -79,7 +85,8 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         Internal => ("Onceward had an internal error", "처리 중에 프로그램 오류가 발생했습니다"),
         InDoubt => ("The vendor never confirmed it", "발송 업체의 접수 여부를 확인하지 못했습니다"),
         ClaimFailed => ("The server could not write to its disk", "서버 디스크에 기록하지 못했습니다"),
-        Adopted => ("Another copy of this server may have sent it", "데이터를 복원하거나 옮기기 전에 이미 보냈을 수 있습니다"),
+        Adopted if reason == Reason::parse(adopt::NOT_SENT) => ("It was waiting when the data was restored", "데이터를 복원할 때 대기 중이던 메시지입니다"),
+        Adopted => ("It may have been sent before the data was restored or copied", "데이터를 복원하거나 옮기기 전에 이미 보냈을 수 있습니다"),
         Reassigned => ("A server that was lost may have sent it", "장애가 난 서버에서 이미 보냈을 수 있습니다"),
         MayBeSent => ("Another server may have sent it", "다른 서버에서 이미 보냈을 수 있습니다"),
         GivenAway => ("Another server is now handling it", "다른 서버로 넘어간 메시지입니다"),

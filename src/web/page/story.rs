@@ -6,6 +6,7 @@ use onceward_wire::Answer;
 
 use super::words::{full_stop, say};
 use super::{Visit, resend};
+use crate::inbox::doubt::OVERRULE;
 use crate::inbox::{Attempt, AuditEntry};
 use crate::lifecycle::Status;
 use crate::operator::messages::show::Story;
@@ -156,6 +157,9 @@ impl Visit<'_> {
             "CANCEL" => say!(words, "cancelled it", "보내지 않기로 결정"),
             "LATE_CANCEL" => {
                 say!(words, "asked to cancel it after sending had begun", "발송이 시작된 뒤 취소 요청")
+            }
+            OVERRULE => {
+                say!(words, "accepted that it may have been sent before", "이미 발송되었을 수 있음을 확인")
             }
             "RESCHEDULE" => say!(words, "changed the time", "발송 시각 변경"),
             "SETTLE" | "LOOKUP" => {

@@ -1,46 +1,24 @@
 //! Messages that wait for a retry although they may have been sent. Such a message ends as SENT or ERROR, never in a status that says
 //! "not sent". [`crate::policy::idempotency`] decides when the retry is safe.
 
-use rusqlite::{Connection, OptionalExtension, Params, params};
+use rusqlite::{OptionalExtension, Params, params};
 
-use super::Turn;
-use crate::db::migrate::INBOX;
+use crate::inbox::Turn;
 use crate::lifecycle::Status;
 use crate::policy::idempotency::{Doubt, Moment, NoRetry};
 use crate::reason::ReasonCode;
 
-/// Why a message that was cancelled in doubt must not simply be sent again.
-pub(crate) const CANCELLED_IN_DOUBT: &str =
-    "it is cancelled, but may have been sent before. Check the vendor's history";
-
-/// Whether an earlier request for this message has an unknown outcome that its status does not show.
-pub(crate) fn is_in_doubt(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
-    let sql = match INBOX.version(inbox)? {
-        // Commands that only read do not migrate.
-        1 => "SELECT 1 FROM attempt WHERE message = ?1 AND outcome = 'UNKNOWN'",
-        _ => "SELECT 1 FROM doubt WHERE message = ?1",
-    };
-    inbox.prepare_cached(sql)?.exists([id])
-}
-
-/// An operator's cancellation records a possible earlier send in `doubt`, and an application's records it in the reason.
-pub(crate) fn was_cancelled_in_doubt(inbox: &Connection, id: i64, status: Status) -> rusqlite::Result<bool> {
-    let in_reason = "SELECT 1 FROM inbox WHERE id = ?1 AND reason GLOB 'MAY_BE_SENT:*'";
-    Ok(status == Status::Cancelled
-        && (is_in_doubt(inbox, id)? || inbox.prepare_cached(in_reason)?.exists([id])?))
-}
-
 /// The reason of a message whose retries have ended.
-pub(super) fn reason(cause: Option<&str>) -> String {
+pub(in crate::inbox) fn reason(cause: Option<&str>) -> String {
     let cause = cause.map(|cause| format!(" ({cause})")).unwrap_or_default();
     ReasonCode::InDoubt
         .with(format_args!("a request had an unknown outcome, and retries have stopped{cause}"))
 }
 
 impl Turn<'_> {
-    pub(crate) fn doubt(&self, id: i64) -> rusqlite::Result<Option<Doubt>> {
+    pub(crate) fn retry_doubt(&self, id: i64) -> rusqlite::Result<Option<Doubt>> {
         self.prepare_cached(
-            "SELECT scope, coalesce(until_uptime_ms, 0) AS uptime_ms, until_ms FROM doubt WHERE message = ?1",
+            "SELECT scope, coalesce(until_uptime_ms, 0) AS uptime_ms, until_ms FROM doubt WHERE message = ?1 AND cause = 'RETRY'",
         )?
         .query_row([id], |row| {
             let until = Moment { uptime_ms: row.get("uptime_ms")?, wall_ms: row.get("until_ms")? };
@@ -50,7 +28,7 @@ impl Turn<'_> {
     }
 
     /// Records doubt about a message in flight. The window of the first unknown outcome stays.
-    pub(crate) fn add_doubt(&self, id: i64, doubt: Doubt) -> rusqlite::Result<()> {
+    pub(crate) fn add_retry_doubt(&self, id: i64, doubt: Doubt) -> rusqlite::Result<()> {
         self.prepare_cached(
             "INSERT INTO doubt (message, scope, until_uptime_ms, until_ms)
              SELECT id, ?2, ?3, ?4 FROM inbox WHERE id = ?1 AND status = 'SENDING' ON CONFLICT DO NOTHING",
@@ -59,29 +37,16 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Whether the message's reason says that another agent, or this one before a restore, may have sent it.
-    pub(super) fn may_be_sent_elsewhere(&self, id: i64) -> rusqlite::Result<bool> {
-        self.prepare_cached(
-            "SELECT 1 FROM inbox WHERE id = ?1 AND (reason GLOB 'ADOPTED:*' OR reason GLOB 'MAY_BE_SENT:*')",
-        )?
-        .exists([id])
-    }
-
-    /// Remembers that a finished message may have been sent, although neither its status nor its reason says so.
-    pub(super) fn add_lasting_doubt(&self, id: i64) -> rusqlite::Result<()> {
-        self.prepare_cached("INSERT INTO doubt (message, scope, until_ms) VALUES (?1, 0, 0)")?
-            .execute([id])
-            .map(drop)
-    }
-
-    /// Returns whether the message was in doubt.
-    pub(super) fn remove_doubt(&self, id: i64) -> rusqlite::Result<bool> {
-        Ok(self.prepare_cached("DELETE FROM doubt WHERE message = ?1")?.execute([id])? == 1)
+    /// Returns whether the message was waiting for such a retry.
+    pub(in crate::inbox) fn remove_retry_doubt(&self, id: i64) -> rusqlite::Result<bool> {
+        Ok(self.prepare_cached("DELETE FROM doubt WHERE message = ?1 AND cause = 'RETRY'")?.execute([id])?
+            == 1)
     }
 
     /// Moves a message in doubt to ERROR.
     pub(crate) fn stop_retries(&self, id: i64, from: Status, cause: Option<&str>) -> rusqlite::Result<()> {
-        self.move_on(id, from, Status::Error, Some(&reason(cause))).map(drop)
+        self.move_on(id, from, Status::Error, Some(&reason(cause)))?;
+        self.doubt_if_restored(id)
     }
 
     /// Stops retrying messages whose window is over, even if their destination is paused or down.
@@ -106,7 +71,8 @@ impl Turn<'_> {
     fn stop_retries_where(&self, condition: &str, values: impl Params, cause: &str) -> rusqlite::Result<()> {
         let waiting: Vec<(i64, Status)> = self
             .prepare_cached(&format!(
-                "SELECT id, status FROM doubt CROSS JOIN inbox ON id = message WHERE status IN ('PENDING', 'HELD', 'PARKED') AND {condition}"
+                "SELECT id, status FROM doubt CROSS JOIN inbox ON id = message
+                  WHERE cause = 'RETRY' AND status IN ('PENDING', 'HELD', 'PARKED') AND {condition}"
             ))?
             .query_map(values, |row| Ok((row.get("id")?, row.get("status")?)))?
             .collect::<rusqlite::Result<_>>()?;

@@ -7,8 +7,11 @@ use std::sync::Arc;
 use crate::adapter;
 use crate::adapter::contract::Queries;
 use crate::config::DestinationSettings;
+
+use crate::inbox::doubt::{Grounds, objection, trace};
+use crate::inbox::event_group::{Lineage, later_versions};
 use crate::inbox::failover::may_have_moved_unrecorded;
-use crate::inbox::{self, LookupFindings, Record};
+use crate::inbox::{LookupFindings, Record};
 use crate::operator::{Operator, Refusal};
 use crate::outbox::shared::ReportExchange;
 use crate::policy::route;
@@ -19,7 +22,7 @@ use crate::worker::Fetcher;
 const PAGES_MAX: u32 = 200;
 
 /// Fetches the reports of each account at most once per command.
-pub(super) struct ReportCheck<'a> {
+pub(super) struct VendorCheck<'a> {
     operator: &'a Operator,
     fetched: RefCell<HashMap<String, Result<(), String>>>,
     /// By destination. After a lookup has failed, the command tries no further ones.
@@ -34,7 +37,16 @@ struct Client {
     fetcher: Fetcher,
 }
 
-impl<'a> ReportCheck<'a> {
+/// Whether every vendor that may have a message in doubt can be asked for it. Reports alone do not suffice: the lost history may have
+/// consumed them.
+pub(crate) fn can_be_verified(operator: &Operator, record: &Record) -> bool {
+    let settings = &operator.settings;
+    let has_lookups = |name| settings.destination(name).is_some_and(|one| one.capabilities().lookup);
+    route::possible_destinations(settings, &record.message).into_iter().all(has_lookups)
+        && operator.read().is_ok_and(|reader| matches!(trace::is_traceable(&reader, record.id), Ok(true)))
+}
+
+impl<'a> VendorCheck<'a> {
     pub(super) fn new(operator: &'a Operator) -> Self {
         Self {
             operator,
@@ -45,21 +57,59 @@ impl<'a> ReportCheck<'a> {
         }
     }
 
-    /// Fails if a vendor had the message, or cannot be asked.
-    pub(super) fn allows_resend(&self, record: &Record) -> Result<(), String> {
+    /// Asks every vendor that may have the message, and fails if it must not go. A vendor that fails to answer has not said "no".
+    pub(super) fn allows_sending(&self, record: &Record) -> Result<(), String> {
+        self.has_no_objection(record)?;
+        self.ask_for_corrections(record)?;
         let known = self.resemblances(record).map_err(|refusal| refusal.text)?;
         let destinations = self.possible_destinations(record).map_err(|refusal| refusal.text)?;
-        destinations.into_iter().try_for_each(|name| self.check_at(name, record, known))
+        destinations.iter().try_for_each(|name| self.check_at(name, record, known))?;
+        // The routes may have been different in the history that is lost. These vendors are not known to have been involved, so their
+        // outages do not block the release.
+        for other in self.alternatives(record).filter(|other| !destinations.contains(other.name.as_str())) {
+            let _ = self.look_up_at(&other.name, record);
+        }
+        self.has_no_objection(record)
+    }
+
+    /// The destinations that could have sent a message whose history is incomplete.
+    fn alternatives(&self, record: &Record) -> impl Iterator<Item = &DestinationSettings> {
+        let settings = &self.operator.settings;
+        let own = settings
+            .destination(record.message.destination.as_str())
+            .filter(|_| record.has_incomplete_history());
+        let is_neutral = |one: &DestinationSettings| one.capabilities().neutral.is_some();
+        settings.destinations.iter().filter(move |other| {
+            own.is_some_and(|own| own.type_name == other.type_name || is_neutral(own) && is_neutral(other))
+        })
+    }
+
+    /// A held key conflict may have been released in the history that is lost.
+    fn ask_for_corrections(&self, record: &Record) -> Result<(), String> {
+        let read = || Ok(later_versions(&*self.operator.read()?, record)?);
+        let versions = read().map_err(|refusal: Refusal| refusal.text)?;
+        for version in versions
+            .iter()
+            .filter(|one| record.has_incomplete_history() && one.has_incomplete_history() && !one.wiped)
+        {
+            for name in route::possible_destinations(&self.operator.settings, &version.message) {
+                self.fetch_reports(name, version)?;
+                self.look_up_at(name, version)?;
+            }
+        }
+        Ok(())
     }
 
     fn possible_destinations<'r>(&'r self, record: &'r Record) -> Result<BTreeSet<&'r str>, Refusal> {
-        let mut names = BTreeSet::from([record.message.destination.as_str()]);
-        if let Some(fallback) = route::fallback(&self.operator.settings, &record.message.kind)
-            && may_have_moved_unrecorded(&*self.operator.read()?, record.id)?
-        {
-            names.extend([fallback.route.destination.as_str(), &fallback.destination]);
-        }
-        Ok(names)
+        let (settings, own) = (&self.operator.settings, record.message.destination.as_str());
+        let is_certain = record.doubt.is_none()
+            && settings.destination(own).is_some()
+            && !may_have_moved_unrecorded(&*self.operator.read()?, record.id)?;
+        Ok(if is_certain {
+            BTreeSet::from([own])
+        } else {
+            route::possible_destinations(settings, &record.message)
+        })
     }
 
     /// Stores the reports that are waiting at a destination's vendor, and those that other agents have received for this message.
@@ -95,7 +145,9 @@ impl<'a> ReportCheck<'a> {
     }
 
     fn fetch_shared(&self, record: &Record) -> Result<(), Refusal> {
-        let mut ids = vec![record.message.message_id.as_str()];
+        let related = Lineage::of(&*self.operator.read()?, record)?.related_ids();
+        let mut ids: Vec<&str> =
+            related.iter().chain([&record.message.message_id]).map(|id| id.as_str()).collect();
         ids.extend(record.vendor_ref.as_deref());
         let reports = self.exchange()?.about(&ids).map_err(Refusal::unavailable)?;
         if reports.is_empty() {
@@ -115,42 +167,35 @@ impl<'a> ReportCheck<'a> {
     /// `known` is the number of similar messages that the person has seen already.
     fn check_at(&self, name: &str, record: &Record, known: usize) -> Result<(), String> {
         self.fetch_reports(name, record)?;
-        self.has_no_report(record)?;
-        let Some(destination) =
-            self.operator.settings.destination(name).filter(|one| one.capabilities().lookup)
-        else {
-            return Ok(());
-        };
-        let looked_up = self.look_up(destination, record.id);
-        // Lookup rules cannot tell a failure from an unclear response, so neither stops a person.
-        if destination.capabilities().never_received_after.is_none() {
-            looked_up.map_err(|why| {
-                format!("the vendor may have it, and the lookup failed: {why}. Try again later")
-            })?;
-        }
-        self.has_no_report(record)?;
+        self.has_no_objection(record)?;
+        self.look_up_at(name, record)?;
+        self.has_no_objection(record)?;
         if self.resemblances(record).map_err(|refusal| refusal.text)? > known {
             return Err("the vendor has a similar message. Check it with `onceward show`, and repeat this command if it is a different one".into());
         }
         Ok(())
     }
 
-    fn has_no_report(&self, record: &Record) -> Result<(), String> {
+    /// Does nothing at a destination without lookups.
+    fn look_up_at(&self, name: &str, record: &Record) -> Result<(), String> {
+        let destination = self.operator.settings.destination(name).filter(|one| one.capabilities().lookup);
+        destination
+            .map_or(Ok(()), |destination| self.look_up(destination, record))
+            .map_err(|why| format!("{name} may have it, and the lookup failed: {why}. Try again later"))
+    }
+
+    fn has_no_objection(&self, record: &Record) -> Result<(), String> {
         let reader = self.operator.read().map_err(|refusal| refusal.text)?;
-        if inbox::reports(&reader, &record.message.message_id).map_err(|error| error.to_string())?.is_empty()
-        {
-            return Ok(());
-        }
-        let current = inbox::records(&reader, &[record.id]).map_err(|error| error.to_string())?.pop();
-        let status = current.map_or(record.status, |current| current.status);
-        Err(format!("a report shows that the vendor did receive it, and it is {status}. See `onceward show`"))
+        let found = objection(&reader, record.id, Grounds::Person).map_err(|error| error.to_string())?;
+        found.map_or(Ok(()), |objection| Err(objection.to_string()))
     }
 
     fn resemblances(&self, record: &Record) -> Result<usize, Refusal> {
         Ok(LookupFindings::read(&*self.operator.read()?, record.id)?.resemblances.len())
     }
 
-    fn look_up(&self, destination: &DestinationSettings, id: i64) -> Result<(), String> {
+    fn look_up(&self, destination: &DestinationSettings, record: &Record) -> Result<(), String> {
+        let (id, message_id) = (record.id, record.message.message_id.clone());
         let (name, mut lookups) = (&destination.name, self.lookups.borrow_mut());
         let client =
             lookups.entry(name.clone()).or_insert_with(|| self.connect(name).map_err(|refusal| refusal.text));
@@ -158,7 +203,7 @@ impl<'a> ReportCheck<'a> {
         let dispatcher = self.operator.running().map_err(|refusal| refusal.text)?;
         let result = match fetcher.look_up(queries.as_ref(), id, dispatcher) {
             Ok(Some(verdict)) => dispatcher
-                .write(move |turn| turn.keep_lookup_verdict(id, &verdict))
+                .write(move |turn| turn.keep_lookup_verdict(id, &message_id, &verdict))
                 .map_err(|error| error.to_string()),
             Ok(None) => Ok(()),
             Err(error) => Err(reason::detail(&error.reason).to_owned()),

@@ -1,0 +1,128 @@
+//! Why a message is HELD or PARKED. It can wait for several reasons at once, and lifting one leaves the others.
+//!
+//! The list is stored as `CODE: detail; CODE: detail` in the `reason` column, so it also reaches the outbox row, from which `adopt` and
+//! other agents read it. An operator's note is always last, so no text in a note is ever taken for another hold.
+
+use std::fmt;
+
+use super::{Reason, ReasonCode};
+
+const SEPARATOR: &str = "; ";
+
+/// At most one reason for each code.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Holds<'a>(Vec<Reason<'a>>);
+
+impl ReasonCode {
+    /// Whether this reason makes a message HELD. Any other reason that stops a waiting message makes it PARKED.
+    pub(crate) fn is_hold(self) -> bool {
+        use ReasonCode::*;
+        self.implies_doubt()
+            || matches!(
+                self,
+                Hold | RowChanged | OtherContent | LimitSameText | LimitPerRecipient | LimitTotal
+            )
+    }
+
+    /// Whether this reason, in an outbox row, means that the message may have been sent.
+    pub(crate) fn implies_doubt(self) -> bool {
+        matches!(self, Self::Adopted | Self::MayBeSent)
+    }
+
+    fn quotes_a_note(self) -> bool {
+        matches!(self, Self::Hold | Self::Cancel | Self::Settle)
+    }
+
+    /// Shared outboxes and earlier releases read only the first code, so it has to be the one that warns of a duplicate.
+    fn position(self) -> u8 {
+        match self {
+            Self::Adopted | Self::MayBeSent | Self::Reassigned => 0,
+            Self::OtherContent => 1,
+            code if code.quotes_a_note() => 3,
+            _ => 2,
+        }
+    }
+}
+
+impl<'a> Holds<'a> {
+    pub(crate) fn parse(stored: Option<&'a str>) -> Self {
+        let (mut rest, mut reasons) = (stored.unwrap_or_default(), Vec::new());
+        while !rest.is_empty() {
+            let end = start_of_next(rest).filter(|_| !Reason::parse(rest).code.quotes_a_note());
+            reasons.push(Reason::parse(&rest[..end.unwrap_or(rest.len())]));
+            rest = end.map_or("", |end| &rest[end + SEPARATOR.len()..]);
+        }
+        Self(reasons)
+    }
+
+    /// Adds reasons. Each replaces an earlier one with its code.
+    pub(crate) fn with(mut self, more: &Self) -> Self {
+        self.0.retain(|known| !more.has(known.code));
+        self.0.extend(&more.0);
+        self.0.sort_by_key(|reason| reason.code.position());
+        self
+    }
+
+    pub(crate) fn without(mut self, code: ReasonCode) -> Self {
+        self.0.retain(|known| known.code != code);
+        self
+    }
+
+    pub(crate) fn only(mut self, is_kept: impl Fn(ReasonCode) -> bool) -> Self {
+        self.0.retain(|known| is_kept(known.code));
+        self
+    }
+
+    pub(crate) fn has(&self, code: ReasonCode) -> bool {
+        self.iter().any(|reason| reason.code == code)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = Reason<'a>> {
+        self.0.iter().copied()
+    }
+}
+
+fn start_of_next(stored: &str) -> Option<usize> {
+    stored.match_indices(SEPARATOR).map(|(at, _)| at).find(|at| {
+        let prefix = stored[at + SEPARATOR.len()..].split_once(": ");
+        prefix.is_some_and(|(prefix, _)| ReasonCode::from_prefix(prefix).is_some())
+    })
+}
+
+impl fmt::Display for Holds<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let parts: Vec<String> = self.iter().map(|reason| reason.code.with(reason.detail)).collect();
+        f.write_str(&parts.join(SEPARATOR))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn holds(stored: &str) -> Holds<'_> {
+        Holds::parse(Some(stored))
+    }
+
+    #[test]
+    fn lifting_one_hold_leaves_the_others_unchanged() {
+        for stored in
+            ["HOLD: wrong price; ask Kim", "TOO_LONG: 91 bytes; at most 90", "OTHER_CONTENT: x; HOLD: y"]
+        {
+            let adopted = holds(stored).with(&holds("ADOPTED: restored")).to_string();
+            assert_eq!(adopted, format!("ADOPTED: restored; {stored}"));
+            assert_eq!(holds(&adopted).without(ReasonCode::Adopted).to_string(), stored);
+        }
+    }
+
+    #[test]
+    fn a_note_cannot_pass_for_a_hold() {
+        let stored = holds("HOLD: x; ADOPTED: y").with(&holds("ROW_CHANGED: z")).to_string();
+        let codes: Vec<_> = holds(&stored).iter().map(|reason| reason.code).collect();
+        assert_eq!(codes, [ReasonCode::RowChanged, ReasonCode::Hold]);
+    }
+}

@@ -1,0 +1,74 @@
+//! A dead disk under load, with real Litestream as the only copy.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use super::*;
+use crate::support::litestream::{self, Litestream};
+
+/// Small enough for a slow machine to send within the test's timeout.
+const MESSAGES_MAX: u32 = 6_000;
+
+fn produce(world: &World, is_over: &AtomicBool) {
+    let insert = r#"WITH RECURSIVE n(i) AS (SELECT ?1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1 + 19)
+                    INSERT INTO outbox (dedup_key, kind, destination, recipient, payload)
+                    SELECT 'k' || i, 'K', 'sol', printf('0102%07d', i), json_object('text', 'k' || i) FROM n"#;
+    let outbox = world.open("outbox");
+    for first in (0..MESSAGES_MAX).step_by(20).take_while(|_| !is_over.load(Ordering::Relaxed)) {
+        outbox.execute(insert, [first]).expect("inserted");
+        std::thread::sleep(Duration::from_millis(50));
+    }
+}
+
+fn ids(world: &World, condition: &str) -> BTreeSet<String> {
+    inbox(world, &format!("SELECT message_id FROM inbox WHERE {condition}"))
+        .lines()
+        .map(str::to_owned)
+        .collect()
+}
+
+#[test]
+#[ignore = "needs Litestream"]
+fn what_the_replica_knows_and_the_vendor_has_is_settled_without_a_person() {
+    let world = World::with(SOLAPI);
+    // Slower than the producer, so that the replica always has a backlog.
+    world.faults(&["delay=20ms"]);
+    let agent = world.start();
+    let mut litestream = Litestream::start(&world);
+    let accepted = || world.vendor.ledger().totals().accepted;
+    let is_over = AtomicBool::new(false);
+    std::thread::scope(|scope| {
+        scope.spawn(|| produce(&world, &is_over));
+        wait("the load has begun", || accepted() >= 200);
+        litestream.catch_up(&world);
+        // The replica lags: these requests are not in it.
+        litestream.kill();
+        let replicated = accepted();
+        wait("more is sent", || accepted() >= replicated + 50);
+        agent.kill();
+        is_over.store(true, Ordering::Relaxed);
+    });
+
+    world.lose_disk();
+    world.exits(0, &["restore", litestream::fetch(&world, "fetched").to_str().expect("UTF-8")]);
+    world.exits(0, &["adopt"]);
+    world.faults(&[]);
+    let at_vendor = || -> BTreeSet<String> { world.vendor.ledger().all().into_keys().collect() };
+    let (known, unsettled) = (ids(&world, "TRUE"), || ids(&world, "status <> 'SENT'"));
+    let to_settle = unsettled().intersection(&at_vendor()).count();
+    assert!(to_settle > 0, "the replica was not behind");
+
+    let (_agent, before) = (world.start(), at_vendor());
+    wait("the agent has settled them", || unsettled().is_disjoint(&at_vendor()));
+    assert_eq!(at_vendor(), before, "nothing is released by itself");
+    let held = world.count("HELD");
+    world.exits(0, &["release", "--restored", "--yes"]);
+    wait("the rest is sent", || world.count("SENT") + world.count("ERROR") == known.len() as i64);
+    assert_eq!(world.vendor.ledger().totals().duplicates, 0);
+    println!(
+        "{} in the replica, {to_settle} settled by lookups, {held} released, {} ERROR",
+        known.len(),
+        world.count("ERROR")
+    );
+}
