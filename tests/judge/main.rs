@@ -3,11 +3,12 @@
 //!
 //! Programs insert events into three databases, each event twice, and delete what is finished. People hold, release and
 //! cancel. The vendor breaks in all its ways, and the agent is killed twenty times. Then the faults cease, and all must end.
-//! (Power cuts are in `tests/sim`.)
+//! (Power cuts are in `tests/sim`.) `careless/` adds an operator who restores, moves, resends and erases.
 //!
 //! `JUDGE_MINUTES=60 cargo test --test judge -- --nocapture` goes on for an hour, with new numbers in each round.
 //! `JUDGE_SEED=N` makes the choices of one round again; its timing is never the same.
 
+mod careless;
 #[path = "../support/mod.rs"]
 mod support;
 mod verdict;
@@ -61,6 +62,15 @@ type Database = (&'static str, PathBuf);
 
 #[test]
 fn nothing_is_lost_and_nothing_is_sent_twice_whatever_happens() {
+    play_rounds(round);
+}
+
+#[test]
+fn a_careless_operator_causes_no_duplicate_and_no_unwanted_message() {
+    play_rounds(careless::round);
+}
+
+fn play_rounds(round: fn(Rng)) {
     let number = |name| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
     let time = Duration::from_secs(60 * number("JUDGE_MINUTES").unwrap_or(0));
     let mut seed = number("JUDGE_SEED").unwrap_or_else(|| fastrand::u64(..1_000_000_000));

@@ -1,0 +1,187 @@
+//! What the applications and the operator have asked for, kept apart from the program, and compared with the vendors' records.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use onceward_sandbox::Sandbox;
+
+use crate::support::{World, rows_as_text};
+
+/// What becomes of an event's original.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub enum Fate {
+    Delivered,
+    Undelivered,
+    Rejected,
+    /// It is delivered, but the response is lost.
+    Lost,
+    /// It is due in nine days.
+    Scheduled,
+    /// It is delivered by a vendor that cannot be asked.
+    Unverifiable,
+}
+
+impl Fate {
+    pub const ALL: [Self; 6] =
+        [Self::Delivered, Self::Undelivered, Self::Rejected, Self::Lost, Self::Scheduled, Self::Unverifiable];
+}
+
+#[derive(Clone, Copy)]
+pub enum Version {
+    Original,
+    Correction,
+}
+
+#[derive(Clone)]
+pub struct Event {
+    number: usize,
+    scene: u32,
+    pub source: &'static str,
+    pub fate: Fate,
+}
+
+impl Event {
+    pub fn key(&self) -> String {
+        format!("event:{}", self.number)
+    }
+
+    pub fn message_id(&self) -> String {
+        format!("{:?}-{}", self.fate, self.number).to_lowercase()
+    }
+
+    pub fn recipient(&self) -> String {
+        format!("0102000{:04}", self.number)
+    }
+
+    pub fn text(&self, version: Version) -> String {
+        match version {
+            Version::Original => self.key(),
+            Version::Correction => format!("{}, corrected", self.key()),
+        }
+    }
+}
+
+/// A decision that a text must not go any more.
+struct Stop {
+    scene: u32,
+    text: String,
+    why: &'static str,
+    accepted_before: u32,
+}
+
+#[derive(Default)]
+pub struct Books {
+    pub scene: u32,
+    numbers: usize,
+    events: Vec<Event>,
+    stops: Vec<Stop>,
+    /// For each text: how often the operator has released it after a warning.
+    excused: BTreeMap<String, u32>,
+}
+
+/// How often the vendors have accepted a text, and how often it has reached the customer.
+#[derive(Clone, Copy, Default)]
+struct Count {
+    accepted: u32,
+    delivered: u32,
+}
+
+fn count(world: &World, fallback: &Sandbox) -> BTreeMap<String, Count> {
+    let mut texts = BTreeMap::<String, Count>::new();
+    for (vendor, has_faults) in [(&world.vendor, true), (fallback, false)] {
+        for (id, requests) in vendor.ledger().all().into_iter().filter(|(_, requests)| requests.accepted > 0)
+        {
+            let text = match id.strip_prefix("unverifiable-") {
+                Some(number) => format!("event:{number}"),
+                None => vendor.last_request(&id).expect("a request").fields()["messages"][0]["text"]
+                    .as_str()
+                    .expect("a text")
+                    .to_owned(),
+            };
+            let count = texts.entry(text).or_default();
+            count.accepted += requests.accepted;
+            count.delivered +=
+                if has_faults && id.starts_with("undelivered") { 0 } else { requests.accepted };
+        }
+    }
+    texts
+}
+
+impl Books {
+    pub fn add_event(&mut self, source: &'static str, fate: Fate) -> Event {
+        self.numbers += 1;
+        let event = Event { number: self.numbers, scene: self.scene, source, fate };
+        self.events.push(event.clone());
+        event
+    }
+
+    pub fn events(&self) -> std::slice::Iter<'_, Event> {
+        self.events.iter()
+    }
+
+    pub fn stop(
+        &mut self,
+        event: &Event,
+        version: Version,
+        why: &'static str,
+        world: &World,
+        fallback: &Sandbox,
+    ) {
+        let text = event.text(version);
+        let accepted_before = count(world, fallback).get(&text).map_or(0, |count| count.accepted);
+        self.stops.push(Stop { scene: self.scene, text, why, accepted_before });
+    }
+
+    /// A dead disk takes the later decisions with it, and the later events of `outbox.db`.
+    pub fn lose_all_after(&mut self, scene: u32) {
+        self.stops.retain(|stop| stop.scene <= scene);
+        self.events.retain(|event| event.scene <= scene || event.source == "shop");
+    }
+
+    /// The keys of the HELD messages whose vendor cannot be asked. For the others, no warning excuses a duplicate.
+    pub fn held(&self, world: &World) -> BTreeSet<String> {
+        let sql = "SELECT dedup_key FROM inbox WHERE status = 'HELD' AND destination = 'gateway'";
+        rows_as_text(&world.open("inbox"), sql).expect("read").lines().map(str::to_owned).collect()
+    }
+
+    pub fn excuse_duplicates(&mut self, keys: impl Iterator<Item = String>) {
+        keys.for_each(|key| *self.excused.entry(key).or_default() += 1);
+    }
+
+    pub fn violations(&self, world: &World, fallback: &Sandbox) -> Vec<String> {
+        let (texts, mut found) = (count(world, fallback), Vec::new());
+        for (text, count) in &texts {
+            if count.delivered > 1 + self.excused.get(text).copied().unwrap_or(0) {
+                found.push(format!("{text} reached its customer {} times", count.delivered));
+            }
+        }
+        for Stop { scene, text, why, accepted_before } in &self.stops {
+            if texts.get(text).is_some_and(|count| count.accepted > *accepted_before) {
+                found.push(format!("{text} was sent after it was {why} in scene {scene}"));
+            }
+        }
+        for event in &self.events {
+            let status: Option<String> =
+                world.ask("inbox", &format!("SELECT status FROM inbox WHERE dedup_key = '{}'", event.key()));
+            let is_at_vendor = texts.contains_key(&event.key());
+            match status.as_deref() {
+                None if !is_at_vendor => {
+                    found.push(format!("{} of {} has vanished unsent", event.key(), event.source))
+                }
+                Some("SENT") if !is_at_vendor => {
+                    found.push(format!("{} is SENT, but no vendor has it", event.key()))
+                }
+                _ => {}
+            }
+        }
+        let ledger = world.command(&["check", "--ledger"]);
+        found.extend((!ledger.out.contains("Inbox and outboxes agree")).then(|| ledger.text()));
+        let delivered = texts.values().filter(|count| count.delivered > 0).count();
+        println!(
+            "{} events, {delivered} texts delivered, {} decisions, {} violations",
+            self.numbers,
+            self.stops.len(),
+            found.len()
+        );
+        found
+    }
+}

@@ -1,0 +1,270 @@
+//! An operator who never looks at the vendor, runs what the manual and the program's output recommend, and confirms every warning.
+//!
+//! A round shuffles everyday decisions with backups, restores, moves, failovers and kills. Afterwards the vendors' own records must show
+//! that no customer got a text twice or after it was stopped, and every event that a surviving file knew must be accounted for.
+
+mod books;
+mod recovery;
+
+use std::time::Duration;
+
+use fastrand::Rng;
+use onceward_sandbox::{Options, Sandbox};
+use rusqlite::{Connection, params};
+
+use self::books::{Books, Event, Fate, Version};
+use crate::support::{Agent, Done, SOON, World, wait};
+
+/// The first vendor's faults, by the ids that [`Fate`] gives to originals. Copies and corrections are delivered.
+const FAULTS: &[&str] = &["id=undelivered*,report=7308", "id=rejected*,code=2000", "id=lost*,reset"];
+
+type Scene = (&'static str, fn(&mut Branch));
+
+const SCENES: &[Scene] = &[
+    ("send", Branch::send),
+    ("send", Branch::send),
+    ("kill", Branch::kill_while_sending),
+    ("failover", Branch::fail_over),
+    ("hold", Branch::hold_for_a_wrong_price),
+    ("correction", Branch::correct),
+    ("resend", Branch::resend),
+    ("resend, then cancel", Branch::resend_and_cancel),
+    ("erase", Branch::erase),
+    ("backup", Branch::back_up),
+    ("restore", Branch::restore),
+    ("dead disk", Branch::lose_disk),
+    ("move", Branch::move_to_a_new_server),
+];
+
+pub struct Branch {
+    // Dropped first, so that the agent ends before its folder is deleted.
+    agent: Option<Agent>,
+    world: World,
+    fallback: Sandbox,
+    dice: Rng,
+    books: Books,
+    backups: Vec<recovery::Backup>,
+    /// Whether the application's own database is a source yet.
+    has_shop: bool,
+}
+
+pub fn round(dice: Rng) {
+    let mut branch = Branch::new(dice);
+    let mut scenes = [SCENES, SCENES].concat();
+    branch.dice.shuffle(&mut scenes);
+    scenes.insert(branch.dice.usize(..scenes.len() / 2), ("add a source", Branch::add_shop));
+    for (name, scene) in [("backup", Branch::back_up as fn(&mut Branch))].into_iter().chain(scenes) {
+        branch.books.scene += 1;
+        println!("scene {}: {name}", branch.books.scene);
+        branch.pause();
+        branch.insert_events();
+        scene(&mut branch);
+    }
+    branch.send();
+    branch.resend();
+    branch.stop();
+    let violations = branch.books.violations(&branch.world, &branch.fallback);
+    assert!(violations.is_empty(), "{}", violations.join("\n"));
+}
+
+impl Branch {
+    /// Solapi and its fallback can be asked for a message. `gateway` cannot.
+    fn new(dice: Rng) -> Self {
+        let fallback =
+            Sandbox::start(Options { report_delay: Duration::ZERO, ..Options::default() }).expect("started");
+        let solapi = |name: &str, address: &str| {
+            format!(
+                "[[destination]]\nname = '{name}'\ntype = 'solapi'\nurl = 'http://{address}'\napi_key = 'K'\napi_secret = 'file:password'
+                 from = '0212345678'\nrate = ''\nreports = {{ poll = '1s' }}\n"
+            )
+        };
+        let world =
+            World::with(&(solapi("first", "VENDOR") + &solapi("second", &fallback.address().to_string())));
+        let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
+        let route = "[[route]]\nkind = 'ORDER'\ndestination = 'first'\nfallback = 'second'\nfallback_after = '1s'\n[[route]]";
+        world.write("onceward.toml", &settings.replace("[[route]]", route));
+        world.faults(FAULTS);
+        let agent = Some(world.start());
+        Self { agent, world, fallback, dice, books: Books::default(), backups: Vec::new(), has_shop: false }
+    }
+
+    fn run(&self, arguments: &[&str]) -> Done {
+        let done = self.world.command(arguments);
+        println!(
+            "  onceward {} -> {}: {}",
+            arguments.join(" "),
+            done.code,
+            done.text().lines().next().unwrap_or_default()
+        );
+        done
+    }
+
+    fn stop(&mut self) {
+        self.agent.take().expect("it runs").stop();
+    }
+
+    fn start(&mut self) {
+        self.agent = Some(self.world.start());
+    }
+
+    /// Decisions are made while nothing is in flight, so that the books can tell what went before them.
+    fn pause(&self) {
+        self.world.exits(0, &["pause"]);
+        wait("nothing is in flight", || self.world.count("SENDING") == 0);
+    }
+
+    fn outbox(&self, source: &str) -> Connection {
+        let path = if source == "shop" { self.world.path("shop.db") } else { self.world.database("outbox") };
+        let outbox = Connection::open(path).expect("opened");
+        outbox.busy_timeout(SOON).expect("set");
+        outbox
+    }
+
+    fn add_shop(&mut self) {
+        self.outbox("shop")
+            .execute_batch("PRAGMA journal_mode = WAL; CREATE TABLE sale (id INTEGER PRIMARY KEY)")
+            .expect("created");
+        self.world.exits(0, &["source", "add", "shop", self.world.path("shop.db").to_str().expect("UTF-8")]);
+        self.has_shop = true;
+    }
+
+    fn insert_events(&mut self) {
+        for fate in Fate::ALL {
+            let source = if self.has_shop && self.dice.bool() { "shop" } else { "outbox" };
+            let event = self.books.add_event(source, fate);
+            self.insert(&event, Version::Original);
+        }
+    }
+
+    /// Returns once the agent has the message. A source that it no longer serves is found in the end.
+    fn insert(&self, event: &Event, version: Version) {
+        let outbox = self.outbox(event.source);
+        let sql = "INSERT INTO outbox (dedup_key, kind, recipient, payload, message_id, not_before_ms) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
+        let payload = serde_json::json!({"text": event.text(version)}).to_string();
+        let kind = if event.fate == Fate::Unverifiable { "NOTICE" } else { "ORDER" };
+        let not_before_ms = (event.fate == Fate::Scheduled).then(|| self.world.now_ms() + 9 * 86_400_000);
+        outbox
+            .execute(
+                sql,
+                params![event.key(), kind, event.recipient(), payload, event.message_id(), not_before_ms],
+            )
+            .expect("inserted");
+        let is_served =
+            self.world.ask("inbox", &format!("SELECT 1 FROM source WHERE name = '{}'", event.source))
+                == Some(1);
+        let is_new = "SELECT 1 FROM outbox WHERE status IN ('PENDING', 'PUBLISHING') UNION ALL SELECT 1 FROM outbox_conflict";
+        wait("it is ingested", || {
+            !is_served || !outbox.prepare(is_new).and_then(|mut sql| sql.exists([])).expect("read")
+        });
+    }
+
+    fn send(&mut self) {
+        self.world.exits(0, &["resume"]);
+        self.wait_until_sent();
+        let awaited = "SELECT count(*) FROM awaited_report";
+        self.wait_for("the reports have come", || self.world.ask("inbox", awaited) == Some(0));
+    }
+
+    fn wait_until_sent(&self) {
+        let due = "SELECT count(*) FROM inbox WHERE status = 'SENDING' OR status = 'PENDING' AND due_ms < created_at_ms + 86400000";
+        self.wait_for("all that is due has gone", || self.world.ask("inbox", due) == Some(0));
+    }
+
+    /// Nobody waits for backoffs and poll intervals.
+    fn wait_for(&self, what: &str, is_so: impl Fn() -> bool) {
+        wait(what, || {
+            is_so() || {
+                self.world.skip(Duration::from_millis(200));
+                false
+            }
+        });
+    }
+
+    fn kill_while_sending(&mut self) {
+        let requests = self.world.vendor.ledger().totals().arrived as usize + self.dice.usize(1..4);
+        self.world.exits(0, &["resume"]);
+        self.world.vendor.ledger().wait_for(requests, Duration::from_secs(2));
+        self.agent.take().expect("it runs").kill();
+        self.start();
+    }
+
+    fn fail_over(&mut self) {
+        self.world.vendor.refuse(true).expect("closed");
+        let before = self.fallback.ledger().totals().arrived;
+        self.world.exits(0, &["resume"]);
+        let is_served = self.world.count("PENDING") > 0;
+        self.wait_for("a message fails over", || {
+            !is_served || self.fallback.ledger().totals().arrived > before
+        });
+        self.pause();
+        self.world.vendor.refuse(false).expect("open");
+    }
+
+    /// One of the events of the last few scenes.
+    fn pick(&mut self, fates: &[Fate]) -> Event {
+        let recent: Vec<&Event> =
+            self.books.events().rev().filter(|event| fates.contains(&event.fate)).take(4).collect();
+        recent[self.dice.usize(..recent.len())].clone()
+    }
+
+    fn stopped(&mut self, event: &Event, version: Version, why: &'static str) {
+        self.books.stop(event, version, why, &self.world, &self.fallback);
+    }
+
+    fn hold_for_a_wrong_price(&mut self) {
+        let event =
+            self.books.events().rfind(|event| event.fate == Fate::Delivered).expect("just inserted").clone();
+        if self.run(&["hold", &event.key(), "--note", "wrong price"]).code == 0 {
+            self.stopped(&event, Version::Original, "held for a wrong price");
+        }
+    }
+
+    /// The application reuses a key. If the first text has failed, the operator releases the second one.
+    fn correct(&mut self) {
+        let ignored = self.pick(&[Fate::Delivered]);
+        self.insert(&ignored, Version::Correction);
+        self.stopped(&ignored, Version::Correction, "held as a key conflict");
+
+        self.send();
+        self.pause();
+        let event = self.pick(&[Fate::Undelivered, Fate::Rejected]);
+        self.insert(&event, Version::Correction);
+        let conflict = format!(
+            "SELECT message_id FROM inbox WHERE dedup_key GLOB '{0}#3:*' AND status = 'HELD'
+                AND (SELECT status FROM inbox WHERE dedup_key = '{0}') IN ('SENT', 'FAILED')",
+            event.key()
+        );
+        if self
+            .world
+            .ask::<String>("inbox", &conflict)
+            .is_some_and(|id| self.run(&["release", &id]).code == 0)
+        {
+            self.stopped(&event, Version::Original, "superseded by a released correction");
+        }
+    }
+
+    fn resend(&mut self) {
+        self.run(&["resend", "--all", "--yes"]);
+        self.send();
+    }
+
+    fn resend_and_cancel(&mut self) {
+        self.send();
+        self.pause();
+        self.run(&["resend", "--all", "--yes"]);
+        for fates in [&[Fate::Undelivered, Fate::Rejected][..], &Fate::ALL] {
+            let event = self.pick(fates);
+            if matches!(self.run(&["cancel", &event.key()]).code, 0 | 1) {
+                self.stopped(&event, Version::Original, "cancelled");
+            }
+        }
+    }
+
+    fn erase(&mut self) {
+        let event =
+            self.books.events().rev().nth(self.dice.usize(..Fate::ALL.len())).expect("just inserted").clone();
+        if self.run(&["erase", "--to", &event.recipient(), "--yes"]).code == 0 {
+            self.stopped(&event, Version::Original, "erased");
+        }
+    }
+}
