@@ -1,4 +1,4 @@
-//! Upgrades from release 0.1.0, and the way back. Most tests start from files that 0.1.0 wrote (see `fixtures/0.1.0/generate`).
+//! Upgrades from earlier releases, and the way back. Most tests start from files that 0.1.0 wrote (see `fixtures/0.1.0/generate`).
 //! Some run that release itself:
 //!
 //! `ONCEWARD_0_1_0=$(tests/support/build-release 0.1.0) cargo test --test upgrade -- --include-ignored`
@@ -15,6 +15,7 @@ mod release;
 
 mod application_file;
 mod downgrade;
+mod from_0_2_0;
 mod interrupted;
 mod messages;
 mod own_files;
