@@ -248,7 +248,7 @@ impl Turn<'_> {
         self.remove_note("held")?;
         self.remove_note(Witnessed::KEY)?;
         self.remove_note(RESTORE_TOKEN)?;
-        self.forget_backup_rows()?;
+        self.finish_tracing()?;
         super::moving::FinalMark::remove(self)
     }
 }

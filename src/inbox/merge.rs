@@ -302,7 +302,8 @@ impl Merger<'_> {
         self.turn
             .prepare_cached(
                 "INSERT OR REPLACE INTO main.doubt (message, scope, until_uptime_ms, until_ms, cause, is_traceable)
-                 SELECT ?2, scope, until_uptime_ms, until_ms, iif(cause = 'RESTORE' AND NOT ?3, 'UNRECORDED', cause), is_traceable
+                 SELECT ?2, scope, until_uptime_ms, until_ms, iif(cause = 'RESTORE' AND NOT ?3, 'UNRECORDED', cause),
+                        is_traceable AND NOT EXISTS (SELECT 1 FROM main.doubt WHERE message = ?2 AND NOT is_traceable)
                    FROM replaced.doubt WHERE message = ?1",
             )?
             .execute(params![theirs.id, id, self.trust.is_same_move])

@@ -271,3 +271,19 @@ fn release_warns_if_the_routes_differ_from_the_backups() {
     recover(&world);
     has(&world.exits(0, &["release", &id]), "may get it twice");
 }
+
+#[test]
+fn a_changed_account_also_affects_messages_that_only_an_application_knows() {
+    let other = onceward_sandbox::Sandbox::start(onceward_sandbox::Options::default()).expect("started");
+    let world = World::with(LOOKUP);
+    let shop = shop(&world);
+    back_up(&world);
+    sell(&shop, "sale");
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
+    world.write(
+        "onceward.toml",
+        &settings.replace(&world.vendor.address().to_string(), &other.address().to_string()),
+    );
+    recover(&world);
+    has(&world.exits(0, &["release", "sale"]), "may get it twice");
+}

@@ -5,11 +5,14 @@ use rusqlite::Connection;
 use crate::config::{Route, Settings};
 use crate::db::Lossy;
 use crate::db::migrate::INBOX;
-use crate::inbox::{By, Turn, is_retained, note, set_note};
+use crate::inbox::{By, Turn, is_retained, needs_adopt, note, set_note};
 use crate::message::MessageId;
 
 /// A key in `meta`, from a restore until `adopt`: the last row of the backup's `outbox.db`. Rows up to it have kept their ids.
 const BACKUP_ROWS: &str = "backup rows";
+
+/// A key in `meta` until `adopt`: an account or a route differs from the backup's.
+const SETTINGS_CHANGED: &str = "settings changed";
 
 /// A key in `meta`: the routes of the last start. A restore keeps those of the backup.
 const ROUTES: &str = "routes";
@@ -49,10 +52,10 @@ impl Turn<'_> {
         self.prepare_cached("UPDATE doubt SET is_traceable = 0 WHERE message = ?1")?.execute([id]).map(drop)
     }
 
-    /// An account that may have had any of the messages in doubt can no longer be asked.
+    /// An account that may have had any of the messages in doubt can no longer be asked. That includes those that `adopt` has yet to find.
     pub(crate) fn lose_all_traces(&self) -> rusqlite::Result<()> {
         self.execute("UPDATE doubt SET is_traceable = 0 WHERE cause <> 'RETRY' AND is_traceable", [])?;
-        self.forget_backup_rows()
+        needs_adopt(self)?.map_or(Ok(()), |_| set_note(self, SETTINGS_CHANGED, ""))
     }
 
     /// At the start. Under other routes, the messages in doubt may have gone to a destination that these do not name.
@@ -70,8 +73,12 @@ impl Turn<'_> {
         set_note(self, ROUTES, &routes)
     }
 
-    pub(crate) fn forget_backup_rows(&self) -> rusqlite::Result<()> {
-        self.execute("DELETE FROM meta WHERE key = ?1", [BACKUP_ROWS]).map(drop)
+    /// The last step of `adopt`, once the inbox is no longer marked as a copy.
+    pub(crate) fn finish_tracing(&self) -> rusqlite::Result<()> {
+        if note(self, SETTINGS_CHANGED)?.is_some() {
+            self.lose_all_traces()?;
+        }
+        self.execute("DELETE FROM meta WHERE key IN (?1, ?2)", [BACKUP_ROWS, SETTINGS_CHANGED]).map(drop)
     }
 
     /// Records that a vendor may know the message `kept` as `former`.
