@@ -335,3 +335,12 @@ fn a_message_with_an_id_in_each_file_is_looked_up_under_both() {
     world.exits(1, &["settle", "order", "--not-sent", "--note", "not found"]);
     assert_eq!(world.status(&first), "SENT");
 }
+
+#[test]
+fn a_restore_on_a_new_disk_warns_of_lost_opt_outs() {
+    let world = World::new();
+    back_up(&world);
+    world.exits(0, &["suppress", "add", "01000000001"]);
+    world.lose_disk();
+    has(&restore(&world), "Opt-outs newer than the backup may be missing");
+}

@@ -172,13 +172,15 @@ impl fmt::Display for Restored {
         for what in &self.unread {
             writeln!(f, "Could not read all of the previous files: {what}.")?;
         }
-        if !(self.is_confirmed || self.is_final) {
+        // The empty files of a new disk are readable, but know nothing.
+        let may_lack_history = !(self.is_confirmed || self.is_final);
+        if may_lack_history {
             writeln!(
                 f,
                 "Sources newer than the backup may be missing. Check `onceward source list`, and add them before you continue."
             )?;
         }
-        if !self.has_all_opt_outs {
+        if may_lack_history || !self.has_all_opt_outs {
             writeln!(
                 f,
                 "Opt-outs newer than the backup may be missing. Check `onceward suppress list` before you continue."

@@ -18,7 +18,6 @@ pub(super) fn copy_readable(from: &Path, to: &Path) -> rusqlite::Result<Option<V
         return from.execute("VACUUM INTO ?1", [to.to_string_lossy()]).map(|_| None);
     }
     // The list of tables can be damaged too.
-
     let mut select = from
         .prepare("SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'")?;
     let tables: Vec<(String, String)> =
