@@ -223,7 +223,7 @@ mod tests {
     fn only_the_agents_own_suffixes_link_keys() {
         let conflict = format!("A#1#3:{}", "a".repeat(32));
         for other in ["A#1", "A#1#resend", "A#1#resend#resend", &conflict, &format!("{conflict}#resend")] {
-            assert!(derives_from(other, "A#1"), "{other}");
+            assert!(derives_from(other, "A#1") && !derives_from(other, "A"), "{other}");
             assert_eq!(event_key(other), "A#1");
         }
         for other in ["A", "A#1#2", "A#10", "A#1#3:abc", "A#1#2#resend"] {

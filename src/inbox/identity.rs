@@ -252,3 +252,25 @@ impl Turn<'_> {
         super::moving::FinalMark::remove(self)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_witness_fits_only_the_inbox_that_its_agent_wrote_last() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let witness = Witness::open(&folder.path().join("state/")).expect("made");
+        let fits = |agent, turn| witness.doubt(agent, turn).expect("read").is_none();
+        assert!(!fits("a", 0), "there was none");
+        witness.begin("a", 5).expect("written");
+        witness.saw(7);
+        for (agent, turn, expected) in [("a", 6, false), ("a", 7, true), ("a", 8, true), ("b", 7, false)] {
+            assert_eq!(fits(agent, turn), expected, "{agent} {turn}");
+        }
+        let text = std::fs::read_to_string(folder.path().join("state-witness/witness")).expect("there");
+        let elsewhere = text.replace(&format!("{}\n", machine()), "another machine\n");
+        std::fs::write(folder.path().join("state-witness/witness"), elsewhere).expect("written");
+        assert!(!fits("a", 7), "this is a clone");
+    }
+}
