@@ -1,15 +1,24 @@
-//! What can go wrong, and what must follow: the failure table, a test for each row. The real program, real requests, real
-//! kills.
+//! Crashes, failing disks, wrong clocks, damage and restores, on the real program. Each row of the manual's failure table has a test
+//! that is named after it, such as `f17_...`.
 
+#[path = "../support/postgres.rs"]
+mod postgres;
 #[path = "../support/mod.rs"]
 mod support;
 
 mod clock;
 mod copies;
+mod damage;
 mod destinations;
 mod disk;
+mod drain;
 mod handover;
 mod later;
 mod litestream;
+mod open_readers;
 mod readers;
 mod requests;
+mod restore;
+mod retention;
+mod threads;
+mod unsynchronised;

@@ -6,9 +6,11 @@ mod postgres;
 mod support;
 
 mod conformance;
+mod connecting;
 mod copies;
 mod failover;
 mod failures;
+mod false_success;
 mod hand_back;
 mod opt_outs;
 mod pause;

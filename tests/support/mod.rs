@@ -415,3 +415,16 @@ impl Drop for Agent {
 fn read(path: &Path) -> String {
     String::from_utf8_lossy(&std::fs::read(path).unwrap_or_default()).into_owned()
 }
+
+/// Runs a command that must succeed, and returns its output.
+#[track_caller]
+pub fn run(world: &World, arguments: &[&str]) -> String {
+    let done = world.command(arguments);
+    assert_eq!(done.code, 0, "{arguments:?}: {}", done.text());
+    done.out
+}
+
+/// The stored reason of a message, or an empty string.
+pub fn reason(world: &World, id: &str) -> String {
+    world.ask("inbox", &format!("SELECT reason FROM inbox WHERE message_id = '{id}'")).unwrap_or_default()
+}

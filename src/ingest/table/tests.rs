@@ -40,7 +40,8 @@ fn an_unclosed_quote_affects_only_its_row() {
 fn damaged_files_never_panic() {
     for name in ["optout-title-rows.csv", "optout-sheets.xlsx", "optout-sheets.xls"] {
         let original =
-            std::fs::read(format!("{}/tests/inputs/files/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+            std::fs::read(format!("{}/tests/messages/inputs/files/{name}", env!("CARGO_MANIFEST_DIR")))
+                .unwrap();
         for_seeds(100, |random| {
             let mut bytes = original.clone();
             for _ in 0..random.u8(1..8) {

@@ -1,8 +1,0 @@
-//! Neutral payloads, templates and advertising, checked by the request bodies that reach the vendor.
-
-mod advertising;
-mod payloads;
-mod shop;
-#[path = "../support/mod.rs"]
-mod support;
-mod templates;

@@ -1,0 +1,16 @@
+//! Onceward beside other software: application frameworks, other languages, RabbitMQ, systemd and the host system.
+
+#[path = "../support/postgres.rs"]
+mod postgres;
+#[path = "../support/scripted_server.rs"]
+mod scripted_server;
+#[path = "../support/mod.rs"]
+mod support;
+
+mod bridge;
+mod certificates;
+mod frameworks;
+mod namespace;
+mod producers;
+mod root;
+mod systemd;

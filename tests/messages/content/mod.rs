@@ -1,0 +1,6 @@
+//! Neutral payloads, templates and advertising, checked by the request bodies that reach the vendor.
+
+mod advertising;
+mod payloads;
+mod shop;
+mod templates;

@@ -1,0 +1,16 @@
+//! From input to result: parsing, content, keys, limits, opt-outs, cancellations and result events, on the real program.
+
+#[path = "../support/postgres.rs"]
+mod postgres;
+#[path = "../support/mod.rs"]
+mod support;
+
+mod content;
+mod events;
+mod inputs;
+mod keys;
+mod limits;
+mod opt_outs;
+mod reasons;
+mod requests;
+mod same_text;

@@ -1,0 +1,56 @@
+//! A new send time lasts, and a past one means at once.
+
+use super::{Shop, reschedule};
+use crate::support::{World, wait};
+
+const DAY_MS: i64 = 86_400_000;
+
+fn insert_for_next_week(world: &World, key: &str, class: &str) -> String {
+    let time = (world.now_ms() + 7 * DAY_MS).to_string();
+    let id = world.insert_with(key, &[("not_before_ms", &time), ("class", &format!("'{class}'"))]);
+    wait("it is queued", || world.status(&id) == "PENDING");
+    id
+}
+
+#[test]
+fn release_now_outlasts_a_refusal_and_a_restart() {
+    let world = World::with("not_sent = { status = [503] }\n[retry]\nquick = { times = 2, every = '1h' }");
+    let agent = world.start();
+    let id = insert_for_next_week(&world, "a", "TRANSACTIONAL");
+    world.faults(&["status=503"]);
+    assert_eq!(world.command(&["release", "--now", "a"]).code, 0);
+    wait("it is refused", || world.ask::<bool>("inbox", "SELECT count(*) > 0 FROM attempt") == Some(true));
+    agent.stop();
+    world.faults(&[]);
+    let _agent = world.start();
+    wait("it is sent", || world.status(&id) == "SENT");
+}
+
+#[test]
+fn release_now_outlasts_a_hold_and_reaches_the_outbox() {
+    let shop = Shop::new();
+    shop.commit(&[&shop.book("a", 20)]);
+    let _agent = shop.world.start();
+    shop.wait_for("a", "PUBLISHED");
+    shop.run(&["pause"]);
+    shop.run(&["release", "--now", "a"]);
+    wait("the row has the new time", || {
+        shop.query(&format!("SELECT not_before_ms < {} FROM outbox", shop.hour(20))) == "1"
+    });
+    for command in [&["hold", "a"][..], &["release", "a"], &["resume"]] {
+        shop.run(command);
+    }
+    shop.wait_for("a", "SENT");
+}
+
+#[test]
+fn advertising_goes_at_once_when_it_is_released_early_or_moved_to_the_past() {
+    let world = World::new();
+    world.set_time_of_day(12);
+    let _agent = world.start();
+    let [released, moved] = ["released", "moved"].map(|key| insert_for_next_week(&world, key, "ADVERTISING"));
+    assert_eq!(world.command(&["release", "--now", "released"]).code, 0);
+    world.open("outbox").execute_batch(&reschedule("moved", world.now_ms() - 3 * DAY_MS)).expect("inserted");
+    world.ends(&moved, "SENT", 1);
+    world.ends(&released, "SENT", 1);
+}

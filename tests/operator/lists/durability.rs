@@ -1,0 +1,197 @@
+//! Whatever happens between two uploads, the second one repeats no message.
+
+use std::time::Duration;
+
+use super::{clinic, codes, edit_settings, patients, says, send, upload, wait_until_sent};
+use crate::support::World;
+
+/// With the first three patients sent, and the agent stopped.
+fn after_first_upload() -> World {
+    let world = clinic("");
+    let agent = world.start();
+    send(&world, &patients(0..3), &[]);
+    wait_until_sent(&world, 3);
+    agent.stop();
+    world
+}
+
+fn lose(world: &World, database: &str) {
+    std::fs::remove_dir_all(world.path(&format!("state/{database}"))).expect("removed");
+    for command in ["init", "adopt"] {
+        says(&world.command(&[command]), 0, "");
+    }
+}
+
+#[test]
+fn an_upload_continues_after_a_crash() {
+    let (world, csv) = (clinic(""), patients(0..210));
+    let mut agent = world.start_with(&[("KILL_AT", "list-after-chunk")]);
+    says(&upload(&world, &csv, &["--yes", "--at", "2h"]), 69, "did not respond");
+    agent.wait_for_end();
+    says(&upload(&world, &csv, &["--yes", "--at", "2h"]), 0, "200 already queued, 10 new");
+    assert_eq!(world.ask("outbox", "SELECT count(*) FROM outbox GROUP BY not_before_ms"), Some(210));
+}
+
+#[test]
+fn either_database_is_enough() {
+    for database in ["inbox", "outbox"] {
+        let world = after_first_upload();
+        lose(&world, database);
+        says(&upload(&world, &patients(0..4), &["--yes"]), 0, "3 already sent, 1 new");
+    }
+}
+
+#[test]
+fn a_backup_from_before_the_last_upload_closes_the_batch() {
+    let world = clinic("");
+    let folder = |name: &str| world.path(name).display().to_string();
+    for (name, count) in [("none", 1), ("some", 2), ("all", 2)] {
+        says(&world.command(&["backup", &folder(name)]), 0, "");
+        send(&world, &patients(0..count), &[]);
+    }
+    for (name, code, text) in
+        [("none", 1, "history is missing"), ("some", 1, "history is missing"), ("all", 0, "2 on hold, 1 new")]
+    {
+        lose_databases(&world);
+        says(&world.command(&["restore", &folder(name)]), 0, "");
+        says(&world.command(&["adopt"]), 0, "");
+        says(&upload(&world, &patients(0..3), &["--yes"]), code, text);
+    }
+    assert_eq!(codes(&send(&world, &patients(0..4), &[])["warnings"]), ["ON_HOLD"]);
+}
+
+#[test]
+fn a_restore_over_intact_files_keeps_the_batch_open() {
+    let world = clinic("");
+    let backup = back_up(&world, "backup");
+    send(&world, &patients(0..2), &[]);
+    for command in [&["restore", &backup][..], &["adopt"]] {
+        says(&world.command(command), 0, "");
+    }
+    says(&upload(&world, &patients(0..3), &["--yes"]), 0, "2 on hold, 1 new");
+}
+
+/// The witness directory stays.
+fn lose_databases(world: &World) {
+    for name in ["inbox", "outbox"] {
+        std::fs::remove_file(world.database(name)).expect("deleted");
+    }
+}
+
+fn back_up(world: &World, name: &str) -> String {
+    let folder = world.path(name).display().to_string();
+    says(&world.command(&["backup", &folder]), 0, "");
+    folder
+}
+
+#[track_caller]
+fn assert_closed_by_restore(world: &World, backup: &str) {
+    for command in [&["restore", backup][..], &["adopt"]] {
+        says(&world.command(command), 0, "");
+        says(&upload(world, &patients(0..4), &["--yes"]), 1, "history is missing");
+    }
+}
+
+#[test]
+fn a_batch_from_another_machine_is_closed() {
+    let old = after_first_upload();
+    let backup = back_up(&old, "backup");
+    assert_closed_by_restore(&clinic(""), &backup);
+
+    let with_same_name = clinic("");
+    send(&with_same_name, &patients(0..1), &[]);
+    assert_closed_by_restore(&with_same_name, &backup);
+}
+
+#[test]
+fn a_batch_that_the_backup_lacks_is_held_if_it_is_uploaded_before_adopt() {
+    let (old, new) = (clinic(""), clinic(""));
+    says(&new.command(&["restore", &back_up(&old, "backup")]), 0, "");
+    let _agent = new.start();
+    assert_eq!(codes(&send(&new, &patients(0..3), &[])["warnings"]), ["RESTORED"]);
+    says(&new.command(&["adopt"]), 0, "3 messages are on hold");
+}
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "copies the file as an administrator would")]
+fn a_backup_whose_outbox_is_from_before_the_upload_closes_the_batch() {
+    let world = clinic("");
+    back_up(&world, "before");
+    send(&world, &patients(0..3), &[]);
+    let backup = back_up(&world, "after");
+    std::fs::copy(world.path("before/outbox.db"), world.path("after/outbox.db")).expect("copied");
+    let inbox = rusqlite::Connection::open(world.path("after/inbox.db")).expect("opened");
+    inbox.execute("DELETE FROM inbox WHERE id > 1", []).expect("only one row was ingested by then");
+    drop(inbox);
+    lose_databases(&world);
+    assert_closed_by_restore(&world, &backup);
+}
+
+#[test]
+fn a_restore_after_an_unfinished_upload_closes_the_batch() {
+    let world = clinic("");
+    let mut agent = world.start_with(&[("KILL_AT", "list-after-chunk")]);
+    says(&upload(&world, &patients(0..3), &["--yes", "--at", "2h"]), 69, "did not respond");
+    agent.wait_for_end();
+    assert_closed_by_restore(&world, &back_up(&world, "backup"));
+}
+
+#[test]
+fn erased_and_wiped_rows_stay_known_until_the_batch_is_too_old() {
+    let (world, day) = (after_first_upload(), Duration::from_secs(86_400));
+    says(&world.command(&["erase", "--to", "010-2000-0001", "--yes"]), 0, "");
+    says(&upload(&world, &patients(0..3), &["--yes"]), 0, "3 already sent, 0 new");
+    for days in [1, 40] {
+        world.skip(day * days);
+        says(&world.command(&["purge"]), 0, "");
+    }
+    assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox WHERE recipient = ''"), Some(3));
+    says(&upload(&world, &patients(0..3), &["--yes"]), 0, "3 already sent, 0 new");
+    world.skip(day * 400);
+    says(&upload(&world, &patients(0..3), &["--yes"]), 1, "older than");
+}
+
+#[test]
+fn a_changed_region_does_not_reinterpret_numbers() {
+    let world = after_first_upload();
+    edit_settings(&world, "[agent]", "[agent]\nregion = 'CN'");
+    assert_eq!(codes(&send(&world, &patients(0..1), &[])["problems"]), ["2 REGION_CHANGED"]);
+    says(&upload(&world, &patients(0..3).replace(",010", ",+82-10"), &["--yes"]), 0, "3 already sent, 0 new");
+}
+
+/// The expected key is from Python's `hmac`. If this fails, an upgrade would send stored batches again.
+#[test]
+fn the_stored_format_and_the_derivation_of_keys_never_change() {
+    let world = clinic("");
+    let definition = serde_json::json!({
+        "name": "flu", "secret": "known", "source": "outbox", "host": "a", "region": "KR", "key_column": "Name",
+        "created_at_ms": world.now_ms(), "revision": 2,
+    });
+    world
+        .open("outbox")
+        .execute("INSERT INTO outbox_meta VALUES ('batch:flu', ?1)", [definition.to_string()])
+        .expect("stored");
+    world.write("state-witness/batch-92f75a33d5898073e05d74e0e7a5be53", "2\n");
+    send(&world, "Name,Phone\n0Ａ  b,010-2000-0001", &[]);
+    assert_eq!(
+        world.ask("outbox", "SELECT dedup_key FROM outbox"),
+        Some("batch:flu:902366555d13681ce0e2-84654ac928ed".to_owned())
+    );
+}
+
+#[test]
+fn a_message_that_is_cancelled_after_a_restore_is_never_called_unsent() {
+    let world = clinic("");
+    send(&world, &patients(0..1), &[]);
+    let folder = back_up(&world, "backup");
+    lose_databases(&world);
+    for command in [&["restore", &folder][..], &["adopt"], &["cancel", "--batch", "flu"]] {
+        says(&world.command(command), 0, "");
+    }
+    says(&upload(&world, &patients(0..1), &["--dry-run"]), 0, "1 possibly sent");
+    says(&world.command(&["report"]), 0, "may be missing");
+    let id: String = world.ask("inbox", "SELECT message_id FROM inbox").expect("a message");
+    for command in ["resend", "release"] {
+        says(&world.command(&[command, &id]), 1, "may have been sent");
+    }
+}

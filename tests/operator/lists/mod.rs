@@ -1,0 +1,73 @@
+//! Sending to a list, on the real program.
+
+mod durability;
+mod mistakes;
+mod results;
+mod shared;
+mod uploads;
+mod workbooks;
+
+use std::ops::Range;
+
+use crate::support::{Done, World, wait};
+use serde_json::Value;
+
+const SETTINGS: &str = r#"
+payload = 'neutral'
+body = '{"to": {{ recipient }}, "text": {{ text }}}'
+[[template]]
+name = 'reminder'
+text = 'Hello #{name}'
+"#;
+
+fn clinic(more_settings: &str) -> World {
+    World::with(&format!("{SETTINGS}{more_settings}"))
+}
+
+fn patients(numbers: Range<u32>) -> String {
+    numbers.fold("Name,Phone\n".to_owned(), |csv, number| csv + &format!("P{number},010-2000-{number:04}\n"))
+}
+
+/// Uploads a file to the batch `flu`.
+fn upload(world: &World, csv: &str, flags: &[&str]) -> Done {
+    world.write("list.csv", csv);
+    let file = world.path("list.csv").display().to_string();
+    world.command(&[&["send", &file, "--batch", "flu", "--template", "reminder"], flags].concat())
+}
+
+#[track_caller]
+fn json(done: &Done) -> Value {
+    serde_json::from_str(&done.out).unwrap_or_else(|_| panic!("{}", done.text()))
+}
+
+#[track_caller]
+fn send(world: &World, csv: &str, flags: &[&str]) -> Value {
+    json(&upload(world, csv, &[&["--yes", "--json"], flags].concat()))
+}
+
+#[track_caller]
+fn says(done: &Done, code: i32, text: &str) {
+    assert!(done.code == code && done.text().contains(text), "{}: {}", done.code, done.text());
+}
+
+/// Such as `["3 EMPTY_CELL"]`, or only the codes of remarks without a row.
+fn codes(remarks: &Value) -> Vec<String> {
+    let describe = |remark: &Value| {
+        let row = remark["row"].as_u64().map(|row| format!("{row} "));
+        row.unwrap_or_default() + remark["code"].as_str().expect("a code")
+    };
+    remarks.as_array().expect("a list").iter().map(describe).collect()
+}
+
+#[track_caller]
+fn wait_until_sent(world: &World, count: u32) {
+    wait("the list is sent", || {
+        world.ask("outbox", "SELECT count(*) FROM outbox WHERE status = 'SENT'") == Some(count)
+    });
+    assert_eq!(world.vendor.ledger().totals().accepted, u64::from(count));
+}
+
+fn edit_settings(world: &World, old: &str, new: &str) {
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("settings");
+    world.write("onceward.toml", &settings.replace(old, new));
+}

@@ -1,0 +1,19 @@
+//! What operators and shop staff use: commands, the API, the page, lists, metrics and alerts.
+
+#[path = "../support/postgres.rs"]
+mod postgres;
+#[path = "../support/scripted_server.rs"]
+mod scripted_server;
+#[path = "../support/mod.rs"]
+mod support;
+
+mod alert_webhook;
+mod backups;
+mod cli_and_api;
+mod counters;
+mod lists;
+mod metrics;
+mod office;
+mod openapi;
+mod page;
+mod same_answers;

@@ -1,0 +1,154 @@
+//! Runs what README.md, docs/ and examples/ tell people to run: every command, every SQL statement, every program.
+//!
+//! A page becomes one script, which runs in a new folder. The page's `/etc`, `/srv`, `/var` and so on lie in this folder too,
+//! and the vendor is the practice vendor. `documents.sh` begins each script.
+
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output, Stdio};
+use std::time::{Duration, Instant};
+
+use onceward::config::Settings;
+use onceward_sandbox::{Options, Sandbox, magic_faults};
+use rustix::process::{Pid, Signal, kill_process};
+
+use crate::support::ports;
+
+const REPOSITORY: &str = env!("CARGO_MANIFEST_DIR");
+
+fn files(folder: &str) -> impl Iterator<Item = PathBuf> {
+    let files = fs::read_dir(Path::new(REPOSITORY).join(folder)).expect("a folder");
+    files.map(|file| file.expect("read").path()).filter(|file| !file.is_dir())
+}
+
+#[test]
+#[ignore = "needs sqlite3, curl, python3, PHP, Node.js 22 and Java with sqlite-jdbc"]
+fn everything_that_the_documents_tell_works() {
+    let vendor = Sandbox::start(Options { faults: magic_faults(), ..Options::default() }).expect("it starts");
+    let vendor = vendor.address().to_string();
+    let others = ["README.md", "README.ko.md", "examples/gateway/README.md"];
+    let pages: Vec<PathBuf> =
+        files("docs").chain(others.map(|page| Path::new(REPOSITORY).join(page))).collect();
+    std::thread::scope(|scope| {
+        let runs: Vec<_> = pages.iter().map(|page| (page, scope.spawn(|| run(page, &vendor)))).collect();
+        for (page, run) in runs {
+            let output = run.join().expect("no panic");
+            let said = String::from_utf8_lossy(&output.stdout);
+            assert!(output.status.success(), "{}: see the last lines\n{said}", page.display());
+        }
+    });
+}
+
+fn run(page: &Path, vendor: &str) -> Output {
+    let folder = tempfile::tempdir().expect("a folder");
+    let root = folder.path();
+    let script = script(&fs::read_to_string(page).expect("text"), &root.display().to_string());
+    fs::write(root.join("script"), script).expect("written");
+    let free = ports::reserve();
+    let mut bash = Command::new("bash");
+    bash.env("PORT", free.port().to_string())
+        .arg("script")
+        .current_dir(root)
+        .env("REPOSITORY", REPOSITORY)
+        .env("VENDOR", vendor);
+    bash.env("PROGRAM", env!("CARGO_BIN_EXE_onceward")).output().expect("bash runs")
+}
+
+/// All that a page tells to run, in a machine whose top folder is `root`.
+fn script(page: &str, root: &str) -> String {
+    let mut script = String::new();
+    for block in page.split("```").skip(1).step_by(2) {
+        let (language, text) = block.split_once('\n').expect("a block has lines");
+        let program = match language {
+            "sh" => "source /dev/stdin",
+            "sql" => "sqlite3 -bail -cmd '.timeout 30000' /var/lib/onceward/outbox/outbox.db",
+            "python" => "python3",
+            "php" => "php",
+            "js" | "java" => language,
+            "toml" => {
+                let other = "[[destination]]\nname = 'other'\ntype = 'http'\nurl = 'https://other.example'";
+                format!("{text}\n{other}").parse::<Settings>().unwrap_or_else(|error| panic!("{error}"));
+                continue;
+            }
+            "json" => {
+                serde_json::from_str::<serde_json::Value>(text).expect("the example is valid JSON");
+                continue;
+            }
+            "text" | "ini" | "nginx" => continue,
+            other => panic!("what is a block of {other:?}?"),
+        };
+        script += &format!("{program} <<'END'\n{text}END\n");
+    }
+    for top in ["/etc/", "/run/", "/srv/", "/usr/", "/var/"] {
+        for before in [" ", "\"", "'", ":"] {
+            script = script.replace(&format!("{before}{top}"), &format!("{before}{root}{top}"));
+        }
+    }
+    include_str!("documents.sh").to_owned() + &script
+}
+
+#[test]
+fn every_link_leads_somewhere() {
+    let others = ["README.md", "README.ko.md", "examples/gateway/README.md", "examples/shop/README.md"];
+    for page in files("docs").chain(others.map(|page| Path::new(REPOSITORY).join(page))) {
+        let text = fs::read_to_string(&page).expect("text");
+        let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+        for link in links.filter(|link| !link.starts_with("http")) {
+            let (file, heading) = link.split_once('#').unwrap_or((link, ""));
+            let to = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
+            assert!(to.exists(), "{}: {link}", page.display());
+            if !heading.is_empty() {
+                let there = fs::read_to_string(to).expect("text");
+                let mut headings = there.lines().filter(|line| line.starts_with('#')).map(anchor);
+                assert!(headings.any(|known| known == heading), "{}: {link}", page.display());
+            }
+        }
+    }
+}
+
+/// What a link calls a heading: `## Hold and cancel` is `hold-and-cancel`.
+fn anchor(heading: &str) -> String {
+    let text = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+    text.chars().filter(|letter| letter.is_alphanumeric() || "-_".contains(*letter)).collect()
+}
+
+#[test]
+fn each_row_of_the_failure_table_has_its_test() {
+    let tests: String = files("tests/failures").map(|file| fs::read_to_string(file).expect("text")).collect();
+    let page = fs::read_to_string(Path::new(REPOSITORY).join("docs/guarantees.md")).expect("text");
+    for row in page.lines().filter_map(|line| line.strip_prefix("| F")) {
+        let number: u32 = row.split(' ').next().and_then(|number| number.parse().ok()).expect("a number");
+        assert!(tests.contains(&format!("f{number:02}_")), "F{number} has no test");
+    }
+}
+
+#[test]
+#[ignore = "needs python3 and curl"]
+fn the_shop_texts_its_customers() {
+    let mut start = Command::new("python3");
+    start.args(["examples/shop/start.py", env!("CARGO_BIN_EXE_onceward")]).current_dir(REPOSITORY);
+    let mut start = start.stdout(Stdio::piped()).spawn().expect("python3 runs");
+    let mut lines = BufReader::new(start.stdout.take().expect("piped")).lines();
+    let first = lines.next().expect("it starts").expect("text");
+    let shop = first.split_whitespace().last().expect("the address of the shop");
+    let curl = |arguments: &[&str]| {
+        let output = Command::new("curl").arg("-sS").args(arguments).output().expect("curl runs");
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    };
+    for phone in ["010-1234-5678", "010-0000-0502"] {
+        curl(&[shop, "-d", &format!("item=Tea&phone={phone}")]);
+    }
+    let begun = Instant::now();
+    let orders = loop {
+        let orders = curl(&[&format!("{shop}/orders")]);
+        if (orders.contains("SENT") && orders.contains("ERROR")) || begun.elapsed() > Duration::from_secs(30)
+        {
+            break orders;
+        }
+        std::thread::sleep(Duration::from_millis(100));
+    };
+    kill_process(Pid::from_child(&start), Signal::TERM).expect("it runs");
+    assert!(start.wait().expect("it ends").success());
+    assert!(orders.contains("SENT") && orders.contains("ERROR"), "{orders}");
+}

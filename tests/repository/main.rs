@@ -1,0 +1,7 @@
+//! The repository itself: the manual's examples and links, and the public Rust API.
+
+#[path = "../support/mod.rs"]
+mod support;
+
+mod documents;
+mod public_paths;

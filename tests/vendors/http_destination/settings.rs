@@ -1,0 +1,74 @@
+//! What the settings refuse, and what they leave alone.
+
+use onceward::config::Settings;
+use onceward_wire::Answer;
+
+use super::receiver::Receiver;
+use super::{edit_settings, wait_for_status, world_for};
+
+#[test]
+fn unsafe_and_ineffective_settings_are_refused() {
+    let reports = "[destination.reports]\nstate = '/s'\ndelivered = [1]";
+    for (settings, expected) in [
+        ("denied = { status = [500] }", "could send it twice"),
+        ("not_sent = [{ status = [429] }, { status = [504] }]", "could send it twice"),
+        ("denied = { status = [404] }", "both rejected and denied"),
+        ("denied = { json = '/code', equals = [1] }", "denied.status is missing"),
+        ("denied = [401]", "expected a table"),
+        ("denied = { status = [200], all = {} }", "denied.all"),
+        ("rejected = [{ status = [400], jsno = '/a' }]", "did you mean json"),
+        ("accepted = []", "lists no status"),
+        (
+            "lookup = { url = 'https://d.example/{message_id}', never_received = [{ status = [200] }] }",
+            "only for 404",
+        ),
+        ("auth.basic = { user = 'a', password = 'hunter2' }", "reference to a secret"),
+        ("auth.basic = { user = 'hunter2' }", "reference to a secret"),
+        ("auth.basic = 'shop:hunter2'", "expected a table"),
+        ("auth = 'Bearer hunter2'", "expected a table"),
+        ("secrets = 'hunter2'", "expected a table"),
+        ("auth.basic.user = 'env:A'\nheaders.authorization = 'env:B'", "another setting also sets"),
+        (
+            "auth.oauth2 = { token_url = 'http://d.example', client_id = 'a', client_secret = 'env:A' }",
+            "unencrypted",
+        ),
+        ("secrets.key = 'hunter2'\nbody = '{{ secrets.key }}'", "reference to a secret"),
+        ("secrets.key = 'env:A'\nbody = '{{ secrets.kye }}'", "undefined secret"),
+        ("secrets.key = 'env:A'", "requires a body"),
+        ("payload = 'neutral'", "requires a body"),
+        ("body = '{{ text }}'", "requires payload"),
+        ("limits.subject = 44", "applies only"),
+        (&format!("{reports}\nmessage_id = '/id'"), "needs webhook_secret"),
+        (&format!("{reports}\nvendor_ref = '/id'"), "cannot identify"),
+        (&format!("{reports}\nundelivered = ['1']"), "two meanings"),
+    ] {
+        let text =
+            format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{settings}");
+        let error = text.parse::<Settings>().expect_err(settings).to_string();
+        assert!(error.contains(expected) && !error.contains("hunter2"), "{settings}: {error}");
+    }
+}
+
+#[test]
+fn a_payload_that_looks_neutral_is_untouched_by_default() {
+    let receiver = Receiver::start(|_, _| Answer::json(200, "{}"));
+    let world = world_for(&receiver.url, "");
+    let payload = r#"{ "template":"theirs",  "text":"Hi #{name} 🙂" }"#;
+    let id = world.insert_with("1", &[("payload", &format!("'{payload}'"))]);
+    let agent = world.start();
+    wait_for_status(&world, &id, "SENT");
+    agent.stop();
+    assert_eq!(receiver.bodies(), [payload]);
+}
+
+#[test]
+fn phone_filters_use_the_agents_region() {
+    let receiver = Receiver::start(|_, _| Answer::json(200, "{}"));
+    let world = world_for(&receiver.url, "body = '[{{ recipient | e164 }}, {{ recipient | national }}]'");
+    edit_settings(&world, "[agent]", "[agent]\nregion = 'US'");
+    let id = world.insert_with("1", &[("recipient", "'(415) 555-2671'")]);
+    let agent = world.start();
+    wait_for_status(&world, &id, "SENT");
+    agent.stop();
+    assert_eq!(receiver.bodies(), [r#"["+14155552671", "4155552671"]"#]);
+}
