@@ -3,5 +3,5 @@
 #[path = "../support/mod.rs"]
 mod support;
 
+mod api;
 mod documents;
-mod public_paths;
