@@ -274,7 +274,7 @@ CREATE INDEX inbox_change ON inbox (source, change) WHERE change IS NOT NULL;
 -- index pages.
 CREATE INDEX inbox_to ON inbox (id / 2000, substr(recipient, -4)) WHERE recipient <> '';
 
--- Enforces the state transitions in src/lifecycle.rs. SENDING and ERROR can return to PENDING only with a new reason, so that a
+-- Enforces the state transitions in src/model/lifecycle.rs. SENDING and ERROR can return to PENDING only with a new reason, so that a
 -- careless manual UPDATE cannot cause a duplicate send.
 CREATE TRIGGER inbox_move BEFORE UPDATE OF status ON inbox
 WHEN OLD.status <> NEW.status AND NOT (
@@ -483,7 +483,7 @@ CREATE TABLE audit (
 ) STRICT;
 CREATE INDEX audit_target ON audit (target);
 
--- Messages that count against [limits]. Times are by a clock that never jumps: see src/inbox/limits/steady.rs.
+-- Messages that count against [limits]. Times are by a clock that never jumps: see src/store/inbox/queue/limits/steady.rs.
 CREATE TABLE admission (
   seq           INTEGER PRIMARY KEY,
   at_ms         INTEGER NOT NULL,

@@ -7,45 +7,58 @@
 // Without outboxes in PostgreSQL, nobody uses some of what they need.
 #![cfg_attr(not(feature = "postgres"), allow(unused))]
 
-mod content;
-pub mod lifecycle;
-pub mod message;
-pub mod reason;
-pub mod recipient;
+// Each module imports only from those before it, which tests/repository/layers.rs checks.
 
-pub mod dispatcher;
-pub mod relay;
-pub mod worker;
+// Clocks, text, JSON and the operating system.
+mod base;
 
-pub mod adapter;
-pub mod destination;
-pub mod inbox;
-mod ingest;
-pub mod outbox;
-pub mod policy;
-pub mod reports;
-/// The path of [`adapter`] in release 0.1.0.
-pub use adapter as vendor;
+// Messages, their states and reasons, recipients and delivery reports.
+mod model;
 
-pub mod agent;
-pub mod alert;
+// The reader of the settings file.
+mod settings;
+
+// The HTTP and TLS client.
+mod net;
+
+// One folder per vendor.
+mod adapters;
+
+// The complete settings, and how they are loaded.
 pub mod config;
-mod event_webhook;
-pub mod operator;
 
-pub mod cli;
+// Sending hours, routes, consent and retries.
+pub mod policy;
+
+// Parses and validates messages and spreadsheets.
+mod ingest;
+
+// All SQL: the inbox and the outboxes.
+mod store;
+
+// The relay, the dispatcher and the worker.
+mod engine;
+
+// The agent's process and its background threads.
+mod service;
+
+// What an operator can ask or do.
+mod operations;
+
+// The HTTP API and the page.
 pub mod web;
 
-mod channel;
-pub mod clock;
-pub mod db;
-pub mod disk;
-mod health;
-pub mod json;
-pub mod kill;
-pub mod lock;
-mod maintenance;
-mod standard_webhooks;
-mod systemd;
-mod text;
-pub mod user;
+// The command line.
+pub mod cli;
+
+// Rust paths and methods that only callers of earlier releases use.
+mod compat;
+
+pub use self::base::{clock, disk, json, kill, user};
+#[doc(hidden)]
+pub use self::compat::adapter as vendor;
+pub use self::compat::{adapter, operator};
+pub use self::engine::{destination, dispatcher, relay, worker};
+pub use self::model::{lifecycle, message, reason, recipient, reports};
+pub use self::service::{agent, alert};
+pub use self::store::{db, inbox, lock, outbox};

@@ -5,7 +5,7 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use crate::clock;
+use crate::base::clock;
 
 /// Longest wait for a running agent. A backup of a large database takes minutes.
 const PATIENCE: Duration = Duration::from_secs(600);

@@ -5,8 +5,8 @@ use std::path::Path;
 use super::print::{self, outln};
 use super::reach::Context;
 use crate::config::Settings;
-use crate::operator::health::check::{Check, Grade, Verdicts};
-use crate::operator::{Kind, Ledger, Refusal, TryAlerts};
+use crate::operations::health::check::{Check, Grade, Verdicts};
+use crate::operations::{Kind, Ledger, Refusal, TryAlerts};
 
 /// Arguments of `check`.
 #[derive(clap::Args)]

@@ -7,15 +7,13 @@ use super::flow::source_row;
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::config::Settings;
-use crate::operator::AdoptMoved;
-use crate::operator::maintenance::{backup, rotation};
-use crate::operator::maintenance::{moving, restore};
-use crate::operator::text::words;
-use crate::operator::{
-    AddSourceTable, Adopt, Kind, ListSources, Migrate, MigrationScript, Purge, Refusal, RemoveSource,
+use crate::operations::maintenance::{backup, moving, restore, rotation};
+use crate::operations::text::words;
+use crate::operations::{
+    AddSourceTable, Adopt, AdoptMoved, ImportKeys, Kind, ListSources, Migrate, MigrationScript, Purge,
+    Reassign, Refusal, RemoveSource,
 };
-use crate::operator::{ImportKeys, Reassign};
-use crate::outbox::shared::SharingAgent;
+use crate::store::outbox::shared::SharingAgent;
 
 /// What to do with outboxes.
 #[derive(clap::Subcommand)]
@@ -82,7 +80,7 @@ fn agent_row(one: &SharingAgent) -> Vec<String> {
     let id = if one.is_this { format!("{} (this one)", one.id) } else { one.id.clone() };
     let seen = match one.seen_at_ms {
         None => "unregistered".to_owned(),
-        Some(at_ms) if crate::clock::wall_ms() - at_ms < INACTIVE_AFTER_MS => print::ago(at_ms),
+        Some(at_ms) if crate::base::clock::wall_ms() - at_ms < INACTIVE_AFTER_MS => print::ago(at_ms),
         Some(at_ms) => format!("{} (stopped or disconnected)", print::ago(at_ms)),
     };
     vec![

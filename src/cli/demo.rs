@@ -10,14 +10,14 @@ use onceward_sandbox::{Options, Sandbox, magic_faults};
 
 use super::print::outln;
 use super::{init, print};
-use crate::agent::Agent;
-use crate::clock;
+use crate::base::clock;
 use crate::config::{SAMPLE_PASSWORD_FILE, Settings, sample};
-use crate::lifecycle::Status;
-use crate::operator::maintenance::init::{Owner, init_for};
-use crate::operator::messages::enqueue::Put;
-use crate::operator::messages::lines;
-use crate::operator::{AddOptOuts, Enqueue, Kind, Operator, Refusal, Request, Show};
+use crate::model::lifecycle::Status;
+use crate::operations::maintenance::init::{Owner, init_for};
+use crate::operations::messages::enqueue::Put;
+use crate::operations::messages::lines;
+use crate::operations::{AddOptOuts, Enqueue, Kind, Operator, Refusal, Request, Show};
+use crate::service::agent::Agent;
 
 /// Longest wait for the messages' ends.
 const PATIENCE: Duration = Duration::from_secs(30);

@@ -11,15 +11,17 @@ use super::input::{Input, unreadable};
 use super::payload::PayloadArgs;
 use super::print::{errln, outln};
 use super::reach::Context;
-use crate::clock;
+use crate::base::clock;
+use crate::base::text::limits;
+use crate::base::text::lines::Lines;
 use crate::ingest;
-use crate::lifecycle::Status;
-use crate::message::Class;
-use crate::operator::messages::enqueue::{NewMessage, Preview, PreviewEnqueue, Put};
-use crate::operator::text::moment::{future, send_time};
-use crate::operator::{Enqueue, Kind, Refusal, Show};
-use crate::policy::{fingerprint, route};
-use crate::text::{limits, lines::Lines};
+use crate::model::fingerprint;
+use crate::model::lifecycle::Status;
+use crate::model::message::Class;
+use crate::operations::messages::enqueue::{NewMessage, Preview, PreviewEnqueue, Put};
+use crate::operations::text::moment::{future, send_time};
+use crate::operations::{Enqueue, Kind, Refusal, Show};
+use crate::policy::route;
 
 /// Maximum messages per request.
 const BATCH_MESSAGES: usize = 256;

@@ -2,8 +2,8 @@
 
 use super::print::{self, outln};
 use super::reach::Context;
-use crate::operator::text::words;
-use crate::operator::{Erase, Kind, Refusal};
+use crate::operations::text::words;
+use crate::operations::{Erase, Kind, Refusal};
 
 #[derive(clap::Args)]
 #[command(after_help = "\

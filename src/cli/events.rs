@@ -8,9 +8,9 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::print::{self, errln, outln};
 use super::reach::Context;
-use crate::inbox::events::{EventType, ResultEvent};
-use crate::operator::messages::events::{EventPage, LIMIT_MAX};
-use crate::operator::{Kind, ReadEvents, Refusal};
+use crate::operations::messages::events::{EventPage, LIMIT_MAX};
+use crate::operations::{Kind, ReadEvents, Refusal};
+use crate::store::inbox::events::{EventType, ResultEvent};
 
 /// The length of one long poll, and the retry interval while the agent is down.
 const POLL: Duration = Duration::from_secs(1);

@@ -2,8 +2,8 @@
 
 use super::print::{self, errln};
 use super::reach::Context;
-use crate::operator::messages::export::Exported;
-use crate::operator::{ExportMessages, ExportNumbers, Filter, Refusal};
+use crate::operations::messages::export::Exported;
+use crate::operations::{ExportMessages, ExportNumbers, Filter, Refusal};
 use crate::web::{Language, Spreadsheet};
 
 #[derive(clap::Args)]

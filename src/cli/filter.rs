@@ -2,10 +2,10 @@
 
 use jiff::tz::TimeZone;
 
-use crate::lifecycle::Status;
-use crate::operator::lists::BatchName;
-use crate::operator::text::moment::{Towards, moment};
-use crate::operator::{Filter, Refusal};
+use crate::model::lifecycle::Status;
+use crate::operations::lists::BatchName;
+use crate::operations::text::moment::{Towards, moment};
+use crate::operations::{Filter, Refusal};
 
 /// The same for lists and for actions.
 #[derive(clap::Args)]

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use super::print::{self, ago, errln, outln};
 use super::reach::Context;
-use crate::clock;
+use crate::base::clock;
 use crate::config::parse_duration;
-use crate::operator::destinations::flow::Flow;
-use crate::operator::destinations::status::{AGES_S, DestinationStatus};
-use crate::operator::health::status::Overview;
-use crate::operator::sources::status::SourceStatus;
-use crate::operator::text::words;
-use crate::operator::{GetStatus, Kind, Pause, Refusal, Request, Resume, SwitchAllServers};
+use crate::operations::destinations::flow::Flow;
+use crate::operations::destinations::status::{AGES_S, DestinationStatus};
+use crate::operations::health::status::Overview;
+use crate::operations::sources::status::SourceStatus;
+use crate::operations::text::words;
+use crate::operations::{GetStatus, Kind, Pause, Refusal, Request, Resume, SwitchAllServers};
 
 /// How often `drain` looks.
 const LOOK: Duration = Duration::from_millis(200);

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use super::input::unreadable;
 use super::print::{errln, outln};
-use crate::operator::messages::batch::Changed;
-use crate::operator::{Kind, Refusal};
-use crate::text::limits;
-use crate::text::lines::{Line, Lines};
+use crate::base::text::limits;
+use crate::base::text::lines::{Line, Lines};
+use crate::operations::messages::batch::Changed;
+use crate::operations::{Kind, Refusal};
 
 /// Longer than any id or key, including the encoded form of a key that is not UTF-8.
 const ID_BYTES_MAX: usize = 4_096;

@@ -9,10 +9,11 @@ use super::reach::Context;
 use crate::config::{DestinationSettings, Settings};
 use crate::ingest::list::{Entry, Finding, List, Options};
 use crate::ingest::table;
-use crate::operator::opt_outs::{Covers, ImportOptOuts};
-use crate::operator::text::words;
-use crate::operator::{Kind, Refusal};
-use crate::recipient::{self, RecipientError};
+use crate::model::recipient;
+use crate::model::recipient::RecipientError;
+use crate::operations::opt_outs::{Covers, ImportOptOuts};
+use crate::operations::text::words;
+use crate::operations::{Kind, Refusal};
 
 /// Maximum recipients per request.
 const BATCH_RECIPIENTS: usize = 10_000;

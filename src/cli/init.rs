@@ -8,14 +8,14 @@ use std::path::{Path, PathBuf};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use super::print::outln;
+use crate::base::user;
 use crate::config::{DEFAULT_PATH, Preset, Settings};
-use crate::inbox;
-use crate::operator::maintenance::init;
-pub use crate::operator::maintenance::init::make_folder;
-use crate::operator::maintenance::init::{Owner, cannot};
-use crate::operator::{Kind, Refusal};
-use crate::outbox::sqlite;
-use crate::user;
+use crate::operations::maintenance::init;
+pub use crate::operations::maintenance::init::make_folder;
+use crate::operations::maintenance::init::{Owner, cannot};
+use crate::operations::{Kind, Refusal};
+use crate::store::inbox;
+use crate::store::outbox::sqlite;
 
 /// Arguments of `init`.
 #[derive(clap::Args)]

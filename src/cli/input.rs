@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
-use crate::operator::{Kind, Refusal};
+use crate::operations::{Kind, Refusal};
 
 /// An open file, or standard input for `-`.
 pub(super) struct Input {

@@ -8,13 +8,13 @@ use jiff::tz::TimeZone;
 use super::input::{Input, unreadable};
 use super::print::{self, errln, outln};
 use super::reach::Context;
-use crate::operator::lists::{
+use crate::base::text::limits;
+use crate::operations::lists::{
     ListBatches, ListOptions, ListReport, PreviewList, RowRemark, SendList, ShowBatch,
 };
-use crate::operator::text::file::FileBytes;
-use crate::operator::text::words;
-use crate::operator::{Kind, Refusal};
-use crate::text::limits;
+use crate::operations::text::file::FileBytes;
+use crate::operations::text::words;
+use crate::operations::{Kind, Refusal};
 
 #[derive(clap::Args)]
 #[command(after_help = "\

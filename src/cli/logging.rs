@@ -7,7 +7,7 @@ use jiff::tz::TimeZone;
 use log::Level;
 
 use super::print::plain;
-use crate::clock;
+use crate::base::clock;
 
 /// The zone of the settings, once they are read.
 pub static ZONE: OnceLock<TimeZone> = OnceLock::new();
@@ -15,8 +15,8 @@ pub static ZONE: OnceLock<TimeZone> = OnceLock::new();
 /// Logs from this level on, unless `RUST_LOG` says otherwise.
 pub fn start(default: &str) {
     let in_journal = std::env::var_os("JOURNAL_STREAM").is_some();
-    let environment = env_logger::Env::default().default_filter_or(default);
-    env_logger::Builder::from_env(environment)
+    env_logger::Builder::new()
+        .parse_filters(&with_moved_modules(&std::env::var("RUST_LOG").unwrap_or_else(|_| default.to_owned())))
         // At trace the HTTP client would print phone numbers and texts.
         .filter_module("ureq", log::LevelFilter::Warn)
         .filter_module("ureq_proto", log::LevelFilter::Warn)
@@ -37,4 +37,20 @@ pub fn start(default: &str) {
             writeln!(out, "<{level}>{text}")
         })
         .init();
+}
+
+/// Log targets are module paths. This repeats each directive for a path of release 0.2.0 with the path that the module has now.
+fn with_moved_modules(filter: &str) -> String {
+    let (directives, pattern) = filter.split_at(filter.find('/').unwrap_or(filter.len()));
+    let mut all = directives.to_owned();
+    for rest in directives.split(',').filter_map(|one| one.trim().strip_prefix("onceward::")) {
+        let parents =
+            ["base", "model", "store", "engine", "service"].map(|parent| format!("{parent}::{rest}"));
+        let renamed =
+            [("adapter::client", "net::client"), ("adapter", "adapters"), ("operator", "operations")]
+                .into_iter()
+                .filter_map(|(old, new)| Some(format!("{new}{}", rest.strip_prefix(old)?)));
+        all.extend(parents.into_iter().chain(renamed).map(|moved| format!(",onceward::{moved}")));
+    }
+    all + pattern
 }

@@ -3,9 +3,9 @@
 use super::print::{self, errln, outln};
 use super::qr;
 use super::reach::Context;
-use crate::inbox::StoredLogin;
-use crate::operator::text::words;
-use crate::operator::{CreateLogin, ListLogins, Refusal, RevokeLogins};
+use crate::operations::text::words;
+use crate::operations::{CreateLogin, ListLogins, Refusal, RevokeLogins};
+use crate::store::inbox::StoredLogin;
 
 #[derive(clap::Subcommand)]
 pub(super) enum Command {

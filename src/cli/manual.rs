@@ -8,7 +8,7 @@ use clap_mangen::Man;
 use clap_mangen::roff::{Roff, bold, roman};
 
 use super::table;
-use crate::operator::Refusal;
+use crate::operations::Refusal;
 
 const FILES: [(&str, &str); 5] = [
     ("/etc/onceward/onceward.toml", "settings, without secrets"),

@@ -11,17 +11,15 @@ use super::ids;
 use super::print::{self, ago, errln, outln, time};
 use super::reach::Context;
 use super::vendor_list::{self, ListArgs};
-use crate::clock;
-use crate::operator::ReleaseRestored;
-use crate::operator::messages::batch::Changed;
-use crate::operator::messages::queue::{Page, Summary};
-use crate::operator::messages::show::Story;
-use crate::operator::text::words;
-use crate::operator::{
-    Action, Change, ChangeOverLimit, Fate, Filter, Kind, Limit, Queue, Refusal, Settle, Show,
+use crate::base::clock;
+use crate::model::reason::{Holds, ReasonCode};
+use crate::operations::messages::batch::Changed;
+use crate::operations::messages::queue::{Page, Summary};
+use crate::operations::messages::show::Story;
+use crate::operations::text::words;
+use crate::operations::{
+    Action, Change, ChangeOverLimit, Fate, Filter, Kind, Limit, Queue, Refusal, ReleaseRestored, Settle, Show,
 };
-use crate::reason::Holds;
-use crate::reason::ReasonCode;
 
 /// On a terminal a list shows so much of a key. Its end tells most: there is the number of the order.
 const KEY_WIDTH: usize = 24;

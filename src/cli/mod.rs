@@ -1,4 +1,4 @@
-//! The command line: arguments in, text out. What a command does is a request of [`crate::operator`]; how the request reaches
+//! The command line: arguments in, text out. What a command does is a request of [`crate::operations`]; how the request reaches
 //! the agent is in `reach.rs`.
 // Output goes through `print`, which escapes control characters.
 #![deny(clippy::print_stdout, clippy::print_stderr)]
@@ -47,7 +47,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use self::print::errln;
 use self::reach::Context;
 use crate::config;
-use crate::operator::{CreateLogin, Kind, Metrics, Pause, Refusal, Resume};
+use crate::operations::{CreateLogin, Kind, Metrics, Pause, Refusal, Resume};
 
 /// What most people need, in the order in which they need it. The other commands are in the long help.
 const GROUPS: [(&str, &[&str]); 4] = [

@@ -4,9 +4,9 @@ use std::path::Path;
 
 use super::print::{self, errln, outln};
 use super::reach::Context;
-use crate::operator::opt_outs::OptOutsChanged;
-use crate::operator::{AddOptOuts, Kind, ListOptOuts, Refusal, RemoveOptOuts};
-use crate::recipient::strict;
+use crate::model::recipient::strict;
+use crate::operations::opt_outs::OptOutsChanged;
+use crate::operations::{AddOptOuts, Kind, ListOptOuts, Refusal, RemoveOptOuts};
 
 /// What to do with the list.
 #[derive(clap::Subcommand)]

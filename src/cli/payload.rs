@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use crate::operator::{Kind, Refusal};
+use crate::operations::{Kind, Refusal};
 
 #[derive(clap::Args)]
 pub(super) struct PayloadArgs {

@@ -8,9 +8,9 @@ use jiff::tz::TimeZone;
 use serde::Serialize;
 use tabwriter::TabWriter;
 
-use crate::clock;
-use crate::operator::text::words;
-use crate::operator::{Kind, Refusal};
+use crate::base::clock;
+use crate::operations::text::words;
+use crate::operations::{Kind, Refusal};
 
 /// `println!` that escapes control characters.
 macro_rules! outln {
@@ -22,7 +22,8 @@ macro_rules! outln {
 macro_rules! errln {
     ($($format:tt)+) => { $crate::cli::print::error_line(&format!($($format)+)) };
 }
-pub(super) use {errln, outln};
+pub(super) use errln;
+pub(super) use outln;
 
 pub fn line(text: &str) {
     println!("{}", plain(text));

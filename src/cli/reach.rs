@@ -13,13 +13,12 @@ use std::time::Duration;
 use super::agent_stream::AgentStream;
 use super::logging;
 use super::print::errln;
-use crate::agent::Agent;
-use crate::clock;
+use crate::base::{clock, user};
 use crate::config::{Settings, SettingsError};
-use crate::operator::access::who;
-use crate::operator::sources::status;
-use crate::operator::{Kind, Operator, Refusal, Request};
-use crate::user;
+use crate::operations::access::who;
+use crate::operations::sources::status;
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::service::agent::Agent;
 
 /// If relays take over nothing for so long, they will not.
 const STANDSTILL: Duration = Duration::from_secs(2);

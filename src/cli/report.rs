@@ -2,8 +2,8 @@
 
 use super::print::{self, errln, outln};
 use super::reach::Context;
-use crate::operator::messages::usage::{Usage, UsageRow};
-use crate::operator::{MonthlyReport, Refusal};
+use crate::operations::messages::usage::{Usage, UsageRow};
+use crate::operations::{MonthlyReport, Refusal};
 use crate::web::{Language, Spreadsheet};
 
 const COUNTS: [&str; 5] = ["SENT", "DELIVERED", "UNDELIVERED", "FAILED", "UNKNOWN"];

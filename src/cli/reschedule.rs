@@ -2,8 +2,8 @@
 
 use super::print::outln;
 use super::reach::Context;
-use crate::operator::text::moment::future;
-use crate::operator::{Refusal, Reschedule};
+use crate::operations::text::moment::future;
+use crate::operations::{Refusal, Reschedule};
 
 #[derive(clap::Args)]
 pub(super) struct Args {

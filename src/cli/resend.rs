@@ -3,7 +3,7 @@
 use super::filter::Filters;
 use super::ids;
 use super::reach::Context;
-use crate::operator::{Filter, Kind, Refusal, Resend};
+use crate::operations::{Filter, Kind, Refusal, Resend};
 
 #[derive(clap::Args)]
 #[command(after_help = "\

@@ -11,10 +11,10 @@ use sd_notify::NotifyState;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
 use super::logging;
-use crate::agent::Agent;
+use crate::base::user;
 use crate::config::Settings;
-use crate::operator::{GetStatus, Kind, Operator, Refusal, Request};
-use crate::user;
+use crate::operations::{GetStatus, Kind, Operator, Refusal, Request};
+use crate::service::agent::Agent;
 use crate::web::Server;
 
 /// How often systemd hears how things are, unless its watchdog wants it more often.

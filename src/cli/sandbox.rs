@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use onceward_sandbox::{FAULTS_HELP, Fault, MAGIC_HELP, Options, Sandbox, magic_faults};
 
 use super::print::outln;
-use crate::operator::{Kind, Refusal};
+use crate::operations::{Kind, Refusal};
 
 /// Arguments of `sandbox`.
 #[derive(clap::Args)]

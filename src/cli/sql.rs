@@ -11,9 +11,10 @@ use jiff::tz::TimeZone;
 
 use super::print::{self, errln};
 use super::reach::Context;
-use crate::operator::{Kind, Refusal};
-use crate::outbox::sqlite;
-use crate::{clock, inbox};
+use crate::base::clock;
+use crate::operations::{Kind, Refusal};
+use crate::store::inbox;
+use crate::store::outbox::sqlite;
 
 /// Arguments of `sql`.
 #[derive(clap::Args)]

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use super::input::{Input, unreadable};
 use super::print::{self, errln, outln};
 use super::reach::Context;
-use crate::operator::messages::vendor_list::{Finding, Settlements};
-use crate::operator::text::file::FileBytes;
-use crate::operator::{Kind, Refusal, SettleFromList};
-use crate::text::limits::UPLOAD;
+use crate::base::text::limits::UPLOAD;
+use crate::operations::messages::vendor_list::{Finding, Settlements};
+use crate::operations::text::file::FileBytes;
+use crate::operations::{Kind, Refusal, SettleFromList};
 
 // Clap waives `requires` if the required argument conflicts with a given one, so the whole group excludes the ids.
 #[derive(clap::Args)]

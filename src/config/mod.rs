@@ -1,20 +1,8 @@
 //! Settings as meant: complete and checked. Every key, its default and what it takes stand in `sections.rs`,
 //! `destination.rs` and the adapters; `reader.rs` finds the mistakes.
 
-mod capabilities;
-mod content;
-mod destination;
-mod destination_type;
-mod events;
-mod limits;
-pub(crate) mod postgres_url;
-mod public_url;
-pub(crate) mod reader;
 mod route;
 mod sample;
-pub(crate) mod secret;
-mod sections;
-pub(crate) mod values;
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -22,29 +10,29 @@ use std::str::FromStr;
 
 use toml::de::DeTable;
 
-pub(crate) use self::capabilities::{Capabilities, FollowUp, Idempotency, NeutralChannels};
-pub use self::destination::{DestinationSettings, Reports, VendorSettings};
-pub use self::events::EventSettings;
-pub(crate) use self::events::EventWebhookSettings;
-pub use self::limits::LimitSettings;
-pub use self::public_url::PublicUrl;
-pub use self::reader::{Key, Problem};
-use self::reader::{Notes, Section};
 pub use self::route::{Fallback, Route};
 pub(crate) use self::sample::Preset;
-pub use self::sample::{SAMPLE_PASSWORD_FILE, sample};
-pub use self::secret::Secret;
-use self::secret::Secrets;
-pub(crate) use self::sections::SharedDatabase;
-pub use self::sections::{
+pub use self::sample::sample;
+pub use crate::adapters::bizppurio::settings::{BizPpurioSettings, SAMPLE_PASSWORD_FILE};
+pub use crate::adapters::http::{HttpSettings, LookUpSettings, Match, template};
+use crate::adapters::registry;
+pub(crate) use crate::adapters::{Capabilities, FollowUp, Idempotency};
+pub use crate::adapters::{DestinationSettings, Reports, VendorSettings};
+pub use crate::settings::events::EventSettings;
+pub(crate) use crate::settings::events::EventWebhookSettings;
+pub use crate::settings::limits::LimitSettings;
+pub use crate::settings::public_url::PublicUrl;
+pub use crate::settings::reader::{Key, Problem};
+use crate::settings::reader::{Notes, Section};
+pub use crate::settings::secret::Secret;
+use crate::settings::secret::Secrets;
+pub(crate) use crate::settings::sections::SharedDatabase;
+pub use crate::settings::sections::{
     AgentSettings, AlertSettings, ListenSettings, RelaySettings, Repeat, RetentionSettings, RetrySettings,
     SourceSettings, WindowSettings,
 };
-use self::values::whole;
-pub use self::values::{Rate, parse_duration};
-pub use crate::adapter::bizppurio::settings::BizPpurioSettings;
-pub use crate::adapter::http::{HttpSettings, LookUpSettings, Match, template};
-use crate::adapter::registry;
+use crate::settings::values::whole;
+pub use crate::settings::values::{Rate, parse_duration};
 
 /// Where the settings are, unless somebody says otherwise.
 pub const DEFAULT_PATH: &str = "/etc/onceward/onceward.toml";
@@ -71,7 +59,7 @@ pub struct Settings {
     /// The fallbacks of those routes that have one.
     pub fallbacks: Vec<Fallback>,
     /// `[[template]]`
-    pub(crate) templates: Vec<crate::content::Template>,
+    pub(crate) templates: Vec<crate::model::content::Template>,
     /// `[[source]]`
     pub sources: Vec<SourceSettings>,
     /// `[class.ADVERTISING]`
@@ -172,7 +160,7 @@ impl FromStr for Settings {
 }
 
 fn text(path: &Path) -> Result<String, SettingsError> {
-    crate::text::lines::read_file(path).map_err(|error| match error.kind() {
+    crate::base::text::lines::read_file(path).map_err(|error| match error.kind() {
         ErrorKind::NotFound => SettingsError::Missing(path.to_owned()),
         _ => SettingsError::Unreadable(path.to_owned(), error),
     })
@@ -235,7 +223,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         destinations,
         routes,
         fallbacks,
-        templates: content::templates(&root),
+        templates: crate::settings::content::templates(&root),
         sources,
         advertising: WindowSettings::read(root.table("class").table("ADVERTISING")),
         listen: ListenSettings::read(root.table("listen"), secrets),

@@ -5,9 +5,9 @@ use std::time::Duration;
 use toml::de::DeValue;
 
 use super::DestinationSettings;
-use super::reader::{Section, nearest, wrong};
-use super::sections::some_text;
-use super::values::duration;
+use crate::settings::reader::{Section, nearest, wrong};
+use crate::settings::sections::some_text;
+use crate::settings::values::duration;
 
 /// `[[route]]`: the first one that matches decides.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,12 +4,9 @@ use std::path::Path;
 
 use jiff::tz::TimeZone;
 
-use crate::adapter::contract::AdapterType;
-use crate::adapter::http::presets::{HttpPreset, PRESETS};
-use crate::adapter::{bizppurio, registry};
-
-/// The file beside the settings that has the password of the sample.
-pub const SAMPLE_PASSWORD_FILE: &str = "bizppurio.password";
+use crate::adapters::contract::AdapterType;
+use crate::adapters::http::presets::{HttpPreset, PRESETS};
+use crate::adapters::{bizppurio, registry};
 
 /// The default settings of `onceward init`, for BizPpurio.
 pub fn sample(state_dir: &Path, socket: &Path) -> String {

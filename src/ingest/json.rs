@@ -5,8 +5,8 @@ use serde_json::value::RawValue;
 
 use super::new_message::NewMessage;
 use super::validate::FieldError;
-use crate::text::limits;
-use crate::text::lines::{Line, Lines};
+use crate::base::text::limits;
+use crate::base::text::lines::{Line, Lines};
 
 /// One JSON object.
 pub(crate) fn message(text: &str) -> Result<NewMessage, FieldError> {
@@ -107,7 +107,7 @@ fn in_json_terms<'a>(field: &str, expected: &'a str) -> &'a str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::text::lines::tests::{for_seeds, save};
+    use crate::base::text::lines::tests::{for_seeds, save};
 
     const GOOD: &str =
         r#"{"dedup_key":"예약:1","kind":"K","recipient":"01012345678","payload":{"type":"sms"}}"#;

@@ -6,13 +6,14 @@ use serde_json::value::RawValue;
 
 use super::validate::{self, FieldError};
 use super::{render, route};
-use crate::adapter::{Unfit, fitness};
+use crate::adapters::Unfit;
+use crate::base::{clock, json};
 use crate::config::Settings;
-use crate::message::{DestinationName, Message, MessageId};
-use crate::policy::number;
-use crate::reason::{Reason, ReasonCode};
-use crate::recipient::Region;
-use crate::{clock, content, json};
+use crate::model::content;
+use crate::model::message::{DestinationName, Message, MessageId};
+use crate::model::reason::{Reason, ReasonCode};
+use crate::model::recipient::Region;
+use crate::policy::{fitness, number};
 
 /// A message as programs write it: the columns of `outbox`.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]

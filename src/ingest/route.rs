@@ -1,7 +1,7 @@
 //! Assigns a message to its destination.
 
 use crate::config::Route;
-use crate::message::{DestinationName, Message};
+use crate::model::message::{DestinationName, Message};
 use crate::policy::route;
 
 /// Applies the first matching route, unless the message names a destination. Without a match the destination stays empty.

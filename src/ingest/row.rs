@@ -1,9 +1,9 @@
 //! Turns an outbox row of any store into a message. An invalid row becomes a message too, so that it can be parked and shown.
 
 use super::validate::{self, FieldError};
-use crate::clock;
-use crate::message::{Class, DestinationName, Message, MessageId};
-use crate::reason::ReasonCode;
+use crate::base::clock;
+use crate::model::message::{Class, DestinationName, Message, MessageId};
+use crate::model::reason::ReasonCode;
 
 /// The columns as a store read them. `None` is NULL or unreadable.
 pub(crate) struct RawRow {

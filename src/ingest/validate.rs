@@ -1,7 +1,7 @@
 //! The rules for the columns of a message. The outbox triggers check most of them on INSERT, but not on UPDATE, and an
 //! application can drop a trigger.
 
-use crate::message::{Class, Message};
+use crate::model::message::{Class, Message};
 
 const TEXT_CHARS_MAX: usize = 200;
 const PAYLOAD_BYTES_MAX: usize = 64 << 10;

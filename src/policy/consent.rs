@@ -7,10 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use super::channel;
 use crate::config::Settings;
-use crate::content::{self, Native};
-use crate::message::{Class, Message};
-use crate::reason::ReasonCode;
-use crate::recipient::{self, Region};
+use crate::model::content::Native;
+use crate::model::message::{Class, Message};
+use crate::model::reason::ReasonCode;
+use crate::model::recipient::Region;
+use crate::model::{content, recipient};
 
 /// The scope of an opt-out. An empty field matches everything.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, clap::Args, schemars::JsonSchema)]
@@ -140,7 +141,7 @@ impl OptOut {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::message::{Class, DestinationName};
+    use crate::model::message::{Class, DestinationName};
 
     fn message(class: Class, recipient: &str, payload: &str) -> Message {
         Message {

@@ -2,8 +2,9 @@
 //! mistake in one of them sends no text to a customer from a test system.
 
 use super::number::canonical;
-use crate::message::Message;
-use crate::recipient::{self, Region};
+use crate::model::message::Message;
+use crate::model::recipient;
+use crate::model::recipient::Region;
 
 /// The rule of one agent.
 #[derive(Clone, Debug)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ring::digest::{SHA256, digest};
 
-use crate::clock;
+use crate::base::clock;
 use crate::config::{DestinationSettings, Idempotency};
 
 /// For adapters that deduplicate and have no `idempotency_window` setting.

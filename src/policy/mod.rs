@@ -4,7 +4,7 @@
 pub(crate) mod channel;
 pub mod consent;
 pub mod environment;
-pub mod fingerprint;
+pub(crate) mod fitness;
 pub(crate) mod idempotency;
 pub(crate) mod opt_out_validity;
 pub mod retry;
@@ -15,11 +15,13 @@ use jiff::tz::TimeZone;
 
 use self::environment::Environment;
 use self::window::{Hours, Window};
-use crate::clock::{self, Now};
+use crate::base::clock;
+use crate::base::clock::Now;
 use crate::config::Settings;
-use crate::message::{Class, Message};
-use crate::reason::ReasonCode;
-pub use crate::recipient::frozen as number;
+pub use crate::model::fingerprint;
+use crate::model::message::{Class, Message};
+use crate::model::reason::ReasonCode;
+pub use crate::model::recipient::frozen as number;
 
 /// What the rules need of the settings.
 #[derive(Debug)]

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::channel;
 use super::consent::OptOut;
 use crate::config::{DestinationSettings, Settings};
-use crate::recipient::{Recipient, RecipientError, Region, strict};
+use crate::model::recipient::{Recipient, RecipientError, Region, strict};
 
 /// What a recipient is, as far as validity depends on it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::config::{Fallback, Route, Settings};
-use crate::message::Message;
+use crate::model::message::Message;
 
 /// The destination of a kind, if a route names one.
 pub fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str> {

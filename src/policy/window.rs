@@ -8,7 +8,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan};
 
 use super::Stage;
-use crate::clock;
+use crate::base::clock;
 use crate::config::WindowSettings;
 
 /// The answer.

@@ -4,7 +4,7 @@
 use onceward_wire::Answer;
 use serde::Serialize;
 
-use crate::operator::{Operator, Refusal};
+use crate::operations::{Operator, Refusal};
 
 /// Answers the request with this name.
 pub fn by_name(operator: &Operator, name: &str, body: &[u8], who: &str) -> Answer {

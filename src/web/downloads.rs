@@ -3,8 +3,8 @@
 use onceward_wire::Answer;
 
 use super::{Language, Spreadsheet};
-use crate::operator::messages::export::Exported;
-use crate::operator::{ExportMessages, ExportNumbers, Filter, Kind, Operator, Refusal, Request};
+use crate::operations::messages::export::Exported;
+use crate::operations::{ExportMessages, ExportNumbers, Filter, Kind, Operator, Refusal, Request};
 
 /// A response is built in memory. This holds about 150,000 messages.
 const BYTES_MAX: usize = 32 << 20;

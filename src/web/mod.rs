@@ -30,11 +30,11 @@ use rustix::net::{SocketFlags, accept_with, sockopt};
 
 use self::guard::Token;
 pub(crate) use self::page::{Language, Spreadsheet};
+use crate::base::health::{CRASHED, Thread};
 use crate::config::ListenSettings;
-use crate::health::{CRASHED, Thread};
-use crate::operator::Operator;
-use crate::operator::access::who;
-use crate::outbox::waker::Waker;
+use crate::operations::Operator;
+use crate::operations::access::who;
+use crate::store::outbox::waker::Waker;
 
 /// Most connections at once, for each of the two ways in: strangers on one never keep people off the other.
 const CONNECTIONS_MAX: usize = 32;
@@ -222,7 +222,7 @@ impl Shared {
     }
 
     fn answer(&self, head: &Head, body: &[u8], who: &str, on_socket: bool) -> Answer {
-        let _ = crate::kill::point("api-before-answer");
+        let _ = crate::base::kill::point("api-before-answer");
         match head.path().strip_prefix("/v1/ask/") {
             Some(name) if on_socket => ask::by_name(&self.operator, name, body, who),
             _ if page::is_at(head.path()) => page::answer(&self.operator, head, body),

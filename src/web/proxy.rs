@@ -7,7 +7,7 @@ use onceward_wire::{Answer, Head};
 
 use super::page;
 use crate::config::PublicUrl;
-use crate::operator::Operator;
+use crate::operations::Operator;
 
 const FORWARDING_HEADERS: [&str; 6] =
     ["Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP"];

@@ -6,7 +6,7 @@ use std::time::Duration;
 use onceward_wire::{Answer, BODY_BYTES_MAX, Head};
 
 use super::page;
-use crate::operator::Operator;
+use crate::operations::Operator;
 
 /// Holds the largest file in base64.
 pub(super) const BYTES_MAX: usize = 16 << 20;

@@ -2,7 +2,7 @@
 //! answers get lost; a person gives its message to the other one, or settles an ERROR after asking the vendor. Or there is one agent,
 //! and somebody copies its machine.
 //!
-//! `src/outbox/postgres.rs` says why it is safe. Here every order of steps is tried.
+//! `src/store/outbox/postgres/` says why it is safe. Here every order of steps is tried.
 
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;

@@ -1,5 +1,5 @@
 //! What there is: two files, the parts of the agent, and the truth at the vendor. The methods of the files are what SQL does
-//! in `src/outbox/` and `src/inbox/`; `protocol.rs` says who uses it when.
+//! in `src/store/`; `protocol.rs` says who uses it when.
 
 use std::cmp::Ordering;
 

@@ -5,3 +5,4 @@ mod support;
 
 mod api;
 mod documents;
+mod layers;

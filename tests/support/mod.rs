@@ -278,7 +278,7 @@ impl World {
         self.start_with(&[])
     }
 
-    /// The same with variables of `src/kill.rs`, like `("FAIL_AT", "turn-before-commit:3")`.
+    /// The same with variables of `src/base/kill.rs`, like `("FAIL_AT", "turn-before-commit:3")`.
     #[track_caller]
     pub fn start_with(&self, variables: &[(&str, &str)]) -> Agent {
         let turns = || self.ask::<i64>("inbox", "SELECT number FROM turn");

@@ -1,9 +1,10 @@
 //! Classifies the text of one cell.
 
-pub(super) use crate::recipient::strict::is_date;
-use crate::recipient::strict::{has_leftover, resembles_phone};
-use crate::recipient::{self, Confidence, Phone, Recipient, RecipientError, Region};
-use crate::text::pattern::captures;
+use crate::base::text::pattern::captures;
+use crate::model::recipient;
+pub(super) use crate::model::recipient::strict::is_date;
+use crate::model::recipient::strict::{has_leftover, resembles_phone};
+use crate::model::recipient::{Confidence, Phone, Recipient, RecipientError, Region};
 
 pub(super) enum Content {
     Phones {

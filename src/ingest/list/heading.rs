@@ -1,7 +1,7 @@
 //! Recognises Korean and English column headings.
 
-use crate::text::normalize;
-use crate::text::pattern::captures;
+use crate::base::text::normalize;
+use crate::base::text::pattern::captures;
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Heading {

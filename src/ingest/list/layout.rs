@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::cell::{Content, has_words, is_date};
 use super::heading::{Heading, comparable};
 use crate::ingest::table::{Row, Sheet, column_name};
-use crate::recipient::{Confidence, Region};
+use crate::model::recipient::{Confidence, Region};
 
 /// The heading row is among this many non-empty rows.
 const TOP_ROWS: usize = 30;

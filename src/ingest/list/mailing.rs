@@ -4,11 +4,11 @@
 use super::cell::Content;
 use super::heading::{Heading, comparable, is_annotation};
 use super::layout::Layout;
-use crate::content::Number;
+use crate::base::text::pattern::captures;
+use crate::base::text::remark::{Remark, remark};
 use crate::ingest::table::{Row, Sheet, column_name};
-use crate::recipient::{Recipient, RecipientError, Region};
-use crate::text::pattern::captures;
-use crate::text::remark::{Remark, remark};
+use crate::model::content::Number;
+use crate::model::recipient::{Recipient, RecipientError, Region};
 
 /// The phone column is detected from this many rows.
 const SAMPLE_ROWS: usize = 200;

@@ -12,8 +12,9 @@ use self::layout::Layout;
 use self::select::Selection;
 pub(crate) use self::select::{ListError, Options};
 use super::table::{Cell, Row, Sheet, column_name};
-use crate::recipient::{self, Confidence, RecipientError};
-use crate::text::lines::LineError;
+use crate::base::text::lines::LineError;
+use crate::model::recipient;
+use crate::model::recipient::{Confidence, RecipientError};
 
 /// A table whose recipient columns are known.
 pub(crate) struct List<'a> {

@@ -3,7 +3,7 @@
 use super::cell::Content;
 use super::heading::Heading;
 use super::layout::Layout;
-use crate::recipient::{Confidence, Region};
+use crate::model::recipient::{Confidence, Region};
 
 /// What the caller knows about a list.
 #[derive(Default)]

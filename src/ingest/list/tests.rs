@@ -1,7 +1,8 @@
 use super::*;
+use crate::base::text::lines::tests::{for_seeds, save};
 use crate::ingest::table;
-use crate::recipient::{self, Region};
-use crate::text::lines::tests::{for_seeds, save};
+use crate::model::recipient;
+use crate::model::recipient::Region;
 
 /// Recipients without the prefix that all test numbers share, `-` for a skipped row and `!` for a rejection.
 fn read(bytes: &[u8], columns: &str) -> Result<String, ListError> {

@@ -1,7 +1,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::message::DestinationName;
+use crate::model::message::DestinationName;
 
 const MARKS: &str = "advertising = { name = '가게', opt_out_number = '080-123-4567' }";
 

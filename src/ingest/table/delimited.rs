@@ -5,9 +5,10 @@ use std::io::{self, Read};
 use csv::{ReaderBuilder, StringRecord};
 
 use super::sheet::{Sheet, Usage};
-use crate::text::limits::{self, invalid};
-use crate::text::lines::{Line, LineError, Lines};
-use crate::text::pattern::captures;
+use crate::base::text::limits;
+use crate::base::text::limits::invalid;
+use crate::base::text::lines::{Line, LineError, Lines};
+use crate::base::text::pattern::captures;
 
 /// In a tie the later one wins, because it is less likely to be part of a cell.
 const SEPARATORS: [u8; 4] = *b",|;\t";

@@ -9,7 +9,7 @@ mod workbook;
 use std::io::{self, Read};
 
 pub(crate) use self::sheet::{Cell, Row, Sheet, column_name};
-use crate::text::limits;
+use crate::base::text::limits;
 
 const XLSX: &[u8] = b"PK\x03\x04";
 const XLS: &[u8] = b"\xd0\xcf\x11\xe0";

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
 
-use crate::text::limits::{self, Limit, invalid};
+use crate::base::text::limits;
+use crate::base::text::limits::{Limit, invalid};
 
 #[derive(Default)]
 pub(crate) struct Sheet {

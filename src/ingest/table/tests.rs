@@ -1,7 +1,7 @@
 use std::io::{Cursor, Write};
 
 use super::*;
-use crate::text::lines::tests::{for_seeds, save};
+use crate::base::text::lines::tests::{for_seeds, save};
 
 /// Each cell as `A1=text`.
 fn cells(bytes: &[u8]) -> io::Result<Vec<String>> {

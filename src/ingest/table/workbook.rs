@@ -6,7 +6,8 @@ use std::panic::catch_unwind;
 use calamine::{Data, Reader, SheetType, Xls, Xlsx};
 
 use super::sheet::{Sheet, Usage};
-use crate::text::limits::{self, invalid};
+use crate::base::text::limits;
+use crate::base::text::limits::invalid;
 
 pub(super) fn read_xlsx(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
     check_unpacked_size(bytes)?;

@@ -6,8 +6,8 @@ use serde::Deserialize;
 
 use super::route::Handler;
 use super::{Call, Route};
-use crate::operator::messages::batch::Changed;
-use crate::operator::{Action, Change, Fate, Kind, Refusal, Resend, Settle};
+use crate::operations::messages::batch::Changed;
+use crate::operations::{Action, Change, Fate, Kind, Refusal, Resend, Settle};
 use crate::web::ask::json;
 
 /// The options of an action.

@@ -7,9 +7,11 @@ use serde::Deserialize;
 use super::call::unknown_parameter;
 use super::route::{Content, Handler};
 use super::{Call, Route};
-use crate::operator::lists::{BatchName, Batches, ListBatches, ListOptions, ListReport, Progress, ShowBatch};
-use crate::operator::messages::batch::Changed;
-use crate::operator::{Action, Change, Filter, Refusal};
+use crate::operations::lists::{
+    BatchName, Batches, ListBatches, ListOptions, ListReport, Progress, ShowBatch,
+};
+use crate::operations::messages::batch::Changed;
+use crate::operations::{Action, Change, Filter, Refusal};
 use crate::web::ask::json;
 
 #[derive(Default, Deserialize, JsonSchema)]

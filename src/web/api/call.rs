@@ -6,7 +6,7 @@ use onceward_wire::{Answer, Head};
 use serde::de::DeserializeOwned;
 
 use crate::ingest;
-use crate::operator::{Kind, Operator, Refusal, Request};
+use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::web::Language;
 use crate::web::ask::json;
 

@@ -5,9 +5,9 @@ use onceward_wire::Answer;
 use super::actions::Fields;
 use super::route::Handler;
 use super::{Call, Route};
-use crate::operator::destinations::all_servers::AllServersState;
-use crate::operator::destinations::flow::Flow;
-use crate::operator::{Pause, Probe, Refusal, Resume, SwitchAllServers};
+use crate::operations::destinations::all_servers::AllServersState;
+use crate::operations::destinations::flow::Flow;
+use crate::operations::{Pause, Probe, Refusal, Resume, SwitchAllServers};
 
 pub(super) fn routes() -> Vec<Route> {
     vec![

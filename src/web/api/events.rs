@@ -6,8 +6,8 @@ use schemars::json_schema;
 use super::call::{bad_parameter, number, unknown_parameter};
 use super::{Call, Route};
 use crate::config::parse_duration;
-use crate::operator::messages::events::EventPage;
-use crate::operator::{Kind, ReadEvents, Refusal};
+use crate::operations::messages::events::EventPage;
+use crate::operations::{Kind, ReadEvents, Refusal};
 use crate::web::ask::json;
 
 pub(super) fn routes() -> Vec<Route> {

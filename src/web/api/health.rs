@@ -4,8 +4,8 @@ use onceward_wire::Answer;
 use prometheus_client::encoding::prometheus_text::CONTENT_TYPE;
 
 use super::{Call, Route};
-use crate::operator::health::status::Overview;
-use crate::operator::{GetStatus, Metrics, Refusal};
+use crate::operations::health::status::Overview;
+use crate::operations::{GetStatus, Metrics, Refusal};
 
 pub(super) fn routes() -> Vec<Route> {
     vec![

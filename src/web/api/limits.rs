@@ -6,8 +6,8 @@ use serde::Deserialize;
 
 use super::route::Handler;
 use super::{Call, Route};
-use crate::operator::messages::batch::Changed;
-use crate::operator::{Action, ChangeOverLimit, Limit, Refusal};
+use crate::operations::messages::batch::Changed;
+use crate::operations::{Action, ChangeOverLimit, Limit, Refusal};
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]

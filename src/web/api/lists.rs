@@ -5,11 +5,11 @@ use onceward_wire::Answer;
 use super::call::{bad_parameter, number, unknown_parameter};
 use super::route::Handler;
 use super::{Call, Route};
-use crate::lifecycle::Status;
-use crate::operator::lists::BatchName;
-use crate::operator::messages::queue::Page;
-use crate::operator::text::moment::{Towards, moment};
-use crate::operator::{Queue, Refusal};
+use crate::model::lifecycle::Status;
+use crate::operations::lists::BatchName;
+use crate::operations::messages::queue::Page;
+use crate::operations::text::moment::{Towards, moment};
+use crate::operations::{Queue, Refusal};
 use crate::web::downloads::MessageFile;
 
 pub(super) fn routes() -> Vec<Route> {

@@ -8,10 +8,10 @@ use super::route::Content;
 use super::{Call, Route};
 use crate::ingest;
 use crate::ingest::new_message::NewMessage;
-use crate::operator::messages::enqueue::Put;
-use crate::operator::messages::known::PutWithStatus;
-use crate::operator::messages::show::Story;
-use crate::operator::{Enqueue, Kind, Refusal, Show};
+use crate::operations::messages::enqueue::Put;
+use crate::operations::messages::known::PutWithStatus;
+use crate::operations::messages::show::Story;
+use crate::operations::{Enqueue, Kind, Refusal, Show};
 use crate::web::ask::json;
 
 /// The response to a batch.

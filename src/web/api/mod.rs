@@ -27,7 +27,7 @@ use percent_encoding::percent_decode_str;
 use self::call::Call;
 use self::route::Route;
 use super::ask::{json, refused};
-use crate::operator::{Operator, Refusal};
+use crate::operations::{Operator, Refusal};
 
 static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
     let subjects = [

@@ -4,10 +4,10 @@ use onceward_wire::Answer;
 
 use super::call::unknown_parameter;
 use super::{Call, Route};
-use crate::operator::maintenance::erase::Erased;
-use crate::operator::messages::usage::Usage;
-use crate::operator::messages::vendor_list::Settlements;
-use crate::operator::{Erase, MonthlyReport, Refusal, SettleFromList};
+use crate::operations::maintenance::erase::Erased;
+use crate::operations::messages::usage::Usage;
+use crate::operations::messages::vendor_list::Settlements;
+use crate::operations::{Erase, MonthlyReport, Refusal, SettleFromList};
 use crate::web::Spreadsheet;
 use crate::web::ask::json;
 use crate::web::downloads::attachment;

@@ -8,8 +8,8 @@ use serde_json::{Map, Value, json};
 
 use super::route::{Content, JSON, LazySchema, Parameter};
 use super::{ROUTES, Route};
-use crate::inbox::events::ResultEvent;
-use crate::standard_webhooks;
+use crate::base::standard_webhooks;
+use crate::store::inbox::events::ResultEvent;
 
 const DESCRIPTION: &str = "The local API of an Onceward agent. Requests on the Unix socket need no token. Fields that end in `_ms` are \
     Unix time in milliseconds. Sentences are for display and may be reworded, and later releases may add fields to responses.";

@@ -5,8 +5,8 @@ use onceward_wire::Answer;
 use super::call::{bad_parameter, number, unknown_parameter};
 use super::route::Handler;
 use super::{Call, Route};
-use crate::operator::opt_outs::{OptOutPage, OptOutsChanged};
-use crate::operator::{AddOptOuts, ListOptOuts, Refusal, RemoveOptOuts};
+use crate::operations::opt_outs::{OptOutPage, OptOutsChanged};
+use crate::operations::{AddOptOuts, ListOptOuts, Refusal, RemoveOptOuts};
 use crate::web::ask::json;
 
 const LIMIT_MAX: u32 = 1_000;

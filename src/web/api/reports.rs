@@ -5,9 +5,9 @@ use serde_json::{Map, Value};
 
 use super::route::Content;
 use super::{Call, Route};
-use crate::adapter::contract::WebhookRequest;
-use crate::clock;
-use crate::operator::Refusal;
+use crate::adapters::contract::WebhookRequest;
+use crate::base::clock;
+use crate::operations::Refusal;
 
 const SECRET: &str = "The destination's `reports.webhook_secret`.";
 

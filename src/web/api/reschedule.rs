@@ -5,8 +5,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::{Call, Route, actions};
-use crate::operator::text::moment::future;
-use crate::operator::{Kind, Refusal, Reschedule};
+use crate::operations::text::moment::future;
+use crate::operations::{Kind, Refusal, Reschedule};
 
 /// Has either `not_before_ms` or `at`.
 #[derive(Deserialize, JsonSchema)]

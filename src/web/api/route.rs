@@ -7,7 +7,7 @@ use onceward_wire::Answer;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
 use super::Call;
-use crate::operator::Refusal;
+use crate::operations::Refusal;
 
 pub(super) const JSON: &str = "application/json";
 

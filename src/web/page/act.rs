@@ -7,12 +7,12 @@ use onceward_wire::Answer;
 
 use super::words::{full_stop, label};
 use super::{Visit, go_to};
-use crate::inbox::Load;
-use crate::lifecycle::Status;
-use crate::operator::messages::batch::Changed;
-use crate::operator::messages::queue::Summary;
-use crate::operator::{Action, Change, Fate, Kind, Pause, Refusal, Request, Resume, Settle, Show};
-use crate::reason::legacy;
+use crate::model::lifecycle::Status;
+use crate::model::reason::legacy;
+use crate::operations::messages::batch::Changed;
+use crate::operations::messages::queue::Summary;
+use crate::operations::{Action, Change, Fate, Kind, Pause, Refusal, Request, Resume, Settle, Show};
+use crate::store::inbox::Load;
 
 impl Visit<'_> {
     /// The question before an action.

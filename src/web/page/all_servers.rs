@@ -4,8 +4,8 @@ use minijinja::context;
 use onceward_wire::Answer;
 
 use super::{Visit, go_to};
-use crate::operator::text::words;
-use crate::operator::{Refusal, Request, SwitchAllServers};
+use crate::operations::text::words;
+use crate::operations::{Refusal, Request, SwitchAllServers};
 
 impl Visit<'_> {
     pub(super) fn means_all_servers(&self) -> bool {

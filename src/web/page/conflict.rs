@@ -4,13 +4,12 @@ use minijinja::{Value, context};
 
 use super::Visit;
 use super::story::text_in;
-use crate::lifecycle::Status;
-use crate::operator::messages::queue::Summary;
-use crate::operator::messages::show::Story;
-
-use crate::operator::{Kind, Refusal, Request, Show};
-use crate::policy::fingerprint::original_key;
-use crate::reason::ReasonCode;
+use crate::model::fingerprint::original_key;
+use crate::model::lifecycle::Status;
+use crate::model::reason::ReasonCode;
+use crate::operations::messages::queue::Summary;
+use crate::operations::messages::show::Story;
+use crate::operations::{Kind, Refusal, Request, Show};
 
 /// The key has no fingerprint if the original never reached this agent.
 pub(super) fn is_conflict(message: &Summary) -> bool {

@@ -3,7 +3,7 @@
 use onceward_wire::Answer;
 
 use super::{Language, Visit};
-use crate::operator::Refusal;
+use crate::operations::Refusal;
 use crate::web::downloads::MessageFile;
 
 impl Visit<'_> {

@@ -9,13 +9,13 @@ use super::Visit;
 use super::conflict::is_conflict;
 use super::list::states_of;
 use super::words::{full_stop, say};
-use crate::inbox::Load;
-use crate::inbox::failover::ActiveFailover;
-use crate::lifecycle::Status;
-use crate::operator::messages::change::can_go;
-use crate::operator::messages::named::Found;
-use crate::operator::{Filter, Queue, Refusal, Request};
-use crate::reason::ReasonCode;
+use crate::model::lifecycle::Status;
+use crate::model::reason::ReasonCode;
+use crate::operations::messages::change::can_go;
+use crate::operations::messages::named::Found;
+use crate::operations::{Filter, Queue, Refusal, Request};
+use crate::store::inbox::Load;
+use crate::store::inbox::queue::failover::ActiveFailover;
 
 /// So many messages that need a person are looked at, and so many shown of each cause.
 const LOOKED_AT: u32 = 200;

@@ -5,12 +5,12 @@ use onceward_wire::Answer;
 
 use super::words::{full_stop, say};
 use super::{Visit, encoded, go_to};
-use crate::lifecycle::Status;
-use crate::operator::lists::BatchName;
-use crate::operator::messages::queue::Summary;
-use crate::operator::{Filter, Queue, Refusal, Request};
+use crate::model::lifecycle::Status;
+use crate::model::recipient;
+use crate::operations::lists::BatchName;
+use crate::operations::messages::queue::Summary;
+use crate::operations::{Filter, Queue, Refusal, Request};
 use crate::policy::number;
-use crate::recipient;
 
 /// Rows on a page.
 const LIMIT: u32 = 100;

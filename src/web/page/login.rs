@@ -5,9 +5,9 @@ use onceward_wire::{Answer, Head};
 
 use super::words::{Words, say};
 use super::{Visit, alone, cookie, go_to, html, is_same_origin, render};
-use crate::inbox::StoredLogin;
-use crate::operator::access::page::{BROWSER_MS, LOCAL_LINK, PUBLIC_LINK};
-use crate::operator::{ListLogins, Operator, Refusal, Request, RevokeLogins};
+use crate::operations::access::page::{BROWSER_MS, LOCAL_LINK, PUBLIC_LINK};
+use crate::operations::{ListLogins, Operator, Refusal, Request, RevokeLogins};
+use crate::store::inbox::StoredLogin;
 use crate::web::proxy;
 
 pub(super) fn link_code(path: &str) -> Option<&str> {

@@ -8,10 +8,10 @@ use onceward_wire::Answer;
 
 use super::Visit;
 use super::words::full_stop;
-use crate::lifecycle::Status;
-use crate::operator::messages::batch::Changed;
-use crate::operator::messages::change::Lift;
-use crate::operator::{Action, Change, Filter, Kind, Queue, Refusal, Request};
+use crate::model::lifecycle::Status;
+use crate::operations::messages::batch::Changed;
+use crate::operations::messages::change::Lift;
+use crate::operations::{Action, Change, Filter, Kind, Queue, Refusal, Request};
 
 /// Messages of one step. The script sends the next form by itself; without it, a person does.
 const STEP: u32 = 1_000;

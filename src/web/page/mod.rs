@@ -32,11 +32,11 @@ pub(crate) use self::spreadsheets::{Language, Spreadsheet};
 pub(super) use self::upload::is_upload;
 use self::words::Words;
 use super::proxy;
-use crate::clock;
-use crate::inbox::StoredLogin;
-use crate::operator::access::page::digest_of;
-use crate::operator::health::status::Overview;
-use crate::operator::{Action, GetStatus, Kind, Operator, Refusal, Request};
+use crate::base::clock;
+use crate::operations::access::page::digest_of;
+use crate::operations::health::status::Overview;
+use crate::operations::{Action, GetStatus, Kind, Operator, Refusal, Request};
+use crate::store::inbox::StoredLogin;
 
 /// Nothing from elsewhere, no script in the text, in nobody's frame.
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \

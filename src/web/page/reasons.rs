@@ -2,10 +2,9 @@
 //! Korean page shows none except for notes that people wrote.
 
 use super::words::Words;
-use crate::inbox::adopt;
-use crate::operator::text::words;
-use crate::reason::Holds;
-use crate::reason::{Reason, ReasonCode, Settlement};
+use crate::model::reason::{Holds, Reason, ReasonCode, Settlement};
+use crate::operations::text::words;
+use crate::store::inbox::recovery::adopt;
 
 impl Words {
     /// A stored reason as a sentence without its full stop.
@@ -144,7 +143,7 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::reason::legacy;
+    use crate::model::reason::legacy;
 
     #[test]
     fn korean_has_no_english_except_for_notes() {

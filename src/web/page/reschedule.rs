@@ -5,9 +5,9 @@ use onceward_wire::Answer;
 
 use super::words::{full_stop, label};
 use super::{Visit, go_to};
-use crate::inbox::requests::VALID_TIMES;
-use crate::operator::text::moment::future;
-use crate::operator::{Kind, Refusal, Request, Reschedule, Show};
+use crate::operations::text::moment::future;
+use crate::operations::{Kind, Refusal, Request, Reschedule, Show};
+use crate::store::inbox::actions::requests::VALID_TIMES;
 
 /// The format of an `<input type="datetime-local">`.
 const INPUT_FORMAT: &str = "%Y-%m-%dT%H:%M";

@@ -3,8 +3,8 @@
 use onceward_wire::Answer;
 
 use super::{Visit, go_to};
-use crate::operator::messages::show::Story;
-use crate::operator::{Kind, Refusal, Request, Resend, Show};
+use crate::operations::messages::show::Story;
+use crate::operations::{Kind, Refusal, Request, Resend, Show};
 
 /// The ID of the copy that was made of this message.
 pub(super) fn copy_id(story: &Story) -> Option<&str> {

@@ -1,14 +1,15 @@
 //! The CSV files of the command line, the API and the page. They use the page's wording, because the same people read them.
 
 use super::words::{Words, say};
-use crate::clock;
+use crate::base::clock;
+use crate::base::text::pattern::captures;
+use crate::base::text::spreadsheet::{BYTE_ORDER_MARK, Cell, lines};
 use crate::config::Settings;
-use crate::operator::messages::export::ExportRow;
-use crate::operator::messages::usage::{Usage, UsageRow};
-use crate::operator::text::words::host;
-use crate::recipient::{self, Region};
-use crate::text::pattern::captures;
-use crate::text::spreadsheet::{BYTE_ORDER_MARK, Cell, lines};
+use crate::model::recipient;
+use crate::model::recipient::Region;
+use crate::operations::messages::export::ExportRow;
+use crate::operations::messages::usage::{Usage, UsageRow};
+use crate::operations::text::words::host;
 
 const MESSAGE_HEADINGS: [(&str, &str); 15] = [
     ("Created", "등록 시각"),

@@ -6,13 +6,14 @@ use onceward_wire::Answer;
 
 use super::words::{full_stop, say};
 use super::{Visit, resend};
-use crate::inbox::doubt::OVERRULE;
-use crate::inbox::{Attempt, AuditEntry};
-use crate::lifecycle::Status;
-use crate::operator::messages::show::Story;
-use crate::operator::{Refusal, Request, Show};
-use crate::outbox::OWN;
-use crate::reason::{self, Reason, ReasonCode, legacy};
+use crate::model::lifecycle::Status;
+use crate::model::reason;
+use crate::model::reason::{Reason, ReasonCode, legacy};
+use crate::operations::messages::show::Story;
+use crate::operations::{Refusal, Request, Show};
+use crate::store::inbox::doubt::OVERRULE;
+use crate::store::inbox::{Attempt, AuditEntry};
+use crate::store::outbox::OWN;
 
 /// When, an icon, what happened, and details.
 type Step<'a> = (i64, &'a str, String, Vec<String>);

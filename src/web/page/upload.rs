@@ -9,9 +9,9 @@ use onceward_wire::Head;
 
 use super::words::say;
 use super::{Visit, is_at, login};
+use crate::base::text::limits::UPLOAD;
 use crate::ingest::table::{self, Sheet};
-use crate::operator::{Kind, Operator, Refusal};
-use crate::text::limits::UPLOAD;
+use crate::operations::{Kind, Operator, Refusal};
 
 const FILE: &str = "file";
 const CARRIED: &str = "file_base64";

@@ -4,15 +4,15 @@ use jiff::Unit;
 use jiff::tz::TimeZone;
 use minijinja::value::Object;
 
-use crate::clock;
-use crate::lifecycle::Status;
-use crate::operator::destinations::status::DestinationStatus;
-use crate::operator::health::status::Overview;
-use crate::operator::messages::queue::Summary;
-use crate::operator::text::words;
-use crate::operator::{Kind, Refusal};
-use crate::policy::fingerprint::original_key;
-use crate::reason::ReasonCode;
+use crate::base::clock;
+use crate::model::fingerprint::original_key;
+use crate::model::lifecycle::Status;
+use crate::model::reason::ReasonCode;
+use crate::operations::destinations::status::DestinationStatus;
+use crate::operations::health::status::Overview;
+use crate::operations::messages::queue::Summary;
+use crate::operations::text::words;
+use crate::operations::{Kind, Refusal};
 
 /// One of two texts, with values in them. Both languages stand side by side, as in the templates.
 macro_rules! say {

@@ -161,7 +161,7 @@ fn releasing_a_limit_does_not_send_a_deleted_message() {
 #[test]
 fn an_upgrade_keeps_what_the_application_added_to_the_conflict_table() {
     let app = App::new();
-    app.sql(include_str!("../../../src/db/migrations/outbox/0001_initial.sql"));
+    app.sql(include_str!("../../../src/store/db/migrations/outbox/0001_initial.sql"));
     app.onceward("source add shop app.db");
     app.sql(
         "ALTER TABLE outbox_conflict ADD remark TEXT;

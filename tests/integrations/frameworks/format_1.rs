@@ -3,7 +3,7 @@
 use super::app::{App, insert};
 use crate::support::wait;
 
-const FORMAT_1: &str = include_str!("../../../src/db/migrations/outbox/0001_initial.sql");
+const FORMAT_1: &str = include_str!("../../../src/store/db/migrations/outbox/0001_initial.sql");
 
 /// The table as an ORM recreates it: without triggers, index and UNIQUE, and with a constant as the default id.
 fn recreated() -> String {

@@ -9,8 +9,8 @@ use super::receiver::Receiver;
 use super::{SECRET, column, edit_settings, wait_for_status, wait_until_denied, world_for};
 use crate::support::World;
 
-const SENS: &str = include_str!("../../../src/adapter/http/presets/sens.toml");
-const ALIGO: &str = include_str!("../../../src/adapter/http/presets/aligo.toml");
+const SENS: &str = include_str!("../../../src/adapters/http/presets/sens.toml");
+const ALIGO: &str = include_str!("../../../src/adapters/http/presets/aligo.toml");
 const PHONE: &str = "+82 10-0000-0001";
 
 fn insert(world: &World, to: &str, payload: Value) -> String {

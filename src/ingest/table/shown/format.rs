@@ -3,7 +3,7 @@
 use calamine::Data;
 use ssfmt::{DateSystem, FormatOptions, Locale, NumberFormat};
 
-use crate::recipient::Region;
+use crate::model::recipient::Region;
 
 /// What Excel shows for a value that does not fit its format.
 const UNPRINTABLE: &str = "#####";

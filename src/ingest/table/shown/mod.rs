@@ -11,8 +11,8 @@ use calamine::{SheetType, SheetVisible};
 
 use super::workbook::unreadable;
 use super::{Sheet, XLS, XLSX, delimited};
-use crate::recipient::Region;
-use crate::text::limits;
+use crate::base::text::limits;
+use crate::model::recipient::Region;
 
 /// `region` decides the formats that Excel takes from the computer's settings, such as the short date.
 pub(crate) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {

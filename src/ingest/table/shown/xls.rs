@@ -7,10 +7,10 @@ use calamine::{Reader, Xls};
 
 use super::format::CellFormat;
 use super::is_visible;
+use crate::base::text::limits::invalid;
 use crate::ingest::table::sheet::{Sheet, Usage};
 use crate::ingest::table::workbook::{check_xls_area, unreadable, xls_records};
-use crate::recipient::Region;
-use crate::text::limits::invalid;
+use crate::model::recipient::Region;
 
 const EXCEL_97: u16 = 0x0600;
 const END: u16 = 0x000a;

@@ -9,10 +9,10 @@ use quick_xml::events::{BytesStart, Event};
 
 use super::format::CellFormat;
 use super::is_visible;
+use crate::base::text::limits;
 use crate::ingest::table::sheet::{Sheet, Usage};
 use crate::ingest::table::workbook::{check_unpacked_size, unreadable};
-use crate::recipient::Region;
-use crate::text::limits;
+use crate::model::recipient::Region;
 
 type Archive<'a> = zip::ZipArchive<Cursor<&'a [u8]>>;
 

@@ -4,9 +4,9 @@ use minijinja::context;
 use minijinja::value::Serde;
 use onceward_wire::Answer;
 
-use crate::lifecycle::Status;
-use crate::operator::lists::{BatchName, ListBatches, ShowBatch};
-use crate::operator::{Action, Change, Filter, Kind, Refusal, Request};
+use crate::model::lifecycle::Status;
+use crate::operations::lists::{BatchName, ListBatches, ShowBatch};
+use crate::operations::{Action, Change, Filter, Kind, Refusal, Request};
 use crate::web::page::{Visit, encoded, go_to};
 
 impl Visit<'_> {

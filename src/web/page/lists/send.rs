@@ -4,12 +4,12 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use crate::operator::lists::{DEFAULT_KIND, ListError, ListOptions, ListReport, RowRemark};
-use crate::operator::text::words::sentence;
-use crate::operator::{Kind, Refusal};
+use crate::base::text::remark::Remark;
+use crate::model::reason::Reason;
+use crate::operations::lists::{DEFAULT_KIND, ListError, ListOptions, ListReport, RowRemark};
+use crate::operations::text::words::sentence;
+use crate::operations::{Kind, Refusal};
 use crate::policy::route;
-use crate::reason::Reason;
-use crate::text::remark::Remark;
 use crate::web::page::upload::Upload;
 use crate::web::page::{Visit, encoded, go_to};
 

@@ -3,8 +3,8 @@
 use minijinja::context;
 use onceward_wire::Answer;
 
-use crate::operator::maintenance::erase::{Erased, Leftover, Remainder};
-use crate::operator::{Erase, Kind, Refusal, Request};
+use crate::operations::maintenance::erase::{Erased, Leftover, Remainder};
+use crate::operations::{Erase, Kind, Refusal, Request};
 use crate::web::page::Visit;
 
 impl Visit<'_> {

@@ -6,7 +6,7 @@ mod reconcile;
 mod report;
 
 use super::Visit;
-use crate::operator::{Kind, Refusal};
+use crate::operations::{Kind, Refusal};
 
 /// The longest list of rows on a confirmation screen.
 const ROWS_SHOWN: usize = 200;

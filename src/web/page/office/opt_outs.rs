@@ -5,11 +5,11 @@ use minijinja::value::Serde;
 use onceward_wire::Answer;
 
 use super::ROWS_SHOWN;
+use crate::base::text::pattern::captures;
 use crate::ingest::list::{Entry, Finding, List, ListError, Options};
-use crate::operator::opt_outs::Covers;
-use crate::operator::{ImportOptOuts, Kind, ListOptOuts, Refusal, Request};
-use crate::recipient::{Recipient, strict};
-use crate::text::pattern::captures;
+use crate::model::recipient::{Recipient, strict};
+use crate::operations::opt_outs::Covers;
+use crate::operations::{ImportOptOuts, Kind, ListOptOuts, Refusal, Request};
 use crate::web::page::Visit;
 use crate::web::page::words::say;
 

@@ -5,9 +5,9 @@ use minijinja::value::Serde;
 use onceward_wire::Answer;
 
 use super::ROWS_SHOWN;
-use crate::operator::messages::vendor_list::Finding;
-use crate::operator::text::file::FileBytes;
-use crate::operator::{Kind, Refusal, Request, SettleFromList};
+use crate::operations::messages::vendor_list::Finding;
+use crate::operations::text::file::FileBytes;
+use crate::operations::{Kind, Refusal, Request, SettleFromList};
 use crate::web::page::Visit;
 
 const OPTIONS: [&str; 4] = ["assume_sent", "result_column", "sent_values", "failed_values"];

@@ -5,10 +5,10 @@ use minijinja::context;
 use minijinja::value::Value;
 use onceward_wire::Answer;
 
-use crate::clock;
-use crate::inbox::usage::sent_on;
-use crate::operator::messages::usage::Group;
-use crate::operator::{MonthlyReport, Refusal, Request};
+use crate::base::clock;
+use crate::operations::messages::usage::Group;
+use crate::operations::{MonthlyReport, Refusal, Request};
+use crate::store::inbox::queries::usage::sent_on;
 use crate::web::downloads::attachment;
 use crate::web::page::{Spreadsheet, Visit};
 

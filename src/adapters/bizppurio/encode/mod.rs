@@ -1,0 +1,234 @@
+//! From a message's payload to the body of `/v3/message`, checked before any request.
+//!
+//! The payload is `{"type": "at", "content": {"at": {…}}, "resend": …, "recontent": …, "country": …, "userinfo": …,
+//! "from": …}` in the vendor's own field names; account, from, to and refkey are added here. Limits are those of
+//! BIZAPI v3.11.1 (2026-07-20). Reasons name fields and sizes, never a text or a number.
+
+use serde_json::{Map, Value};
+
+use super::content;
+use super::settings::BizPpurioSettings;
+use crate::adapters::Unfit;
+use crate::base::json;
+use crate::model::message::Message;
+use crate::model::reason::ReasonCode;
+use crate::model::recipient;
+use crate::model::recipient::frozen;
+
+/// The reference field, bytes of UTF-8 (limit written since v3.0.1, 2023-02-22).
+const REFKEY_BYTES_MAX: usize = 32;
+/// Department code for billing, bytes.
+const USERINFO_BYTES_MAX: usize = 50;
+/// Country code, characters.
+const COUNTRY_CHARS_MAX: usize = 5;
+/// A reseller's identification, digits.
+const RESELLERCODE_DIGITS: usize = 9;
+
+/// What kind of channel a type is: decides which fallbacks it may have.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Channel {
+    Text,
+    Kakao,
+    Rcs,
+    Talktalk,
+}
+
+/// The types that `/v3/message` takes.
+const TYPES: [(Channel, &[&str]); 4] = [
+    (Channel::Text, &["sms", "lms", "mms"]),
+    (Channel::Kakao, &["at", "ai", "ut", "ui", "uw", "ul", "uc", "um", "up", "ua"]),
+    (Channel::Rcs, &["rcs"]),
+    (Channel::Talktalk, &["ntalk"]),
+];
+
+/// Encodes, or says why the vendor would never take it.
+pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, Unfit> {
+    let message = &*super::neutral::to_native(settings, message)?;
+    let refkey = message.message_id.as_str();
+    if refkey.len() > REFKEY_BYTES_MAX {
+        return Err(too_long("message id", refkey.len(), "bytes", REFKEY_BYTES_MAX));
+    }
+    let mut payload: Value = serde_json::from_str(&message.payload).map_err(|error| {
+        Unfit::new(ReasonCode::InvalidJson.with(format_args!("payload is not JSON: {}", json::place(&error))))
+    })?;
+    super::text::normalize(&mut payload);
+    let payload = payload.as_object().ok_or_else(|| Unfit::payload("payload is not a JSON object"))?;
+    known_fields(payload)?;
+
+    let kind = text(payload, "type")?.ok_or_else(|| Unfit::missing_field("payload has no \"type\""))?;
+    let channel = channel(kind)?;
+    let contents =
+        object(payload, "content")?.ok_or_else(|| Unfit::missing_field("payload has no \"content\""))?;
+    let part = match (contents.len(), contents.get(kind)) {
+        (1, Some(Value::Object(part))) => part,
+        _ => return Err(Unfit::payload(format!("\"content\" must hold exactly one object, named {kind:?}"))),
+    };
+    let country = text(payload, "country")?;
+    if country.is_some_and(|code| !(1..=COUNTRY_CHARS_MAX).contains(&code.chars().count())) {
+        return Err(Unfit::payload(format!("\"country\" has 1 to {COUNTRY_CHARS_MAX} characters")));
+    }
+    let abroad = frozen::abroad(country).is_some();
+    content::check(kind, part, abroad)?;
+    fallbacks(payload, channel, part, abroad)?;
+    if let Some(info) = text(payload, "userinfo")?
+        && info.len() > USERINFO_BYTES_MAX
+    {
+        return Err(too_long("userinfo", info.len(), "bytes", USERINFO_BYTES_MAX));
+    }
+    if let Some(code) = text(payload, "resellercode")?
+        && !(code.len() == RESELLERCODE_DIGITS && code.bytes().all(|byte| byte.is_ascii_digit()))
+    {
+        return Err(Unfit::payload(format!("\"resellercode\" has {RESELLERCODE_DIGITS} digits")));
+    }
+
+    let mut body = Map::new();
+    for key in ["type", "content", "resend", "recontent", "country", "userinfo", "resellercode"] {
+        if let Some(value) = payload.get(key) {
+            body.insert(key.to_owned(), value.clone());
+        }
+    }
+    let from = frozen::sender(text(payload, "from")?.unwrap_or(&settings.from))
+        .map_err(|why| Unfit::new(ReasonCode::InvalidSender.with(why)))?;
+    let to = frozen::recipient(&recipient::for_korean_vendor(&message.recipient, country), country)
+        .map_err(Unfit::recipient)?;
+    body.insert("account".to_owned(), settings.account.clone().into());
+    body.insert("from".to_owned(), from.into());
+    body.insert("to".to_owned(), to.into());
+    body.insert("refkey".to_owned(), refkey.into());
+    Ok(Value::Object(body).to_string().into_bytes())
+}
+
+fn known_fields(payload: &Map<String, Value>) -> Result<(), Unfit> {
+    let is_native = payload.contains_key("type") || payload.contains_key("content");
+    let hint = if is_native { "" } else { r#"; for a text message, use {"text": "Hello"}"# };
+    for key in payload.keys() {
+        match key.as_str() {
+            "type" | "content" | "resend" | "recontent" | "country" | "userinfo" | "resellercode"
+            | "from" => {}
+            // A reservation cannot be taken back, and a past time sends at once.
+            "sendtime" => {
+                return Err(Unfit::payload(
+                    "\"sendtime\" is not supported; give the row a not_before_ms instead",
+                ));
+            }
+            "account" | "to" | "refkey" => {
+                return Err(Unfit::payload(format!(
+                    "{key:?} is added by the agent; take it out of the payload"
+                )));
+            }
+            // Anything may stand there by mistake, a number too. Only what looks like a name is repeated.
+            name if name.len() <= 30
+                && name.bytes().all(|byte| byte.is_ascii_alphabetic() || byte == b'_') =>
+            {
+                return Err(Unfit::payload(format!(
+                    "payload has a field {name:?} that the vendor does not know{hint}"
+                )));
+            }
+            _ => {
+                return Err(Unfit::payload(format!(
+                    "payload has a field that the vendor does not know{hint}"
+                )));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The channel of a type; says since when a removed one is gone.
+fn channel(kind: &str) -> Result<Channel, Unfit> {
+    if let Some((channel, _)) = TYPES.iter().find(|(_, names)| names.contains(&kind)) {
+        return Ok(*channel);
+    }
+    Err(Unfit::payload(match kind {
+        "ft" | "fi" => {
+            "friend talk (ft, fi) was removed from the vendor's API on 2026-05-18; use a brand message (ut to ua)"
+        }
+        _ => "the type is none of sms lms mms at ai ut ui uw ul uc um up ua rcs ntalk",
+    }))
+}
+
+/// `resend` and `recontent`: who may follow whom, and that each fallback could really go out.
+fn fallbacks(
+    payload: &Map<String, Value>,
+    main: Channel,
+    main_part: &Map<String, Value>,
+    abroad: bool,
+) -> Result<(), Unfit> {
+    let recontent = object(payload, "recontent")?;
+    for (kind, part) in recontent.into_iter().flatten() {
+        channel(kind)?;
+        let part =
+            part.as_object().ok_or_else(|| Unfit::payload(format!("recontent.{kind} must be an object")))?;
+        content::check_fallback(kind, part, abroad)?;
+    }
+    let Some(resend) = object(payload, "resend")? else { return Ok(()) };
+    if resend.keys().any(|key| key != "first" && key != "second") {
+        return Err(Unfit::payload("\"resend\" has only \"first\" and \"second\""));
+    }
+    let (first, second) = (text(resend, "first")?, text(resend, "second")?);
+    let Some(first) = first else {
+        return if second.is_some() {
+            Err(Unfit::payload("resend has a second and no first"))
+        } else {
+            Ok(())
+        };
+    };
+    let first_channel = channel(first)?;
+    // The vendor's table (operations guide).
+    let allowed = match main {
+        Channel::Text | Channel::Talktalk => false,
+        Channel::Kakao => matches!(first_channel, Channel::Text | Channel::Rcs),
+        Channel::Rcs => matches!(first_channel, Channel::Text | Channel::Kakao),
+    };
+    if !allowed {
+        return Err(Unfit::payload(match main {
+            Channel::Text => "a text message (sms, lms, mms) can have no fallback",
+            Channel::Talktalk => "a Talktalk message can have no fallback",
+            _ => "resend.first is a channel that cannot follow this type",
+        }));
+    }
+    if let Some(second) = second {
+        let follows = match main {
+            Channel::Kakao => first_channel == Channel::Rcs,
+            Channel::Rcs => first_channel == Channel::Kakao,
+            Channel::Text | Channel::Talktalk => true,
+        };
+        if channel(second)? != Channel::Text || !follows {
+            return Err(Unfit::payload(
+                "resend.second can only be a text, after rcs (or after Kakao, when rcs is the main channel)",
+            ));
+        }
+    }
+    // Without a text of its own an SMS fallback takes the main one, and silently does not go if that is too long.
+    for kind in [Some(first), second].into_iter().flatten() {
+        if kind == "sms" && recontent.is_none_or(|recontent| !recontent.contains_key("sms")) {
+            content::check_reused_as_sms(main_part, abroad)?;
+        }
+    }
+    Ok(())
+}
+
+/// A text field of an object: absent, or text.
+pub(super) fn text<'a>(object: &'a Map<String, Value>, key: &str) -> Result<Option<&'a str>, Unfit> {
+    match object.get(key) {
+        None => Ok(None),
+        Some(Value::String(text)) => Ok(Some(text)),
+        Some(_) => Err(Unfit::payload(format!("{key:?} must be text"))),
+    }
+}
+
+fn object<'a>(payload: &'a Map<String, Value>, key: &str) -> Result<Option<&'a Map<String, Value>>, Unfit> {
+    match payload.get(key) {
+        None => Ok(None),
+        Some(Value::Object(object)) => Ok(Some(object)),
+        Some(_) => Err(Unfit::payload(format!("{key:?} must be an object"))),
+    }
+}
+
+/// The one way to say that something is too long.
+pub(super) fn too_long(what: &str, measured: usize, unit: &str, allowed: usize) -> Unfit {
+    Unfit::new(ReasonCode::TooLong.with(format_args!("{what} has {measured} {unit}, {allowed} are allowed")))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,63 @@
+//! Translates a neutral payload into BizPpurio's own format, which is then validated and encoded like any other.
+
+use std::borrow::Cow;
+
+use serde_json::{Value, json};
+
+use super::settings::BizPpurioSettings;
+use crate::adapters::Unfit;
+use crate::model::content::{Alimtalk, Button, Limits, Neutral, Sms, SmsType};
+use crate::model::message::Message;
+
+pub(super) const LIMITS: Limits = Limits { subject: 64, sms_abroad: 140, lms_abroad: Some(420) };
+
+/// A message that already has the vendor's format is returned as it is.
+pub(super) fn to_native<'a>(
+    settings: &BizPpurioSettings,
+    message: &'a Message,
+) -> Result<Cow<'a, Message>, Unfit> {
+    let Some(content) = Neutral::of(message)? else { return Ok(Cow::Borrowed(message)) };
+    let to = content.recipient(message)?;
+    let alimtalk = content.alimtalk.as_ref().map(|alimtalk| alimtalk_part(settings, alimtalk)).transpose()?;
+    let mut parts = alimtalk.into_iter().chain(content.sms(&to, &LIMITS)?.map(text_part));
+    let main = parts.next().ok_or_else(|| Unfit::missing_field("the text is empty"))?;
+    let mut payload = json!({"type": main.channel, "content": {main.channel: main.body}});
+    if let Some(fallback) = parts.next() {
+        payload["resend"] = json!({"first": fallback.channel});
+        payload["recontent"] = json!({fallback.channel: fallback.body});
+    }
+    if !to.is_korean() {
+        payload["country"] = to.country().into();
+    }
+    Ok(Cow::Owned(Message {
+        payload: payload.to_string(),
+        recipient: to.e164().to_owned(),
+        ..message.clone()
+    }))
+}
+
+struct Part {
+    channel: &'static str,
+    body: Value,
+}
+
+fn text_part(sms: Sms) -> Part {
+    let mut body = json!({"message": sms.text});
+    if let Some(subject) = sms.subject {
+        body["subject"] = subject.into();
+    }
+    Part { channel: if sms.kind == SmsType::Lms { "lms" } else { "sms" }, body }
+}
+
+fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Part, Unfit> {
+    let sender_key = (settings.kakao_channel.as_ref()).ok_or_else(|| {
+        Unfit::missing_field("an Alimtalk needs kakao_channel in the destination's settings")
+    })?;
+    let mut body =
+        json!({"senderkey": sender_key, "templatecode": alimtalk.template, "message": alimtalk.text});
+    if !alimtalk.buttons.is_empty() {
+        let web_link = |button: &Button| json!({"name": button.name, "type": "WL", "url_mobile": button.url});
+        body["button"] = alimtalk.buttons.iter().map(web_link).collect();
+    }
+    Ok(Part { channel: "at", body })
+}

@@ -1,0 +1,136 @@
+//! What BizPpurio's reports say became of a message. Answers to our own requests have other codes with the same numbers: see
+//! [`super::codes`].
+//! Source: bizppurio.github.io, response codes, BIZAPI v3.11.1, 2026-07-20.
+
+mod table;
+
+use self::table::RANGES;
+use crate::model::reason::ReasonCode;
+use crate::model::reports::{Delivery, OptOutScope, Progress};
+
+/// One row.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ReportCode {
+    /// The number.
+    pub code: u16,
+    /// What it says of the customer's phone. None: nobody can say (timeouts beyond the vendor, "success uncertain").
+    pub delivery: Option<Delivery>,
+    /// In our words.
+    pub meaning: &'static str,
+}
+
+impl ReportCode {
+    /// The text to store for a report with this code.
+    pub(super) fn reason(&self) -> String {
+        let code = match self.code {
+            4410 | 4414 | 5103 | 6606 | 6622 | 6630 | 7308 | 8212 | 8818 | 9214 => {
+                ReasonCode::InvalidRecipient
+            }
+            4430 | 4431 | 4443 | 6617 | 6618 | 6619 | 6627 | 6641 | 8703 => ReasonCode::Spam,
+            4432..=4436 | 6628 | 6629 | 6631..=6633 | 9085 => ReasonCode::InvalidSender,
+            5224 | 5225 | 6621 | 7314 | 7325 | 7326 | 7444 => ReasonCode::TooLong,
+            4412 | 4423 | 5401 | 5402 | 6609 | 6626 | 7320 => ReasonCode::RecipientBlocked,
+            5201 | 5203..=5205 | 7204 | 7327..=7345 | 7432 => ReasonCode::TemplateMismatch,
+            5202 | 7315 => ReasonCode::UnknownTemplate,
+            7319 => ReasonCode::NoKakaotalk,
+            7322 => ReasonCode::OutsideHours,
+            7436 | 9070 => ReasonCode::NoBalance,
+            5601 | 7521 | 8701 => ReasonCode::RepeatLimit,
+            9020 => ReasonCode::InvalidPayload,
+            9026 => ReasonCode::Blocklisted,
+            9071 => ReasonCode::AccountLimit,
+            _ => match self.delivery {
+                DELIVERED => ReasonCode::Delivered,
+                UNDELIVERED => ReasonCode::Undelivered,
+                UNCERTAIN => ReasonCode::DeliveryUncertain,
+            },
+        };
+        code.with(self.meaning)
+    }
+
+    /// `media` tells the channel for the codes that all channels share.
+    pub(super) fn progress(&self, media: &str) -> Progress {
+        match self.delivery {
+            DELIVERED => Progress::Delivered,
+            UNCERTAIN => Progress::Uncertain,
+            UNDELIVERED => Progress::FailedOn(match (self.code / 1_000, media.as_bytes()) {
+                (4 | 6, _) | (9, b"SMS" | b"LMS" | b"MMS" | b"ISM" | b"ILM") => "sms",
+                (5, _) => "ntalk",
+                (7, _) | (9, [b'K', ..]) => "kakao",
+                (8, _) | (9, [b'R', ..]) => "rcs",
+                _ => "",
+            }),
+        }
+    }
+
+    /// Senders and Kakao profiles do not count, because each payload can name its own.
+    pub(super) fn is_account_trouble(&self) -> bool {
+        matches!(self.code, 7436 | 9070 | 9071)
+    }
+
+    /// A block in KakaoTalk does not count: an opt-out would also stop the text fallback, and outlive the block.
+    pub(super) fn opt_out(&self) -> Option<OptOutScope> {
+        matches!(self.code, 4431 | 6626 | 6627).then_some(OptOutScope::ADVERTISING)
+    }
+}
+
+const DELIVERED: Option<Delivery> = Some(Delivery::Delivered);
+const UNDELIVERED: Option<Delivery> = Some(Delivery::Undelivered);
+const UNCERTAIN: Option<Delivery> = None;
+
+/// The table, by number; a code without a row is for a person to look up.
+pub const REPORT_CODES: &[ReportCode] = &{
+    let mut rows = [ReportCode { code: 0, delivery: UNCERTAIN, meaning: "" }; count()];
+    let (mut range, mut at) = (0, 0);
+    while range < RANGES.len() {
+        let (codes, delivery, meaning) = &RANGES[range];
+        let mut code = *codes.start();
+        while code <= *codes.end() {
+            rows[at] = ReportCode { code, delivery: *delivery, meaning };
+            (code, at) = (code + 1, at + 1);
+        }
+        range += 1;
+    }
+    rows
+};
+
+const fn count() -> usize {
+    let (mut range, mut count) = (0, 0);
+    while range < RANGES.len() {
+        let (codes, ..) = &RANGES[range];
+        count += (*codes.end() - *codes.start()) as usize + 1;
+        range += 1;
+    }
+    count
+}
+
+/// The row of a result, as a report writes it.
+pub fn look_up(code: &str) -> Option<&'static ReportCode> {
+    let code: u16 = code.trim().parse().ok()?;
+    REPORT_CODES.binary_search_by_key(&code, |row| row.code).ok().map(|index| &REPORT_CODES[index])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_table_is_in_order_and_found() {
+        assert!(REPORT_CODES.is_sorted_by(|a, b| a.code < b.code));
+        for row in REPORT_CODES {
+            assert_eq!(look_up(&row.code.to_string()), Some(row));
+        }
+        assert_eq!(look_up("1000"), None);
+        assert_eq!(look_up(""), None);
+    }
+
+    #[test]
+    fn five_channels_deliver_and_5000_is_one_of_them() {
+        let delivered = REPORT_CODES.iter().filter(|row| row.delivery == DELIVERED).map(|row| row.code);
+        assert_eq!(delivered.collect::<Vec<_>>(), [4100, 5000, 5001, 5002, 5003, 6600, 7000, 8000]);
+        assert_ne!(
+            crate::adapters::bizppurio::codes::look_up(5000).map(|row| row.class),
+            Some(crate::adapters::bizppurio::codes::Class::Accepted)
+        );
+    }
+}

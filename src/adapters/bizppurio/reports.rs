@@ -1,0 +1,94 @@
+//! Reads what BizPpurio reports: by webhook with keys in capitals, when it is asked in small letters. Values are text or
+//! numbers. The customer's number is not read.
+
+use serde_json::Value;
+
+use super::report_codes;
+use crate::adapters::short_text;
+use crate::base::json;
+use crate::model::fingerprint;
+use crate::model::message::MessageId;
+use crate::model::reason::ReasonCode;
+use crate::model::reports::{Progress, Report, VendorReport};
+
+/// The body of a webhook call: one report, or a list. None if it is no JSON.
+pub fn read_body(body: &[u8]) -> Option<Vec<Report>> {
+    Some(read_all(body)?.into_iter().map(Into::into).collect())
+}
+
+pub(super) fn read_all(body: &[u8]) -> Option<Vec<VendorReport>> {
+    Some(match json::strict(body)? {
+        Value::Array(items) => items.iter().map(read).collect(),
+        item => vec![read(&item)],
+    })
+}
+
+/// One report. What cannot be read is kept as an uncertain one, so that a person can see it.
+pub(super) fn read(value: &Value) -> VendorReport {
+    let ids = VendorReport {
+        message_id: field(value, "refkey").map(MessageId::new),
+        vendor_ref: field(value, "cmsgid"),
+        ..VendorReport::default()
+    };
+    let (Some(msgid), Some(code)) = (msgid(value), field(value, "result")) else {
+        let item = format!("unreadable/{}", fingerprint::of_parts("", "", &value.to_string()));
+        return VendorReport {
+            item,
+            text: ReasonCode::UnknownReport.with("unreadable report: ask the vendor"),
+            ..ids
+        };
+    };
+    let (known, media) = (report_codes::look_up(&code), field(value, "media").unwrap_or_default());
+    VendorReport {
+        // A message that falls back to another medium has a report for each, and one that was uncertain gets a second.
+        item: format!("{msgid}/{media}/{code}"),
+        progress: known.map_or(Progress::Uncertain, |row| row.progress(&media)),
+        text: known.map_or_else(
+            || ReasonCode::UnknownReport.with("unrecognised code: ask the vendor"),
+            |row| row.reason(),
+        ),
+        code: Some(code),
+        account_trouble: known.is_some_and(|row| row.is_account_trouble()),
+        opt_out: known.and_then(|row| row.opt_out()),
+        ..ids
+    }
+}
+
+/// The vendor's id of what was sent. By it a report is confirmed.
+pub(super) fn msgid(value: &Value) -> Option<String> {
+    field(value, "msgid")
+}
+
+fn field(value: &Value, name: &str) -> Option<String> {
+    let (_, value) = value.as_object()?.iter().find(|(key, _)| key.eq_ignore_ascii_case(name))?;
+    short_text(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::reports::Delivery;
+
+    #[test]
+    fn both_ways_say_the_same_and_what_cannot_be_read_is_kept() {
+        let read = |text: &str| read_body(text.as_bytes()).expect("JSON");
+        let posted = r#"{"MSGID":"m1","REFKEY":"ow-1","MEDIA":"SMS","RESULT":"4100","PHONE":"01000000001"}"#;
+        let fetched = r#"[{"msgid":"m1","refkey":"ow-1","media":"SMS","result":4100,"phone":"01000000001"}]"#;
+        let [report] = &read(posted)[..] else { panic!("one report") };
+        assert_eq!(read(fetched), std::slice::from_ref(report));
+        assert_eq!((report.item.as_str(), report.delivery), ("m1/SMS/4100", Some(Delivery::Delivered)));
+        assert!(!format!("{report:?}").contains("0100000"));
+        for (text, reference, delivery) in [
+            (r#"{"MSGID":"m1","REFKEY":"ow-1","RESULT":"4410"}"#, "ow-1", Some(Delivery::Undelivered)),
+            (r#"{"MSGID":"m1","REFKEY":"ow-1","RESULT":"7305"}"#, "ow-1", None), // success uncertain
+            (r#"{"MSGID":"m1","REFKEY":"ow-1","RESULT":"1000"}"#, "ow-1", None), // a code of answers, not of reports
+            (r#"{"MSGID":"m1","RESULT":"4100"}"#, "", Some(Delivery::Delivered)),
+            (r#"{"REFKEY":"ow-1","RESULT":["4100"]}"#, "ow-1", None),
+            ("7", "", None),
+        ] {
+            let [report] = &read(text)[..] else { panic!("one report: {text}") };
+            assert_eq!((report.message_id.as_str(), report.delivery), (reference, delivery), "{text}");
+        }
+        assert_eq!(read_body(b"<html>"), None);
+    }
+}

@@ -1,0 +1,155 @@
+//! Fetching reports: `/v1/result/request` and `/v1/result/confirm`. Only the confirmation takes reports away at the vendor,
+//! so it comes after our commit. `/v2/report` has the vendor post a missed report to the webhook again.
+
+use serde_json::{Value, json};
+
+use super::codes::{Class, look_up};
+use super::{BizPpurio, decode, reports};
+use crate::adapters::contract::{Page, Queries};
+use crate::adapters::{Fetched, NoReports, ReportSource, Vendor};
+use crate::model::message::Outcome;
+use crate::model::reports::{AwaitedReport, VendorReport};
+use crate::net::client::{Answer, Exchange};
+use crate::net::pace;
+
+/// A list of 1,000 results of at most 4 KiB each.
+pub(super) const ANSWER_BYTES_MAX: u64 = 4 * 1024 * 1024;
+/// Results in one list, and in one confirm, by the document.
+const BATCH_MAX: usize = 1_000;
+/// Responses of `/v2/report` about one message: it is too old, has no result yet, or its report cannot be repeated.
+const NO_REPORT: &[u16] = &[3012, 3013, 5000];
+
+impl ReportSource for BizPpurio {
+    fn account(&self) -> String {
+        format!("{} {}", self.message_url, self.settings.account)
+    }
+
+    fn fetch(&self) -> Result<Fetched, NoReports> {
+        let Page { items, receipts, more, .. } = self.poll_reports(None, 0)?;
+        Ok(Fetched { reports: items.into_iter().map(Into::into).collect(), receipts, more })
+    }
+
+    fn confirm(&self, receipts: &[String]) -> Result<(), NoReports> {
+        self.confirm_reports(receipts)
+    }
+}
+
+impl Queries for BizPpurio {
+    fn poll_reports(&self, _cursor: Option<&str>, _now_ms: i64) -> Result<Page<VendorReport>, NoReports> {
+        let answer =
+            self.result_call("/v1/result/request", &json!({ "account": self.settings.account }), &[])?;
+        let list = match answer.get("report") {
+            Some(Value::Array(list)) => &list[..],
+            None | Some(Value::Null) => &[],
+            Some(_) => return Err(refused("`report` in the response is not an array", None)),
+        };
+        Ok(Page {
+            cursor: None,
+            items: list.iter().map(reports::read).collect(),
+            receipts: list.iter().filter_map(reports::msgid).collect(),
+            more: list.len() >= BATCH_MAX,
+        })
+    }
+
+    fn confirm_reports(&self, receipts: &[String]) -> Result<(), NoReports> {
+        let list: Vec<Value> = receipts.iter().map(|msgid| json!({ "msgid": msgid })).collect();
+        self.result_call(
+            "/v1/result/confirm",
+            &json!({ "account": self.settings.account, "msgid": list }),
+            &[],
+        )
+        .map(drop)
+    }
+
+    fn reports_for(&self, messages: &[AwaitedReport]) -> Result<Vec<VendorReport>, NoReports> {
+        for message in messages {
+            let body = json!({ "account": self.settings.account, "messagekey": message.vendor_ref });
+            self.result_call("/v2/report", &body, NO_REPORT)?;
+        }
+        Ok(Vec::new())
+    }
+}
+
+impl BizPpurio {
+    /// One call with a fresh token; its answer as JSON where its code says yes.
+    fn result_call(&self, path: &str, body: &Value, harmless: &[u16]) -> Result<Value, NoReports> {
+        self.ready().map_err(|reply| match reply.outcome {
+            Outcome::NotSent { reason, .. } => refused(&reason, reply.pause),
+            _ => refused("login failed", reply.pause),
+        })?;
+        let Some(token) = self.tokens.at_hand() else {
+            return Err(refused("the access token became invalid just before the request", None));
+        };
+        let url = format!("{}{path}", self.token_url.trim_end_matches("/v1/token"));
+        let bearer = format!("Bearer {}", token.reveal());
+        let headers =
+            [("Authorization", bearer.as_str()), ("Content-Type", "application/json; charset=utf-8")];
+        let (exchange, _) = self.results.post_once(&url, &headers, body.to_string().as_bytes());
+        let answer = match exchange {
+            Exchange::Answered(answer) => answer,
+            Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
+                return Err(refused(&reason, None));
+            }
+        };
+        let (json, token_invalid) = read(&answer);
+        if token_invalid {
+            self.tokens.forget(&token);
+        }
+        json.or_else(|error| {
+            let is_harmless = |json: &Value| decode::code(json).is_some_and(|code| harmless.contains(&code));
+            answer.json().filter(is_harmless).ok_or(error)
+        })
+    }
+}
+
+/// The answer where it says yes, and whether the token is to be forgotten.
+pub(crate) fn read(answer: &Answer) -> (Result<Value, NoReports>, bool) {
+    let Some(json) = answer.json() else {
+        let why = format!("status {}: the response is truncated or is not JSON", answer.status);
+        return (Err(refused(&why, pace::pause(answer))), false);
+    };
+    let code = decode::code(&json);
+    let row = code.and_then(look_up);
+    match row.map(|row| row.class) {
+        Some(Class::Accepted) if (200..300).contains(&answer.status) => (Ok(json), false),
+        class => {
+            let why = match (row, code) {
+                (Some(row), _) => format!("code {}: {}", row.code, row.meaning),
+                (None, Some(code)) => format!("unrecognised code {code}"),
+                (None, None) => format!("status {} and no code in the response", answer.status),
+            };
+            let wait = match class {
+                Some(Class::Throttled) => pace::wait_after_refusal(answer),
+                _ => pace::pause(answer),
+            };
+            (Err(refused(&why, wait)), class == Some(Class::TokenInvalid))
+        }
+    }
+}
+
+fn refused(reason: &str, wait: Option<std::time::Duration>) -> NoReports {
+    NoReports { reason: reason.to_owned(), wait }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_whole_yes_is_one() {
+        for (status, body, framed, yes, forget) in [
+            (200, r#"{"code":1000,"report":[]}"#, true, true, false),
+            (200, r#"{"code":"1000"}"#, true, true, false),
+            (200, r#"{"code":1000"#, false, false, false),
+            (500, r#"{"code":1000}"#, true, false, false),
+            (400, r#"{"code":3002}"#, true, false, true),
+            (429, r#"{"code":5002}"#, true, false, false),
+            (400, r#"{"code":3007}"#, true, false, false),
+            (200, r#"{}"#, true, false, false),
+            (200, "<html>", true, false, false),
+        ] {
+            let (result, token) = read(&Answer { status, body: body.into(), framed, headers: Vec::new() });
+            assert_eq!((result.is_ok(), token), (yes, forget), "{status} {body}");
+        }
+    }
+}

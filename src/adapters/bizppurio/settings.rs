@@ -1,0 +1,140 @@
+//! The settings of `type = "bizppurio"`, and its entry in the registry.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+use super::{BizPpurio, report_codes, reports};
+use crate::adapters::contract::{Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest};
+use crate::adapters::{Capabilities, DestinationSettings, Fit, FollowUp, NeutralChannels, Reports, Unfit};
+use crate::model::content::Limits;
+use crate::model::message::Message;
+use crate::model::recipient;
+use crate::model::recipient::frozen;
+use crate::model::reports::Delivery;
+use crate::net::client::ClientSettings;
+use crate::settings::reader::Section;
+use crate::settings::secret::{Secret, Secrets};
+use crate::settings::values::{text, unless_empty};
+
+/// The file beside the settings that has the password of the sample.
+pub const SAMPLE_PASSWORD_FILE: &str = "bizppurio.password";
+
+pub(crate) const TYPE: AdapterType = AdapterType {
+    name: "bizppurio",
+    default_url: Some("'https://api.bizppurio.com'"),
+    default_rate: "'20/s'",
+    keep_alive_max: "4s",
+    optional_tables: "",
+    sample: r#"account = "branch01"
+password = "file:bizppurio.password"
+from = "0212345678"              # your sender number, as registered with the vendor
+rate = "20/s"
+"#,
+    sample_secrets: &[SAMPLE_PASSWORD_FILE],
+    read: |section, secrets| Arc::new(BizPpurioSettings::read(section, secrets)),
+};
+
+/// A webhook that has not arrived by then is requested again.
+const MISSED_WEBHOOK: FollowUp = FollowUp { after: std::time::Duration::from_secs(300), batch: 1 };
+
+/// `type = "bizppurio"`
+#[derive(Clone, PartialEq, Debug)]
+pub struct BizPpurioSettings {
+    /// The account's id.
+    pub account: String,
+    /// Its password.
+    pub password: Secret,
+    /// The sender's number, as registered with the vendor.
+    pub from: String,
+    /// The sender key of the Kakao channel, for neutral Alimtalk payloads.
+    pub kakao_channel: Option<String>,
+    /// How delivery reports come back.
+    pub reports: Reports,
+}
+
+impl BizPpurioSettings {
+    fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
+        // The login is `account:password`.
+        let account = text("an account of at most 20 letters and digits", |text| {
+            let fits = text.len() <= 20 && text.bytes().all(|byte| byte.is_ascii_graphic() && byte != b':');
+            (fits && !text.is_empty()).then(|| text.to_owned())
+        });
+        let digits = text("a registered sender number, digits only, in quotes", |text| {
+            let fits = (1..=16).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
+            fits.then(|| text.to_owned())
+        });
+        let sender_key = text("a Kakao sender key of at most 40 characters", |text| {
+            (text.len() <= 40 && text.bytes().all(|byte| byte.is_ascii_graphic())).then(|| text.to_owned())
+        });
+        Self {
+            account: section.required("account", "\"branch01\"", account),
+            password: section.required("password", "\"credential:bizppurio\"", secrets.get(|_| Ok(()))),
+            from: section.required("from", "\"0212345678\"", digits),
+            kakao_channel: section.get("kakao_channel", "''", unless_empty(sender_key)),
+            reports: Reports::read(section, secrets),
+        }
+    }
+}
+
+impl Adapter for BizPpurioSettings {
+    fn capabilities(&self) -> Capabilities {
+        let webhook = matches!(self.reports, Reports::Webhook(_));
+        Capabilities {
+            neutral: Some(NeutralChannels { text: true, alimtalk: true }),
+            poll_reports: match self.reports {
+                Reports::Poll(every) => Some(every),
+                Reports::Off | Reports::Webhook(_) => None,
+            },
+            accepts_without_credit: true,
+            polling_consumes: true,
+            webhook,
+            follow_up: webhook.then_some(MISSED_WEBHOOK),
+            probe_logs_in: true,
+            ..Capabilities::default()
+        }
+    }
+
+    fn account(&self) -> String {
+        self.account.clone()
+    }
+
+    fn text_limits(&self) -> Option<Limits> {
+        Some(super::neutral::LIMITS)
+    }
+
+    fn check(&self, _: &DestinationSettings, message: &Message) -> Result<Fit, Unfit> {
+        let message = &*super::neutral::to_native(self, message)?;
+        super::check(self, message)?;
+        let payload: Value = serde_json::from_str(&message.payload).unwrap_or(Value::Null);
+        let country = payload.get("country").and_then(Value::as_str);
+        let stored = frozen::stored(&recipient::for_korean_vendor(&message.recipient, country), country)
+            .map_err(Unfit::recipient)?;
+        Ok(Fit {
+            recipient: Some(stored).filter(|stored| *stored != message.recipient),
+            sizes: super::sizes(&payload),
+        })
+    }
+
+    fn build(
+        &self,
+        destination: &DestinationSettings,
+        client: &ClientSettings,
+    ) -> Result<Arc<dyn Queries>, String> {
+        Ok(Arc::new(BizPpurio::new(destination, self, client)?))
+    }
+
+    fn delivery_of_code(&self, code: &str) -> Option<Delivery> {
+        report_codes::look_up(code)?.delivery
+    }
+
+    fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
+        match (&self.reports, request.method, request.path) {
+            (Reports::Webhook(secret), "POST", [given]) if secret.is(given) => {}
+            _ => return Err(WebhookError::Unverified),
+        }
+        let reports = reports::read_all(request.body)
+            .ok_or_else(|| WebhookError::Malformed("the request body is not JSON".into()))?;
+        Ok(Posted { reports, opt_outs: Vec::new() })
+    }
+}

@@ -1,0 +1,197 @@
+//! What an adapter provides: an [`AdapterType`] for the registry, [`Adapter`] on its settings, and [`Vendor`] with [`Queries`] on its
+//! client. Scheduling, storage and every decision about a message are shared, and are no part of an adapter.
+
+use std::any::Any;
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use super::{Capabilities, DestinationSettings, Fit, NoReports, Unfit, Vendor};
+use crate::model::content::Limits;
+use crate::model::message::Message;
+use crate::model::reports::{
+    AwaitedReport, Balance, Delivery, LookedUp, LookupQuery, OptOutScope, Resemblance, VendorOptOut,
+    VendorReport,
+};
+use crate::net::client::ClientSettings;
+use crate::settings::reader::Section;
+use crate::settings::secret::Secrets;
+
+/// A value of `type` in `[[destination]]`.
+pub(crate) struct AdapterType {
+    pub name: &'static str,
+    /// A TOML value, such as `"'https://api.example'"`. None makes `url` required.
+    pub default_url: Option<&'static str>,
+    /// A TOML value: `"'20/s'"`, or `"''"` for no limit.
+    pub default_rate: &'static str,
+    /// The upper limit of `keep_alive`. A request on a connection that the vendor is closing has an unknown outcome.
+    pub keep_alive_max: &'static str,
+    /// TOML lines that make `read` visit its optional tables, so that [`crate::config::keys`] lists their keys.
+    pub optional_tables: &'static str,
+    /// The adapter's own lines in the settings that `init` writes.
+    pub sample: &'static str,
+    /// The files that `sample` refers to with `file:`.
+    pub sample_secrets: &'static [&'static str],
+    /// Reads the adapter's own keys. Mistakes are noted in the section.
+    pub read: fn(&Section<'_>, Secrets<'_>) -> Arc<dyn Adapter>,
+}
+
+/// An adapter's settings, and what follows from them without a network. Most commands load the settings with empty secrets.
+pub(crate) trait Adapter: SameSettings + Debug + Send + Sync {
+    fn capabilities(&self) -> Capabilities;
+
+    /// Names the account at the destination's URL. Contains no secret. Stored cursors are dropped when it changes.
+    fn account(&self) -> String;
+
+    /// Everything besides the URL that decides which account gets a request, secrets included. Only a hash is stored.
+    fn identity(&self) -> Vec<String> {
+        vec![self.account()]
+    }
+
+    /// Whether the message could ever be sent. Needs no secret.
+    fn check(&self, destination: &DestinationSettings, message: &Message) -> Result<Fit, Unfit>;
+
+    /// The limits by which a neutral text becomes an SMS or an LMS. None if the vendor has no LMS.
+    fn text_limits(&self) -> Option<Limits> {
+        Some(Limits::COMMON)
+    }
+
+    /// Builds the client. Opens no connection.
+    fn build(
+        &self,
+        destination: &DestinationSettings,
+        client: &ClientSettings,
+    ) -> Result<Arc<dyn Queries>, String>;
+
+    /// Whether the code of an [`Outcome::Rejected`](crate::model::message::Outcome::Rejected) means that the recipient has opted out.
+    fn opt_out_in_refusal(&self, _code: &str) -> Option<OptOutScope> {
+        None
+    }
+
+    /// What a result code in the vendor's downloaded history means, if that is certain.
+    fn delivery_of_code(&self, _code: &str) -> Option<Delivery> {
+        None
+    }
+
+    /// Verifies and reads a request to `/v1/reports/DESTINATION`, or to a path below it.
+    fn read_webhook(&self, _request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
+        Err(WebhookError::Unverified)
+    }
+}
+
+/// `PartialEq` for `dyn Adapter`. Deriving `PartialEq` implements it.
+pub(crate) trait SameSettings: Any {
+    fn same_as(&self, other: &dyn Any) -> bool;
+}
+
+impl<T: Any + PartialEq> SameSettings for T {
+    fn same_as(&self, other: &dyn Any) -> bool {
+        other.downcast_ref() == Some(self)
+    }
+}
+
+impl PartialEq for dyn Adapter {
+    fn eq(&self, other: &Self) -> bool {
+        self.same_as(other)
+    }
+}
+
+/// Requests that carry no message. Each is called only if the [`Capabilities`] announce it, and is repeated later if it fails.
+pub(crate) trait Queries: Vendor {
+    /// The next page of the account's reports. `cursor` is that of the last stored page.
+    fn poll_reports(&self, _cursor: Option<&str>, _now_ms: i64) -> Result<Page<VendorReport>, NoReports> {
+        Ok(Page::default())
+    }
+
+    /// Acknowledges the receipts of a page, after its reports are on disk.
+    fn confirm_reports(&self, _receipts: &[String]) -> Result<(), NoReports> {
+        Ok(())
+    }
+
+    /// The reports of accepted messages that have no final report yet.
+    fn reports_for(&self, _messages: &[AwaitedReport]) -> Result<Vec<VendorReport>, NoReports> {
+        Ok(Vec::new())
+    }
+
+    /// Searches for a message whose outcome is unknown.
+    fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
+        Ok(self.look_up(&query.message.message_id).map_or(Found::Nothing, Found::ByRule))
+    }
+
+    fn balance(&self) -> Result<Option<Balance>, NoReports> {
+        Ok(None)
+    }
+
+    /// The next page of the vendor's opt-out list. Entries may repeat.
+    fn poll_opt_outs(&self, _cursor: Option<&str>, _now_ms: i64) -> Result<Page<VendorOptOut>, NoReports> {
+        Ok(Page::default())
+    }
+}
+
+/// Part of a list at the vendor.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Page<T> {
+    pub items: Vec<T>,
+    /// Stored after the items, and passed to the next call, even after a restart.
+    pub cursor: Option<String>,
+    /// For vendors that repeat reports until they are acknowledged.
+    pub receipts: Vec<String>,
+    /// Requests the next page without waiting for the poll interval.
+    pub more: bool,
+}
+
+impl<T> Default for Page<T> {
+    fn default() -> Self {
+        Self { items: Vec::new(), cursor: None, receipts: Vec::new(), more: false }
+    }
+}
+
+/// The result of a lookup.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Found {
+    /// Records that carry our message id. They are stored as reports.
+    Ours(Vec<VendorReport>),
+    /// Records that only resemble the message. They are shown to a person, and settle nothing.
+    Similar(Vec<Resemblance>),
+    /// Proves nothing: the lookup is repeated later.
+    Nothing,
+    /// The verdict of the `lookup` rules in the settings.
+    ByRule(LookedUp),
+}
+
+/// A request to a destination's webhook. Anybody may have sent it.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct WebhookRequest<'a> {
+    pub method: &'a str,
+    /// The decoded path segments after `/v1/reports/DESTINATION`.
+    pub path: &'a [&'a str],
+    /// As received, without the `?`.
+    pub query: &'a str,
+    pub headers: &'a [(String, String)],
+    pub body: &'a [u8],
+    /// For signatures that expire.
+    pub now_ms: i64,
+}
+
+impl WebhookRequest<'_> {
+    pub fn header(&self, name: &str) -> Option<&str> {
+        self.headers
+            .iter()
+            .find(|(found, _)| found.eq_ignore_ascii_case(name))
+            .map(|(_, value)| value.as_str())
+    }
+}
+
+/// The content of a verified webhook request.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub(crate) struct Posted {
+    pub reports: Vec<VendorReport>,
+    pub opt_outs: Vec<VendorOptOut>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum WebhookError {
+    /// No webhook is configured, or the secret or signature is wrong. The caller is not told which.
+    Unverified,
+    /// The request is authentic, but cannot be read.
+    Malformed(String),
+}

@@ -1,0 +1,244 @@
+//! `[[destination]]`: where messages go. What every destination has, and what each type adds.
+
+use std::any::Any;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use toml::de::{DeTable, DeValue};
+
+use super::bizppurio::settings::BizPpurioSettings;
+use super::{Capabilities, destination_type};
+use crate::adapters::contract::Adapter;
+use crate::adapters::http::HttpSettings;
+use crate::model::recipient::Region;
+use crate::settings::content::ContentSettings;
+use crate::settings::reader::{Notes, Section};
+use crate::settings::secret::{Secret, Secrets};
+use crate::settings::values::{
+    Rate, duration, path, proxy, rate, safe_url, text, unless_empty, whole, yes_or_no,
+};
+
+/// `[[destination]]`
+#[derive(Clone, PartialEq, Debug)]
+pub struct DestinationSettings {
+    /// Unique.
+    pub name: String,
+    /// The value of `type`.
+    pub type_name: &'static str,
+    /// The settings of the types `bizppurio` and `http`. Other types have unused `http` defaults here.
+    pub vendor: VendorSettings,
+    /// The settings of a type that has no variant in [`VendorSettings`].
+    other_vendor: Option<Arc<dyn Adapter>>,
+    pub(crate) content: ContentSettings,
+    /// `https://`, or `http://` to this machine.
+    pub url: String,
+    /// `[agent] region`
+    pub(crate) region: Region,
+    /// Longest time of a whole request.
+    pub timeout: Duration,
+    /// Longest time until it is connected.
+    pub connect_timeout: Duration,
+    /// Requests at the same time.
+    pub threads: usize,
+    /// Most requests.
+    pub rate: Option<Rate>,
+    /// So many unknown outcomes in a row close it; 0 = never.
+    pub close_after_unknown: u32,
+    /// A lower balance causes a warning; 0 = never. The default depends on the currency.
+    pub low_balance: Option<u32>,
+    /// A connection is used again only if it was idle for less.
+    pub keep_alive: Duration,
+    /// Trusted certificates; otherwise the system's.
+    pub ca_file: Option<PathBuf>,
+    /// Proxy for all requests.
+    pub proxy: Option<String>,
+}
+
+/// What the type of a destination needs.
+#[derive(Clone, PartialEq, Debug)]
+#[expect(clippy::large_enum_variant, reason = "a handful per program, made once")]
+pub enum VendorSettings {
+    /// `type = "bizppurio"`
+    BizPpurio(BizPpurioSettings),
+    /// `type = "http"`
+    Http(HttpSettings),
+}
+
+impl VendorSettings {
+    fn of(adapter: &dyn Any) -> Option<Self> {
+        let http = || adapter.downcast_ref().cloned().map(Self::Http);
+        adapter.downcast_ref().cloned().map(Self::BizPpurio).or_else(http)
+    }
+
+    fn unused() -> Self {
+        let (notes, empty) = (Notes::default(), DeTable::new());
+        let secrets = Secrets { read: false, beside: Path::new("") };
+        Self::Http(HttpSettings::read(&Section::root(&notes, &empty), secrets))
+    }
+}
+
+impl DestinationSettings {
+    /// Returns its name, and its settings unless its type cannot even be guessed. `above` and `names` describe the destinations before it.
+    pub(crate) fn read(
+        section: Section<'_>,
+        threads: u32,
+        region: Region,
+        secrets: Secrets<'_>,
+        above: &[Self],
+        names: &[String],
+    ) -> (String, Option<Self>) {
+        // Without a type, the keys that all types share are still checked, against the widest limits.
+        let kind = destination_type::read(&section);
+        let adapter = kind.map(|kind| (kind.read)(&section, secrets));
+        let vendor = adapter.as_deref().and_then(|adapter| VendorSettings::of(adapter));
+        let insecure_http = section.get("insecure_http", "false", yes_or_no);
+        let address = |value: &DeValue<'_>| {
+            safe_url(insecure_http)(value).map(|_| value.as_str().unwrap_or_default().to_owned())
+        };
+        let timeout = section.get("timeout", "'15s'", duration("1s", "5m"));
+        let connect_timeout =
+            section.optional("connect_timeout", "a third of timeout, at most 5s", duration("100ms", "5m"));
+        let threads_here = section.optional("threads", "as in [worker]", whole(1, 256));
+        let destination = Self {
+            name: section.required(
+                "name",
+                "\"gateway\"",
+                text("1 to 40 characters from a-z, 0-9, _ and -", name),
+            ),
+            url: match kind.map(|kind| kind.default_url) {
+                None => section.optional("url", "", address).unwrap_or_default(),
+                Some(None) => section.required("url", "\"https://api.example.com/send\"", address),
+                Some(Some(default)) => section.get("url", default, address),
+            },
+            region,
+            timeout,
+            connect_timeout: connect_timeout.unwrap_or((timeout / 3).min(Duration::from_secs(5))),
+            threads: threads_here.unwrap_or(threads) as usize,
+            rate: section.get("rate", kind.map_or("''", |kind| kind.default_rate), unless_empty(rate)),
+            close_after_unknown: section.get("close_after_unknown", "10", whole(0, 1_000_000)),
+            low_balance: section.optional(
+                "low_balance",
+                "10000 for KRW, otherwise 10",
+                whole(0, 1_000_000_000),
+            ),
+            keep_alive: section.get(
+                "keep_alive",
+                "'1s'",
+                duration("0s", kind.map_or("1m", |kind| kind.keep_alive_max)),
+            ),
+            ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
+            proxy: section.get("proxy", "''", unless_empty(proxy)),
+            content: ContentSettings::read(
+                &section,
+                adapter.as_ref().is_none_or(|adapter| adapter.capabilities().neutral.is_some()),
+            ),
+            other_vendor: adapter.filter(|_| vendor.is_none()),
+            vendor: vendor.unwrap_or_else(VendorSettings::unused),
+            type_name: kind.map_or("", |kind| kind.name),
+        };
+        if section.are_sound(&["timeout", "connect_timeout"]) && destination.connect_timeout > timeout {
+            section.problem(
+                "connect_timeout",
+                "must not be longer than timeout, which covers the whole request",
+            );
+        }
+        if kind.is_some() && destination.low_balance.is_some() && !destination.capabilities().balance {
+            section.problem(
+                "low_balance",
+                "has no effect, because this vendor does not tell its balance. Remove it",
+            );
+        }
+        if !destination.name.is_empty() && names.contains(&destination.name) {
+            section.problem(
+                "name",
+                format!("is {:?}, which another destination already uses", destination.name),
+            );
+        }
+        if destination.capabilities().polling_consumes
+            && destination.polls_for(&destination)
+            && above.iter().any(|other| other.polls_for(&destination))
+        {
+            let what = "conflicts with another destination that polls this account's delivery reports. Each report is returned \
+                        only once, so set reports = \"off\" here";
+            section.problem("reports", what);
+        }
+        (destination.name.clone(), kind.map(|_| destination))
+    }
+
+    /// So many messages can be sent within about a second, at most four times as many as there are workers.
+    pub fn soon(&self) -> u32 {
+        let by_rate = self.rate.map_or(u128::MAX, |rate| 1 + 1_000_000_000 / rate.gap().as_nanos().max(1));
+        by_rate.min(4 * self.threads as u128) as u32
+    }
+
+    /// Whether this is the practice vendor, `onceward sandbox`: nobody gets what goes there.
+    pub fn is_practice(&self) -> bool {
+        self.url.trim_end_matches('/') == "http://127.0.0.1:7790"
+            || self.url.starts_with("http://127.0.0.1:7790/sandbox/")
+    }
+
+    /// Whether this destination fetches the delivery reports of the account that `other` sends with.
+    pub(crate) fn polls_for(&self, other: &Self) -> bool {
+        self.capabilities().poll_reports.is_some() && self.account() == other.account()
+    }
+
+    /// Names the vendor account. Contains no secret.
+    pub(crate) fn account(&self) -> String {
+        format!("{} {} {}", self.type_name, self.url.trim_end_matches('/'), self.adapter().account())
+    }
+
+    pub(crate) fn adapter(&self) -> &dyn Adapter {
+        match (&self.other_vendor, &self.vendor) {
+            (Some(settings), _) => settings.as_ref(),
+            (None, VendorSettings::BizPpurio(settings)) => settings,
+            (None, VendorSettings::Http(settings)) => settings,
+        }
+    }
+
+    pub(crate) fn capabilities(&self) -> Capabilities {
+        self.adapter().capabilities()
+    }
+}
+
+fn name(text: &str) -> Option<String> {
+    let fits = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"_-".contains(&byte);
+    ((1..=40).contains(&text.len()) && text.bytes().all(fits)).then(|| text.to_owned())
+}
+
+/// How delivery reports come back.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Reports {
+    /// Not at all.
+    Off,
+    /// The agent asks for them this often.
+    Poll(Duration),
+    /// The vendor calls us. The secret is part of the address.
+    Webhook(Secret),
+}
+
+impl Reports {
+    /// Checks a `webhook_secret`.
+    pub(crate) fn fits_in_url(secret: &str) -> Result<(), String> {
+        let usable = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+        match (16..=200).contains(&secret.len()) && secret.bytes().all(usable) {
+            true => Ok(()),
+            false => {
+                Err("is not valid in the webhook URL, expected 16 to 200 letters, digits, - and _".into())
+            }
+        }
+    }
+
+    pub(crate) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
+        if section.is_off("reports") {
+            return Self::Off;
+        }
+        let reports = section.table("reports");
+        let poll = reports.optional("poll", "'30s'", duration("1s", "1h"));
+        let secret = reports.optional("webhook_secret", "", secrets.get(Self::fits_in_url));
+        if poll.is_some() && secret.is_some() {
+            section.problem("reports", "has both poll and webhook_secret, expected one of them");
+        }
+        secret.map_or(Self::Poll(poll.unwrap_or(Duration::from_secs(30))), Self::Webhook)
+    }
+}

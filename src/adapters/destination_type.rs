@@ -1,0 +1,36 @@
+//! The `type` of a destination decides which other keys it has. A wrong or missing one is guessed, so that it hides no other mistake.
+
+use std::cell::Cell;
+use std::path::Path;
+
+use crate::adapters::contract::AdapterType;
+use crate::adapters::registry;
+use crate::settings::reader::{Section, nearest, wrong};
+use crate::settings::secret::Secrets;
+
+/// The type by which the other keys are checked. Without one, the keys of every type are allowed.
+pub(super) fn read(section: &Section<'_>) -> Option<&'static AdapterType> {
+    let similar = Cell::new(None);
+    let declared = section.required("type", "\"bizppurio\"", |value| {
+        let name = value.as_str().unwrap_or_default();
+        registry::find(name).map(Some).ok_or_else(|| {
+            similar.set(nearest(name, registry::TYPES.iter().map(|kind| kind.name)));
+            let hint = similar.get().map(|near| format!("; did you mean {near}?"));
+            wrong(value, &registry::names()) + &hint.unwrap_or_default()
+        })
+    });
+    declared.or_else(|| registry::find(similar.get()?)).or_else(|| guess_by_keys(section))
+}
+
+/// The type that knows more of the section's keys than any other.
+fn guess_by_keys(section: &Section<'_>) -> Option<&'static AdapterType> {
+    let secrets = Secrets { read: false, beside: Path::new("") };
+    let keys_of = |kind: &AdapterType| section.keys_read_by(|copy| drop((kind.read)(copy, secrets)));
+    let fit = |kind: &AdapterType| keys_of(kind).iter().filter(|key| section.has(key)).count();
+    let best = registry::TYPES.iter().copied().max_by_key(|kind| fit(kind))?;
+    if registry::TYPES.iter().all(|other| other.name == best.name || fit(other) < fit(best)) {
+        return Some(best);
+    }
+    registry::TYPES.iter().flat_map(|kind| keys_of(kind)).for_each(|key| section.allow_key(key));
+    None
+}

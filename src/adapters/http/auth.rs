@@ -1,0 +1,165 @@
+//! `auth`: credentials and signatures in request headers. Each attempt and each lookup is signed anew.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use http::Uri;
+use ring::hmac;
+use toml::de::DeValue;
+
+use super::headers::sendable;
+use super::oauth2::OAuth2;
+use crate::base::standard_webhooks;
+use crate::base::standard_webhooks::SigningKey;
+use crate::settings::reader::Section;
+use crate::settings::secret::{Secret, Secrets, place};
+
+const AUTHORIZATION: &str = "Authorization";
+const NAVER_HEADERS: [&str; 3] =
+    ["x-ncp-apigw-timestamp", "x-ncp-iam-access-key", "x-ncp-apigw-signature-v2"];
+
+/// A way to authenticate. Schemes that use different headers can be combined.
+#[derive(Clone, PartialEq, Debug)]
+pub(super) enum Scheme {
+    Basic { user: Secret, password: Secret },
+    OAuth2(OAuth2),
+    Naver { access_key: Secret, secret_key: Secret },
+    StandardWebhooks { secret: Secret },
+}
+
+/// The parts of a request that a scheme may need.
+pub(super) struct Request<'a> {
+    pub method: &'a str,
+    pub url: &'a str,
+    pub id: &'a str,
+    pub body: &'a [u8],
+    /// The OAuth2 access token.
+    pub token: Option<&'a Secret>,
+}
+
+impl Scheme {
+    pub(super) fn read_all(auth: &Section<'_>, secrets: Secrets<'_>) -> Vec<Self> {
+        let table = |key| Some(auth.table(key)).filter(|_| auth.has(key));
+        let basic = table("basic").map(|basic| Self::read_basic(&basic, secrets));
+        let oauth2 = table("oauth2").map(|oauth2| Self::OAuth2(OAuth2::read(&oauth2, secrets)));
+        let naver = table("naver").map(|naver| Self::Naver {
+            access_key: naver.required("access_key", "\"ACCESS_KEY_ID\"", identifier(secrets, sendable)),
+            secret_key: naver.required("secret_key", "\"file:naver.secret\"", secrets.get(|_| Ok(()))),
+        });
+        let signature = auth.optional("signing_secret", "", secrets.get(is_signing_key));
+        let signature = signature.map(|secret| Self::StandardWebhooks { secret });
+        [basic, oauth2, naver, signature].into_iter().flatten().collect()
+    }
+
+    fn read_basic(basic: &Section<'_>, secrets: Secrets<'_>) -> Self {
+        let is_user = |user: &str| match user.contains(':') {
+            true => Err("contains a colon, which Basic authentication does not allow".to_owned()),
+            false => Ok(()),
+        };
+        // Without a password, the user name is the secret.
+        let user = |value: &DeValue<'_>| match basic.has("password") {
+            true => identifier(secrets, is_user)(value),
+            false => secrets.get(is_user)(value).map_err(|what| format!("{what} (there is no password)")),
+        };
+        Self::Basic {
+            user: basic.required("user", "\"shop\"", user),
+            password: basic.optional("password", "", secrets.get(|_| Ok(()))).unwrap_or_default(),
+        }
+    }
+
+    pub(super) fn header_names(&self) -> &'static [&'static str] {
+        match self {
+            Self::Basic { .. } | Self::OAuth2(_) => &[AUTHORIZATION],
+            Self::Naver { .. } => &NAVER_HEADERS,
+            Self::StandardWebhooks { .. } => &standard_webhooks::HEADERS,
+        }
+    }
+
+    /// Whether a wrong clock looks like a wrong key.
+    pub(super) fn signs_the_time(&self) -> bool {
+        matches!(self, Self::Naver { .. } | Self::StandardWebhooks { .. })
+    }
+
+    pub(super) fn as_oauth2(&self) -> Option<&OAuth2> {
+        if let Self::OAuth2(oauth2) = self { Some(oauth2) } else { None }
+    }
+
+    /// Everything that decides which account gets a request, for the account hash.
+    pub(super) fn identity(&self) -> Vec<&str> {
+        match self {
+            Self::Basic { user, password } => vec!["basic", user.reveal(), password.reveal()],
+            Self::OAuth2(oauth2) => oauth2.identity(),
+            Self::Naver { access_key, secret_key } => vec!["naver", access_key.reveal(), secret_key.reveal()],
+            Self::StandardWebhooks { secret } => vec!["signing_secret", secret.reveal()],
+        }
+    }
+
+    /// None if the credentials are not at hand.
+    pub(super) fn headers(&self, request: &Request<'_>, now_ms: i64) -> Option<Vec<(&'static str, String)>> {
+        Some(match self {
+            Self::Basic { user, password } => vec![(AUTHORIZATION, basic(user.reveal(), password.reveal()))],
+            Self::OAuth2(_) => vec![(AUTHORIZATION, format!("Bearer {}", request.token?.reveal()))],
+            Self::Naver { access_key, secret_key } => {
+                let signature = naver_signature(request, now_ms, access_key, secret_key)?;
+                let values = [now_ms.to_string(), access_key.reveal().to_owned(), signature];
+                NAVER_HEADERS.into_iter().zip(values).collect()
+            }
+            Self::StandardWebhooks { secret } => {
+                SigningKey::parse(secret.reveal()).ok()?.sign(request.id, now_ms, request.body).into()
+            }
+        })
+    }
+}
+
+pub(super) fn basic(user: &str, password: &str) -> String {
+    format!("Basic {}", STANDARD.encode(format!("{user}:{password}")))
+}
+
+fn naver_signature(
+    request: &Request<'_>,
+    now_ms: i64,
+    access_key: &Secret,
+    secret_key: &Secret,
+) -> Option<String> {
+    let url: Uri = request.url.parse().ok()?;
+    let signed = format!("{} {}\n{now_ms}\n{}", request.method, url.path_and_query()?, access_key.reveal());
+    let key = hmac::Key::new(hmac::HMAC_SHA256, secret_key.reveal().as_bytes());
+    Some(STANDARD.encode(hmac::sign(&key, signed.as_bytes())))
+}
+
+pub(super) fn is_signing_key(secret: &str) -> Result<(), String> {
+    SigningKey::parse(secret).map(drop)
+}
+
+/// A user name or key id: plain text, or a reference to a secret.
+pub(super) fn identifier(
+    secrets: Secrets<'_>,
+    check: fn(&str) -> Result<(), String>,
+) -> impl Fn(&DeValue<'_>) -> Result<Secret, String> {
+    move |value| match value.as_str() {
+        Some("") | None => Err("must be a non-empty string or a reference to a secret".into()),
+        Some(text) if place(text).is_none() => check(text).map(|()| Secret::new(text.to_owned())),
+        Some(_) => secrets.get(check)(value),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The signatures were computed by Naver's Python package `ncloud-server`.
+    #[test]
+    fn signs_like_navers_sdk() {
+        let [access_key, secret_key] = ["TESTKEY", "test-secret"].map(|text| Secret::new(text.into()));
+        for (method, query, expected) in [
+            ("POST", "", "INuacoqLHLY9BJuRk9+KOsIfPJ4fEBavYjSKvtqhuwY="),
+            ("GET", "?requestId=R1", "HkVy5iS6hhie4yQOIH85nTg+a5kf0QPnTZIEN3JCw2k="),
+        ] {
+            let url = &format!("https://sens.example/sms/v2/services/ncp:sms:kr:1:test/messages{query}");
+            let request = Request { method, url, id: "ow-1", body: b"", token: None };
+            assert_eq!(
+                naver_signature(&request, 1_767_323_045_000, &access_key, &secret_key).unwrap(),
+                expected
+            );
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! Header names and values in the settings.
+
+use http::{HeaderName, HeaderValue};
+use toml::de::DeValue;
+
+use crate::settings::reader::{Section, wrong};
+use crate::settings::secret::{Secret, Secrets, place};
+
+/// Headers that the agent writes itself.
+const OURS: [&str; 9] = [
+    "connection",
+    "content-length",
+    "content-type",
+    "expect",
+    "host",
+    "te",
+    "traceparent",
+    "transfer-encoding",
+    "upgrade",
+];
+
+fn header_name(name: &str) -> Result<String, String> {
+    let known = HeaderName::from_bytes(name.as_bytes())
+        .map_err(|_| format!("is {name:?}, which is not a header name"))?;
+    match OURS.contains(&known.as_str()) {
+        true => Err(format!("is {name}, a header that the agent sets itself")),
+        false => Ok(name.to_owned()),
+    }
+}
+
+pub(super) fn header_name_or_none(value: &DeValue<'_>) -> Result<String, String> {
+    match value.as_str() {
+        Some("") => Ok(String::new()),
+        name => header_name(name.ok_or_else(|| wrong(value, "a header name like \"X-Reference\""))?),
+    }
+}
+
+pub(super) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Vec<(String, Secret)> {
+    let mut headers: Vec<(String, Secret)> = Vec::new();
+    for (name, value) in section.entries() {
+        let read = header_name(name).and_then(|_| header_value(name, value, secrets));
+        match read {
+            Ok(_) if headers.iter().any(|(known, _)| known.eq_ignore_ascii_case(name)) => {
+                section.problem(name, "is set twice");
+            }
+            Ok(value) => headers.push((name.to_owned(), value)),
+            Err(what) => section.problem(name, what),
+        }
+    }
+    headers
+}
+
+/// Plain text or a reference to a secret; only a reference where the name tells that it is a secret.
+fn header_value(name: &str, value: &DeValue<'_>, secrets: Secrets<'_>) -> Result<Secret, String> {
+    let name = name.to_lowercase();
+    let is_secret =
+        ["auth", "cookie", "token", "secret", "key", "password"].iter().any(|word| name.contains(word));
+    match value.as_str() {
+        Some(text) if !is_secret && place(text).is_none() => {
+            sendable(text).map(|()| Secret::new(text.to_owned()))
+        }
+        _ => secrets.get(sendable)(value),
+    }
+}
+
+pub(super) fn sendable(text: &str) -> Result<(), String> {
+    if text.len() > 4_096 || text.trim() != text || !text.is_ascii() {
+        return Err("is not a valid header value, expected at most 4096 ASCII characters".into());
+    }
+    HeaderValue::from_str(text).map(drop).map_err(|_| "is not a valid header value".into())
+}

@@ -1,0 +1,103 @@
+//! `lookup`: what a status endpoint says about a message whose outcome is unknown.
+
+use std::time::Duration;
+
+use toml::de::DeValue;
+
+use super::matching::{Match, Matched, MoreRules, RuleSet, Verdict};
+use super::rules::vendor_ref;
+use crate::model::lifecycle::Status;
+use crate::model::reports::LookedUp;
+use crate::net::client::Answer;
+use crate::settings::reader::Section;
+use crate::settings::values::{duration, safe_url, yes_or_no};
+
+/// `lookup`: a GET that names the message id, with the headers of the destination.
+#[derive(Clone, PartialEq, Debug)]
+pub struct LookUpSettings {
+    /// Has `{message_id}` in it.
+    pub url: String,
+    /// The message is SENT.
+    pub accepted: Match,
+    /// The message is FAILED.
+    pub rejected: Match,
+    /// The receiver never got the message, for certain: it is sent again.
+    pub never_received: Match,
+    /// Not believed earlier than this: the request may still be on its way.
+    pub never_received_after: Duration,
+    more_rules: MoreRules,
+}
+
+impl LookUpSettings {
+    pub(super) fn read(section: &Section<'_>) -> Option<Self> {
+        if section.is_off("lookup") || !section.has("lookup") {
+            return None;
+        }
+        let lookup = section.table("lookup");
+        let insecure_http = lookup.get("insecure_http", "false", yes_or_no);
+        let url = |value: &DeValue<'_>| {
+            let text = value.as_str().filter(|text| text.matches("{message_id}").count() == 1);
+            let text = text.ok_or("must contain {message_id} exactly once")?;
+            safe_url(insecure_http)(&DeValue::String(text.replace("{message_id}", "ow-1").into()))?;
+            Ok(text.to_owned())
+        };
+        let mut more_rules = MoreRules::default();
+        let settings = Self {
+            url: lookup.required("url", "\"https://api.example.com/messages/{message_id}\"", url),
+            accepted: more_rules.read(&lookup, Verdict::Accepted, "[]"),
+            rejected: more_rules.read(&lookup, Verdict::Rejected, "[]"),
+            never_received: more_rules.read(&lookup, Verdict::NeverReceived, "[]"),
+            never_received_after: lookup.get("never_received_after", "'10m'", duration("1s", "7d")),
+            more_rules,
+        };
+        let rules @ [.., never_received] = settings.rules();
+        if lookup.are_sound(&["accepted", "rejected", "never_received"])
+            && rules.iter().all(|rule| rule.is_empty())
+        {
+            section.problem(
+                "lookup",
+                "has no rule with a status, expected accepted, rejected or never_received",
+            );
+        }
+        if never_received.bare_statuses().any(|status| status != 404 && status != 410) {
+            let what = "can match by status alone only for 404 and 410; for any other status, add json \
+                        and equals";
+            lookup.problem("never_received", what);
+        }
+        Some(settings)
+    }
+
+    fn rules(&self) -> [RuleSet<'_>; 3] {
+        [
+            self.more_rules.with(Verdict::Accepted, &self.accepted),
+            self.more_rules.with(Verdict::Rejected, &self.rejected),
+            self.more_rules.with(Verdict::NeverReceived, &self.never_received),
+        ]
+    }
+
+    /// Whether a response that matches no rule is the receiver's way to say that it has found nothing. Without a `never_received` rule,
+    /// that can be any JSON, such as an empty list. A portal's page never is.
+    pub(super) fn means_not_found(&self, answer: &Answer) -> bool {
+        let [.., never_received] = self.rules();
+        matches!(answer.status, 404 | 410)
+            || never_received.is_empty()
+                && (answer.status == 204 || answer.status == 200 && answer.json().is_some())
+    }
+
+    /// Reads a response, which must match exactly one outcome. `pointer` locates the vendor's id.
+    pub(super) fn judge(&self, pointer: Option<&str>, answer: &Answer) -> Option<LookedUp> {
+        let json = answer.json();
+        let mut found =
+            self.rules().into_iter().filter_map(|rules| match rules.test(answer.status, json.as_ref()) {
+                Matched::Yes { code } => Some((rules.verdict, code)),
+                Matched::No | Matched::Undecidable => None,
+            });
+        let (Some((verdict, code)), None) = (found.next(), found.next()) else { return None };
+        let (status, vendor_ref) = match verdict {
+            Verdict::Accepted => (Status::Sent, vendor_ref(pointer, json.as_ref())),
+            Verdict::NeverReceived => (Status::Pending, None),
+            _ => (Status::Failed, None),
+        };
+        Some(LookedUp { status, code, vendor_ref })
+    }
+}

@@ -1,0 +1,187 @@
+//! Any receiver of a POST. The settings say what it gets, and what its answers mean; any other answer is *unknown*.
+
+mod auth;
+mod encode;
+mod headers;
+mod lookup;
+mod matching;
+mod oauth2;
+pub(crate) mod presets;
+mod registration;
+mod rules;
+mod settings;
+pub mod template;
+mod webhook;
+
+use std::borrow::Cow;
+
+use percent_encoding::utf8_percent_encode;
+
+use self::auth::{Request, Scheme};
+pub use self::lookup::LookUpSettings;
+pub use self::matching::Match;
+use self::oauth2::Session;
+pub(crate) use self::registration::TYPE;
+pub use self::settings::HttpSettings;
+use self::template::ENCODED;
+use super::{DestinationSettings, NoReports, Prepared, Unfit, Vendor, not_sent, rest};
+use crate::base::clock;
+use crate::model::message::{Message, MessageId, NotSentKind, Outcome, Reply, Sending};
+use crate::model::reason::ReasonCode;
+use crate::model::recipient::Region;
+use crate::model::reports::LookedUp;
+use crate::net::client::{Client, ClientSettings, Exchange, NO_REQUEST};
+use crate::settings::secret::Secret;
+
+type Header<'a> = (&'a str, Cow<'a, str>);
+
+/// One `type = "http"` destination; shared by its threads.
+pub struct Http {
+    client: Client,
+    url: String,
+    region: Region,
+    settings: HttpSettings,
+    /// Only with OAuth2.
+    session: Option<Session>,
+}
+
+impl Http {
+    /// Opens no connection.
+    pub fn new(
+        destination: &DestinationSettings,
+        settings: &HttpSettings,
+        client: &ClientSettings,
+    ) -> Result<Self, String> {
+        Ok(Self {
+            client: Client::new(client)?,
+            url: destination.url.clone(),
+            region: destination.region,
+            settings: settings.clone(),
+            session: settings.auth.iter().find_map(Scheme::as_oauth2).map(Session::new),
+        })
+    }
+
+    fn token(&self) -> Option<Secret> {
+        self.session.as_ref()?.tokens.at_hand()
+    }
+
+    /// The configured headers and those of `auth`.
+    fn headers(&self, request: &Request<'_>) -> Result<Vec<Header<'_>>, Outcome> {
+        let configured = self.settings.headers.iter();
+        let mut headers: Vec<Header<'_>> =
+            configured.map(|(name, value)| (name.as_str(), value.reveal().into())).collect();
+        for scheme in &self.settings.auth {
+            let added = scheme.headers(request, clock::wall_ms()).ok_or_else(|| match scheme {
+                Scheme::OAuth2(_) => oauth2::token_lost(),
+                _ => {
+                    let reason =
+                        ReasonCode::Misconfigured.with("cannot sign the request; check `auth` and `url`");
+                    not_sent(NotSentKind::Denied, None, reason)
+                }
+            })?;
+            headers.extend(added.into_iter().map(|(name, value)| (name, value.into())));
+        }
+        Ok(headers)
+    }
+}
+
+fn borrowed<'a>(headers: &'a [Header<'_>]) -> Vec<(&'a str, &'a str)> {
+    headers.iter().map(|(name, value)| (*name, value.as_ref())).collect()
+}
+
+impl Http {
+    /// One lookup. `None` if the receiver has answered, and does not claim to have the message.
+    fn ask(&self, message_id: &MessageId) -> Result<Option<LookedUp>, NoReports> {
+        let Some(lookup) = &self.settings.lookup else { return Ok(None) };
+        let failed = |outcome| match outcome {
+            Outcome::NotSent { reason, .. } | Outcome::Unknown { reason, .. } => {
+                NoReports { reason, wait: None }
+            }
+            _ => NoReports { reason: ReasonCode::AccessDenied.with("login failed"), wait: None },
+        };
+        self.ready().map_err(|reply| failed(reply.outcome))?;
+        let encoded_id = utf8_percent_encode(message_id.as_str(), ENCODED).to_string();
+        let url = &lookup.url.replace("{message_id}", &encoded_id);
+        // A receiver that deduplicates by `webhook-id` must not take the lookup for the message.
+        let id = &format!("lookup-{}-{encoded_id}", clock::wall_ms());
+        let token = self.token();
+        let headers = self
+            .headers(&Request { method: "GET", url, id, body: b"", token: token.as_ref() })
+            .map_err(failed)?;
+        let answer = match self.client.get_once(url, &borrowed(&headers)).0 {
+            Exchange::Answered(answer) => answer,
+            Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
+                return Err(NoReports { reason, wait: None });
+            }
+        };
+        if let (Some(session), Some(token), 401) = (&self.session, &token, answer.status) {
+            session.tokens.forget(token);
+        }
+        match lookup.judge(self.settings.vendor_ref.as_deref(), &answer) {
+            None if lookup.means_not_found(&answer) => Ok(None),
+            None if answer.status < 300 => Err(rest::unexpected("matches no rule of `lookup`")),
+            None => Err(rest::query_failed(&answer, None)),
+            verdict => Ok(verdict),
+        }
+    }
+}
+
+impl Vendor for Http {
+    fn prepare(&self, message: &Message) -> Result<Prepared, Unfit> {
+        encode::prepare(&self.settings, self.region, message)
+    }
+
+    fn ready(&self) -> Result<(), Box<Reply>> {
+        self.session.as_ref().map_or(Ok(()), |session| session.renew(&self.client))
+    }
+
+    fn is_ready(&self) -> bool {
+        self.session.as_ref().is_none_or(|session| session.tokens.is_fresh())
+    }
+
+    fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
+        super::must_be_claimed(sending, message);
+        let (id, token) = (message.message_id.as_str(), self.token());
+        let request =
+            Request { method: "POST", url: &self.url, id, body: &prepared.body, token: token.as_ref() };
+        let credentials = match self.headers(&request) {
+            Ok(headers) => headers,
+            Err(outcome) => return Reply::without_answer(outcome),
+        };
+        let mut headers = borrowed(&credentials);
+        headers.push(("Content-Type", &self.settings.content_type));
+        for (name, value) in &prepared.headers {
+            // A signature has set `webhook-id` already.
+            if !credentials.iter().any(|(set, _)| set.eq_ignore_ascii_case(name)) {
+                headers.push((name, value));
+            }
+        }
+        let (exchange, timing) =
+            self.client.post_before(prepared.begin_before, &self.url, &headers, &prepared.body);
+        super::reply(exchange, timing, |answer| {
+            let outcome = rules::read(&self.settings, answer);
+            match (&self.session, &token) {
+                (Some(session), Some(token)) => session.review(token, answer.status, outcome),
+                _ => outcome,
+            }
+        })
+    }
+
+    fn look_up(&self, message_id: &MessageId) -> Option<LookedUp> {
+        self.ask(message_id).ok().flatten()
+    }
+
+    fn probe(&self) -> Result<String, String> {
+        let connected = self.client.connect_only(&self.url)?;
+        match self.ready().map_err(|reply| reply.outcome) {
+            Ok(()) if self.session.is_none() => Ok(connected),
+            Ok(()) => Ok(format!("{}; login accepted", connected.trim_end_matches(NO_REQUEST))),
+            Err(Outcome::NotSent { reason, .. }) => Err(reason),
+            Err(_) => Err(ReasonCode::AccessDenied.with("login failed")),
+        }
+    }
+
+    fn deduplicates(&self) -> bool {
+        !self.settings.idempotency_header.is_empty()
+    }
+}

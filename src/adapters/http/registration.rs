@@ -1,0 +1,124 @@
+//! The entry of `type = "http"` in the registry.
+
+use std::sync::Arc;
+
+use super::auth::Scheme;
+use super::{Http, HttpSettings, encode};
+use crate::adapters::contract::{Adapter, AdapterType, Found, Posted, Queries, WebhookError, WebhookRequest};
+use crate::adapters::{
+    Capabilities, DestinationSettings, Fit, Idempotency, NeutralChannels, NoReports, Unfit,
+};
+use crate::model::content::Limits;
+use crate::model::message::Message;
+use crate::model::reports::LookupQuery;
+use crate::net::client::ClientSettings;
+
+pub(crate) const TYPE: AdapterType = AdapterType {
+    name: "http",
+    default_url: None,
+    default_rate: "''",
+    keep_alive_max: "1m",
+    optional_tables: "lookup = {}\nreports = {}\nauth = { basic = {}, oauth2 = {}, naver = {} }",
+    sample: "",
+    sample_secrets: &[],
+    read: |section, secrets| Arc::new(HttpSettings::read(section, secrets)),
+};
+
+impl Adapter for HttpSettings {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            neutral: self.neutral.map(|_| NeutralChannels { text: true, alimtalk: false }),
+            any_recipient: self.neutral.is_none(),
+            webhook: self.reports.is_some(),
+            opt_outs_by_vendor_ref: self
+                .reports
+                .as_ref()
+                .is_some_and(|reports| reports.has_opt_outs_by_vendor_ref()),
+            lookup: self.lookup.is_some(),
+            never_received_after: self.lookup.as_ref().map(|lookup| lookup.never_received_after),
+            idempotency: Some(Idempotency {
+                header: self.idempotency_header.clone(),
+                window: self.idempotency_window,
+            }),
+            ..Capabilities::default()
+        }
+    }
+
+    fn account(&self) -> String {
+        String::new()
+    }
+
+    fn identity(&self) -> Vec<String> {
+        let headers = self.headers.iter().flat_map(|(name, value)| [name.clone(), value.reveal().to_owned()]);
+        let secrets = self.secrets.iter().flat_map(|(name, value)| [name.as_str(), value.reveal()]);
+        let credentials = self.auth.iter().flat_map(Scheme::identity).chain(secrets).map(str::to_owned);
+        // The body may carry credentials, too.
+        headers.chain([format!("{:?}", self.body)]).chain(credentials).collect()
+    }
+
+    fn check(&self, destination: &DestinationSettings, message: &Message) -> Result<Fit, Unfit> {
+        encode::prepare(self, destination.region, message).map(|_| Fit::default())
+    }
+
+    fn text_limits(&self) -> Option<Limits> {
+        self.neutral
+    }
+
+    fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
+        self.reports.as_ref().ok_or(WebhookError::Unverified)?.receive(request)
+    }
+
+    fn build(
+        &self,
+        destination: &DestinationSettings,
+        client: &ClientSettings,
+    ) -> Result<Arc<dyn Queries>, String> {
+        Ok(Arc::new(Http::new(destination, self, client)?))
+    }
+}
+
+impl Queries for Http {
+    fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
+        Ok(self.ask(&query.message.message_id)?.map_or(Found::Nothing, Found::ByRule))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use crate::config::Settings;
+    use crate::policy::idempotency::Receiver;
+
+    fn account_hash(settings: &str, secret: &str) -> u32 {
+        let folder = tempfile::tempdir().unwrap();
+        let [file, key] = ["onceward.toml", "key"].map(|name| folder.path().join(name));
+        let text =
+            format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{settings}");
+        std::fs::write(&file, text).unwrap();
+        std::fs::write(&key, secret).unwrap();
+        std::fs::set_permissions(&key, PermissionsExt::from_mode(0o600)).unwrap();
+        Receiver::new(&Settings::load_with_secrets(&file).unwrap().destinations[0], "boot").account
+    }
+
+    #[test]
+    fn every_credential_counts_in_the_account_hash() {
+        for settings in [
+            "auth.basic = { user = 'file:key' }",
+            "auth.basic = { user = 'a', password = 'file:key' }",
+            "auth.oauth2 = { token_url = 'https://d.example', client_id = 'a', client_secret = 'file:key' }",
+            "auth.naver = { access_key = 'a', secret_key = 'file:key' }",
+            "auth.signing_secret = 'file:key'",
+            "secrets.key = 'file:key'\nbody = '{{ secrets.key }}'",
+        ] {
+            let [one, other] = ["A", "B"].map(|letter| account_hash(settings, &letter.repeat(32)));
+            assert_ne!(one, other, "{settings}");
+        }
+    }
+
+    /// The hash is stored with messages in doubt, so an upgrade must not change it.
+    #[test]
+    fn the_account_hash_is_stable() {
+        assert_eq!(account_hash("headers.Key = 'file:key'\nbody = '{{ payload }}'", "A"), 0xe8fe87dc);
+    }
+}

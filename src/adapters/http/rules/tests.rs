@@ -1,0 +1,150 @@
+use std::time::Duration;
+
+use super::*;
+use crate::config::{Settings, VendorSettings};
+use crate::model::reports::LookedUp;
+
+fn with_rules(rules: &str) -> HttpSettings {
+    let text = format!("[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n{rules}");
+    let mut settings: Settings = text.parse().unwrap();
+    let VendorSettings::Http(http) = settings.destinations.remove(0).vendor else { panic!("not http") };
+    http
+}
+
+fn settings() -> HttpSettings {
+    let mut settings = with_rules(
+        "accepted = { status = [200], json = '/code', equals = [1000] }
+         rejected = { status = [200, 422], json = '/code', equals = [9] }
+         not_sent = { status = [401, 429, 307] }
+         vendor_ref = '/id'
+         [destination.lookup]
+         url = 'https://d.example/{message_id}'
+         accepted = [{ status = [200], json = '/state', equals = ['taken'] }, { status = [204] }]
+         rejected = { status = [200, 409], json = '/code', equals = [9] }
+         never_received = { status = [404] }",
+    );
+    settings.not_sent.status.push(302..=302);
+    settings
+}
+
+fn answer(status: u16, body: &str, framed: bool) -> Answer {
+    let headers = vec![("retry-after".to_owned(), "5".to_owned())];
+    Answer { status, body: body.into(), framed, headers }
+}
+
+#[track_caller]
+fn check(status: u16, body: &str, wanted: &str) {
+    check_with(&settings(), status, body, wanted);
+}
+
+#[track_caller]
+fn check_with(settings: &HttpSettings, status: u16, body: &str, wanted: &str) {
+    let said = match read(settings, &answer(status, body, true)) {
+        Outcome::Accepted { code, vendor_ref } => format!("accepted {code} {vendor_ref:?}"),
+        Outcome::Rejected { code, .. } => format!("rejected {code}"),
+        Outcome::NotSent { kind, .. } => format!("not sent {kind:?}"),
+        Outcome::Unknown { .. } => "unknown".to_owned(),
+    };
+    assert_eq!(said, wanted, "{status} {body}");
+}
+
+#[test]
+fn rules_are_read_in_their_order() {
+    check(200, r#"{"code":1000,"id":"v1"}"#, r#"accepted 1000 Some("v1")"#);
+    check(200, r#"{"code":"1000","id":7}"#, r#"accepted 1000 Some("7")"#);
+    check(200, r#"{"code":1000.0}"#, "accepted 1000.0 None");
+    check(200, r#"{"code":9}"#, "rejected 9");
+    check(200, r#"{"code":8}"#, "unknown");
+    check(200, r#"{}"#, "unknown");
+    check(200, "<html>", "unknown");
+    check(422, r#"{"code":9}"#, "rejected 9");
+    check(422, r#"{"code":1000}"#, "unknown");
+    check(401, "", "not sent Refused");
+    check(500, r#"{"code":1000}"#, "unknown");
+    let wait = NotSentKind::Throttled(Some(Duration::from_secs(5)));
+    check(429, "<html>", &format!("not sent {wait:?}"));
+}
+
+#[test]
+fn redirects_follow_f15_whatever_the_rules_say() {
+    check(307, "", "not sent Refused");
+    check(308, "", "not sent Refused");
+    for status in [301, 302, 303] {
+        check(status, r#"{"code":1000}"#, "unknown");
+    }
+}
+
+#[test]
+fn a_body_without_a_length_is_believed_if_its_json_is_whole() {
+    let read = |status, body| read(&settings(), &answer(status, body, false));
+    assert!(matches!(read(200, r#"{"code":1000}"#), Outcome::Accepted { .. }));
+    assert!(matches!(read(200, r#"{"code":1000"#), Outcome::Unknown { .. }));
+    assert!(
+        matches!(read(401, r#"{"code"#), Outcome::NotSent { .. }),
+        "the status alone is this rule's evidence"
+    );
+}
+
+#[test]
+fn a_look_up_is_believed_only_where_exactly_one_rule_holds() {
+    let lookup = settings().lookup.unwrap();
+    let check = |status, body: &str, framed| {
+        let mut answer = answer(status, body, true);
+        answer.framed = framed;
+        match lookup.judge(Some("/id"), &answer) {
+            Some(LookedUp { status, code, vendor_ref }) => {
+                format!("{status} {code} {}", vendor_ref.unwrap_or_default())
+            }
+            None => "unclear".to_owned(),
+        }
+    };
+    assert_eq!(check(200, r#"{"state":"taken","id":"v1"}"#, true), "SENT taken v1");
+    assert_eq!(check(204, "", true), "SENT 204 ");
+    assert_eq!(check(409, r#"{"code":9}"#, true), "FAILED 9 ");
+    assert_eq!(check(404, "<html>", true), "PENDING 404 ");
+    assert_eq!(check(200, r#"{"state":"taken","code":9}"#, true), "unclear", "two rules hold");
+    assert_eq!(check(200, r#"{"state":"taken""#, false), "unclear", "cut");
+    assert_eq!(check(200, r#"{"state":"never","state":"taken"}"#, true), "unclear", "it says two things");
+    for status in [200, 302, 401, 429, 500, 503] {
+        assert_eq!(check(status, "", true), "unclear", "{status}");
+    }
+}
+
+#[test]
+fn a_wrong_key_is_denied_unless_the_rules_say_otherwise() {
+    for (rules, status, wanted) in [
+        ("", 401, "not sent Denied"),
+        ("", 403, "not sent Denied"),
+        ("accepted = { status = [202] }", 401, "not sent Denied"),
+        ("not_sent = { status = [401, 403, 429] }", 401, "not sent Refused"),
+        ("not_sent = { status = [429] }", 403, "unknown"),
+        ("not_sent = { json = '/code', equals = [1] }", 403, "not sent Refused"),
+        ("not_sent = { status = [429] }\nrejected = { status = [403] }", 403, "rejected 403"),
+        ("not_sent = { status = [401] }\ndenied = { status = [401] }", 401, "not sent Denied"),
+        ("denied = []", 401, "not sent Refused"),
+        ("denied = { status = [200], json = '/code', equals = [1] }", 200, "not sent Denied"),
+    ] {
+        check_with(&with_rules(rules), status, r#"{"code":1}"#, wanted);
+    }
+}
+
+#[test]
+fn any_rule_of_an_outcome_matches_with_all_of_its_fields() {
+    let settings = with_rules(
+        "accepted = { status = [200], all = { '/code' = [0], '/sent' = [1] } }
+         rejected = [{ status = [200, 400], json = '/code', equals = [9] }, { status = [400] }]
+         denied = [{ status = [401] }, { status = [200], json = '/key', equals = [false] }]",
+    );
+    for (status, body, wanted) in [
+        (200, r#"{"code":0,"sent":1}"#, "accepted 0 None"),
+        (200, r#"{"code":0,"sent":0}"#, "unknown"),
+        (200, r#"{"code":0}"#, "unknown"),
+        (200, r#"{"code":9}"#, "rejected 9"),
+        (400, "<html>", "rejected 400"),
+        (200, "<html>", "unknown"),
+        (200, r#"{"key":false}"#, "not sent Denied"),
+        (200, r#"{"key":false,"code":0,"sent":1}"#, "unknown"),
+    ] {
+        check_with(&settings, status, body, wanted);
+    }
+}

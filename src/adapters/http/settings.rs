@@ -1,0 +1,216 @@
+//! The settings of `type = "http"`, and the checks across their keys.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use http::HeaderValue;
+use toml::de::DeValue;
+
+use super::auth::Scheme;
+use super::headers::{self, header_name_or_none};
+use super::lookup::LookUpSettings;
+use super::matching::{Match, MoreRules, RuleSet, Verdict, json_pointer};
+use super::template::{Escaping, Scope, Template};
+use super::webhook::Webhook;
+use crate::model::content::Limits;
+use crate::settings::reader::{Section, wrong};
+use crate::settings::secret::{Secret, Secrets};
+use crate::settings::values::{duration, text, unless_empty, whole};
+
+/// `type = "http"`
+#[derive(Clone, PartialEq, Debug)]
+pub struct HttpSettings {
+    /// Sent with every request.
+    pub headers: Vec<(String, Secret)>,
+    /// Carries the message id; empty = none.
+    pub reference_header: String,
+    /// Longest message id that the receiver takes, bytes.
+    pub reference_bytes_max: usize,
+    /// Set only if the receiver drops repeats by it; empty = none.
+    pub idempotency_header: String,
+    /// How long after the first attempt an unknown outcome may be retried with the same key.
+    pub idempotency_window: Duration,
+    /// Of the body.
+    pub content_type: String,
+    /// Without it the payload is sent as it is.
+    pub body: Option<Template>,
+    /// Means SENT.
+    pub accepted: Match,
+    /// Means FAILED.
+    pub rejected: Match,
+    /// Means certainly not sent.
+    pub not_sent: Match,
+    /// JSON pointer to the receiver's own id in its answer.
+    pub vendor_ref: Option<String>,
+    /// How the receiver is asked what became of a message.
+    pub lookup: Option<LookUpSettings>,
+    /// Means that the account is refused.
+    denied: Match,
+    more_rules: MoreRules,
+    pub(super) auth: Vec<Scheme>,
+    /// For the body template.
+    pub(super) secrets: BTreeMap<String, Secret>,
+    /// Set if the destination takes neutral payloads.
+    pub(super) neutral: Option<Limits>,
+    pub(super) reports: Option<Webhook>,
+}
+
+impl HttpSettings {
+    pub(crate) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Self {
+        let content_type = section.get("content_type", "'application/json'", |value| {
+            text("a media type like \"application/json\"", |text| {
+                (text.contains('/') && HeaderValue::from_str(text).is_ok()).then(|| text.to_owned())
+            })(value)
+        });
+        let neutral = read_neutral(section);
+        let body_secrets = read_secrets(&section.table("secrets"), secrets);
+        let scope = Scope { is_neutral: neutral.is_some(), secrets: &body_secrets };
+        let mut more_rules = MoreRules::default();
+        let settings = Self {
+            body: read_body(section, &content_type, scope),
+            reference_header: section.get("reference_header", "'X-Reference'", header_name_or_none),
+            reference_bytes_max: section.get("reference_bytes_max", "32", whole(30, 1_000)) as usize,
+            idempotency_header: section.get("idempotency_header", "''", header_name_or_none),
+            idempotency_window: section.get("idempotency_window", "'5m'", duration("1s", "30d")),
+            headers: headers::read(&section.table("headers"), secrets),
+            accepted: more_rules.read(section, Verdict::Accepted, "['2xx']"),
+            rejected: more_rules.read(section, Verdict::Rejected, "[400, 404, 422]"),
+            not_sent: more_rules.read(section, Verdict::NotSent, "[401, 403, 429]"),
+            denied: read_denied(section, &mut more_rules),
+            vendor_ref: section.get("vendor_ref", "''", unless_empty(json_pointer)),
+            lookup: LookUpSettings::read(section),
+            auth: Scheme::read_all(&section.table("auth"), secrets),
+            reports: Webhook::read(section, secrets),
+            secrets: body_secrets,
+            content_type,
+            more_rules,
+            neutral,
+        };
+        if section.are_sound(&["reference_header", "idempotency_header"]) {
+            settings.check_headers(section);
+        }
+        if section.are_sound(&["accepted", "rejected", "not_sent", "denied"]) {
+            settings.check_rules(section);
+        }
+        settings
+    }
+
+    /// The rules in the order in which they are tried.
+    pub(super) fn rules(&self) -> [RuleSet<'_>; 4] {
+        [
+            self.more_rules.with(Verdict::Denied, &self.denied),
+            self.more_rules.with(Verdict::NotSent, &self.not_sent),
+            self.more_rules.with(Verdict::Rejected, &self.rejected),
+            self.more_rules.with(Verdict::Accepted, &self.accepted),
+        ]
+    }
+
+    fn check_headers(&self, section: &Section<'_>) {
+        let mut used = vec![self.reference_header.as_str(), self.idempotency_header.as_str()];
+        let is_in = |used: &[&str], name: &str| used.iter().any(|used| used.eq_ignore_ascii_case(name));
+        for (name, _) in &self.headers {
+            if is_in(&used, name) {
+                section.problem("headers", format!("sets {name}, which is already used for the message id"));
+            }
+            used.push(name);
+        }
+        for name in self.auth.iter().flat_map(Scheme::header_names) {
+            // `webhook-id` is the message id, so it can also serve as the reference or the idempotency key.
+            let others = if *name == "webhook-id" { &used[2..] } else { &used };
+            if is_in(others, name) {
+                section.problem(
+                    "auth",
+                    format!("sets the header {name}, which another setting also sets; remove one"),
+                );
+            }
+            used.push(name);
+        }
+    }
+
+    fn check_rules(&self, section: &Section<'_>) {
+        let [denied, not_sent, rejected, accepted] = self.rules();
+        if accepted.is_empty() {
+            section.problem("accepted", "lists no status, so no message would ever become SENT");
+        }
+        check_overlap(section, accepted, rejected);
+        // The default of `denied` is a part of the default of `not_sent`.
+        for retried in [not_sent].into_iter().chain(section.has("denied").then_some(denied)) {
+            check_proof(section, retried);
+            check_overlap(section, accepted, retried);
+            check_overlap(section, rejected, retried);
+        }
+    }
+}
+
+/// A timeout, a gateway's error or a redirection proves nothing: the receiver may have the message.
+fn check_proof(section: &Section<'_>, retried: RuleSet<'_>) {
+    let proves = |status: &u16| matches!(status, 307 | 308 | 400..=407 | 409..=499 | 503);
+    if let Some(status) = retried.bare_statuses().find(|status| !proves(status)) {
+        let what = format!(
+            "status {status} alone does not prove that the message was refused, so a retry could send it twice; \
+             remove the status, or add json and equals"
+        );
+        section.problem(retried.verdict.key(), what);
+    }
+}
+
+fn check_overlap(section: &Section<'_>, one: RuleSet<'_>, other: RuleSet<'_>) {
+    if let Some(status) =
+        one.bare_statuses().find(|status| other.bare_statuses().any(|other| other == *status))
+    {
+        let (one, other) = (one.verdict.key(), other.verdict.key());
+        let what = format!(
+            "status {status} matches both {one} and {other}; set both rules explicitly, and list the status in only one"
+        );
+        section.problem(if section.has(one) { one } else { other }, what);
+    }
+}
+
+fn read_denied(section: &Section<'_>, more_rules: &mut MoreRules) -> Match {
+    let denied = more_rules.read(section, Verdict::Denied, "[401, 403]");
+    // An explicit `not_sent` says which refusals are certain, and the default must not add to them.
+    if section.has("not_sent") && !section.has("denied") { Match::default() } else { denied }
+}
+
+fn read_body(section: &Section<'_>, content_type: &str, scope: Scope<'_>) -> Option<Template> {
+    let body = section.get("body", "'payload'", |value: &DeValue<'_>| match value.as_str() {
+        Some("payload") => Ok(None),
+        Some(source) if source.contains('{') => {
+            Template::compile_in(source, Escaping::of(content_type), scope).map(Some)
+        }
+        _ => Err(wrong(value, "\"payload\" or a template like '{\"to\": {{ recipient }}}'")),
+    });
+    if body.is_none() && section.are_sound(&["body"]) {
+        if scope.is_neutral {
+            section.problem("payload", "is \"neutral\", which requires a body template with {{ text }}");
+        }
+        if !scope.secrets.is_empty() {
+            section.problem("secrets", "requires a body template with {{ secrets.NAME }}");
+        }
+    }
+    body
+}
+
+fn read_secrets(section: &Section<'_>, secrets: Secrets<'_>) -> BTreeMap<String, Secret> {
+    let read = |(name, value): (&str, &DeValue<'_>)| {
+        let secret = secrets.get(|_| Ok(()))(value).map_err(|what| section.problem(name, what));
+        (name.to_owned(), secret.unwrap_or_default())
+    };
+    section.entries().into_iter().map(read).collect()
+}
+
+fn read_neutral(section: &Section<'_>) -> Option<Limits> {
+    let format = text("\"raw\" or \"neutral\"", |name| {
+        ["raw", "neutral"].contains(&name).then_some(name == "neutral")
+    });
+    let is_neutral = section.get("payload", "'raw'", format);
+    if !is_neutral && section.has("limits") {
+        section.problem("limits", "applies only with payload = \"neutral\"");
+    }
+    let limits = section.table("limits");
+    is_neutral.then_some(Limits {
+        subject: limits.get("subject", "40", whole(1, 1_000)) as usize,
+        sms_abroad: limits.get("sms_abroad", "140", whole(1, 65_536)) as usize,
+        lms_abroad: Some(limits.get("lms_abroad", "0", whole(0, 65_536)) as usize).filter(|bytes| *bytes > 0),
+    })
+}

@@ -1,0 +1,148 @@
+//! `body` of a destination: a template that makes a request's body from a message.
+//!
+//! What comes from a message can never change the structure of the body. Errors never repeat a value.
+
+mod escaping;
+mod filters;
+mod variables;
+
+use std::fmt;
+
+use minijinja::{AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior};
+
+pub use self::escaping::{ENCODED, Escaping};
+use self::escaping::{MARKS, insert, walk};
+use self::filters::BadInput;
+pub(super) use self::variables::{Scope, Variables};
+use crate::base::json::place;
+use crate::model::message::Message;
+use crate::model::reason::ReasonCode;
+
+/// Why a message does not fit a template.
+pub(super) struct RenderError {
+    pub code: ReasonCode,
+    pub detail: String,
+}
+
+impl RenderError {
+    fn payload(detail: String) -> Self {
+        Self { code: ReasonCode::InvalidPayload, detail }
+    }
+}
+
+/// A compiled template.
+#[derive(Clone)]
+pub struct Template {
+    environment: Environment<'static>,
+    escaping: Escaping,
+}
+
+impl PartialEq for Template {
+    fn eq(&self, other: &Self) -> bool {
+        format!("{self:?}") == format!("{other:?}")
+    }
+}
+
+// Part of the stored account hash, so the format must not change.
+impl fmt::Debug for Template {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let template = self.environment.get_template("body");
+        write!(f, "{:?} {:?}", self.escaping, template.map(|template| template.source().to_owned()).ok())
+    }
+}
+
+impl Template {
+    /// Compiles it, and refuses one that no message could fill.
+    pub fn compile(source: &str, escaping: Escaping) -> Result<Self, String> {
+        Self::compile_in(source, escaping, Scope::PLAIN)
+    }
+
+    pub(super) fn compile_in(source: &str, escaping: Escaping, scope: Scope<'_>) -> Result<Self, String> {
+        if source.contains(MARKS) {
+            return Err("contains a control character".to_owned());
+        }
+        let mut environment = Environment::empty();
+        environment.set_undefined_behavior(UndefinedBehavior::Strict);
+        // The escaping itself is the formatter's; this makes the engine treat what `set` captures as done.
+        environment.set_auto_escape_callback(|_| AutoEscape::Custom("row".into()));
+        environment.set_formatter(move |output, _, value| insert(output, value, escaping));
+        filters::add_all(&mut environment, escaping);
+        environment
+            .add_template_owned("body", source.to_owned())
+            .map_err(|error| format!("is not a valid template: {}", without_values(&error, source)))?;
+        let template = Self { environment, escaping };
+        template.try_out(source, scope)?;
+        Ok(template)
+    }
+
+    /// Fills it with a made-up message. Only what the payload has no say in is a mistake: with another payload, a condition
+    /// may come out differently, and a number may stand where a text was made up.
+    fn try_out(&self, source: &str, scope: Scope<'_>) -> Result<(), String> {
+        let template =
+            self.environment.get_template("body").map_err(|error| without_values(&error, source))?;
+        let made_up = scope.sample(&template.undeclared_variables(true))?;
+        use ErrorKind::{TemplateNotFound, UnknownFilter, UnknownFunction, UnknownMethod, UnknownTest};
+        match template.render(made_up) {
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    TemplateNotFound | UnknownFilter | UnknownFunction | UnknownMethod | UnknownTest
+                ) =>
+            {
+                Err(format!("cannot be rendered for any message: {}", without_values(&error, source)))
+            }
+            Ok(body) if !source.contains("{%") => self.finish(&body).map(drop),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fills in one message, or says why it does not fit, without repeating a value.
+    pub fn render(&self, message: &Message) -> Result<Vec<u8>, String> {
+        self.fill(&Variables::of(message)).map_err(|error| error.detail)
+    }
+
+    pub(super) fn fill(&self, variables: &Variables<'_>) -> Result<Vec<u8>, RenderError> {
+        let context = variables.context().map_err(RenderError::payload)?;
+        let template = self.environment.get_template("body").expect("`compile` has added it");
+        let body = template.render(context).map_err(|error| RenderError {
+            code: BadInput::behind(&error).map_or(ReasonCode::InvalidPayload, BadInput::code),
+            detail: format!(
+                "the body template cannot be rendered: {}",
+                without_values(&error, template.source())
+            ),
+        })?;
+        self.finish(&body).map_err(|what| RenderError::payload(format!("the body template {what}")))
+    }
+
+    fn finish(&self, body: &str) -> Result<Vec<u8>, String> {
+        if self.escaping != Escaping::Json {
+            return Ok(body.as_bytes().to_vec());
+        }
+        let body = walk(body)?;
+        match serde_json::from_str::<serde::de::IgnoredAny>(&body) {
+            Ok(_) => Ok(body.into_bytes()),
+            Err(error) => Err(format!("does not produce valid JSON: {}", place(&error))),
+        }
+    }
+}
+
+/// What is wrong, and where in the template; the error's own detail could repeat a value.
+fn without_values(error: &Error, source: &str) -> String {
+    let what = match error.kind() {
+        ErrorKind::UndefinedError => "a field is missing".to_owned(),
+        ErrorKind::BadSerialization => "a value is not allowed at this position".to_owned(),
+        kind => BadInput::behind(error).map_or_else(|| kind.to_string(), |input| input.to_string()),
+    };
+    let place = error.range().and_then(|range| source.get(..range.end)).and_then(|before| {
+        let tag = before.rfind("{{").max(before.rfind("{%"))?;
+        Some(before[tag + 2..].trim_start_matches(['-', ' ']))
+    });
+    match (place, error.line()) {
+        (Some(place), Some(line)) => format!("{what}: {place} (line {line})"),
+        (None, Some(line)) => format!("{what} (line {line})"),
+        _ => what,
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,130 @@
+//! The variables of a body template.
+
+use std::collections::{BTreeMap, HashSet};
+
+use minijinja::context;
+use minijinja::value::{Serde, Value};
+
+use crate::base::json::place;
+use crate::model::content::{Sms, SmsType};
+use crate::model::message::Message;
+use crate::model::recipient::Region;
+use crate::settings::secret::Secret;
+
+const ALWAYS: [&str; 9] = [
+    "message_id",
+    "dedup_key",
+    "kind",
+    "class",
+    "recipient",
+    "priority",
+    "created_at_ms",
+    "payload",
+    "secrets",
+];
+const NEUTRAL: [&str; 3] = ["text", "subject", "type"];
+
+/// Decides which variables a template may use.
+#[derive(Clone, Copy)]
+pub(crate) struct Scope<'a> {
+    pub is_neutral: bool,
+    pub secrets: &'a BTreeMap<String, Secret>,
+}
+
+impl Scope<'_> {
+    pub(super) const PLAIN: Scope<'static> = Scope { is_neutral: false, secrets: &BTreeMap::new() };
+
+    /// Checks the dotted paths that a template uses, and makes up a message that has them.
+    pub(super) fn sample(self, paths: &HashSet<String>) -> Result<Value, String> {
+        let mut payload = serde_json::Value::Null;
+        for path in paths {
+            let path: Vec<&str> = path.split('.').collect();
+            self.check(&path)?;
+            if let ["payload", fields @ ..] = path.as_slice() {
+                make_up(&mut payload, fields);
+            }
+        }
+        Ok(context! {
+            message_id => "ow-1", dedup_key => "K:1", kind => "K", class => "TRANSACTIONAL", recipient => "01000000000",
+            priority => 5, created_at_ms => 0, payload => Serde(&payload), secrets => revealed(self.secrets),
+            text => "Hello", subject => "Hello", type => "LMS",
+        })
+    }
+
+    fn check(self, path: &[&str]) -> Result<(), String> {
+        let available = [&ALWAYS[..], if self.is_neutral { &NEUTRAL } else { &[] }].concat();
+        match path {
+            ["secrets", name, ..] if !self.secrets.contains_key(*name) => {
+                Err(format!("uses an undefined secret; add secrets = {{ {name} = \"file:PATH\" }}"))
+            }
+            [name, ..] if !available.contains(name) => {
+                let hint = if NEUTRAL.contains(name) { ", which requires payload = \"neutral\"" } else { "" };
+                let available = available.join(", ");
+                Err(format!(
+                    "uses the unknown variable {name}{hint}; available variables: {available} (and payload.NAME)"
+                ))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+fn make_up(mut place: &mut serde_json::Value, fields: &[&str]) {
+    for name in fields {
+        if !place.is_object() {
+            *place = serde_json::json!({});
+        }
+        place = &mut place[name];
+    }
+    if place.is_null() {
+        *place = "1".into();
+    }
+}
+
+/// The values for one message.
+pub(crate) struct Variables<'a> {
+    pub message: &'a Message,
+    pub recipient: &'a str,
+    /// The text of a neutral payload.
+    pub sms: Option<&'a Sms>,
+    pub secrets: &'a BTreeMap<String, Secret>,
+    /// For the phone number filters.
+    pub region: Region,
+}
+
+impl<'a> Variables<'a> {
+    pub(super) fn of(message: &'a Message) -> Self {
+        let secrets = Scope::PLAIN.secrets;
+        Self { message, recipient: &message.recipient, sms: None, secrets, region: Region::default() }
+    }
+
+    pub(super) fn context(&self) -> Result<Value, String> {
+        let message = self.message;
+        let payload: serde_json::Value = serde_json::from_str(&message.payload)
+            .map_err(|error| format!("payload is not JSON: {}", place(&error)))?;
+        Ok(context! {
+            message_id => message.message_id.as_str(),
+            dedup_key => message.dedup_key.as_str(),
+            kind => message.kind.as_str(),
+            class => message.class.as_str(),
+            recipient => self.recipient,
+            priority => message.priority,
+            created_at_ms => message.created_at_ms,
+            payload => Serde(&payload),
+            secrets => revealed(self.secrets),
+            text => self.sms.map(|sms| sms.text.as_str()),
+            subject => self.sms.and_then(|sms| sms.subject.as_deref()).unwrap_or_default(),
+            type => self.sms.map(|sms| if sms.kind == SmsType::Lms { "LMS" } else { "SMS" }),
+            _region => self.region.as_str(),
+        })
+    }
+}
+
+/// Commands that only validate a message load no secrets. Their stand-in passes as both text and number.
+fn revealed(secrets: &BTreeMap<String, Secret>) -> Value {
+    let mut values = BTreeMap::new();
+    for (name, secret) in secrets {
+        values.insert(name, if secret.reveal().is_empty() { "0" } else { secret.reveal() });
+    }
+    Value::from(Serde(&values))
+}

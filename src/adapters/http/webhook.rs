@@ -1,0 +1,188 @@
+//! `reports`: delivery reports that the vendor posts, in a format that the settings describe.
+
+use std::slice;
+
+use onceward_wire::Head;
+use serde_json::{Map, Value};
+
+use super::auth::is_signing_key;
+use super::matching::{is_among, json_pointer, json_value};
+use crate::adapters::contract::{Posted, WebhookError, WebhookRequest};
+use crate::adapters::{Reports, short_text};
+use crate::base::json;
+use crate::base::standard_webhooks::SigningKey;
+use crate::model::message::MessageId;
+use crate::model::reason::ReasonCode;
+use crate::model::reports::{OptOutScope, Progress, VendorReport};
+use crate::settings::reader::Section;
+use crate::settings::secret::{Secret, Secrets};
+use crate::settings::values::{list, unless_empty};
+
+/// The settings of the webhook. Fields of a report are located by JSON pointers.
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct Webhook {
+    url_secret: Option<Secret>,
+    signing_secret: Option<Secret>,
+    list: Option<String>,
+    message_id: Option<String>,
+    vendor_ref: Option<String>,
+    state: String,
+    states: [(Meaning, Vec<Value>); 4],
+}
+
+/// What a value of the `state` field means.
+#[derive(Clone, Copy, PartialEq, Debug)]
+enum Meaning {
+    Delivered,
+    Undelivered,
+    OptedOut,
+    Pending,
+}
+
+impl Webhook {
+    pub(super) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Option<Self> {
+        if section.is_off("reports") || !section.has("reports") {
+            return None;
+        }
+        let reports = section.table("reports");
+        let pointer = |key| reports.get(key, "''", unless_empty(json_pointer));
+        let values = |key| reports.get(key, "[]", list(json_value));
+        let webhook = Self {
+            url_secret: reports.optional("webhook_secret", "", secrets.get(Reports::fits_in_url)),
+            signing_secret: reports.optional("signing_secret", "", secrets.get(is_signing_key)),
+            list: pointer("list"),
+            message_id: pointer("message_id"),
+            vendor_ref: pointer("vendor_ref"),
+            state: reports.required("state", "\"/status\"", json_pointer),
+            states: [
+                (Meaning::Delivered, values("delivered")),
+                (Meaning::Undelivered, values("undelivered")),
+                (Meaning::OptedOut, values("opted_out")),
+                (Meaning::Pending, values("pending")),
+            ],
+        };
+        if section.are_sound(&["reports"]) {
+            webhook.check(section);
+        }
+        Some(webhook)
+    }
+
+    fn check(&self, section: &Section<'_>) {
+        if self.url_secret.is_none() && self.signing_secret.is_none() {
+            section.problem(
+                "reports",
+                "needs webhook_secret or signing_secret, because reports can settle messages",
+            );
+        }
+        if self.message_id.is_none() && !(self.vendor_ref.is_some() && section.has("vendor_ref")) {
+            let what = "cannot identify a message; set reports.message_id, or both reports.vendor_ref and vendor_ref";
+            section.problem("reports", what);
+        }
+        let mut values = self.states.iter().flat_map(|(_, values)| values).peekable();
+        if values.peek().is_none() {
+            section.problem("reports", "lists no state; for example: delivered = [\"delivered\"]");
+        }
+        if let Some(value) = values.find(|value| self.meanings(value).count() > 1) {
+            section.problem("reports", format!("lists the state {value} with two meanings"));
+        }
+    }
+
+    pub(super) fn has_opt_outs_by_vendor_ref(&self) -> bool {
+        self.vendor_ref.is_some()
+            && self.states.iter().any(|(meaning, values)| *meaning == Meaning::OptedOut && !values.is_empty())
+    }
+
+    /// Verifies a request and reads its reports.
+    pub(super) fn receive(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
+        if !self.is_authentic(request) {
+            return Err(WebhookError::Unverified);
+        }
+        let malformed = |why: &str| WebhookError::Malformed(why.to_owned());
+        // A signature does not cover the query.
+        let is_query = request.method == "GET" && self.signing_secret.is_none();
+        let content = parse(if is_query { request.query.as_bytes() } else { request.body });
+        let content =
+            content.ok_or_else(|| malformed("the report is not JSON or a form, or repeats a field"))?;
+        let entries = content.pointer(self.list.as_deref().unwrap_or_default());
+        let entries = entries.ok_or_else(|| malformed("the field that reports.list names is missing"))?;
+        let entries = entries.as_array().map_or(slice::from_ref(entries), Vec::as_slice);
+        let reports: Vec<VendorReport> = entries.iter().filter_map(|entry| self.report(entry)).collect();
+        if reports.len() < entries.len() {
+            let why = format!(
+                "{} of {} posted reports have no id or no state; check the pointers in `reports`",
+                entries.len() - reports.len(),
+                entries.len()
+            );
+            log::warn!("{why}");
+            // Refusing a mixed batch would lose its readable reports.
+            if reports.is_empty() {
+                return Err(WebhookError::Malformed(why));
+            }
+        }
+        Ok(Posted { reports, ..Posted::default() })
+    }
+
+    fn is_authentic(&self, request: &WebhookRequest<'_>) -> bool {
+        let is_signed_with = |secret: &Secret| {
+            SigningKey::parse(secret.reveal())
+                .is_ok_and(|key| key.verifies(|name| request.header(name), request.now_ms, request.body))
+        };
+        let has_right_path = match (&self.url_secret, request.path) {
+            (Some(secret), [given]) => secret.is(given),
+            (None, []) => self.signing_secret.is_some(),
+            _ => false,
+        };
+        has_right_path && self.signing_secret.as_ref().is_none_or(is_signed_with)
+    }
+
+    fn meanings(&self, state: &Value) -> impl Iterator<Item = Meaning> {
+        self.states.iter().filter(move |(_, values)| is_among(state, values)).map(|(meaning, _)| *meaning)
+    }
+
+    fn report(&self, entry: &Value) -> Option<VendorReport> {
+        let field = |pointer: &Option<String>| short_text(entry.pointer(pointer.as_deref()?)?);
+        let (message_id, vendor_ref) = (field(&self.message_id), field(&self.vendor_ref));
+        let state = entry.pointer(&self.state)?;
+        let meaning = self.meanings(state).next();
+        let code = short_text(state).or_else(|| Some(state.as_bool()?.to_string()))?;
+        let code = Some(code).filter(|code| meaning.is_some() || looks_like_a_code(code));
+        let (progress, reason, detail) = match meaning {
+            Some(Meaning::Delivered) => (Progress::Delivered, ReasonCode::Delivered, "delivered"),
+            Some(Meaning::Undelivered) => (Progress::Failed, ReasonCode::Undelivered, "not delivered"),
+            Some(Meaning::OptedOut) => {
+                (Progress::Failed, ReasonCode::RecipientBlocked, "the recipient opted out")
+            }
+            Some(Meaning::Pending) => (Progress::Accepted, ReasonCode::Report, "delivery is in progress"),
+            None => (Progress::Uncertain, ReasonCode::UnknownReport, "the settings do not list this state"),
+        };
+        let id = message_id.as_ref().or(vendor_ref.as_ref())?;
+        Some(VendorReport {
+            item: format!("{id} {} {}", code.as_deref().unwrap_or_default(), reason.as_str()),
+            message_id: message_id.map(MessageId::new),
+            vendor_ref,
+            progress,
+            code,
+            text: reason.with(detail),
+            // The channel of an arbitrary receiver is not known, so the opt-out covers all of them.
+            opt_out: (meaning == Some(Meaning::OptedOut)).then_some(OptOutScope { channel: "", class: None }),
+            ..VendorReport::default()
+        })
+    }
+}
+
+/// JSON, or a form as an object. The content decides, because vendors label their requests unreliably.
+fn parse(content: &[u8]) -> Option<Value> {
+    let content = content.strip_prefix("\u{feff}".as_bytes()).unwrap_or(content).trim_ascii();
+    if matches!(content.first()?, b'{' | b'[') {
+        return json::strict(content);
+    }
+    let mut fields = Map::new();
+    let is_unique =
+        Head::form(content).all(|(name, value)| fields.insert(name.into(), value.into()).is_none());
+    is_unique.then_some(Value::Object(fields))
+}
+
+/// An unlisted state could be free text or a phone number, which must not be stored with the report.
+fn looks_like_a_code(state: &str) -> bool {
+    state.len() <= 40 && !state.contains([' ', '@']) && state.matches(char::is_numeric).count() < 7
+}

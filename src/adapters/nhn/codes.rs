@@ -1,0 +1,86 @@
+//! NHN Cloud's codes, from its guides of June 2026. The same number means different things in the two products.
+
+use super::Product;
+use crate::adapters::rest::Refusal::{Account, Message, Setup};
+use crate::adapters::rest::Verdict::{AccountFailed, Arrived, Failed, Open, Uncertain};
+use crate::adapters::rest::{Refusals, Results};
+use crate::model::reason::ReasonCode::*;
+
+pub(super) const SUCCESS: &str = "0";
+pub(super) const ALL_RECIPIENTS_FAILED: &str = "-1031";
+pub(super) const NO_OPT_OUT_SERVICE: &str = "-6000";
+pub(super) const OPTED_OUT: &str = "-6001";
+pub(super) const SERVER_ERROR: &str = "-9999";
+/// Stands in for the result code of a message that has none yet.
+pub(super) const OPEN: &str = "accepted";
+
+pub(super) fn refusals(product: Product) -> Refusals {
+    match product {
+        Product::Sms => SMS_REFUSALS,
+        Product::Alimtalk => ALIMTALK_REFUSALS,
+    }
+}
+
+#[rustfmt::skip]
+const SMS_REFUSALS: Refusals = Refusals(&[
+    ("-1000 -1001 -1003", Account, AccessDenied, "wrong credentials; check app_key and secret_key"),
+    ("-1002 -1008", Account, AccessDenied, "the SMS service is disabled or blocked; see NHN's console"),
+    ("-1004", Account, AccessDenied, "this server's IP address is not allowed; add it in NHN's console"),
+    ("-2312 -2313", Account, InvalidSender, "the sender number is not registered, or is blocked; check from"),
+    ("-2052", Account, AccountLimit, "the monthly quota is used up; ask NHN to raise it"),
+    ("-6000 -6004", Setup, Misconfigured, "advertising needs an 080 number that is registered with NHN"),
+    ("-2045 -2046 -2047 -2051 -2053", Setup, VendorRefused, "sending to this country is disabled or over its limit; see NHN's console"),
+    ("4 -2014 -2018", Message, InvalidPayload, "a field is missing or invalid"),
+    ("-2015 -2024 -2048", Message, TooLong, "the subject or the text is too long"),
+    ("-2019 -2044", Message, InvalidRecipient, "the number is invalid, or its country is not served"),
+    ("-2023", Message, InvalidCharacter, "the text has an unsupported character"),
+    ("-6003", Message, InvalidPayload, "the advertisement lacks the opt-out notice"),
+    (OPTED_OUT, Message, RecipientBlocked, "the recipient has opted out through the 080 number"),
+]);
+
+#[rustfmt::skip]
+const ALIMTALK_REFUSALS: Refusals = Refusals(&[
+    ("-1000 -1001 -4004", Account, AccessDenied, "wrong credentials; check alimtalk.app_key and alimtalk.secret_key"),
+    ("-1030 -4005", Account, AccessDenied, "the Alimtalk service is disabled or unverified; see NHN's console"),
+    ("-1002 -1003", Setup, Misconfigured, "the fallback needs an SMS app key and a sender number in NHN's console"),
+    ("-1006 -1014 -1024 -1027 -2017", Setup, InvalidSender, "the Kakao channel is unknown, inactive or blocked; check kakao_channel"),
+    ("-2001 -2002 -2003 -2004 -2005 -2018 -3006", Message, InvalidPayload, "a field is missing or invalid"),
+    ("-1028 -2000 -2019", Message, TooLong, "the text or a variable is too long"),
+    ("-3003 -3005", Message, UnknownTemplate, "the template is unknown or not approved"),
+    ("-3004 -3009 -3010 -3011", Message, TemplateMismatch, "the text or a button does not match the template"),
+    ("-4019", Message, InvalidRecipient, "the number is invalid"),
+]);
+
+#[rustfmt::skip]
+pub(super) const SMS_RESULTS: Results = Results(&[
+    (OPEN, Open, Report, "on its way"),
+    ("1000", Arrived, Delivered, "delivered"),
+    ("1019 2000 3011 3014 E900 E999", Uncertain, DeliveryUncertain, "a timeout or server error left the delivery unconfirmed"),
+    ("E915", Uncertain, DeliveryUncertain, "dropped as a duplicate, so the recipient may have the same text"),
+    ("3019", AccountFailed, InvalidSender, "the authorities have blocked the sender number"),
+    ("1003 3017 3018 4001 4002", Failed, InvalidSender, "the network refused the sender number"),
+    ("1002 3001 3003 3015 4003 4005", Failed, InvalidRecipient, "the number is not in service"),
+    ("2003 2004 2005 2007 3004 3005 3007 3008 3010 4004 4006", Failed, Undelivered, "the phone could not receive it"),
+    ("1001 2001 2002 2006 3000 3002 3013 4007 4009", Failed, Undelivered, "the network did not deliver it"),
+    ("3006", Failed, RecipientBlocked, "the recipient refused it"),
+    ("3009", Failed, InvalidPayload, "invalid format"),
+    ("3012 4008 4010", Failed, Spam, "filtered as spam"),
+    ("E919", Failed, OutsideHours, "outside the advertising hours in NHN's console"),
+]);
+
+#[rustfmt::skip]
+pub(super) const ALIMTALK_RESULTS: Results = Results(&[
+    (OPEN, Open, Report, "on its way"),
+    ("1000 MRC01", Arrived, Delivered, "delivered"),
+    ("2001 3000 3005 3010 3012 4000 4001 9998 9999", Uncertain, DeliveryUncertain, "Kakao did not confirm the delivery"),
+    ("1002 1003 1006 1007 1011 1014 1016 1021 1022 1023 1024 1025 1027", Failed, InvalidSender, "the Kakao channel is invalid or blocked"),
+    ("1020 3008", Failed, InvalidRecipient, "the number is invalid"),
+    ("1001 1004 1030 3011 3013 3023", Failed, InvalidPayload, "invalid format"),
+    ("3006", Failed, Undelivered, "Kakao did not deliver it"),
+    ("3014 3025", Failed, TooLong, "the text or a variable is too long"),
+    ("3015", Failed, UnknownTemplate, "unknown template"),
+    ("1033 3016 3027 3028 3030 3031 3033 3036 3038 3042", Failed, TemplateMismatch, "the message does not match the template"),
+    ("3018 3019 3021", Failed, NoKakaotalk, "the recipient cannot be reached on KakaoTalk"),
+    ("3020", Failed, RecipientBlocked, "the recipient blocks Alimtalk from this channel"),
+    ("3022", Failed, OutsideHours, "outside Kakao's sending hours"),
+]);

@@ -1,0 +1,74 @@
+//! Chooses NHN's product and endpoint for a message, and encodes the body.
+
+use serde_json::{Value, json};
+
+use super::{App, NhnSettings};
+use crate::adapters::{Unfit, rest};
+use crate::model::content::{Alimtalk, Limits, Neutral, Number, Sms, SmsType};
+use crate::model::message::{Class, Message};
+
+pub(super) struct Request<'a> {
+    pub app: &'a App,
+    pub endpoint: &'static str,
+    pub body: Value,
+}
+
+pub(super) fn request<'a>(settings: &'a NhnSettings, message: &Message) -> Result<Request<'a>, Unfit> {
+    let content = Neutral::required(message)?;
+    let to = content.recipient(message)?;
+    let mut request = match (&content.alimtalk, content.sms(&to, &Limits::COMMON)?) {
+        (Some(alimtalk), fallback) => kakao_message(settings, &to, alimtalk, fallback)?,
+        (None, Some(sms)) => text_message(settings, &to, &sms, message.class),
+        (None, None) => return Err(Unfit::missing_field("the text is empty")),
+    };
+    request.body["senderGroupingKey"] = message.message_id.as_str().into();
+    Ok(request)
+}
+
+fn text_message<'a>(settings: &'a NhnSettings, to: &Number, sms: &Sms, class: Class) -> Request<'a> {
+    // The advertising endpoints check the 080 list, and demand the marks of Korean law.
+    let endpoint = match (sms.kind, class == Class::Advertising && to.is_korean()) {
+        (SmsType::Sms, false) => "sender/sms",
+        (SmsType::Sms, true) => "sender/ad-sms",
+        (SmsType::Lms, false) => "sender/mms",
+        (SmsType::Lms, true) => "sender/ad-mms",
+    };
+    let recipient = json!({"recipientNo": to.national(), "countryCode": to.country()});
+    let mut body = json!({"body": sms.text, "sendNo": settings.from, "recipientList": [recipient]});
+    if sms.kind == SmsType::Lms {
+        body["title"] = sms.required_subject(&Limits::COMMON).into();
+    }
+    Request { app: &settings.sms, endpoint, body }
+}
+
+fn kakao_message<'a>(
+    settings: &'a NhnSettings,
+    to: &Number,
+    alimtalk: &Alimtalk,
+    sms: Option<Sms>,
+) -> Result<Request<'a>, Unfit> {
+    let kakao = settings.kakao.as_ref().ok_or_else(rest::no_kakao_channel)?;
+    let number = if to.is_korean() { to.national() } else { to.e164().replace('+', "") };
+    let mut recipient =
+        json!({"recipientNo": number, "content": alimtalk.text, "resendParameter": fallback(settings, sms)});
+    if !alimtalk.buttons.is_empty() {
+        recipient["buttons"] = (1..)
+            .zip(&alimtalk.buttons)
+            .map(|(at, button)| json!({"ordering": at, "type": "WL", "name": button.name, "linkMo": button.url}))
+            .collect();
+    }
+    let body =
+        json!({"senderKey": kakao.channel, "templateCode": alimtalk.template, "recipientList": [recipient]});
+    Ok(Request { app: &kakao.app, endpoint: "raw-messages", body })
+}
+
+/// `isResend` is always given, because a setting in NHN's console decides otherwise.
+fn fallback(settings: &NhnSettings, sms: Option<Sms>) -> Value {
+    let Some(sms) = sms else { return json!({"isResend": false}) };
+    let mut fields = json!({"isResend": true, "resendType": "SMS", "resendContent": sms.text, "resendSendNo": settings.from});
+    if sms.kind == SmsType::Lms {
+        fields["resendType"] = "LMS".into();
+        fields["resendTitle"] = sms.required_subject(&Limits::COMMON).into();
+    }
+    fields
+}

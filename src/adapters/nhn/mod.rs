@@ -1,0 +1,143 @@
+//! NHN Cloud: SMS and Alimtalk, which are separate products with their own hosts, keys and codes. Our message id is the grouping key.
+//!
+//! Alimtalk's idempotency key is not used: it lasts only 10 minutes, and a repeat does not tell the first outcome.
+
+mod codes;
+mod cursor;
+mod decode;
+mod encode;
+mod product;
+mod reports;
+mod settings;
+#[cfg(test)]
+mod tests;
+
+use jiff::SignedDuration;
+use serde_json::Value;
+
+use self::cursor::Cursor;
+use self::product::Product;
+pub(super) use self::settings::TYPE;
+use self::settings::{App, NhnSettings};
+use super::contract::{Found, Page, Queries};
+use super::rest::{self, Api, Search};
+use super::{NoReports, Prepared, Unfit, Vendor, must_be_claimed, not_sent};
+use crate::base::clock;
+use crate::model::message::{Message, NotSentKind, Reply, Sending};
+use crate::model::reports::{LookupQuery, VendorOptOut, VendorReport};
+use crate::net::client::Answer;
+use crate::net::pace;
+
+const PAGE_SIZE: usize = 1000;
+/// A search may cover a month at most.
+const SEARCH_PERIOD_MAX: SignedDuration = SignedDuration::from_hours(27 * 24);
+
+struct Nhn {
+    api: Api,
+    settings: NhnSettings,
+}
+
+impl Nhn {
+    fn get(
+        &self,
+        app: &App,
+        endpoint: &str,
+        filter: &[(&str, &str)],
+        page: u32,
+    ) -> Result<Answer, NoReports> {
+        let (page, size) = (page.to_string(), PAGE_SIZE.to_string());
+        let query = rest::url_encoded(&[filter, &[("pageNum", &page), ("pageSize", &size)]].concat());
+        let url = app.product.url(self.api.url(), &app.key, endpoint);
+        self.api.get(&format!("{url}?{query}"), ("X-Secret-Key", app.secret.reveal()))
+    }
+
+    fn results(&self, app: &App, start_ms: i64, end_ms: i64, page: u32) -> Result<Answer, NoReports> {
+        let [start, end] = app.product.period(rest::timestamp(start_ms), rest::timestamp(end_ms));
+        self.get(app, "message-results", &[("startUpdateDate", &start), ("endUpdateDate", &end)], page)
+    }
+
+    /// The rows of one list that carry this message's id.
+    fn search(&self, app: &App, list: &str, query: &LookupQuery) -> Result<Vec<Value>, NoReports> {
+        let (id, search) = (query.message.message_id.as_str(), Search::of(query));
+        let earliest = search.end.checked_sub(SEARCH_PERIOD_MAX).unwrap_or(search.start);
+        let [start, end] = app.product.period(search.start.max(earliest), search.end);
+        let filter = [("senderGroupingKey", id), ("startCreateDate", &start), ("endCreateDate", &end)];
+        let mut rows = decode::rows(app.product, &self.get(app, list, &filter, 1)?)?;
+        rows.retain(|row| row["senderGroupingKey"] == id);
+        Ok(rows)
+    }
+}
+
+impl Vendor for Nhn {
+    fn prepare(&self, message: &Message) -> Result<Prepared, Unfit> {
+        encode::request(&self.settings, message).map(|request| rest::prepared(request.body.to_string()))
+    }
+
+    fn is_ready(&self) -> bool {
+        self.api.is_verified()
+    }
+
+    fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
+        must_be_claimed(sending, message);
+        // `Prepared` has no place for the endpoint, which depends on the content.
+        let encode::Request { app, endpoint, .. } = match encode::request(&self.settings, message) {
+            Ok(request) => request,
+            Err(unfit) => return Reply::without_answer(not_sent(NotSentKind::Refused, None, unfit.reason)),
+        };
+        let url = app.product.url(self.api.url(), &app.key, endpoint);
+        let headers =
+            [("Content-Type", "application/json;charset=UTF-8"), ("X-Secret-Key", app.secret.reveal())];
+        self.api.submit(prepared.begin_before, &url, &headers, &prepared.body, |answer| {
+            decode::outcome(app.product, answer)
+        })
+    }
+
+    fn probe(&self) -> Result<String, String> {
+        let now_ms = clock::wall_ms();
+        let log_in = |app: &App| decode::query(app.product, &self.results(app, now_ms, now_ms, 1)?).map(drop);
+        self.api.probed(self.settings.apps().try_for_each(log_in))
+    }
+}
+
+impl Queries for Nhn {
+    fn poll_reports(&self, cursor: Option<&str>, now_ms: i64) -> Result<Page<VendorReport>, NoReports> {
+        let mut cursor = Cursor::resume(cursor, now_ms);
+        let (mut items, mut is_full) = (Vec::new(), false);
+        for app in self.settings.apps() {
+            let answer = self.results(app, cursor.start_ms, cursor.end_ms, cursor.page)?;
+            let rows = decode::rows(app.product, &answer)?;
+            is_full |= rows.len() >= PAGE_SIZE;
+            items.extend(rows.iter().filter_map(|row| reports::read(app.product, row)));
+            cursor.note_vendor_time(pace::their_now_ms(&answer));
+        }
+        let more = cursor.advance(is_full);
+        Ok(Page { items, cursor: serde_json::to_string(&cursor).ok(), more, ..Page::default() })
+    }
+
+    /// Searches every list, because retention may have removed the payload that tells the message's type.
+    fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
+        let mut found = Found::Nothing;
+        for app in self.settings.apps() {
+            for list in app.product.lists() {
+                match reports::found(app.product, &self.search(app, list, query)?) {
+                    ours @ Found::Ours(_) => return Ok(ours),
+                    Found::Nothing => {}
+                    similar => found = similar,
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    fn poll_opt_outs(&self, cursor: Option<&str>, _now_ms: i64) -> Result<Page<VendorOptOut>, NoReports> {
+        let page = cursor.and_then(|page| page.parse().ok()).unwrap_or(1);
+        let answer = self.get(&self.settings.sms, "blockservice/recipients", &[], page)?;
+        if decode::has_no_opt_out_service(&answer) {
+            return Ok(Page::default());
+        }
+        let rows = decode::rows(Product::Sms, &answer)?;
+        let items = rest::korean_opt_outs(&rows, "recipientNo", "requestDate")?;
+        let more = rows.len() >= PAGE_SIZE;
+        Ok(Page { items, cursor: more.then(|| (page + 1).to_string()), more, ..Page::default() })
+    }
+}

@@ -1,0 +1,118 @@
+//! A destination's HTTP client: one POST per message, and GET requests for everything else.
+
+use std::fmt::Display;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+use crate::adapters::{DestinationSettings, NoReports, not_sent, refusal_code, reply};
+use crate::model::message::{NotSentKind, Outcome, Reply};
+use crate::model::reason::ReasonCode;
+use crate::net::client::{Answer, Client, ClientSettings, Exchange};
+use crate::net::pace;
+
+/// Enough for a full page of long messages.
+const ANSWER_BYTES_MAX: u64 = 8 * 1024 * 1024;
+/// The pause after a 429 that names none, and that leaves its message's outcome unknown.
+const RATE_LIMIT_PAUSE: Duration = Duration::from_secs(10);
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+pub(crate) struct Api {
+    client: Client,
+    url: String,
+    verified: AtomicBool,
+}
+
+impl Api {
+    pub fn new(destination: &DestinationSettings, client: &ClientSettings) -> Result<Self, String> {
+        Ok(Self {
+            client: Client::new(client)?.with_answers_up_to(ANSWER_BYTES_MAX),
+            url: destination.url.trim_end_matches('/').to_owned(),
+            verified: AtomicBool::new(false),
+        })
+    }
+
+    /// The destination's URL, without a trailing slash.
+    pub fn url(&self) -> &str {
+        &self.url
+    }
+
+    /// Submits a message. `read` classifies a complete response.
+    pub fn submit(
+        &self,
+        begin_before: Option<Instant>,
+        url: &str,
+        headers: &[(&str, &str)],
+        body: &[u8],
+        read: impl FnOnce(&Answer) -> Outcome,
+    ) -> Reply {
+        let (exchange, timing) = self.client.post_before(begin_before, url, headers, body);
+        let is_from_api = matches!(&exchange, Exchange::Answered(answer) if answer.status < 500);
+        let mut reply = reply(exchange, timing, |answer| match answer.status {
+            // These two ask for the same request to be made elsewhere.
+            status @ (307 | 308) => {
+                let reason = ReasonCode::Misconfigured.with("the vendor redirected the request; check url");
+                not_sent(NotSentKind::Refused, Some(status.to_string()), reason)
+            }
+            _ => read(answer),
+        });
+        if is_from_api && matches!(reply.outcome, Outcome::Unknown { .. }) {
+            match reply.http_status {
+                Some(429) => reply.pause = reply.pause.or(Some(RATE_LIMIT_PAUSE)),
+                _ => self.verified.store(false, Ordering::Relaxed),
+            }
+        }
+        reply
+    }
+
+    pub fn get(&self, url: &str, header: (&str, &str)) -> Result<Answer, NoReports> {
+        match self.client.get_once(url, &[header]).0 {
+            Exchange::Answered(answer) => Ok(answer),
+            Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
+                Err(NoReports { reason, wait: None })
+            }
+        }
+    }
+
+    /// Whether a probe has succeeded since the start and since the last undocumented error. That error might mean a wrong key, which
+    /// would otherwise leave one message after another in ERROR.
+    pub fn is_verified(&self) -> bool {
+        self.verified.load(Ordering::Relaxed)
+    }
+
+    /// Turns an authenticated query into the result of a probe.
+    pub fn probed<T>(&self, query: Result<T, NoReports>) -> Result<String, String> {
+        query.map_err(|failure| failure.reason)?;
+        self.verified.store(true, Ordering::Relaxed);
+        Ok("the vendor accepted the credentials; no message was sent".to_owned())
+    }
+}
+
+/// A query that the vendor refused. `reason` explains the vendor's code, if it is known.
+pub(crate) fn query_failed(answer: &Answer, reason: Option<String>) -> NoReports {
+    let by_status = || match answer.status {
+        200 => unexpected("is not in the documented format").reason,
+        status @ (401 | 403) => ReasonCode::AccessDenied
+            .with(format_args!("HTTP {status}; check the credentials in the settings")),
+        status => {
+            refusal_code(status).with(format_args!("the vendor responded to a query with HTTP {status}"))
+        }
+    };
+    NoReports { reason: reason.unwrap_or_else(by_status), wait: pace::pause(answer) }
+}
+
+/// A response to a query that cannot be used. It must not pass for an empty list.
+pub(crate) fn unexpected(problem: impl Display) -> NoReports {
+    NoReports {
+        reason: ReasonCode::UnclearResponse.with(format_args!("the vendor's response {problem}")),
+        wait: None,
+    }
+}
+
+/// A query string or a form.
+pub(crate) fn url_encoded(fields: &[(&str, &str)]) -> String {
+    let fields =
+        fields.iter().map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, RESERVED)));
+    fields.collect::<Vec<_>>().join("&")
+}

@@ -1,0 +1,112 @@
+//! Shared parts of adapters for REST APIs that take neutral payloads: the HTTP client, code tables and common settings.
+
+mod api;
+mod codes;
+pub(super) mod keys;
+#[cfg(test)]
+pub(super) mod testing;
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+pub(super) use self::api::{Api, query_failed, unexpected, url_encoded};
+pub(super) use self::codes::{Refusal, Refusals, Results, Verdict, accepted, code, unclear};
+use super::contract::{Found, WebhookError, WebhookRequest};
+use super::{NoReports, Prepared, Unfit, short_text};
+use crate::model::content::{Neutral, Number};
+use crate::model::message::MessageId;
+use crate::model::reason::ReasonCode;
+use crate::model::recipient::Region;
+use crate::model::reports::{LookupQuery, OptOutScope, Resemblance, VendorOptOut, VendorReport};
+
+/// How far a lookup allows the vendor's clock to differ from ours.
+const CLOCK_SKEW_MS: i64 = 15 * 60_000;
+/// Bounds the time for which one lookup occupies a worker.
+pub(super) const LOOKUP_PAGES_MAX: usize = 10;
+
+/// Where to look for a message in the vendor's history.
+pub(super) struct Search {
+    pub start: Timestamp,
+    pub end: Timestamp,
+    /// None after retention has removed the recipient.
+    pub to: Option<Number>,
+}
+
+impl Search {
+    pub fn of(LookupQuery { message, earliest_ms, latest_ms, .. }: &LookupQuery) -> Self {
+        Self {
+            start: timestamp(earliest_ms.saturating_sub(CLOCK_SKEW_MS)),
+            end: timestamp(latest_ms.saturating_add(CLOCK_SKEW_MS)),
+            to: Neutral::required(message).and_then(|content| content.recipient(message)).ok(),
+        }
+    }
+}
+
+/// The result of a lookup: the reports that name our message, or else the records to show to a person.
+pub(super) fn found(
+    reports: impl IntoIterator<Item = VendorReport>,
+    similar: impl IntoIterator<Item = Resemblance>,
+) -> Found {
+    let ours: Vec<_> = reports.into_iter().filter(|report| report.message_id.is_some()).collect();
+    if !ours.is_empty() {
+        return Found::Ours(ours);
+    }
+    let similar = Vec::from_iter(similar);
+    if similar.is_empty() { Found::Nothing } else { Found::Similar(similar) }
+}
+
+pub(super) fn timestamp(ms: i64) -> Timestamp {
+    Timestamp::from_millisecond(ms).unwrap_or_default()
+}
+
+pub(super) fn prepared(body: String) -> Prepared {
+    Prepared { body: body.into_bytes(), headers: Vec::new(), begin_before: None }
+}
+
+/// Our id, as the vendor returns it.
+pub(super) fn message_id(value: &Value) -> Option<MessageId> {
+    short_text(value).map(MessageId::new)
+}
+
+pub(super) fn no_kakao_channel() -> Unfit {
+    Unfit::new(
+        ReasonCode::Misconfigured.with("an Alimtalk needs kakao_channel in the destination's settings"),
+    )
+}
+
+/// The rows of an 080 list, given the names of their fields. A blank row does not hold up the others.
+pub(super) fn korean_opt_outs(
+    rows: &[Value],
+    number: &str,
+    time: &str,
+) -> Result<Vec<VendorOptOut>, NoReports> {
+    if !rows.is_empty() && rows.iter().all(|row| row.get(number).is_none()) {
+        return Err(unexpected(format_args!("has opt-outs without {number}")));
+    }
+    Ok(rows.iter().filter_map(|row| korean_opt_out(&row[number], &row[time])).collect())
+}
+
+/// Only the digits of `time` count, because a vendor's list and its webhook format it differently.
+fn korean_opt_out(number: &Value, time: &Value) -> Option<VendorOptOut> {
+    let number = short_text(number)?;
+    Some(VendorOptOut {
+        recipient: Number::parse(&number, Region::KOREA).map_or(number, |number| number.e164().to_owned()),
+        scope: OptOutScope::ADVERTISING,
+        entry: time
+            .as_str()
+            .unwrap_or_default()
+            .chars()
+            .filter(char::is_ascii_digit)
+            .take("yyyymmddHHMMSS".len())
+            .collect(),
+    })
+}
+
+/// The header that authenticates a POST to the destination's webhook.
+pub(super) fn webhook_header<'a>(
+    request: &'a WebhookRequest<'_>,
+    name: &str,
+) -> Result<&'a str, WebhookError> {
+    let is_post = request.method == "POST" && request.path.is_empty();
+    request.header(name).filter(|value| is_post && !value.is_empty()).ok_or(WebhookError::Unverified)
+}

@@ -1,0 +1,65 @@
+//! The body and the signature of a request to Solapi.
+
+use jiff::Timestamp;
+use ring::hmac;
+use serde_json::{Value, json};
+
+use super::{ID_FIELD, SolapiSettings};
+use crate::adapters::{Unfit, rest};
+use crate::model::content::{Alimtalk, Limits, Neutral, Number, Sms, SmsType};
+use crate::model::message::Message;
+
+pub(super) fn authorization(settings: &SolapiSettings, now: Timestamp, salt: &str) -> String {
+    let date = format!("{now:.0}");
+    let key = hmac::Key::new(hmac::HMAC_SHA256, settings.api_secret.reveal().as_bytes());
+    let signature = hex::encode(hmac::sign(&key, format!("{date}{salt}").as_bytes()));
+    format!("HMAC-SHA256 apiKey={}, date={date}, salt={salt}, signature={signature}", settings.api_key)
+}
+
+pub(super) fn body(settings: &SolapiSettings, message: &Message) -> Result<Value, Unfit> {
+    let content = Neutral::required(message)?;
+    let to = content.recipient(message)?;
+    let sms = content.sms(&to, &Limits::COMMON)?.map(|sms| text_message(settings, &to, sms));
+    let mut fields = match &content.alimtalk {
+        Some(alimtalk) => kakao_message(settings, &to, alimtalk, sms)?,
+        None => sms.ok_or_else(|| Unfit::missing_field("the text is empty"))?,
+    };
+    fields["customFields"] = json!({ID_FIELD: message.message_id.as_str()});
+    Ok(json!({"messages": [fields], "showMessageList": true}))
+}
+
+fn envelope(settings: &SolapiSettings, to: &Number, kind: &str) -> Value {
+    json!({"type": kind, "from": settings.from, "to": to.national(), "country": to.country()})
+}
+
+fn text_message(settings: &SolapiSettings, to: &Number, sms: Sms) -> Value {
+    let mut fields = envelope(settings, to, if sms.kind == SmsType::Lms { "LMS" } else { "SMS" });
+    fields["text"] = sms.text.into();
+    if let Some(subject) = sms.subject {
+        fields["subject"] = subject.into();
+    }
+    fields
+}
+
+/// Solapi fills in the text and the buttons of the registered template itself.
+fn kakao_message(
+    settings: &SolapiSettings,
+    to: &Number,
+    alimtalk: &Alimtalk,
+    fallback: Option<Value>,
+) -> Result<Value, Unfit> {
+    let channel = settings.kakao_channel.as_ref().ok_or_else(rest::no_kakao_channel)?;
+    let variables: Value =
+        alimtalk.variables.iter().map(|(name, value)| (format!("#{{{name}}}"), value.as_str())).collect();
+    let mut fields = envelope(settings, to, "ATA");
+    fields["kakaoOptions"] = json!({
+        "pfId": channel,
+        "templateId": alimtalk.template,
+        "variables": variables,
+        "disableSms": fallback.is_none(),
+    });
+    if let Some(fallback) = fallback {
+        fields["replacements"] = json!([fallback]);
+    }
+    Ok(fields)
+}

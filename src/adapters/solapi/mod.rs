@@ -1,0 +1,111 @@
+//! Solapi: SMS, LMS and Alimtalk. Our message id travels in a custom field, which comes back in lists and webhooks.
+
+mod codes;
+mod decode;
+mod encode;
+mod settings;
+#[cfg(test)]
+mod tests;
+
+use serde_json::Value;
+
+use self::settings::SolapiSettings;
+pub(super) use self::settings::TYPE;
+use super::contract::{Found, Page, Queries};
+use super::rest::{self, Api, LOOKUP_PAGES_MAX, Search};
+use super::{NoReports, Prepared, Unfit, Vendor, must_be_claimed};
+use crate::base::clock;
+use crate::model::message::{Message, Reply, Sending};
+use crate::model::reports::{AwaitedReport, Balance, LookupQuery, VendorOptOut, VendorReport};
+
+/// The custom field that holds our message id.
+const ID_FIELD: &str = "ow";
+const LIST: &str = "/messages/v4/list";
+const PAGE_SIZE: (&str, &str) = ("limit", "500");
+
+struct Solapi {
+    api: Api,
+    settings: SolapiSettings,
+}
+
+impl Solapi {
+    /// Solapi accepts each signature only once.
+    fn authorization(&self) -> String {
+        let mut salt = [0; 16];
+        getrandom::fill(&mut salt).expect("the kernel provides random bytes");
+        encode::authorization(&self.settings, rest::timestamp(clock::wall_ms()), &hex::encode(salt))
+    }
+
+    fn get(&self, target: &str) -> Result<Value, NoReports> {
+        let url = format!("{}{target}", self.api.url());
+        decode::query(&self.api.get(&url, ("Authorization", &self.authorization()))?)
+    }
+
+    fn page(&self, path: &str, filter: &[(&str, &str)], start: Option<&str>) -> Result<Value, NoReports> {
+        let query = [filter, &[PAGE_SIZE], start.map(|key| ("startKey", key)).as_slice()].concat();
+        self.get(&format!("{path}?{}", rest::url_encoded(&query)))
+    }
+}
+
+impl Vendor for Solapi {
+    fn prepare(&self, message: &Message) -> Result<Prepared, Unfit> {
+        encode::body(&self.settings, message).map(|body| rest::prepared(body.to_string()))
+    }
+
+    fn is_ready(&self) -> bool {
+        self.api.is_verified()
+    }
+
+    fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
+        must_be_claimed(sending, message);
+        let url = format!("{}/messages/v4/send-many/detail", self.api.url());
+        let authorization = self.authorization();
+        let headers = [("Content-Type", "application/json"), ("Authorization", &authorization)];
+        self.api.submit(prepared.begin_before, &url, &headers, &prepared.body, decode::outcome)
+    }
+
+    fn probe(&self) -> Result<String, String> {
+        self.api.probed(self.balance())
+    }
+}
+
+impl Queries for Solapi {
+    fn reports_for(&self, messages: &[AwaitedReport]) -> Result<Vec<VendorReport>, NoReports> {
+        // A list is a repeated parameter, so a single value would not be read as one.
+        let name = if messages.len() == 1 { "messageId" } else { "messageIds" };
+        let filter: Vec<_> = messages.iter().map(|message| (name, message.vendor_ref.as_str())).collect();
+        Ok(decode::rows(&self.page(LIST, &filter, None)?)?.filter_map(decode::report).collect())
+    }
+
+    fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {
+        let search = Search::of(query);
+        let (start, end) = (format!("{:.0}", search.start), format!("{:.0}", search.end));
+        let to = search.to.map(|to| to.national());
+        let mut filter = vec![("dateType", "CREATED"), ("startDate", &start), ("endDate", &end)];
+        filter.extend(to.as_deref().map(|to| ("to", to)));
+
+        let ids = || query.related_ids.iter().chain([&query.message.message_id]);
+        let (mut ours, mut next) = (Vec::new(), None);
+        for _ in 0..LOOKUP_PAGES_MAX {
+            let page = self.page(LIST, &filter, next.as_deref())?;
+            let is_ours = |row: &&Value| ids().any(|id| row["customFields"][ID_FIELD] == id.as_str());
+            ours.extend(decode::rows(&page)?.filter(is_ours).cloned());
+            next = decode::next_key(&page);
+            let found = decode::found(&ours);
+            let is_wanted =
+                |report: &VendorReport| report.message_id.as_ref() == Some(&query.message.message_id);
+            if next.is_none() || matches!(&found, Found::Ours(reports) if reports.iter().any(is_wanted)) {
+                return Ok(found);
+            }
+        }
+        Err(rest::unexpected("has too many messages to search"))
+    }
+
+    fn balance(&self) -> Result<Option<Balance>, NoReports> {
+        decode::balance(&self.get("/cash/v1/balance")?).map(Some)
+    }
+
+    fn poll_opt_outs(&self, cursor: Option<&str>, _now_ms: i64) -> Result<Page<VendorOptOut>, NoReports> {
+        decode::opt_outs(&self.page("/iam/v1/black", &[("type", "DENIAL")], cursor)?)
+    }
+}

@@ -1,0 +1,43 @@
+//! Twilio's error codes and message statuses.
+
+use crate::adapters::rest::Refusal::{Account, Message, Rate, Setup};
+use crate::adapters::rest::Verdict::{AccountFailed, Arrived, Failed, Open, OptedOut, Uncertain};
+use crate::adapters::rest::{Refusals, Results};
+use crate::model::reason::ReasonCode::*;
+use crate::model::reports::OptOutScope;
+
+pub(super) const NOT_FOUND: u32 = 20404;
+pub(super) const OPTED_OUT: &str = "21610";
+
+#[rustfmt::skip]
+pub(super) const REFUSALS: Refusals = Refusals(&[
+    ("20003 20403", Account, AccessDenied, "access denied; check account_sid, auth_token and the account's status"),
+    ("10001", Account, NoBalance, "the account is not active; check its balance at Twilio"),
+    ("21660", Account, InvalidSender, "the sender does not belong to this account; check from"),
+    ("20429", Rate, VendorBusy, "too many requests"),
+    ("21212 21606 21659", Setup, InvalidSender, "the sender cannot text this number; check from"),
+    ("21408", Setup, VendorRefused, "sending to this country is disabled; see the geo permissions in Twilio's console"),
+    ("21211 21612 21614", Message, InvalidRecipient, "the number is invalid or cannot receive texts"),
+    ("21608", Message, VendorRejected, "a trial account can text only verified numbers"),
+    ("21617", Message, TooLong, "the text is too long"),
+    (OPTED_OUT, Message, RecipientBlocked, "the recipient has replied STOP"),
+]);
+
+#[rustfmt::skip]
+pub(super) const STATUSES: Results = Results(&[
+    ("accepted scheduled queued sending sent", Open, Report, "on its way"),
+    ("delivered read", Arrived, Delivered, "delivered"),
+    ("undelivered failed canceled", Failed, Undelivered, "not delivered"),
+]);
+
+/// The causes of a failure.
+#[rustfmt::skip]
+pub(super) const ERRORS: Results = Results(&[
+    ("30002", AccountFailed, NoBalance, "the account is suspended; check its balance at Twilio"),
+    (OPTED_OUT, OptedOut(OptOutScope::TEXTS), RecipientBlocked, "the recipient has replied STOP"),
+    ("30003", Failed, Undelivered, "the phone could not be reached"),
+    ("30004", Failed, RecipientBlocked, "the recipient or the network blocked it"),
+    ("30005 30006", Failed, InvalidRecipient, "the number is not in service or cannot receive texts"),
+    ("30007", Failed, Spam, "filtered as spam"),
+    ("30008", Uncertain, DeliveryUncertain, "the network returned an unknown error"),
+]);

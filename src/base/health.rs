@@ -1,0 +1,99 @@
+//! Failures of the agent's own threads. A thread recovers or is restarted by itself, and this record makes the failure visible in
+//! `status`, `check`, metrics and alerts.
+
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use crate::base::clock;
+
+/// A failure is shown for this long after it last happened, so that a thread that fails repeatedly never looks healthy in between.
+const SHOWN_FOR: Duration = Duration::from_secs(120);
+
+/// Stands in for a panic's own message, which could quote a customer's text.
+pub(crate) const CRASHED: &str = "it crashed. This is a bug: please report it with the agent's log";
+
+/// A kind of thread.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Thread {
+    Dispatcher,
+    Relay,
+    Worker,
+    Alert,
+    Api,
+    Maintenance,
+    Events,
+}
+
+impl Thread {
+    pub(crate) const ALL: [Self; 7] = [
+        Self::Dispatcher,
+        Self::Relay,
+        Self::Worker,
+        Self::Alert,
+        Self::Api,
+        Self::Maintenance,
+        Self::Events,
+    ];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Dispatcher => "dispatcher",
+            Self::Relay => "relay",
+            Self::Worker => "worker",
+            Self::Alert => "alert",
+            Self::Api => "api",
+            Self::Maintenance => "maintenance",
+            Self::Events => "events",
+        }
+    }
+}
+
+/// The latest failure of a kind of thread.
+#[derive(Clone, Debug)]
+pub(crate) struct Failure {
+    pub(crate) thread: Thread,
+    pub(crate) cause: String,
+    at: Instant,
+}
+
+impl Failure {
+    /// "The relay thread failed".
+    pub(crate) fn headline(&self) -> String {
+        format!("The {} thread failed", self.thread.name())
+    }
+
+    fn is_recent(&self) -> bool {
+        clock::mono().saturating_duration_since(self.at) < SHOWN_FOR
+    }
+}
+
+/// Shared by all threads of one agent.
+#[derive(Clone, Default)]
+pub(crate) struct Health(Arc<Mutex<BTreeMap<Thread, Failure>>>);
+
+impl Health {
+    /// Records a failure, and logs it unless it repeats the last one.
+    pub(crate) fn report(&self, thread: Thread, cause: impl Into<String>) {
+        let failure = Failure { thread, cause: cause.into(), at: clock::mono() };
+        let previous = self.lock().insert(thread, failure.clone());
+        if !previous.is_some_and(|previous| previous.is_recent() && previous.cause == failure.cause) {
+            log::error!("{}: {}", failure.headline(), failure.cause);
+        }
+    }
+
+    /// Runs `work`. If it panics, records that and returns `None`.
+    pub(crate) fn guard<T>(&self, thread: Thread, work: impl FnOnce() -> T) -> Option<T> {
+        catch_unwind(AssertUnwindSafe(work)).map_err(|_| self.report(thread, CRASHED)).ok()
+    }
+
+    /// The recent failures.
+    pub(crate) fn failures(&self) -> Vec<Failure> {
+        self.lock().values().filter(|failure| failure.is_recent()).cloned().collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Thread, Failure>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,12 @@
+//! Utilities that know nothing about messages: clocks, text, JSON, and the operating system.
+
+pub(crate) mod channel;
+pub mod clock;
+pub mod disk;
+pub(crate) mod health;
+pub mod json;
+pub mod kill;
+pub(crate) mod standard_webhooks;
+pub(crate) mod systemd;
+pub(crate) mod text;
+pub mod user;

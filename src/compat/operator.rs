@@ -1,0 +1,145 @@
+//! Everything that a person can ask or do, as typed [`Request`]s. The hidden modules are the paths of release 0.1.0.
+
+pub use crate::operations::*;
+
+#[doc(hidden)]
+pub mod adopt {
+    pub use crate::operations::sources::adopt::{Adopt, Adopted};
+}
+
+#[doc(hidden)]
+pub mod alerts {
+    pub use crate::operations::health::alerts::TryAlerts;
+}
+
+#[doc(hidden)]
+pub mod backup {
+    pub use crate::operations::maintenance::backup::backup;
+    pub use crate::operations::maintenance::restore::restore;
+}
+
+#[doc(hidden)]
+pub mod change {
+    pub use crate::model::reason::legacy::{FETCHED, NO_NOTE};
+    pub use crate::operations::messages::batch::Changed;
+    pub use crate::operations::messages::change::{Action, Change, can_go};
+    pub use crate::operations::messages::queue::nothing_matches;
+}
+
+#[doc(hidden)]
+pub mod changes {
+    pub use crate::operations::messages::batch::{Changed, Changes, Unchanged};
+}
+
+#[doc(hidden)]
+pub mod check {
+    pub use crate::operations::health::check::{Check, Checked, Grade, Verdicts};
+}
+
+#[doc(hidden)]
+pub mod count {
+    pub use crate::operations::health::count::{Count, LastCount};
+}
+
+#[doc(hidden)]
+pub mod enqueue {
+    pub use crate::operations::messages::enqueue::{Enqueue, Enqueued, NewMessage, Put};
+}
+
+#[doc(hidden)]
+pub mod flow {
+    pub use crate::operations::destinations::flow::{Flow, Pause, Probe, Resume};
+}
+
+#[doc(hidden)]
+pub mod init {
+    pub use crate::operations::maintenance::init::{Made, cannot, init, make_folder};
+}
+
+#[doc(hidden)]
+pub mod ledger {
+    pub use crate::operations::health::ledger::{Books, Finding, Ledger};
+}
+
+#[doc(hidden)]
+pub mod lines {
+    pub use crate::operations::messages::lines::read;
+}
+
+#[doc(hidden)]
+pub mod metrics {
+    pub use crate::operations::health::metrics::Metrics;
+}
+
+#[doc(hidden)]
+pub mod moment {
+    pub use crate::operations::text::moment::{Towards, future, moment};
+}
+
+#[doc(hidden)]
+pub mod named {
+    pub use crate::operations::messages::named::{Found, MAY_MISS};
+}
+
+#[doc(hidden)]
+pub mod obstacle {
+    pub use crate::operations::destinations::obstacle::{Obstacles, PRACTICE};
+}
+
+#[doc(hidden)]
+pub mod page {
+    pub use crate::operations::access::page::{BROWSER_MS, Link, OpenPage, digest_of};
+}
+
+#[doc(hidden)]
+pub mod purge {
+    pub use crate::operations::maintenance::purge::{Purge, Purged};
+}
+
+#[doc(hidden)]
+pub mod queue {
+    pub use crate::operations::messages::queue::{Page, Queue, Summary};
+}
+
+#[doc(hidden)]
+pub mod reports {}
+
+#[doc(hidden)]
+pub mod settle {
+    pub use crate::operations::messages::settle::{Fate, Settle};
+}
+
+#[doc(hidden)]
+pub mod sharing {
+    pub use crate::operations::sources::sharing::Reassign;
+}
+
+#[doc(hidden)]
+pub mod show {
+    pub use crate::operations::messages::show::{Details, Show, Story};
+    pub use crate::operations::messages::story::Choice;
+}
+
+#[doc(hidden)]
+pub mod status {
+    pub use crate::operations::destinations::status::{AGES_S, DestinationStatus};
+    pub use crate::operations::health::status::{GetStatus, Overview};
+    pub use crate::operations::sources::status::{SourceStatus, files};
+}
+
+#[doc(hidden)]
+pub mod story {
+    pub use crate::operations::messages::story::Telling;
+}
+
+#[doc(hidden)]
+pub mod who {
+    pub use crate::operations::access::who::{peer, this_user};
+}
+
+#[doc(hidden)]
+pub mod words {
+    pub use crate::operations::text::words::{
+        any_of, count, host, masked, may_be_sent, outbox, reason, sentence, span, time,
+    };
+}

@@ -1,0 +1,160 @@
+//! Account trouble: wrong credentials, an empty balance, an exhausted quota. A probe cannot show that it is over, so one message at a
+//! time is sent as a trial. If the vendor refuses requests, a trial costs nothing. If it tells the trouble only in reports, a trial may
+//! cost the message, and only its delivery resumes sending.
+
+use std::time::{Duration, Instant};
+
+use super::DENIED;
+use super::breaker::{CircuitBreaker, Pauses};
+use crate::model::message::{Finished, NotSentKind, Outcome};
+use crate::model::reason::{Reason, ReasonCode};
+use crate::store::inbox::AccountState;
+
+/// Where there is no login that could be locked. Trials come soon, because a 403 may be about one message.
+const REFUSED: Pauses = (Duration::from_secs(5), Duration::from_secs(60));
+const REPORTED: Pauses = (Duration::from_secs(60), Duration::from_secs(3_600));
+/// The number of denied messages that are remembered.
+const DENIALS_MAX: usize = 256;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Account {
+    pub(super) breaker: CircuitBreaker,
+    refusal_pauses: Pauses,
+    is_reported: bool,
+    reports_from_ms: i64,
+    /// As `inbox.db` has it.
+    stored: AccountState,
+    /// Oldest first. Nearly always empty.
+    denials: Vec<Denial>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Denial {
+    id: i64,
+    others_succeed: bool,
+}
+
+impl Account {
+    pub(super) fn new(has_login: bool) -> Self {
+        Self {
+            breaker: CircuitBreaker::default(),
+            refusal_pauses: if has_login { DENIED } else { REFUSED },
+            is_reported: false,
+            reports_from_ms: 0,
+            stored: AccountState::default(),
+            denials: Vec::new(),
+        }
+    }
+
+    /// Continues where the last agent stopped. Without reports, an accepted trial has to be enough.
+    pub(super) fn restore(&mut self, state: AccountState, has_reports: bool, now: Instant) {
+        (self.is_reported, self.reports_from_ms) = (state.is_reported && has_reports, state.reports_from_ms);
+        match &state.trouble {
+            Some(reason) if self.is_reported => self.breaker.fail(now, REPORTED, reason, now),
+            // The restart may have brought new credentials.
+            Some(reason) => self.breaker = CircuitBreaker::closed(reason, now),
+            None => {}
+        }
+        self.stored = state;
+    }
+
+    /// The state to store, if it has changed.
+    pub(crate) fn take_change(&mut self, now_ms: i64) -> Option<&AccountState> {
+        // After the clock was set back, all reports would be ignored.
+        self.reports_from_ms = self.reports_from_ms.min(now_ms + crate::base::clock::JUMP_MS);
+        let trouble = self.trouble().map(str::to_owned);
+        let state =
+            AccountState { trouble, is_reported: self.is_reported, reports_from_ms: self.reports_from_ms };
+        (state != self.stored).then(|| {
+            self.stored = state;
+            &self.stored
+        })
+    }
+
+    pub(crate) fn trouble(&self) -> Option<&str> {
+        self.breaker.why_closed().map(|(reason, _)| reason)
+    }
+
+    /// A request that began at that time has ended.
+    pub(super) fn finish(&mut self, began: Instant, outcome: &Outcome, now: Instant) {
+        match (outcome, self.trouble().map(str::to_owned)) {
+            (Outcome::NotSent { kind: NotSentKind::Denied, reason, .. }, _) => {
+                self.breaker.fail(began, self.refusal_pauses, reason, now);
+            }
+            (_, None) => {}
+            // The vendor may have the trial, so its report decides.
+            (Outcome::Accepted { .. } | Outcome::Unknown { .. }, Some(reason)) if self.is_reported => {
+                self.breaker.fail(began, REPORTED, &reason, now);
+            }
+            (Outcome::Accepted { .. }, _) if !self.breaker.is_known(began) => self.breaker.succeed(),
+            _ => self.breaker.learn_nothing(began, now),
+        }
+    }
+
+    /// Call this before the outcome is applied. If a message is denied again although the account has worked in between, the denial
+    /// is about the message, and the returned outcome replaces it.
+    pub(crate) fn attribute(&mut self, id: i64, began: Instant, finished: &Finished) -> Option<Outcome> {
+        let is_access = |reason: &str| {
+            !matches!(Reason::parse(reason).code, ReasonCode::NoBalance | ReasonCode::AccountLimit)
+        };
+        let earlier =
+            self.denials.iter().position(|denial| denial.id == id).map(|at| self.denials.remove(at));
+        match &finished.reply.outcome {
+            Outcome::Accepted { .. } if !self.breaker.is_known(began) => {
+                self.denials.iter_mut().for_each(|denial| denial.others_succeed = true);
+                if self.trouble().is_some() && !self.is_reported {
+                    self.reports_from_ms = finished.started_at_ms;
+                }
+                None
+            }
+            Outcome::NotSent { kind: NotSentKind::Denied, code, reason, proof } => {
+                let others_succeed = earlier.is_some_and(|denial| denial.others_succeed)
+                    && is_access(reason)
+                    && self.trouble().is_none();
+                if self.denials.len() == DENIALS_MAX {
+                    self.denials.remove(0);
+                }
+                self.denials.push(Denial { id, others_succeed });
+                others_succeed.then(|| Outcome::NotSent {
+                    kind: NotSentKind::Refused,
+                    code: code.clone(),
+                    reason: reason.clone(),
+                    proof: proof.clone(),
+                })
+            }
+            _ => None,
+        }
+    }
+
+    /// So many due messages include one that has not been denied.
+    pub(crate) fn trial_candidates(&self) -> u32 {
+        self.denials.len() as u32 + 1
+    }
+
+    /// The lowest rank is the best trial: a message that was never denied, or else the one that was denied longest ago.
+    pub(crate) fn trial_rank(&self, id: i64) -> Option<usize> {
+        self.denials.iter().position(|denial| denial.id == id)
+    }
+
+    pub(crate) fn reported_trouble(&mut self, requested_ms: i64, reason: &str, now: Instant, now_ms: i64) {
+        if requested_ms < self.reports_from_ms {
+            return;
+        }
+        // A trial has already set the next pause, and a later trial may still succeed.
+        if !self.is_reported {
+            self.breaker.fail(now, REPORTED, reason, now);
+            (self.is_reported, self.reports_from_ms) = (true, now_ms);
+        }
+    }
+
+    pub(crate) fn reported_delivery(&mut self, requested_ms: i64) {
+        if self.is_reported && requested_ms >= self.reports_from_ms {
+            self.breaker.succeed();
+            (self.is_reported, self.reports_from_ms) = (false, requested_ms);
+        }
+    }
+
+    pub(crate) fn balance_rose(&mut self, now: Instant) {
+        self.breaker.try_now(now);
+    }
+}

@@ -1,0 +1,58 @@
+//! Paces the lookups of messages in doubt, such as those that were waiting in a backup. Each round asks the vendor about all of them.
+//! Rounds repeat, because lookups fail and vendors list messages late, but ever more rarely, because most were simply never sent.
+
+use std::time::{Duration, Instant};
+
+const PAUSE_MIN: Duration = Duration::from_secs(15);
+const PAUSE_MAX: Duration = Duration::from_secs(6 * 3_600);
+
+#[derive(Clone, Debug)]
+pub(crate) struct Comparison {
+    /// The last row that this round has reached.
+    after: i64,
+    next_round: Option<Instant>,
+    pause: Duration,
+}
+
+impl Default for Comparison {
+    fn default() -> Self {
+        Self { after: 0, next_round: None, pause: PAUSE_MIN }
+    }
+}
+
+impl Comparison {
+    /// The row after which to continue. `None` between rounds.
+    pub(crate) fn position(&self, now: Instant) -> Option<i64> {
+        self.next_round.is_none_or(|next| next <= now).then_some(self.after)
+    }
+
+    /// `next` is the row that follows the position. Without one, the round is over.
+    pub(crate) fn advance(&mut self, next: Option<i64>, now: Instant) {
+        *self = match next {
+            Some(after) => Self { after, ..*self },
+            None if self.after == 0 => Self::default(),
+            None => {
+                Self { after: 0, next_round: Some(now + self.pause), pause: (self.pause * 4).min(PAUSE_MAX) }
+            }
+        };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rounds_become_rarer_while_messages_stay_in_doubt() {
+        let (mut comparison, mut now) = (Comparison::default(), crate::base::clock::mono());
+        comparison.advance(None, now);
+        for pause in [15, 60, 240].map(Duration::from_secs) {
+            assert_eq!(comparison.position(now), Some(0));
+            comparison.advance(Some(7), now);
+            assert_eq!(comparison.position(now), Some(7));
+            comparison.advance(None, now);
+            assert_eq!(comparison.position(now + pause / 2), None);
+            now += pause;
+        }
+    }
+}

@@ -1,0 +1,260 @@
+//! When a free worker asks the vendor for something that is no message: for reports, and for what became of an ERROR.
+
+use std::time::{Duration, Instant};
+
+use super::Destination;
+use super::comparison::Comparison;
+use crate::adapters::NoReports;
+use crate::config::{DestinationSettings, FollowUp};
+
+/// Longest pause after reports could not be fetched.
+const FETCH_PAUSE_MAX: Duration = Duration::from_secs(600);
+/// So many accepted messages bring the next poll forward. A trickle does not, because vendors may block frequent polls.
+const EARLY_AFTER_ACCEPTED: u32 = 10;
+/// Pause after a lookup has failed, or none was due.
+const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
+/// Stands for the message of a lookup whose caller did not name it. No row has this id.
+const UNNAMED: i64 = 0;
+
+/// What is asked.
+#[derive(Clone, Debug)]
+pub(super) struct Polls {
+    /// None: reports are not fetched.
+    reports: Option<Fetching>,
+    /// Lookups: how long the vendor has to say "never received" until that is believed. None: never.
+    believed_after: Option<Duration>,
+    /// When to search for a message to look up. None: the vendor has no lookups.
+    next_look_up: Option<Instant>,
+    /// The end of the pause after a failed lookup.
+    look_ups_paused_until: Instant,
+    /// The messages that are being looked up.
+    looking_up: Vec<i64>,
+    comparison: Comparison,
+    follow_up: Option<FollowUp>,
+    /// Fetches and lookups alternate while both are due.
+    fetched_last: bool,
+    /// A message has started since the last poll.
+    message_since_poll: bool,
+    /// When the last poll started.
+    started: Instant,
+    /// A lone worker gives messages as much time as the last poll took.
+    messages_first_until: Instant,
+    /// ERRORs that the vendor has never received, and since when it says so. Measured by the clock that never jumps: the
+    /// request may still be on its way.
+    never_received: Vec<(i64, Instant)>,
+}
+
+#[derive(Clone, Debug)]
+struct Fetching {
+    every: Duration,
+    pause: Duration,
+    /// None while a worker is at it.
+    next: Option<Instant>,
+    trouble: Option<String>,
+    early_interval: Option<Duration>,
+    /// How far `next` may be brought forward. None after a failure.
+    earliest: Option<Instant>,
+    /// Since the last fetch started.
+    accepted: u32,
+}
+
+impl Fetching {
+    fn due(&self) -> Option<Instant> {
+        let early = self.earliest.filter(|_| self.accepted >= EARLY_AFTER_ACCEPTED);
+        self.next.map(|next| early.map_or(next, |early| early.min(next)))
+    }
+}
+
+impl Polls {
+    pub(super) fn new(settings: &DestinationSettings, now: Instant) -> Self {
+        let can = settings.capabilities();
+        let (every, believed_after) = (can.poll_interval(), can.never_received_after);
+        let reports = every.map(|every| Fetching {
+            every,
+            pause: every,
+            next: Some(now),
+            trouble: None,
+            early_interval: can.poll_reports_early(),
+            earliest: None,
+            accepted: 0,
+        });
+        Self {
+            reports,
+            believed_after,
+            next_look_up: can.lookup.then_some(now),
+            look_ups_paused_until: now,
+            looking_up: Vec::new(),
+            comparison: Comparison::default(),
+            follow_up: can.follow_up,
+            fetched_last: false,
+            message_since_poll: true,
+            started: now,
+            messages_first_until: now,
+            never_received: Vec::new(),
+        }
+    }
+
+    pub(super) fn started_message(&mut self) {
+        self.message_since_poll = true;
+    }
+
+    pub(super) fn count_accepted(&mut self) {
+        if let Some(reports) = &mut self.reports {
+            reports.accepted = reports.accepted.saturating_add(1);
+        }
+    }
+
+    fn next_fetch(&self) -> Option<Instant> {
+        self.reports.as_ref()?.due()
+    }
+
+    fn in_flight(&self) -> usize {
+        self.looking_up.len() + usize::from(self.reports.is_some() && self.next_fetch().is_none())
+    }
+}
+
+impl Destination {
+    /// Whether a worker is free, and the vendor would answer. Where messages have no clear outcome, asking helps most.
+    pub fn may_poll(&self, now: Instant) -> bool {
+        let is_slowed_down = self.slow_until.as_ref().is_some_and(|(until, _)| now < *until);
+        self.free > 0 && !self.probing && !is_slowed_down && self.link.why_closed().is_none()
+    }
+
+    /// When a fetch or lookup may start. None: not before something happens. Polls count towards the rate, and use at most half of
+    /// the workers, rounded up.
+    pub(crate) fn next_poll(&self, now: Instant) -> Option<Instant> {
+        let due = self.polls.next_fetch().into_iter().chain(self.polls.next_look_up).min()?;
+        let has_room = self.may_poll(now) && self.polls.in_flight() < self.settings.threads.div_ceil(2);
+        has_room.then(|| due.max(self.earliest(now)))
+    }
+
+    /// Whether a poll that is due goes before the messages that are.
+    pub(crate) fn polls_go_first(&self, now: Instant) -> bool {
+        self.polls.message_since_poll && self.polls.messages_first_until <= now
+    }
+
+    pub(crate) fn follow_up(&self) -> Option<FollowUp> {
+        self.polls.follow_up
+    }
+
+    fn start_poll(&mut self, now: Instant) {
+        (self.polls.message_since_poll, self.polls.started) = (false, now);
+        self.take_worker(now);
+    }
+
+    fn finish_poll(&mut self, now: Instant) {
+        self.free += 1;
+        if self.settings.threads == 1 {
+            let took = now.saturating_duration_since(self.polls.started);
+            self.polls.messages_first_until = now + took.min(self.timeout);
+        }
+    }
+
+    /// Takes a worker to fetch reports, if it is time.
+    pub fn start_fetch(&mut self, now: Instant) -> bool {
+        let Some(reports) = &mut self.polls.reports else { return false };
+        let is_time = reports.due().is_some_and(|due| due <= now);
+        if is_time {
+            (reports.next, reports.accepted) = (None, 0);
+            self.polls.fetched_last = true;
+            self.start_poll(now);
+        }
+        is_time
+    }
+
+    /// A worker is back from fetching reports; there may be more.
+    pub fn finish_fetch(&mut self, outcome: Result<bool, &NoReports>, now: Instant) {
+        self.finish_poll(now);
+        let Some(reports) = &mut self.polls.reports else { return };
+        let pause = match outcome {
+            Ok(more) => {
+                reports.pause = reports.every;
+                if more { Duration::ZERO } else { reports.every }
+            }
+            Err(refused) => {
+                reports.pause = (reports.pause * 2).min(FETCH_PAUSE_MAX).max(reports.every);
+                reports.pause.max(refused.wait.unwrap_or_default().min(FETCH_PAUSE_MAX))
+            }
+        };
+        reports.next = Some(now + pause);
+        reports.earliest = reports.early_interval.filter(|_| outcome.is_ok()).map(|interval| now + interval);
+        reports.trouble = outcome.err().map(|refused| refused.reason.clone());
+    }
+
+    /// Why reports could not be fetched the last time.
+    pub fn reports_trouble(&self) -> Option<&str> {
+        self.polls.reports.as_ref()?.trouble.as_deref()
+    }
+
+    /// Whether the vendor has lookups, and none is in flight.
+    pub fn may_look_up(&self) -> bool {
+        self.polls.next_look_up.is_some() && self.polls.looking_up.is_empty()
+    }
+
+    pub(crate) fn look_up_is_next(&self, now: Instant) -> bool {
+        let is_due = |next: Option<Instant>| next.is_some_and(|next| next <= now);
+        is_due(self.polls.next_look_up) && (self.polls.fetched_last || !is_due(self.polls.next_fetch()))
+    }
+
+    pub(crate) fn comparison(&mut self) -> &mut Comparison {
+        &mut self.polls.comparison
+    }
+
+    pub(crate) fn look_ups_in_flight(&self) -> &[i64] {
+        &self.polls.looking_up
+    }
+
+    /// `wait` is the pause that the vendor has asked for.
+    pub(crate) fn pause_look_ups(&mut self, wait: Option<Duration>, now: Instant) {
+        let until = now + wait.unwrap_or_default().clamp(LOOKUP_PAUSE, FETCH_PAUSE_MAX);
+        self.polls.look_ups_paused_until = self.polls.look_ups_paused_until.max(until);
+        self.look_up_at(until);
+    }
+
+    /// No message is due for a lookup.
+    pub(crate) fn idle_look_ups(&mut self, now: Instant) {
+        self.look_up_at(now + LOOKUP_PAUSE);
+    }
+
+    pub(super) fn look_up_at(&mut self, moment: Instant) {
+        if let Some(next) = &mut self.polls.next_look_up {
+            *next = moment.max(self.polls.look_ups_paused_until);
+        }
+    }
+
+    /// A worker looks a message up.
+    pub fn start_look_up(&mut self, now: Instant) {
+        self.start_look_up_of(UNNAMED, now);
+    }
+
+    pub(crate) fn start_look_up_of(&mut self, id: i64, now: Instant) {
+        self.polls.looking_up.push(id);
+        self.polls.fetched_last = false;
+        self.start_poll(now);
+    }
+
+    /// A request for this message has ended. What the vendor said of it before says nothing of this request.
+    pub fn forget_look_ups(&mut self, id: i64) {
+        self.polls.never_received.retain(|(known, _)| *known != id);
+    }
+
+    /// A worker is back from looking this message up. True if the vendor has never received it, and has said so for long
+    /// enough.
+    pub fn finish_look_up(&mut self, id: i64, never_received: bool, now: Instant) -> bool {
+        self.finish_poll(now);
+        let polls = &mut self.polls;
+        polls.looking_up.retain(|known| ![id, UNNAMED].contains(known));
+        if !never_received {
+            polls.never_received.retain(|(known, _)| *known != id);
+            return false;
+        }
+        let since = match polls.never_received.iter().find(|(known, _)| *known == id) {
+            Some((_, since)) => *since,
+            None => {
+                polls.never_received.push((id, now));
+                now
+            }
+        };
+        polls.believed_after.is_some_and(|after| now.saturating_duration_since(since) >= after)
+    }
+}

@@ -1,0 +1,27 @@
+//! A vendor that refuses every request with status 503 is down, although it can be reached and its responses are clear.
+
+use std::time::Instant;
+
+use super::{Destination, SLOW_DOWN};
+use crate::model::message::{Outcome, Reply};
+use crate::model::reason::ReasonCode;
+
+impl Destination {
+    /// Returns whether this response and the previous one are both such refusals. A single one may be about its message.
+    pub(crate) fn track_availability(&mut self, reply: &Reply, now: Instant) -> bool {
+        let Some(status) = reply.http_status else { return false };
+        let is_unavailable = status == 503 && matches!(reply.outcome, Outcome::NotSent { .. });
+        let since = self.unavailable_since;
+        self.unavailable_since = is_unavailable.then(|| since.unwrap_or(now));
+        is_unavailable && since.is_some()
+    }
+
+    /// Messages can fail over only between trials.
+    pub(crate) fn pause_while_unavailable(&mut self, now: Instant) {
+        self.slow_down(
+            SLOW_DOWN,
+            &ReasonCode::VendorBusy.with("the vendor is unavailable (status 503)"),
+            now,
+        );
+    }
+}

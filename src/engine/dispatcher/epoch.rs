@@ -1,0 +1,88 @@
+//! The stretch of time in which the wall clock has not jumped. It is stored, so that a restart within one boot keeps what the agent
+//! knew about its clock.
+//!
+//! A producer that inserted a row in this epoch computed its deadline by the clock that we read now. So the time left is right even if
+//! the clock is wrong, and such a message need not wait until the clock is trusted.
+
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::clock;
+use crate::base::clock::{JUMP_MS, Now};
+use crate::model::message::Class;
+use crate::store::inbox::{Turn, Waiting};
+
+/// A message that lives no longer than this would expire while it waits for the clock, or right after.
+const SHORT_LIFE: Duration = clock::STEADY.saturating_add(Duration::from_secs(60));
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(super) struct Epoch {
+    boot_id: String,
+    /// Wall clock minus uptime. It changes only when the clock is set.
+    offset_ms: i64,
+    /// When the epoch began, by the wall clock.
+    since_ms: i64,
+    /// The last inbox row from before the epoch.
+    last_old_row: i64,
+    /// It began with a jump or a contradiction, not with a first start.
+    is_suspect: bool,
+    is_trusted: bool,
+}
+
+impl Epoch {
+    /// At the start: loads the stored epoch, and tells the clock if it has been steady since.
+    pub(super) fn resume(stored: Option<&str>, now: Now, mono: Instant) -> Option<Self> {
+        let epoch: Self =
+            serde_json::from_str(stored?).ok().filter(|epoch: &Self| epoch.boot_id == clock::boot_id())?;
+        if !epoch.has_jumped(now, mono) {
+            let age = Duration::from_millis(u64::try_from(now.ms - epoch.since_ms).unwrap_or(0));
+            clock::set_steady_for(if epoch.is_trusted { clock::STEADY } else { age });
+        }
+        Some(epoch)
+    }
+
+    /// At the beginning of a turn: the current epoch, stored if it differs from the `previous` one.
+    pub(super) fn advance(
+        previous: Option<&Self>,
+        turn: &Turn<'_>,
+        now: Now,
+        mono: Instant,
+    ) -> rusqlite::Result<Self> {
+        let epoch = match previous {
+            Some(epoch) if !epoch.has_jumped(now, mono) && (now.trusted || !epoch.is_trusted) => {
+                Self { is_trusted: now.trusted, ..epoch.clone() }
+            }
+            _ => Self {
+                boot_id: clock::boot_id().to_owned(),
+                offset_ms: now.ms - clock::uptime_ms(mono),
+                since_ms: now.ms,
+                last_old_row: turn.last_row()?,
+                is_suspect: previous.is_some() || now.ms < clock::built_ms(),
+                is_trusted: now.trusted,
+            },
+        };
+        if previous != Some(&epoch) {
+            turn.store_clock_epoch(&serde_json::to_string(&epoch).unwrap_or_default())?;
+        }
+        Ok(epoch)
+    }
+
+    fn has_jumped(&self, now: Now, mono: Instant) -> bool {
+        (now.ms - clock::uptime_ms(mono) - self.offset_ms).abs() > JUMP_MS
+    }
+
+    /// Whether a due message may go although the clock is not trusted. Sending hours are absolute, so advertising never may. While the
+    /// clock is suspect, a message that can afford to wait does.
+    pub(super) fn vouches_for(&self, waiting: &Waiting, taken_at_ms: i64, now_ms: i64) -> bool {
+        let message = &waiting.message;
+        let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);
+        let inserted = self.since_ms - JUMP_MS..=taken_at_ms.saturating_add(JUMP_MS);
+        let saw_it_arrive = waiting.id > self.last_old_row && inserted.contains(&message.created_at_ms);
+        let cannot_wait = deadline_ms.saturating_sub(message.created_at_ms) <= clock::ms(SHORT_LIFE);
+        message.class == Class::Transactional
+            && saw_it_arrive
+            && now_ms < deadline_ms
+            && (cannot_wait || !self.is_suspect)
+    }
+}

@@ -1,0 +1,271 @@
+//! Moves neutral messages to their route's fallback while their destination is down. `tests/model/failover.rs` checks the rules.
+//!
+//! A turn moves only as many messages as the other destination can start at once. The backlog therefore stays where it is, and returns
+//! to normal as soon as its own destination recovers.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use super::FinishedRequest;
+use super::plan::{Plan, Planner};
+use crate::config::{Fallback, Settings};
+use crate::engine::destination::{Destination, Permit};
+use crate::ingest::render;
+use crate::model::content::Rendered;
+use crate::model::message::{DestinationName, Message, NotSentKind, Outcome};
+use crate::model::reason::{Reason, ReasonCode};
+use crate::policy::{Verdict, consent, route};
+use crate::store::inbox;
+use crate::store::inbox::queue::failover::{ActiveFailover, QueuePosition, origin};
+use crate::store::inbox::{Waiting, opt_outs};
+
+/// Messages that one turn examines per direction.
+const EXAMINED_MAX: usize = 256;
+/// Skipped messages are examined again after this time, plus [`RESCAN_PER_SKIPPED`] for each. This bounds the cost of a large backlog.
+const RESCAN_AFTER: Duration = Duration::from_secs(1);
+const RESCAN_PER_SKIPPED: Duration = Duration::from_millis(2);
+
+/// Holds only search positions, so it needs no rollback after a failed commit.
+pub(super) struct Failover {
+    directions: Vec<Direction>,
+    demand: FailoverDemand,
+}
+
+/// The destinations that are down and have no message left that their fallback could take. A shared outbox may have more.
+#[derive(Clone, Default)]
+pub(crate) struct FailoverDemand(Arc<Mutex<Vec<DestinationName>>>);
+
+/// From a route's destination to its fallback, or back.
+struct Direction {
+    fallback: Fallback,
+    from: usize,
+    to: usize,
+    /// Applies only to messages that failed over and then found the fallback down too.
+    is_return: bool,
+    /// By urgency: the last message that could not move.
+    skipped: HashMap<i64, QueuePosition>,
+    rescan_at: Option<Instant>,
+    /// A message has moved during the current outage.
+    has_moved: bool,
+}
+
+impl FailoverDemand {
+    pub(crate) fn contains(&self, name: &str) -> bool {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).iter().any(|one| one.as_str() == name)
+    }
+}
+
+impl Failover {
+    pub(super) fn new(settings: &Settings, demand: FailoverDemand) -> Self {
+        let index = |name: &str| settings.destinations.iter().position(|one| one.name == name);
+        let both_directions = |fallback: &Fallback| {
+            let (primary, other) = (index(&fallback.route.destination)?, index(&fallback.destination)?);
+            Some([(primary, other, false), (other, primary, true)].map(|(from, to, is_return)| Direction {
+                fallback: fallback.clone(),
+                from,
+                to,
+                is_return,
+                skipped: HashMap::new(),
+                rescan_at: None,
+                has_moved: false,
+            }))
+        };
+        Self { directions: settings.fallbacks.iter().filter_map(both_directions).flatten().collect(), demand }
+    }
+
+    /// Runs before the claims of a turn.
+    pub(super) fn run(&mut self, planner: &Planner<'_>, plan: &mut Plan) -> rusqlite::Result<()> {
+        let mut demand = Vec::new();
+        for direction in &mut self.directions {
+            let capacity =
+                if plan.may_send { direction.capacity(&plan.destinations, planner.mono) } else { 0 };
+            if capacity > 0 && direction.move_messages(planner, plan, capacity)? && !direction.is_return {
+                demand.push(plan.destinations[direction.from].name.clone());
+            }
+        }
+        *self.demand.0.lock().unwrap_or_else(PoisonError::into_inner) = demand;
+        Ok(())
+    }
+
+    pub(super) fn active(&self, destinations: &[Destination]) -> BTreeSet<ActiveFailover> {
+        self.directions
+            .iter()
+            .filter(|direction| direction.has_moved && !direction.is_return)
+            .map(|direction| (&destinations[direction.from], &destinations[direction.to]))
+            .filter(|(from, to)| !from.paused && !to.paused && to.down_since().is_none())
+            .map(|(from, to)| ActiveFailover { from: from.name.to_string(), to: to.name.to_string() })
+            .collect()
+    }
+}
+
+impl Planner<'_> {
+    /// Replaces an outcome that would cost a message its chance at the other destination. While a vendor refuses everything with
+    /// status 503, the message must not use up its attempts there. An opt-out that the worker has found is left to the next claim.
+    pub(super) fn spare_for_failover(
+        &self,
+        destination: &mut Destination,
+        done: &FinishedRequest,
+    ) -> rusqlite::Result<Option<Outcome>> {
+        let (reply, settings) = (&done.finished.reply, self.rules.policy.settings());
+        if destination.track_availability(reply, self.mono)
+            && let Outcome::NotSent { kind: NotSentKind::Refused, code, reason, proof } =
+                reply.outcome.clone()
+            && let Some(fallback) = route::fallback(settings, &done.kind)
+            && [fallback.route.destination.as_str(), &fallback.destination]
+                .contains(&destination.name.as_str())
+            && render::is_neutral(settings, &self.turn.input(done.id)?)
+        {
+            destination.pause_while_unavailable(self.mono);
+            return Ok(Some(Outcome::NotSent { kind: NotSentKind::Postponed, code, reason, proof }));
+        }
+        if let Outcome::NotSent { kind: NotSentKind::NotAllowed, reason, .. } = &reply.outcome
+            && Reason::parse(reason).code == ReasonCode::Consent
+            && origin(self.turn, &self.turn.input(done.id)?.message_id)?.is_some()
+            && let Outcome::NotSent { code, reason, proof, .. } = reply.outcome.clone()
+        {
+            return Ok(Some(Outcome::NotSent { kind: NotSentKind::Postponed, code, reason, proof }));
+        }
+        Ok(None)
+    }
+
+    /// The reason to skip a rendered message, if an opt-out covers it.
+    pub(super) fn opt_out(&self, message: &Message) -> rusqlite::Result<Option<String>> {
+        let opt_outs = opt_outs::of_recipient(self.turn, message, self.region)?;
+        Ok(consent::judge_at(self.rules.policy.settings(), &opt_outs, message))
+    }
+
+    /// Moves a message back to its own destination, unless it is opted out there too. Returns whether it has moved.
+    pub(super) fn return_to_origin(&self, waiting: &Waiting) -> rusqlite::Result<bool> {
+        let origin = origin(self.turn, &waiting.message.message_id)?;
+        if let Some(origin) = origin.filter(|origin| *origin != waiting.message.destination)
+            && let Some((rendered, moved)) = self.render_for(waiting, &origin)?
+            && self.opt_out(&moved)?.is_none()
+        {
+            self.turn.fail_over(waiting, &origin, &rendered)?;
+            return Ok(true);
+        }
+        Ok(false)
+    }
+
+    /// The message as another destination would send it. `None` if it must not, or cannot, go there.
+    fn render_for(
+        &self,
+        waiting: &Waiting,
+        to: &DestinationName,
+    ) -> rusqlite::Result<Option<(Rendered, Message)>> {
+        let (turn, settings) = (self.turn, self.rules.policy.settings());
+        let may_move =
+            render::is_neutral(settings, &waiting.message) && turn.was_never_received(waiting.id)?;
+        if !may_move {
+            return Ok(None);
+        }
+        let input = turn.input(waiting.id)?;
+        let is_rendered = !render::is_needed(settings, &waiting.message, waiting.message_type);
+        let rendered = render::moved(settings, &input, is_rendered.then_some(&waiting.message), to).ok();
+        Ok(rendered.map(|rendered| {
+            let moved = rendered.apply(Message { destination: to.clone(), ..input });
+            (rendered, moved)
+        }))
+    }
+}
+
+/// How many messages a destination can start now.
+fn free_slots(destination: &Destination, now: Instant) -> usize {
+    match destination.permit(now) {
+        Permit::Messages(count) => count,
+        Permit::OneOfAnotherKind => 1,
+        Permit::Probe | Permit::Nothing(_) => 0,
+    }
+}
+
+impl Direction {
+    /// How many messages may move now.
+    fn capacity(&mut self, destinations: &[Destination], now: Instant) -> usize {
+        let from = &destinations[self.from];
+        let after = if self.is_return { Duration::ZERO } else { self.fallback.after };
+        let is_down = from.down_since().is_some_and(|since| now.saturating_duration_since(since) >= after);
+        self.has_moved &= is_down;
+        // A destination that is due for a trial message keeps its messages for this turn.
+        if is_down && !from.paused && free_slots(from, now) == 0 {
+            free_slots(&destinations[self.to], now)
+        } else {
+            0
+        }
+    }
+
+    /// Returns true if it ran out of messages before the capacity was used.
+    fn move_messages(
+        &mut self,
+        planner: &Planner<'_>,
+        plan: &mut Plan,
+        capacity: usize,
+    ) -> rusqlite::Result<bool> {
+        if self.rescan_at.take_if(|at| *at <= planner.mono).is_some() {
+            self.skipped.clear();
+        }
+        let (turn, from, to) =
+            (planner.turn, &plan.destinations[self.from].name, &plan.destinations[self.to].name);
+        let mut examined = 0;
+        for urgency in inbox::queue_heads(turn, from)?.into_iter().map(|head| head.urgency) {
+            let mut position = self.skipped.get(&urgency).copied().unwrap_or_default();
+            while let Some((next, waiting)) = turn.due_after(from, urgency, position)? {
+                (position, examined) = (next, examined + 1);
+                plan.more |= examined > EXAMINED_MAX;
+                if examined > EXAMINED_MAX
+                    || turn.has_messages_ahead(to, urgency, position.due_ms, capacity)?
+                {
+                    return Ok(false);
+                }
+                match self.render_if_movable(planner, plan, &waiting)? {
+                    None => self.skip(urgency, position, planner.mono),
+                    Some(_) if !planner.requests.admits(turn, &waiting)? => {}
+                    Some(rendered) => {
+                        turn.fail_over(&waiting, to, &rendered)?;
+                        plan.more = true; // if the claim skips it, no outcome would start the next turn
+                        if !std::mem::replace(&mut self.has_moved, true) {
+                            log::warn!(
+                                "{from} is down: neutral messages of the route {:?} go to {to}",
+                                self.fallback.route.kind
+                            );
+                        }
+                    }
+                }
+            }
+        }
+        Ok(true)
+    }
+
+    fn skip(&mut self, urgency: i64, position: QueuePosition, now: Instant) {
+        self.skipped.insert(urgency, position);
+        *self.rescan_at.get_or_insert(now + RESCAN_AFTER) += RESCAN_PER_SKIPPED;
+    }
+
+    /// The message as the other destination would send it, if it may move and could be sent now.
+    fn render_if_movable(
+        &self,
+        planner: &Planner<'_>,
+        plan: &Plan,
+        waiting: &Waiting,
+    ) -> rusqlite::Result<Option<Rendered>> {
+        let (turn, settings, to) =
+            (planner.turn, planner.rules.policy.settings(), &plan.destinations[self.to]);
+        let message = &waiting.message;
+        let has_lost_lease =
+            plan.shared.iter().any(|lease| lease.source == waiting.source && lease.until <= planner.mono);
+        let may_move = route::fallback(settings, &message.kind) == Some(&self.fallback)
+            && !has_lost_lease
+            && (!self.is_return || origin(turn, &message.message_id)?.as_ref() == Some(&to.name))
+            && matches!(planner.judge(message, to, planner.is_timed_by_arrival(waiting)?), Verdict::Go(_));
+        if !may_move {
+            return Ok(None);
+        }
+        let Some((rendered, moved)) = planner.render_for(waiting, &to.name)? else { return Ok(None) };
+        // The opt-outs of its own destination follow a message, and may cover a channel that only the fallback would use.
+        let own = if self.is_return { &to.name } else { &message.destination };
+        let is_opted_out_there = planner.opt_out(&moved)?.is_some()
+            || planner.opt_out(&Message { destination: own.clone(), ..moved })?.is_some();
+        // One that is opted out at both moves, so that the claim ends it without waiting for the outage.
+        Ok((!is_opted_out_there || planner.opt_out(message)?.is_some()).then_some(rendered))
+    }
+}

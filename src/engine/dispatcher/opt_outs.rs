@@ -1,0 +1,252 @@
+//! Keeps the opt-out index in `inbox.db` up to date with `suppress` in `outbox.db`.
+//!
+//! A thread that needs a current index calls [`ToDispatcher::sync_opt_outs`]. It reads and parses the changes itself, and the
+//! dispatcher writes them in batches. If the change log does not continue from the index's cursor, a file was restored: both lists
+//! then become their union, and nothing is removed.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use rusqlite::{Connection, TransactionBehavior};
+
+use super::{ToDispatcher, WriteError};
+use crate::base::{clock, kill, systemd};
+use crate::model::message::{LogPosition, Message};
+use crate::model::recipient::Region;
+use crate::policy::consent::OptOut;
+use crate::store::db;
+use crate::store::db::migrate::{OUTBOX, SUPPRESS_LOG};
+use crate::store::db::{DbError, Use};
+use crate::store::inbox::opt_outs::{Change, Entry, Update};
+use crate::store::inbox::{Inbox, opt_outs as index};
+use crate::store::outbox::opt_outs::OptOutList;
+use crate::store::outbox::suppress::{log as change_log, rows, search};
+
+/// Why the index is not known to be current. No request starts until it is.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SyncError {
+    #[error(transparent)]
+    Db(#[from] DbError),
+    #[error("cannot copy opt-outs between outbox.db and inbox.db: {0}")]
+    Copy(#[from] rusqlite::Error),
+    #[error("cannot write opt-outs to inbox.db: {0}")]
+    Write(#[from] WriteError),
+}
+
+/// Commits an update to `inbox.db`.
+type Commit<'a> = &'a mut dyn FnMut(Update) -> Result<(), WriteError>;
+
+/// Shared by all threads of an agent. The running dispatcher never takes its locks, because their holders wait for it.
+pub(crate) struct OptOutSync {
+    pub(crate) region: Region,
+    list: Arc<OptOutList>,
+    inbox_path: PathBuf,
+    /// Held for the duration of a sync.
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    readers: Option<Readers>,
+    /// The cursor after the last sync, if that succeeded.
+    synced: Option<LogPosition>,
+}
+
+struct Readers {
+    outbox: Connection,
+    inbox: Connection,
+}
+
+impl ToDispatcher {
+    /// Returns once the index contains every opt-out that was committed before the call.
+    pub(crate) fn sync_opt_outs(&self) -> Result<(), SyncError> {
+        self.opt_outs.sync(&mut |update| self.write(move |turn| turn.update_opt_outs(&update)))
+    }
+
+    /// The current opt-outs of a message's recipient. Returns none if the list is unchanged since the message was `cleared_at`.
+    pub(crate) fn recheck_opt_outs(
+        &self,
+        message: &Message,
+        cleared_at: Option<LogPosition>,
+    ) -> Result<Vec<OptOut>, SyncError> {
+        let sync = &self.opt_outs;
+        if cleared_at == Some(sync.list.head()?.position) {
+            return Ok(Vec::new());
+        }
+        // The lookup shares the lock with the sync: a later sync may have applied only the DELETE of a DELETE and INSERT.
+        let mut state = lock(&sync.state);
+        sync.sync_locked(&mut state, &mut |update| self.write(move |turn| turn.update_opt_outs(&update)))?;
+        Ok(index::of_recipient(&sync.readers(&mut state)?.inbox, message, sync.region)?)
+    }
+}
+
+impl OptOutSync {
+    /// Runs the first sync, before the dispatcher takes over `inbox`. After a failure, the next sync retries.
+    pub(super) fn start(list: Arc<OptOutList>, inbox: &mut Inbox, region: Region) -> Self {
+        let sync = Self { region, list, inbox_path: inbox.path().to_owned(), state: Mutex::default() };
+        let mut commit = |update| {
+            let turn = inbox.begin(clock::wall_ms(), "");
+            let committed = turn.and_then(|turn| turn.update_opt_outs(&update).and_then(|()| turn.commit()));
+            Ok(committed.inspect_err(|_| inbox.distrust_wal())?)
+        };
+        if let Err(error) = systemd::extending_timeout("indexing opt-outs", || sync.sync(&mut commit)) {
+            log::warn!("{error}. Messages wait until the opt-outs are indexed");
+        }
+        sync
+    }
+
+    /// Closes the read-only connections, which would leave the WAL files behind if they were the last ones.
+    pub(super) fn close(&self) {
+        self.list.close();
+        if let Ok(mut state) = self.state.try_lock() {
+            *state = State::default();
+        }
+        // Closing a writable connection removes the WAL, which would corrupt a backup that is copied over the file.
+        if self.list.check_place().is_ok() {
+            let _ = OUTBOX.open(self.path(), Use::Application);
+        }
+    }
+
+    /// Deletes log entries that the index contains.
+    pub(crate) fn trim_log(&self) -> Result<(), DbError> {
+        let failed = |error| DbError::new(self.path(), error);
+        let cursor = match &*lock(&self.state) {
+            State { readers: Some(readers), synced: Some(cursor) }
+                if cursor.seq > 0 && change_log::needs_trim(&readers.outbox, *cursor).map_err(failed)? =>
+            {
+                *cursor
+            }
+            _ => return Ok(()),
+        };
+        change_log::trim(&OUTBOX.open(self.path(), Use::Own)?, cursor).map_err(failed)
+    }
+
+    fn path(&self) -> &Path {
+        self.list.path()
+    }
+
+    fn readers<'a>(&self, state: &'a mut State) -> Result<&'a Readers, DbError> {
+        let readers = match state.readers.take() {
+            Some(readers) => readers,
+            None => Readers {
+                outbox: OUTBOX.open(self.path(), Use::Reading)?,
+                inbox: Inbox::open_reader(&self.inbox_path)?,
+            },
+        };
+        Ok(state.readers.insert(readers))
+    }
+
+    fn sync(&self, commit: Commit<'_>) -> Result<(), SyncError> {
+        self.sync_locked(&mut lock(&self.state), commit)
+    }
+
+    fn sync_locked(&self, state: &mut State, commit: Commit<'_>) -> Result<(), SyncError> {
+        let mut head = self.list.head()?;
+        if !head.has_log {
+            match self.install_log() {
+                Ok(()) => head = self.list.head()?,
+                Err(DbError::Locked { .. }) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        if state.synced == Some(head.position) {
+            return Ok(());
+        }
+        state.synced = None;
+        let readers = self.readers(state)?;
+        let regions = self.remember_regions(readers, commit)?;
+        state.synced = Some(match head.has_log {
+            true => self.follow_log(readers, &regions, commit)?,
+            // The index still becomes the union. `suppress` follows when the lock is released.
+            false => index_all(&readers.outbox, head.position, &regions, commit)?,
+        });
+        Ok(())
+    }
+
+    /// Migrates `outbox.db` or repairs its triggers, without waiting for a lock.
+    fn install_log(&self) -> Result<(), DbError> {
+        let mut outbox = OUTBOX.open(self.path(), Use::Application)?;
+        let mut install = || {
+            outbox.busy_timeout(Duration::ZERO)?;
+            let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+            tx.execute_batch(&(OUTBOX.statements(OUTBOX.version(&tx)?, true) + SUPPRESS_LOG))?;
+            tx.commit()
+        };
+        install().map_err(|error| DbError::new(self.path(), error))
+    }
+
+    /// Records the regions in both files, so that either one is enough to rebuild the index. Returns all of them.
+    fn remember_regions(&self, readers: &Readers, commit: Commit<'_>) -> Result<Vec<Region>, SyncError> {
+        let all = search::regions(&readers.outbox, Some(&readers.inbox), self.region)?;
+        let lacks_some =
+            |known: Vec<Region>| all.iter().any(|one| *one != Region::KOREA && !known.contains(one));
+        if lacks_some(index::regions(&readers.inbox)?) {
+            commit(Update::RememberRegions(all.clone()))?;
+        }
+        if lacks_some(rows::regions(&readers.outbox)?) {
+            match rows::remember_regions(&OUTBOX.open(self.path(), Use::Own)?, &all) {
+                Err(error) if db::is_busy(&error) => {} // retried at the next change
+                result => result?,
+            }
+        }
+        Ok(all)
+    }
+
+    fn follow_log(
+        &self,
+        readers: &Readers,
+        regions: &[Region],
+        commit: Commit<'_>,
+    ) -> Result<LogPosition, SyncError> {
+        let mut cursor = index::cursor(&readers.inbox)?;
+        loop {
+            let position = cursor.map_or_else(|| self.merge(readers, regions, commit), Ok)?;
+            let batch = change_log::read(&readers.outbox, position, regions)?;
+            cursor = batch.cursor;
+            if cursor != Some(position) {
+                commit(Update::Apply { changes: batch.changes, cursor })?;
+            }
+            if let Some(last) = cursor.filter(|_| !batch.has_more) {
+                return Ok(last);
+            }
+        }
+    }
+
+    /// Makes both lists their union. Changes that programs make meanwhile are in the log after the returned position.
+    fn merge(
+        &self,
+        readers: &Readers,
+        regions: &[Region],
+        commit: Commit<'_>,
+    ) -> Result<LogPosition, SyncError> {
+        let start = change_log::head(&readers.outbox)?.ok_or_else(|| db::other("suppress_log is empty"))?;
+        let restored = rows::merge_index(&OUTBOX.open(self.path(), Use::Own)?, &readers.inbox)?;
+        if restored > 0 {
+            log::warn!(
+                "opt-outs were missing from outbox.db without a logged removal: {restored} restored from inbox.db"
+            );
+        }
+        let _ = kill::point("opt-outs-half-merged");
+        index_all(&readers.outbox, start, regions, commit)
+    }
+}
+
+/// Adds every row of `suppress` to the index, and then sets the cursor.
+fn index_all(
+    outbox: &Connection,
+    cursor: LogPosition,
+    regions: &[Region],
+    commit: Commit<'_>,
+) -> Result<LogPosition, SyncError> {
+    for page in rows::pages(outbox) {
+        let changes = page?.into_iter().map(|row| Change::Add(Entry::new(row, regions))).collect();
+        commit(Update::Apply { changes, cursor: None })?;
+    }
+    commit(Update::Apply { changes: Vec::new(), cursor: Some(cursor) })?;
+    Ok(cursor)
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,82 @@
+//! Keeps an agent that has just started or was frozen from sending until its relays have read the pauses of all servers. Local messages
+//! need no lease, so nothing else would stop them. The wait is bounded, because they must flow while the database is away.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+/// As long as `pause --all-servers` waits for confirmations.
+const READ_VALID_FOR: Duration = Duration::from_secs(2);
+/// Enough for a relay to notice a broken connection and to retry.
+const WAIT_MAX: Duration = Duration::from_secs(3);
+/// A running dispatcher has a turn every second.
+const FROZEN_AFTER: Duration = Duration::from_secs(3);
+/// Poll interval of the dispatcher while the gate is closed.
+pub(super) const RECHECK: Duration = Duration::from_millis(50);
+
+/// When each relay began its last complete read.
+#[derive(Clone, Default)]
+pub(crate) struct PauseReads(Arc<Mutex<HashMap<String, Instant>>>);
+
+impl PauseReads {
+    /// The pauses must be durable in the inbox by now.
+    pub(crate) fn report(&self, source: &str, began: Instant) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(source.to_owned(), began);
+    }
+
+    fn is_recent(&self, source: &str, now: Instant) -> bool {
+        let reads = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        reads.get(source).is_some_and(|began| now < *began + READ_VALID_FOR)
+    }
+}
+
+pub(super) struct PauseGate {
+    /// Each shared source, and the end of the wait for it.
+    deadlines: Vec<(String, Option<Instant>)>,
+    last_turn: Instant,
+    was_late: bool,
+    pub(super) is_open: bool,
+}
+
+impl PauseGate {
+    pub(super) fn new(sources: impl Iterator<Item = String>, now: Instant) -> Self {
+        Self {
+            deadlines: sources.map(|source| (source, None)).collect(),
+            last_turn: now,
+            was_late: false,
+            is_open: true,
+        }
+    }
+
+    /// Called in each turn, before the claims.
+    pub(super) fn update(&mut self, reads: &PauseReads, now: Instant) {
+        // A series of slow turns counts once, so that it cannot keep the gate closed.
+        let is_late = now > self.last_turn + FROZEN_AFTER;
+        let was_frozen = !std::mem::replace(&mut self.was_late, is_late) && is_late;
+        for (source, deadline) in &mut self.deadlines {
+            let running = deadline.filter(|_| !was_frozen);
+            *deadline = (!reads.is_recent(source, now)).then(|| running.unwrap_or(now + WAIT_MAX));
+        }
+        self.is_open = self.deadlines.iter().all(|(_, deadline)| deadline.is_none_or(|end| end <= now));
+        self.last_turn = now;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn it_closes_at_the_start_and_after_a_freeze_until_a_read_or_the_deadline() {
+        let (start, reads) = (crate::base::clock::mono(), PauseReads::default());
+        let at = |second| start + Duration::from_secs(second);
+        let mut gate = PauseGate::new(["shop".to_owned()].into_iter(), start);
+        let mut is_open = |second| {
+            gate.update(&reads, at(second));
+            gate.is_open
+        };
+        assert_eq!([0, 2, 3, 60].map(&mut is_open), [false, false, true, false]);
+        reads.report("shop", at(60));
+        assert_eq!([61, 90, 95].map(is_open), [true, false, true]);
+    }
+}

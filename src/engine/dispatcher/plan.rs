@@ -1,0 +1,328 @@
+//! What one turn writes and decides. Everything here counts only after the commit.
+
+use std::time::{Duration, Instant};
+
+use super::epoch::Epoch;
+use super::outcome::{Unknown, next_status, within_window};
+use super::request_gate::RequestGate;
+use super::{Event, FinishedRequest, Job, Rules, SourcePermission, Workers};
+use crate::base::clock;
+use crate::base::clock::Now;
+use crate::base::health::{Health, Thread};
+use crate::engine::destination::{Destination, Permit, State};
+use crate::model::lifecycle::Status;
+use crate::model::message::{LogPosition, Message, Outcome};
+use crate::model::reason::ReasonCode;
+use crate::model::recipient::Region;
+use crate::policy::idempotency::{Moment, NoRetry};
+use crate::policy::{Stage, Verdict};
+use crate::store::db;
+use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::queue::limits::Limiter;
+use crate::store::inbox::recovery::adopt;
+use crate::store::inbox::{DestinationState, Turn, Waiting, opt_outs};
+
+/// Messages that one turn checks for one destination: those that have to wait take time, too.
+const CHECKED_MAX: usize = 256;
+/// A message from a shared outbox that does not answer is tried again after this, or once the outbox answers.
+const NOT_OURS_MS: i64 = 5_000;
+
+/// The memory as it will be after the commit, and the jobs to hand out then.
+pub(super) struct Plan {
+    pub(super) destinations: Vec<Destination>,
+    pub(super) shown: Vec<DestinationState>,
+    pub(super) shared: Vec<SourcePermission>,
+    pub(super) claims: Vec<Claim>,
+    /// What else workers should do, by destination.
+    pub(super) jobs: Vec<(usize, Job)>,
+    /// There is more to do: the next turn follows at once.
+    pub(super) more: bool,
+    /// A status has changed that an outbox should know.
+    pub(super) status_changed: bool,
+    /// Nothing keeps the agent as a whole from sending.
+    pub(super) may_send: bool,
+}
+
+/// A message that will be sent after the commit.
+pub(super) struct Claim {
+    pub(super) destination: usize,
+    pub(super) waiting: Waiting,
+    /// The end of the lease from its shared outbox, the end of its idempotency window, or its deadline.
+    pub(super) begin_before: Option<Instant>,
+    /// It goes although the clock is not trusted: see [`Epoch::vouches_for`].
+    pub(super) is_timed_by_arrival: bool,
+    /// The cursor of the opt-out index at the time of the claim.
+    pub(super) cleared_at: Option<LogPosition>,
+}
+
+/// What a turn decides by.
+pub(super) struct Planner<'a> {
+    pub(super) turn: &'a Turn<'a>,
+    pub(super) rules: &'a Rules,
+    pub(super) workers: &'a [Workers],
+    pub(super) health: &'a Health,
+    pub(super) requests: &'a RequestGate,
+    pub(super) epoch: &'a Epoch,
+    pub(super) limiter: Option<Limiter<'a>>,
+    pub(super) region: Region,
+    pub(super) now: Now,
+    pub(super) mono: Instant,
+}
+
+impl Planner<'_> {
+    /// Writes what has arrived. An error means that the whole turn has failed.
+    pub(super) fn apply(&self, event: &mut Event, plan: &mut Plan) -> rusqlite::Result<()> {
+        match event {
+            Event::Finished(done) => self.finish(done, plan),
+            Event::Probed { destination, outcome } => {
+                plan.destinations[*destination].finish_probe(outcome.as_ref().copied(), self.mono);
+                Ok(())
+            }
+            Event::Fetched { destination, outcome } => {
+                plan.destinations[*destination].finish_fetch(outcome.as_ref().copied(), self.mono);
+                Ok(())
+            }
+            Event::LookedUp { destination, id, message_id, answer } => {
+                self.looked_up(&mut plan.destinations[*destination], *id, message_id, answer.as_ref())
+            }
+            Event::Write(work) => work.apply(self.turn),
+            Event::Permission(shared) => {
+                plan.shared.retain(|known| known.source != shared.source);
+                plan.shared.push(shared.clone());
+                let agents = plan.shared.iter().map(|shared| shared.agents).max().unwrap_or(1);
+                plan.destinations.iter_mut().for_each(|one| one.agents = agents);
+                Ok(())
+            }
+            Event::TryNow(name) => {
+                let wanted =
+                    |one: &&mut Destination| name.as_ref().is_none_or(|name| one.name.as_str() == name);
+                plan.destinations.iter_mut().filter(wanted).for_each(|one| one.try_now(self.mono));
+                Ok(())
+            }
+            Event::Stop | Event::End => Ok(()),
+        }
+    }
+
+    fn finish(&self, done: &FinishedRequest, plan: &mut Plan) -> rusqlite::Result<()> {
+        let destination = &mut plan.destinations[done.destination];
+        let reply = &done.finished.reply;
+        let own_fault = destination.account.attribute(done.id, done.began, &done.finished);
+        let spared = self.spare_for_failover(destination, done)?;
+        let outcome = own_fault.as_ref().or(spared.as_ref()).unwrap_or(&reply.outcome);
+        destination.finish_message(&done.kind, done.began, outcome, reply.pause, self.mono);
+        destination.forget_look_ups(done.id);
+        let unknown = match self.workers[done.destination].vendor.deduplicates() {
+            false => Unknown::Error,
+            true if destination.is_unclear() => Unknown::AgainForFree,
+            true => Unknown::Again,
+        };
+        if unknown != Unknown::Error && matches!(reply.outcome, Outcome::Unknown { .. }) {
+            let elapsed = self.mono.saturating_duration_since(done.began);
+            self.turn.add_retry_doubt(done.id, destination.receiver.doubt(elapsed, self.moment()))?;
+        }
+        let mut next = next_status(outcome, unknown, done.attempt, &self.rules.retry, self.now.ms);
+        if next.status == Status::Pending
+            && let Some(window) = self.retry_window(done.id, destination)?
+        {
+            next = within_window(next, &reply.outcome, window, self.now.ms);
+        }
+        // An error fails the whole turn: the outcome is kept, and nothing is claimed until it is recorded.
+        self.turn.finish(&destination.name, done.id, &done.finished, &next)?;
+        if next.status == Status::Pending {
+            self.turn.apply_late_cancel(done.id)?;
+        }
+        self.follow_outcome(destination, done.id, outcome)
+    }
+
+    /// For a message in doubt: the time left to retry it at this destination.
+    fn retry_window(
+        &self,
+        id: i64,
+        destination: &Destination,
+    ) -> rusqlite::Result<Option<Result<Duration, NoRetry>>> {
+        Ok(self.turn.retry_doubt(id)?.map(|doubt| destination.receiver.time_left(doubt, self.moment())))
+    }
+
+    fn moment(&self) -> Moment {
+        Moment { uptime_ms: clock::uptime_ms(self.mono), wall_ms: self.now.ms }
+    }
+
+    /// Claims the next messages of a destination for its free workers.
+    pub(super) fn claim(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<()> {
+        let destination = &mut plan.destinations[at];
+        let mut checked = 0;
+        while checked < CHECKED_MAX {
+            let candidates = match destination.permit(self.mono) {
+                Permit::Nothing(_) => return Ok(()),
+                Permit::Probe => {
+                    destination.start_probe(self.mono);
+                    plan.jobs.push((at, Job::Probe));
+                    return Ok(());
+                }
+                Permit::Messages(_) if destination.account.trouble().is_some() => self.trial(destination)?,
+                Permit::Messages(most) => self.turn.due(&destination.name, most.min(CHECKED_MAX) as u32)?,
+                Permit::OneOfAnotherKind => {
+                    self.turn.due_of_another_kind(&destination.name, &destination.unclear_kinds())?
+                }
+            };
+            if candidates.is_empty() {
+                return Ok(());
+            }
+            if !self.workers[at].vendor.is_ready() {
+                // It has to log in first. The messages wait unclaimed.
+                destination.start_probe(self.mono);
+                plan.jobs.push((at, Job::Probe));
+                return Ok(());
+            }
+            for waiting in candidates {
+                checked += 1;
+                let lease = plan.shared.iter().find(|shared| shared.source == waiting.source);
+                if let Some(claim) =
+                    self.claim_one(at, destination, waiting, lease.map(|lease| lease.until))?
+                {
+                    destination.start_message(&claim.waiting.message.kind, self.mono);
+                    plan.claims.push(claim);
+                }
+            }
+        }
+        plan.more = true;
+        Ok(())
+    }
+
+    /// Claims a due message, or records why it cannot go now.
+    fn claim_one(
+        &self,
+        at: usize,
+        destination: &Destination,
+        waiting: Waiting,
+        lease_end: Option<Instant>,
+    ) -> rusqlite::Result<Option<Claim>> {
+        let id = waiting.id;
+        if self.turn.postpone_if_suspended(id, &waiting.source)? {
+            return Ok(None);
+        }
+        if lease_end.is_some_and(|until| until <= self.mono) {
+            let reason =
+                ReasonCode::Outbox.with(format_args!("the outbox of {} is not responding", waiting.source));
+            return self.turn.postpone(id, self.now.ms + NOT_OURS_MS, &reason).map(|()| None);
+        }
+        if self.turn.apply_late_cancel(id)? || !self.requests.admits(self.turn, &waiting)? {
+            return Ok(None);
+        }
+        let retry_window = match self.turn.doubt(id)? {
+            None => None,
+            Some(Cause::Retry) => self.retry_window(id, destination)?,
+            // Only a release ends such doubt, so this message has returned to the queue in another way.
+            Some(Cause::Restore | Cause::Unrecorded) => {
+                return self.turn.hold(&[id], adopt::MAY_BE_SENT).map(|()| None);
+            }
+        };
+        let window_end = match retry_window.transpose() {
+            Ok(left) => left.map(|left| self.mono + left),
+            Err(cause) => {
+                return self.turn.stop_retries(id, Status::Pending, Some(&cause.to_string())).map(|()| None);
+            }
+        };
+        if let Some(reason) = self.turn.needless_copy(id, &waiting.message)? {
+            return self.end(id, Status::Cancelled, &reason).map(|()| None);
+        }
+        let Some(waiting) = self.ensure_rendered(waiting)? else { return Ok(None) };
+        let is_timed_by_arrival = self.is_timed_by_arrival(&waiting)?;
+        if let Some(reason) = self.opt_out(&waiting.message)? {
+            if !self.return_to_origin(&waiting)? {
+                self.end(id, Status::Skipped, &reason)?;
+            }
+            return Ok(None);
+        }
+        match self.judge(&waiting.message, destination, is_timed_by_arrival) {
+            Verdict::Go(deadline_ms) => {
+                if let Some(limiter) = &self.limiter
+                    && !limiter.admit(&waiting, self.region)?
+                {
+                    return Ok(None);
+                }
+                let deadline = deadline_ms
+                    .filter(|_| is_timed_by_arrival)
+                    .map(|ms| self.mono + Duration::from_millis(ms.abs_diff(self.now.ms)));
+                let begin_before = [lease_end, window_end, deadline].into_iter().flatten().min();
+                let cleared_at = opt_outs::cursor(self.turn)?;
+                let claim = Claim { destination: at, waiting, begin_before, is_timed_by_arrival, cleared_at };
+                return Ok(self.turn.claim(id)?.then_some(claim));
+            }
+            Verdict::Wait { until_ms, reason } => self.turn.postpone(id, until_ms, &reason)?,
+            Verdict::Skip(reason) => self.end(id, Status::Skipped, &reason)?,
+            Verdict::Expire(reason) => self.end(id, Status::Expired, &reason)?,
+        }
+        Ok(None)
+    }
+
+    /// Writes something that is repeated later anyway. If the database refuses just that, the failure is reported and the turn goes on.
+    pub(super) fn attempt<T>(
+        &self,
+        what: &str,
+        work: impl FnOnce(&Turn<'_>) -> rusqlite::Result<T>,
+    ) -> rusqlite::Result<()> {
+        match self.turn.alone(work) {
+            Err(error) if db::is_about_the_file(&error) => return Err(error),
+            Err(error) => self.health.report(Thread::Dispatcher, format!("cannot {what}: {error}")),
+            Ok(_) => {}
+        }
+        Ok(())
+    }
+
+    fn end(&self, id: i64, status: Status, reason: &str) -> rusqlite::Result<()> {
+        self.turn.move_on(id, Status::Pending, status, Some(reason)).map(drop)
+    }
+
+    pub(super) fn is_timed_by_arrival(&self, waiting: &Waiting) -> rusqlite::Result<bool> {
+        Ok(!self.now.trusted
+            && self.epoch.vouches_for(waiting, self.turn.taken_at_ms(waiting.id)?, self.now.ms))
+    }
+
+    pub(super) fn judge(
+        &self,
+        message: &Message,
+        destination: &Destination,
+        is_timed_by_arrival: bool,
+    ) -> Verdict {
+        if let Some(wait) = destination.kind_waits(&message.kind, self.mono) {
+            let reason = ReasonCode::KindWaits
+                .with(format_args!("recent messages of kind {} had unknown outcomes", message.kind));
+            return Verdict::Wait { until_ms: self.now.ms + clock::ms(wait), reason };
+        }
+        match self.rules.policy.judge(message, Stage::Claim, self.now) {
+            Verdict::Wait { .. } if is_timed_by_arrival => Verdict::Go(message.expires_at_ms),
+            verdict => verdict,
+        }
+    }
+
+    /// Writes down how a destination is, if that has changed.
+    pub(super) fn show(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<()> {
+        let shown = shown(&plan.destinations[at], self.mono, self.now.ms);
+        // The time of the next try moves a little with each look.
+        let known = &plan.shown[at];
+        if (shown.state, &shown.reason, &shown.reports, shown.until_ms.map(|ms| ms / 1_000))
+            != (known.state, &known.reason, &known.reports, known.until_ms.map(|ms| ms / 1_000))
+        {
+            self.turn.show_destination(plan.destinations[at].name.as_str(), &shown)?;
+            plan.shown[at] = shown;
+        }
+        Ok(())
+    }
+}
+
+/// How a destination is, for people.
+fn shown(destination: &Destination, mono: Instant, now_ms: i64) -> DestinationState {
+    let at_ms = |moment: Instant| Some(now_ms + clock::ms(moment.saturating_duration_since(mono)));
+    let (state, reason, until_ms) = match destination.state(mono) {
+        State::Open => {
+            let kinds: Vec<&str> = destination.closed_kinds().collect();
+            let reason = ReasonCode::KindWaits
+                .with(format_args!("unknown outcomes for messages of kind {}", kinds.join(", ")));
+            ("OPEN", (!kinds.is_empty()).then_some(reason), None)
+        }
+        State::Waiting(reason, until) => ("WAITING", Some(reason.to_owned()), at_ms(until)),
+        State::Closed(reason, next_try) => ("CLOSED", Some(reason.to_owned()), next_try.and_then(at_ms)),
+    };
+    DestinationState { state, reason, until_ms, reports: destination.reports_trouble().map(str::to_owned) }
+}

@@ -1,0 +1,48 @@
+//! The first commit of an agent, which settles what the previous one left unfinished.
+
+use crate::base::{clock, systemd};
+use crate::config::Settings;
+use crate::policy::{Policy, idempotency};
+use crate::store::inbox::Inbox;
+
+/// What a start finds.
+pub(super) struct Found {
+    /// So many messages were being sent.
+    pub(super) lost: usize,
+    /// These destinations were closed.
+    pub(super) closed: Vec<String>,
+    /// These outboxes are shared with other agents.
+    pub(super) shared: Vec<String>,
+}
+
+/// Cleans up after the last agent: messages that were being sent, waits by an old clock, destinations that were renamed or removed.
+pub(super) fn clean_up(
+    inbox: &mut Inbox,
+    settings: &Settings,
+    now_ms: i64,
+    policy: &Policy,
+) -> rusqlite::Result<Found> {
+    let names: Vec<&str> =
+        settings.destinations.iter().map(|destination| destination.name.as_str()).collect();
+    let turn = inbox.begin(now_ms, &policy.day(now_ms))?;
+    systemd::extending_timeout("checking destination names", || turn.follow_renames(settings))?;
+    if settings.events.webhook.is_some() {
+        turn.subscribe_webhook()?;
+    }
+    let lost = turn.recover()?;
+    turn.unblock(None)?;
+    let scope = |destination| idempotency::Receiver::new(destination, clock::boot_id()).scope;
+    let scopes: Vec<i64> = settings.destinations.iter().map(scope).collect();
+    turn.stop_retries_outside(settings.with_secrets.then_some(&scopes))?;
+    turn.forget_waits()?;
+    if settings.limits.longest_window().is_none() {
+        turn.forget_admissions()?;
+    }
+    turn.park_removed(&names)?;
+    let closed = turn.closed()?;
+    let shared: Vec<(&str, &str)> =
+        settings.sources.iter().map(|source| (source.name.as_str(), source.url.as_str())).collect();
+    let shared = turn.list_shared(&shared)?;
+    turn.commit()?;
+    Ok(Found { lost, closed, shared })
+}

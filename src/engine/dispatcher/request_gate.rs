@@ -1,0 +1,116 @@
+//! Keeps a scheduled message back until its source's requests have been read after its due time. A request that was committed before
+//! that time therefore always wins. Relays report their reads here, and the dispatcher asks before each claim.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use crate::base::clock;
+use crate::store::inbox::{Turn, Waiting};
+use crate::store::outbox::waker::Waker;
+
+/// A read older than this admits nothing: the relay may be stuck.
+const READ_VALID_FOR: Duration = Duration::from_secs(5);
+/// At the start, a locked outbox delays unscheduled messages by about this many milliseconds.
+const START_TIMEOUT_MS: u32 = 1_000;
+
+#[derive(Clone, Default)]
+pub(crate) struct RequestGate(Arc<Mutex<HashMap<String, SourceGate>>>);
+
+#[derive(Default)]
+struct SourceGate {
+    relay: Option<Waker>,
+    /// `None` until the relay first reports.
+    progress: Option<RequestProgress>,
+    has_blocked_messages: bool,
+}
+
+/// What a relay knows about the requests in its outbox.
+#[derive(Clone, Copy)]
+pub(crate) enum RequestProgress {
+    /// Requests were made while the agent was down. Even unscheduled messages wait for them, up to this inbox row.
+    CatchingUp {
+        last_row: i64,
+    },
+    /// Every request that was committed before this moment is applied, or will be when its row is ingested.
+    Read {
+        wall_ms: i64,
+        mono: Instant,
+    },
+    Unreadable,
+}
+
+impl RequestGate {
+    /// Registers the relay to wake when a message waits for it.
+    pub(crate) fn register(&self, source: &str, relay: Waker) {
+        self.with(source, |gate| gate.relay = Some(relay));
+    }
+
+    pub(crate) fn progress(&self, source: &str) -> Option<RequestProgress> {
+        self.with(source, |gate| gate.progress)
+    }
+
+    pub(crate) fn report(&self, source: &str, progress: RequestProgress) {
+        self.with(source, |gate| gate.progress = Some(progress));
+    }
+
+    /// Runs `unblock` if messages were blocked since it last succeeded.
+    pub(crate) fn unblock_with<E>(
+        &self,
+        source: &str,
+        unblock: impl FnOnce() -> Result<(), E>,
+    ) -> Result<(), E> {
+        if !self.with(source, |gate| std::mem::take(&mut gate.has_blocked_messages)) {
+            return Ok(());
+        }
+        unblock().inspect_err(|_| self.with(source, |gate| gate.has_blocked_messages = true))
+    }
+
+    /// Before the first turn: lets these relays find out whether requests were made during the downtime.
+    pub(crate) fn wait_for_first_reports(&self, sources: &[String]) {
+        for _ in 0..START_TIMEOUT_MS {
+            if sources.iter().all(|source| self.progress(source).is_some()) {
+                return;
+            }
+            std::thread::sleep(Duration::from_millis(1));
+        }
+    }
+
+    /// Whether a due message may be claimed. If not, blocks it and wakes its relay.
+    pub(super) fn admits(&self, turn: &Turn<'_>, waiting: &Waiting) -> rusqlite::Result<bool> {
+        let is_scheduled = waiting.message.not_before_ms > waiting.message.created_at_ms;
+        let due_ms = is_scheduled.then(|| turn.due_ms(waiting.id)).transpose()?;
+        let is_open = self.with(&waiting.source, |gate| {
+            let is_open = gate.is_open_for(waiting.id, due_ms);
+            if !is_open && !std::mem::replace(&mut gate.has_blocked_messages, true) {
+                gate.relay.iter().for_each(Waker::interrupt);
+            }
+            is_open
+        });
+        Ok(is_open || !turn.block_for_requests(waiting.id)?)
+    }
+
+    fn with<T>(&self, source: &str, work: impl FnOnce(&mut SourceGate) -> T) -> T {
+        let mut gates = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        match gates.get_mut(source) {
+            Some(gate) => work(gate),
+            None => work(gates.entry(source.to_owned()).or_default()),
+        }
+    }
+}
+
+impl SourceGate {
+    /// `due_ms` is `None` for an unscheduled message.
+    fn is_open_for(&self, row: i64, due_ms: Option<i64>) -> bool {
+        match (self.progress, due_ms) {
+            (Some(RequestProgress::CatchingUp { last_row }), None) => row > last_row,
+            (_, None) => true,
+            (Some(RequestProgress::Read { wall_ms, mono }), Some(due_ms)) => {
+                let age = clock::mono().saturating_duration_since(mono);
+                // The two times differ if the clock was set since the read.
+                age < READ_VALID_FOR && due_ms <= wall_ms.min(clock::wall_ms() - clock::ms(age))
+            }
+            (_, Some(_)) => false,
+        }
+    }
+}

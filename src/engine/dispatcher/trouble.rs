@@ -1,0 +1,99 @@
+//! After a commit that reports an error: nothing of the turn counts, outcomes are kept, and nothing is sent until the file can
+//! be written again.
+
+use std::time::{Duration, Instant};
+
+use super::{Dispatcher, Event};
+use crate::base::clock;
+use crate::store::db::DbError;
+use crate::store::inbox::Inbox;
+
+/// First and longest pause before a failed commit is tried again.
+const RETRY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
+
+/// After a failed commit, and at a start: an earlier agent may have ended in the middle of one.
+pub(super) struct Trouble {
+    /// None: nothing has failed here yet.
+    pub(super) why: Option<String>,
+    /// Its commit reported an error, and may be in the file all the same.
+    uncertain: Option<UncertainCommit>,
+    /// Outcomes that are still to be written.
+    pub(super) kept: Vec<Event>,
+    pause: Duration,
+    pub(super) next_try: Instant,
+}
+
+impl Trouble {
+    /// Before anything has failed.
+    pub(super) fn new(mono: Instant) -> Self {
+        Self { why: None, uncertain: None, kept: Vec::new(), pause: Duration::ZERO, next_try: mono }
+    }
+}
+
+/// A turn that may be in the file, with the rows that it has claimed.
+pub(super) struct UncertainCommit {
+    pub(super) turn: i64,
+    pub(super) claims: Vec<i64>,
+}
+
+impl Dispatcher {
+    /// Nothing of the turn counts. Outcomes are kept; everything else is refused, since whoever sent it still has it.
+    pub(super) fn failed(
+        &mut self,
+        why: String,
+        uncertain: Option<UncertainCommit>,
+        arrived: Vec<Event>,
+        mono: Instant,
+    ) {
+        let known = self.trouble.take().unwrap_or_else(|| Trouble::new(mono));
+        if known.why.is_none() {
+            log::error!("{why}. Sending is suspended until writes succeed");
+        }
+        let pause = (known.pause * 2).clamp(RETRY.0, RETRY.1);
+        let uncertain = uncertain.or(known.uncertain);
+        let trouble =
+            Trouble { why: Some(why.clone()), uncertain, kept: known.kept, pause, next_try: mono + pause };
+        self.next_turn = trouble.next_try;
+        self.handle.set_trouble(Some(why));
+        self.trouble = Some(trouble);
+        self.keep_outcomes(arrived);
+    }
+
+    pub(super) fn keep_outcomes(&mut self, arrived: Vec<Event>) {
+        let Some(trouble) = &mut self.trouble else { return };
+        for event in arrived {
+            match event {
+                Event::Write(work) => work.answer(trouble.why.as_deref()),
+                event => trouble.kept.push(event),
+            }
+        }
+    }
+
+    /// Opens the file anew. Its turn number tells whether the commit had landed after all. Then the claims of
+    /// that turn are taken back, since nobody has sent them; its outcomes are there, and writing them again changes nothing.
+    pub(super) fn recover(&mut self) -> Result<(), String> {
+        let path = self.inbox.path().to_owned();
+        self.inbox.check_place().map_err(|why| DbError::unusable(&path, why).to_string())?;
+        let Some(trouble) = &mut self.trouble else { return Ok(()) };
+        let mut reopen = || -> Result<(), DbError> {
+            self.inbox.reconnect()?;
+            let landed =
+                trouble.uncertain.as_ref().filter(|uncertain| self.inbox.last_turn() >= uncertain.turn);
+            if let Some(uncertain) = landed {
+                let now_ms = clock::wall_ms();
+                let take_back = |inbox: &mut Inbox| {
+                    let turn = inbox.begin(now_ms, &self.rules.policy.day(now_ms))?;
+                    turn.take_back(&uncertain.claims)?;
+                    turn.commit()
+                };
+                take_back(&mut self.inbox)
+                    .inspect_err(|_| self.inbox.distrust_wal())
+                    .map_err(|error| DbError::new(&path, error))?;
+            }
+            Ok(())
+        };
+        reopen().map_err(|error| error.to_string())?;
+        trouble.uncertain = None;
+        Ok(())
+    }
+}

@@ -1,0 +1,168 @@
+//! The part of a turn that deals with vendors apart from sending: polls, lookups, and what their results mean for a destination.
+
+use super::Job;
+use super::plan::{Plan, Planner};
+use crate::engine::destination::Destination;
+use crate::model::lifecycle::Status;
+use crate::model::message::{MessageId, Outcome};
+use crate::model::reports::LookedUp;
+use crate::policy::route;
+use crate::store::inbox::doubt::{Grounds, objection};
+use crate::store::inbox::{Signal, Waiting};
+
+/// Messages in doubt that one turn examines for one destination.
+const COMPARED_MAX: usize = 256;
+
+impl Planner<'_> {
+    /// In the first turn: restores the account trouble that the last agent left.
+    pub(super) fn restore_accounts(&self, plan: &mut Plan) -> rusqlite::Result<()> {
+        let all: Vec<_> = plan.destinations.iter().map(|one| one.settings.clone()).collect();
+        for destination in &mut plan.destinations {
+            let account = destination.settings.account();
+            let has_reports =
+                all.iter().any(|one| one.account() == account && one.capabilities().has_reports());
+            destination.restore_account(
+                self.turn.open_account(&destination.settings)?,
+                has_reports,
+                self.mono,
+            );
+        }
+        Ok(())
+    }
+
+    /// Acts on what the writes of this turn have learned, before anything is claimed.
+    pub(super) fn apply_signals(&self, plan: &mut Plan) -> rusqlite::Result<()> {
+        for (name, signal) in self.turn.take_signals() {
+            match (signal, plan.destinations.iter_mut().find(|one| one.name == name)) {
+                (Signal::OptedOut { id, scope }, _) => self.turn.opt_out_recipient(id, scope, self.region)?,
+                (_, None) => {}
+                (Signal::Delivered { requested_ms }, Some(destination)) => {
+                    destination.account.reported_delivery(requested_ms)
+                }
+                (Signal::AccountTrouble { requested_ms, reason }, Some(destination)) => {
+                    destination.account.reported_trouble(requested_ms, &reason, self.mono, self.now.ms);
+                }
+                (Signal::Settled { id, kind }, Some(destination)) => {
+                    destination.settled_unknown(&kind);
+                    self.await_report(destination, id)?;
+                }
+                (Signal::BalanceRose, Some(destination)) => destination.account.balance_rose(self.mono),
+                (Signal::LookupFailed { wait }, Some(destination)) => {
+                    destination.pause_look_ups(wait, self.mono)
+                }
+            }
+        }
+        for destination in &mut plan.destinations {
+            if let Some(state) = destination.account.take_change(self.now.ms) {
+                self.turn.store_account(&destination.name, state)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// What follows from a recorded outcome besides the message's status.
+    pub(super) fn follow_outcome(
+        &self,
+        destination: &Destination,
+        id: i64,
+        outcome: &Outcome,
+    ) -> rusqlite::Result<()> {
+        match outcome {
+            Outcome::Accepted { vendor_ref: Some(vendor_ref), .. } => {
+                self.turn.match_early_reports(&destination.name, id, vendor_ref)?;
+                self.await_report(destination, id)
+            }
+            Outcome::Rejected { code, .. }
+                if let Some(scope) = destination.settings.adapter().opt_out_in_refusal(code) =>
+            {
+                self.turn.opt_out_recipient(id, scope.into(), self.region)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn await_report(&self, destination: &Destination, id: i64) -> rusqlite::Result<()> {
+        destination.follow_up().map_or(Ok(()), |rule| self.turn.await_report(id, rule.after))
+    }
+
+    /// The message with which to test an account in trouble, if one is due.
+    pub(super) fn trial(&self, destination: &Destination) -> rusqlite::Result<Vec<Waiting>> {
+        let due = self.turn.due(&destination.name, destination.account.trial_candidates())?;
+        Ok(due
+            .into_iter()
+            .min_by_key(|waiting| destination.account.trial_rank(waiting.id))
+            .into_iter()
+            .collect())
+    }
+
+    /// Hands out the free workers of a destination. Messages and polls take turns, so neither starves the other.
+    pub(super) fn assign_workers(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<()> {
+        if plan.destinations[at].polls_go_first(self.mono) {
+            self.poll(at, plan)?;
+        }
+        self.claim(at, plan)?;
+        while self.poll(at, plan)? {}
+        Ok(())
+    }
+
+    /// Lets a free worker fetch reports, or look up a message. False if nothing is to be done now.
+    fn poll(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<bool> {
+        let destination = &mut plan.destinations[at];
+        if destination.next_poll(self.mono).is_none_or(|next| self.mono < next) {
+            return Ok(false);
+        }
+        if destination.look_up_is_next(self.mono) {
+            let next =
+                match self.turn.next_lookup_except(&destination.name, destination.look_ups_in_flight())? {
+                    None => self.next_to_compare(destination)?,
+                    next => next,
+                };
+            if let Some((id, message_id)) = next {
+                destination.start_look_up_of(id, self.mono);
+                plan.jobs.push((at, Job::LookUp(id, message_id)));
+                return Ok(true);
+            }
+            destination.idle_look_ups(self.mono);
+        }
+        let fetches = destination.start_fetch(self.mono);
+        plan.jobs.extend(fetches.then_some((at, Job::FetchReports)));
+        Ok(fetches)
+    }
+
+    /// The next message in doubt that this destination's vendor may have.
+    fn next_to_compare(&self, destination: &mut Destination) -> rusqlite::Result<Option<(i64, MessageId)>> {
+        let settings = self.rules.policy.settings();
+        for _ in 0..COMPARED_MAX {
+            let Some(after) = destination.comparison().position(self.mono) else { break };
+            let next = self.turn.next_in_doubt(after)?;
+            destination.comparison().advance(next, self.mono);
+            let Some(id) = next else { break };
+            let message = self.turn.input(id)?;
+            if route::possible_destinations(settings, &message).contains(destination.name.as_str())
+                && !destination.look_ups_in_flight().contains(&id)
+            {
+                return Ok(Some((id, message.message_id)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Settles a message as the vendor says, if it knows.
+    pub(super) fn looked_up(
+        &self,
+        destination: &mut Destination,
+        id: i64,
+        message_id: &MessageId,
+        answer: Option<&LookedUp>,
+    ) -> rusqlite::Result<()> {
+        let never_received = answer.is_some_and(|found| found.status == Status::Pending);
+        let can_fail_over =
+            self.rules.policy.settings().neutral_destination(destination.name.as_str()).is_some();
+        let may_go = never_received && objection(self.turn, id, Grounds::Lookup { can_fail_over })?.is_none();
+        let is_believed = destination.finish_look_up(id, may_go, self.mono);
+        self.attempt("record a lookup", |turn| match answer {
+            Some(found) if is_believed || !never_received => turn.settle_by_lookup(id, message_id, found),
+            _ => turn.look_up_later(id),
+        })
+    }
+}

@@ -1,0 +1,137 @@
+//! What a relay does about schema drift. Without the triggers, an application can change or delete a row that the agent has already
+//! ingested. So the source is suspended, and after the repair each queued message is compared with its row before sending resumes.
+
+use std::time::{Duration, Instant};
+
+use super::{BATCH, Link, inbox_failed};
+use crate::base::clock;
+use crate::ingest::route;
+use crate::model::fingerprint;
+use crate::model::message::Message;
+use crate::store::inbox;
+use crate::store::inbox::admin::drift::{Options, former_options};
+use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::{Arrival, InitialStatus, Record};
+use crate::store::outbox::Row;
+
+/// How often the relay checks whether a command has suspended its source.
+const REFRESH: Duration = Duration::from_secs(1);
+
+#[derive(Default)]
+pub(super) struct DriftState {
+    is_suspended: bool,
+    /// A suspension has discarded the rows that were still to be marked PUBLISHED.
+    pub(super) has_dropped_claims: bool,
+    next_refresh: Option<Instant>,
+    /// Drift that does not stop sending.
+    pub(super) notice: Option<String>,
+}
+
+impl Link {
+    /// Suspends the source and fails while its schema has drifted.
+    pub(super) fn check_schema(&mut self) -> Result<(), String> {
+        let drift = self.outbox.drift().map_err(|error| error.source_reason())?;
+        let now = clock::mono();
+        if self.drift.next_refresh.is_none_or(|next| next <= now) {
+            self.drift.is_suspended =
+                inbox::admin::drift::is_suspended(&self.inbox, &self.source.name).map_err(inbox_failed)?;
+            self.drift.next_refresh = Some(now + REFRESH);
+        }
+        if (drift.stops_sending() || drift.was_repaired) && !self.drift.is_suspended {
+            let source = self.source.name.clone();
+            self.write(move |turn| turn.suspend_source(&source))?;
+            self.drift.is_suspended = true;
+            // A repair can change row ids and keys. Rows that are still PUBLISHING are ingested again.
+            self.taken.clear();
+            self.drift.has_dropped_claims = true;
+        }
+        self.drift.notice = drift.reason(&self.source.name);
+        if let Some(reason) = self.drift.notice.take_if(|_| drift.stops_sending()) {
+            self.up_to_date = None;
+            self.show_trouble(&reason);
+            return Err(reason);
+        }
+        Ok(())
+    }
+
+    /// Ends a suspension. Called once the requests are applied, because one of them may cancel a queued message.
+    pub(super) fn resume_after_repair(&mut self) -> Result<(), String> {
+        // A message in flight can still return to the queue.
+        if !self.drift.is_suspended
+            || inbox::is_sending_from(&self.inbox, &self.source.name).map_err(inbox_failed)?
+        {
+            return Ok(());
+        }
+        let source = self.source.name.clone();
+        for ids in
+            inbox::admin::drift::queued(&self.inbox, &source).map_err(inbox_failed)?.chunks(BATCH as usize)
+        {
+            self.hold_changed(&inbox::records(&self.inbox, ids).map_err(inbox_failed)?)?;
+        }
+        self.outbox.acknowledge_repair().map_err(|error| error.source_reason())?;
+        self.write(move |turn| turn.resume_source(&source))?;
+        self.drift.is_suspended = false;
+        Ok(())
+    }
+
+    /// Holds the messages whose rows are gone or differ. New content is ingested as a second held message.
+    fn hold_changed(&mut self, records: &[Record]) -> Result<(), String> {
+        let keys: Vec<&str> = records.iter().map(|record| record.message.dedup_key.as_str()).collect();
+        let keys: Vec<&str> =
+            keys.iter().copied().chain(keys.iter().filter_map(|key| original_key(key))).collect();
+        let mut rows = self.outbox.rows_with_keys(&keys).map_err(|error| error.source_reason())?;
+        let names = Names::read(&self.inbox).map_err(inbox_failed)?;
+        rows.iter_mut().for_each(|row| names.update(&mut row.message));
+        let row_of = |key: &str| rows.iter().find(|row| row.message.dedup_key == key);
+        let (mut held, mut corrections) = (Vec::new(), Vec::new());
+        for record @ Record { id, message, .. } in records.iter().filter(|record| !record.wiped) {
+            let former = former_options(&self.inbox, *id).map_err(inbox_failed)?;
+            match row_of(&message.dedup_key) {
+                // The row of its original is finished, so the application or retention may delete it at any time.
+                None if record.is_copy() => {}
+                None if original_key(&message.dedup_key).and_then(row_of).is_some() => {}
+                None => held.push((*id, "its row was deleted")),
+                Some(row) if fingerprint::of(&row.message) != fingerprint::of(message) => {
+                    held.push((*id, "the content of its row was changed"));
+                    corrections.push(self.correction(row));
+                }
+                Some(row) if has_same_options(&row.message, message, former) => {}
+                Some(_) => held.push((*id, "the time, class or destination of its row was changed")),
+            }
+        }
+        let source = self.source.name.clone();
+        self.write(move |turn| {
+            held.iter().try_for_each(|(id, what_happened)| turn.hold_for_drift(*id, what_happened))?;
+            corrections.iter().try_for_each(|arrival| turn.take_over(&source, arrival).map(drop))
+        })
+    }
+
+    /// The inbox holds this arrival, because its key is known with other content.
+    fn correction(&self, row: &Row) -> Arrival {
+        let mut message = row.message.clone();
+        route::assign(&mut message, &self.context.intake.routes);
+        let damage = row.initial.as_ref().and_then(InitialStatus::reason).unwrap_or_default();
+        Arrival { message, initial: InitialStatus::Hold(damage.to_owned()) }
+    }
+}
+
+/// The key of the row behind a message that reused it with other content.
+fn original_key(key: &str) -> Option<&str> {
+    // A conflict in PostgreSQL has a row of its own, and another kind of suffix.
+    let conflict = key.rsplit_once('#').filter(|(_, suffix)| fingerprint::of_wiped("", suffix).is_some());
+    conflict.map(|(original, _)| original)
+}
+
+/// A value that the agent itself has replaced is no change by the application.
+fn has_same_options(row: &Message, queued: &Message, mut known: Vec<Options>) -> bool {
+    known.push(Options { not_before_ms: queued.not_before_ms, destination: queued.destination.to_string() });
+    let is_row_immediate = row.not_before_ms <= row.created_at_ms;
+    let has_time = |one: &Options| {
+        one.not_before_ms == row.not_before_ms
+            || is_row_immediate && one.not_before_ms <= queued.created_at_ms
+    };
+    let has_destination = |one: &Options| ["", &one.destination].contains(&row.destination.as_str());
+    known.iter().any(has_time)
+        && known.iter().any(has_destination)
+        && (row.expires_at_ms, row.class) == (queued.expires_at_ms, queued.class)
+}

@@ -1,0 +1,167 @@
+//! The steps that every round is made of: write statuses back, claim new rows, and ingest them.
+
+use std::time::Duration;
+
+use super::intake::Judged;
+use super::{BATCH, CHANGES_WAIT, Link, RETRY, inbox_failed};
+use crate::base::{clock, disk, kill};
+use crate::model::message::MessageId;
+use crate::model::reason::ReasonCode;
+use crate::policy::consent::OptOut;
+use crate::store::inbox;
+use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::{StatusChange, Turn};
+use crate::store::outbox::{Look, Place, Row, Taken, Wanted};
+
+/// How often old rows are looked for, to be deleted.
+const DELETE_EVERY: Duration = Duration::from_secs(3_600);
+
+/// What one exchange writes to the outbox.
+pub(super) struct Updates {
+    pub(super) taken: Vec<Taken>,
+    changes: Vec<StatusChange>,
+    /// The outbox's cursor afterwards.
+    pub(super) last_change: i64,
+    /// The maximum number of changes, and of claims.
+    limit: u32,
+}
+
+impl Updates {
+    pub(super) fn is_empty(&self) -> bool {
+        self.taken.is_empty() && self.changes.is_empty()
+    }
+}
+
+impl Link {
+    pub(super) fn can_claim(&self, look: &Look) -> bool {
+        // Rows that were just taken over still count there until they are marked.
+        look.waiting as usize > self.taken.len() && !disk::is_low(&self.context.state_dir)
+    }
+
+    pub(super) fn take_updates(&mut self, last_change: i64) -> Result<Updates, String> {
+        let limit = self.outbox.batch_limit().unwrap_or(BATCH);
+        let changes = self.changes(last_change, limit).map_err(inbox_failed)?;
+        self.write_send_times(&changes)?;
+        self.changes_wait_since = None;
+        self.up_to_date = None;
+        let last_change = changes.last().map_or(last_change, |last| last.change.max(last_change));
+        Ok(Updates { taken: std::mem::take(&mut self.taken), changes, last_change, limit })
+    }
+
+    /// Writes the updates, and claims up to `claims` rows whose destinations are not `busy`.
+    pub(super) fn exchange(
+        &mut self,
+        updates: &Updates,
+        claims: u32,
+        busy: &[String],
+    ) -> Result<Vec<Row>, String> {
+        let mut rows = Vec::new();
+        if claims > 0 || !updates.is_empty() {
+            let wanted = Wanted {
+                most: claims.min(updates.limit),
+                busy,
+                routes: &self.context.intake.routes,
+                advertising: self.context.intake.policy.advertises(clock::now()),
+            };
+            rows = self
+                .outbox
+                .exchange(&updates.taken, &updates.changes, &wanted)
+                .map_err(|error| error.source_reason())?;
+        }
+        if updates.changes.len() < updates.limit as usize {
+            self.up_to_date = Some((updates.last_change, clock::mono()));
+        }
+        Ok(rows)
+    }
+
+    /// Returns how long to wait before the next round.
+    pub(super) fn finish_round(&mut self, is_idle: bool) -> Result<Option<Duration>, String> {
+        if is_idle {
+            self.delete_old_rows()?;
+        }
+        self.succeeded();
+        Ok(is_idle.then_some(self.context.poll))
+    }
+
+    /// What the outbox should hear: how the messages stand whose rows it has just handed over, and every later change.
+    fn changes(&self, last_change: i64, limit: u32) -> rusqlite::Result<Vec<StatusChange>> {
+        let _snapshot = self.inbox.unchecked_transaction()?; // one read lock instead of one per row
+        let ids: Vec<&MessageId> = self.taken.iter().map(|taken| &taken.message_id).collect();
+        let mut changes = inbox::last_changes_of(&self.inbox, last_change, &ids)?;
+        changes.extend(inbox::changes_after(&self.inbox, &self.source.name, last_change, limit)?);
+        // A damaged number would move the outbox's cursor past all future changes.
+        let latest = inbox::last_change(&self.inbox)?;
+        changes.retain(|change| change.change <= latest);
+        Ok(changes)
+    }
+
+    /// How long until the outbox should hear of changes, or be looked at for them anyway.
+    pub(super) fn wait_for_changes(&mut self, last_change: i64) -> Duration {
+        let now = clock::mono();
+        // Another number than ours: somebody has put an old copy of the outbox in its place.
+        let Some((_, since)) = self.up_to_date.filter(|(last, _)| *last == last_change) else {
+            return Duration::ZERO;
+        };
+        if self.taken.is_empty() && !self.waker.was_woken() {
+            return self.context.poll.saturating_sub(now.saturating_duration_since(since));
+        }
+        let since = *self.changes_wait_since.get_or_insert(now);
+        CHANGES_WAIT.saturating_sub(now.saturating_duration_since(since))
+    }
+
+    /// Deletes rows whose messages the inbox has forgotten, in small steps.
+    fn delete_old_rows(&mut self) -> Result<(), String> {
+        let now = clock::mono();
+        if self.next_delete <= now {
+            let before_ms =
+                inbox::forgotten_before_ms(&self.inbox, self.context.wiped_after).map_err(inbox_failed)?;
+            let is_retained = |id: &str| inbox::is_retained(&self.inbox, id).unwrap_or(true);
+            let more = self
+                .outbox
+                .delete_old_except(before_ms, &is_retained)
+                .map_err(|error| error.source_reason())?;
+            let more = self.request_table(|table| table.delete_answered(before_ms))? || more;
+            self.next_delete = now + if more { RETRY } else { DELETE_EVERY };
+        }
+        Ok(())
+    }
+
+    /// Hands rows to the dispatcher. They are marked PUBLISHED with the next exchange; if this fails, they come again.
+    pub(super) fn hand_over(
+        &mut self,
+        mut rows: Vec<Row>,
+        ingest: impl Fn(&Turn<'_>, &str, &[Judged]) -> rusqlite::Result<Vec<MessageId>> + Send + 'static,
+    ) -> Result<(), String> {
+        let _ = kill::point("relay-before-handover");
+        self.context.dispatcher.sync_opt_outs().map_err(|error| ReasonCode::OptOuts.with(error))?;
+        let names = Names::read(&self.inbox).map_err(inbox_failed)?;
+        rows.iter_mut().for_each(|row| names.update(&mut row.message));
+        let opt_outs = self
+            .opt_outs_of(&rows)
+            .map_err(|error| ReasonCode::OptOuts.with(format_args!("inbox.db: {error}")))?;
+        let requests = self.requests_for(&rows)?;
+        let places: Vec<Place> = rows.iter().map(|row| row.place).collect();
+        let conflict_ids: Vec<_> =
+            places.iter().map(|place| matches!(place, Place::Conflict(_)).then(|| place.id())).collect();
+        let arrivals: Vec<Judged> = rows
+            .into_iter()
+            .zip(opt_outs)
+            .map(|(row, opt_outs)| self.context.intake.judge(row, &opt_outs, &self.context.dispatcher.health))
+            .collect();
+        let source = self.source.name.clone();
+        let ids = self.write(move |turn| {
+            turn.with_requests(&source, &requests, &conflict_ids, || ingest(turn, &source, &arrivals))
+        })?;
+        kill::point("relay-after-handover").map_err(|_| "a test loses the answer")?;
+        self.taken =
+            places.into_iter().zip(ids).map(|(place, message_id)| Taken { place, message_id }).collect();
+        Ok(())
+    }
+
+    /// The opt-outs of each row's recipient.
+    fn opt_outs_of(&self, rows: &[Row]) -> rusqlite::Result<Vec<Vec<OptOut>>> {
+        let (snapshot, region) =
+            (self.inbox.unchecked_transaction()?, self.context.dispatcher.opt_outs.region);
+        rows.iter().map(|row| inbox::opt_outs::of_recipient(&snapshot, &row.message, region)).collect()
+    }
+}

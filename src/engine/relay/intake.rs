@@ -1,0 +1,114 @@
+//! Decides how a new message begins: its destination, its rendered content, and whether it can ever be sent.
+
+use std::sync::Arc;
+
+use crate::adapters::{Unfit, Vendor};
+use crate::base::health::{Health, Thread};
+use crate::base::{clock, kill};
+use crate::ingest::{render, route};
+use crate::model::content::Rendered;
+use crate::model::message::Message;
+use crate::model::reason::ReasonCode;
+use crate::policy::consent::{self, OptOut};
+use crate::policy::{Policy, Stage, Verdict};
+use crate::store::inbox::{Arrival, InitialStatus};
+use crate::store::outbox::opt_outs::OptOutList;
+use crate::store::outbox::{Place, Row};
+
+/// What decides whether a message can ever be sent.
+pub struct Intake {
+    /// From kind to destination.
+    pub routes: Vec<crate::config::Route>,
+    /// The adapters, by destination.
+    pub vendors: Vec<(String, Arc<dyn Vendor>)>,
+    /// The rules.
+    pub policy: Arc<Policy>,
+    /// The opt-out list.
+    pub opt_outs: Arc<OptOutList>,
+}
+
+/// A message that is ready for the inbox.
+pub(super) struct Judged {
+    pub arrival: Arrival,
+    pub rendered: Option<Rendered>,
+}
+
+impl Intake {
+    /// Finds the message's destination, and whether it can ever be sent.
+    pub(super) fn judge(&self, row: Row, opt_outs: &[OptOut], health: &Health) -> Judged {
+        let mut message = row.message;
+        route::assign(&mut message, &self.routes);
+        // A message that crashes its adapter must not keep the rest of the outbox back.
+        let (initial, rendered) = (row.initial.map(|initial| (initial, None)))
+            .or_else(|| health.guard(Thread::Relay, || self.examine(&message, opt_outs)))
+            .unwrap_or_else(|| {
+                let reason =
+                    ReasonCode::Internal.with("validating this message crashed; please report this bug");
+                (InitialStatus::Park(reason), None)
+            });
+        let initial = match (row.place, initial) {
+            // The first row of its key may be gone: the program deleted it in time.
+            (Place::Conflict(_), InitialStatus::Wait) => InitialStatus::Hold(
+                ReasonCode::OtherContent.with("its dedup_key was used before, with other content"),
+            ),
+            (_, initial) => initial,
+        };
+        Judged { arrival: Arrival { message, initial }, rendered }
+    }
+
+    fn examine(&self, input: &Message, opt_outs: &[OptOut]) -> (InitialStatus, Option<Rendered>) {
+        let Some((_, vendor)) = self.vendors.iter().find(|(name, _)| name == input.destination.as_str())
+        else {
+            return (InitialStatus::Park(no_destination(input)), None);
+        };
+        let settings = self.policy.settings();
+        match render::render(settings, input) {
+            Ok(rendered) => {
+                (self.status_of_rendered(&rendered.apply(input.clone()), &**vendor, opt_outs), Some(rendered))
+            }
+            Err(unfit) => {
+                let invalid = render::invalid(settings, input);
+                (self.status_of_invalid(&invalid.apply(input.clone()), unfit, opt_outs), Some(invalid))
+            }
+        }
+    }
+
+    fn status_of_rendered(
+        &self,
+        message: &Message,
+        vendor: &dyn Vendor,
+        opt_outs: &[OptOut],
+    ) -> InitialStatus {
+        if let Some(reason) = self.reason_to_skip(message, opt_outs) {
+            return InitialStatus::Skip(reason);
+        }
+        let _ = kill::point("relay-before-prepare");
+        match vendor.prepare(message) {
+            Ok(_) => InitialStatus::Wait,
+            Err(unfit) => InitialStatus::Park(unfit.reason),
+        }
+    }
+
+    /// The channels are unknown and SKIPPED is final, so opt-outs of a single channel are left to the claim after a release.
+    fn status_of_invalid(&self, message: &Message, unfit: Unfit, opt_outs: &[OptOut]) -> InitialStatus {
+        let certain: Vec<OptOut> =
+            opt_outs.iter().filter(|opt_out| opt_out.covers_all_channels()).cloned().collect();
+        self.reason_to_skip(message, &certain).map_or(InitialStatus::Park(unfit.reason), InitialStatus::Skip)
+    }
+
+    fn reason_to_skip(&self, message: &Message, opt_outs: &[OptOut]) -> Option<String> {
+        consent::judge_at(self.policy.settings(), opt_outs, message).or_else(|| {
+            match self.policy.judge(message, Stage::TakeOver, clock::now()) {
+                Verdict::Skip(reason) => Some(reason),
+                _ => None,
+            }
+        })
+    }
+}
+
+fn no_destination(message: &Message) -> String {
+    match message.destination.as_str() {
+        "" => ReasonCode::NoRoute.with(format_args!("no [[route]] matches the kind {}", message.kind)),
+        name => ReasonCode::NoDestination.with(format_args!("the settings have no destination {name:?}")),
+    }
+}

@@ -1,0 +1,63 @@
+//! The round of an outbox that belongs to this agent alone.
+
+use std::time::Duration;
+
+use super::intake::Judged;
+use super::{BATCH, Link, inbox_failed};
+use crate::model::message::MessageId;
+use crate::store::{inbox, outbox};
+
+impl Link {
+    /// See [`Relay::round`](super::Relay::round).
+    pub(super) fn round(&mut self, stopping: bool) -> Result<Option<Duration>, String> {
+        let look = self.look_and_answer(|_, _| true)?;
+        self.restore_keys()?;
+        if self.source.name == outbox::OWN {
+            // The commit that woke this relay may be an opt-out. A failure is reported when a message depends on the index.
+            let _ = self.context.dispatcher.sync_opt_outs();
+        }
+        let claims = !stopping && self.can_claim(&look);
+        let wait = self.wait_for_changes(look.last_change);
+        if !claims && !stopping && !wait.is_zero() {
+            return Ok(Some(wait));
+        }
+        self.waker.reset();
+        if claims {
+            self.waker.mute(); // another exchange follows, to mark the claimed rows
+        }
+        let updates = self.take_updates(look.last_change)?;
+        let rows = self.exchange(&updates, if claims { BATCH } else { 0 }, &[])?;
+        let is_idle = rows.is_empty() && updates.is_empty();
+        if !rows.is_empty() {
+            self.apply_requests_before_replacements()?;
+            self.hand_over(rows, |turn, source, arrivals| {
+                let ingest =
+                    |new: &Judged| turn.take_over_rendered(source, &new.arrival, new.rendered.as_ref());
+                arrivals.iter().map(ingest).collect()
+            })?;
+        }
+        self.finish_round(is_idle)
+    }
+
+    /// Once, before the first claim: recovers from an outbox file the keys that release 0.1.0 could not read.
+    fn restore_keys(&mut self) -> Result<(), String> {
+        if self.has_restored_keys {
+            return Ok(());
+        }
+        let mut after = 0;
+        while inbox::has_lost_keys(&self.inbox, &self.source.name).map_err(inbox_failed)? {
+            let page = outbox::sqlite::waiting::page(&self.source.path, after, BATCH)
+                .map_err(|error| error.source_reason())?;
+            after = page.rows.last().map_or(after, |(row, ..)| *row);
+            let source = self.source.name.clone();
+            self.write(move |turn| match &page.rows[..] {
+                [] => turn.mark_keys_restored(&source),
+                rows => rows
+                    .iter()
+                    .try_for_each(|(_, key, id, _)| turn.restore_key(&source, &MessageId::new(id), key)),
+            })?;
+        }
+        self.has_restored_keys = true;
+        Ok(())
+    }
+}

@@ -1,0 +1,122 @@
+//! Carries requests to cancel or reschedule to the dispatcher, and their answers back. Each round handles one batch, so that a backlog of
+//! requests does not keep new messages waiting.
+
+use super::{Link, inbox_failed};
+use crate::base::{clock, kill};
+use crate::engine::dispatcher::RequestProgress;
+use crate::store::db::DbError;
+use crate::store::inbox;
+use crate::store::inbox::StatusChange;
+use crate::store::inbox::actions::requests::{Answer, OutboxRequest, revision};
+use crate::store::outbox::requests::{RequestTable, Selection};
+use crate::store::outbox::{Look, Row};
+
+/// Requests per round.
+const BATCH: u32 = 256;
+
+impl Link {
+    /// Looks into the outbox and answers its requests. After a failure, its scheduled messages wait.
+    pub(super) fn look_and_answer(
+        &mut self,
+        may_answer: impl FnOnce(&mut Self, &Look) -> bool,
+    ) -> Result<Look, String> {
+        let began = RequestProgress::Read { wall_ms: clock::wall_ms(), mono: clock::mono() };
+        let look = self.check_schema().and_then(|()| {
+            let look = self.outbox.look().map_err(|error| error.source_reason())?;
+            if may_answer(self, &look) {
+                self.answer_requests(began)?;
+            }
+            Ok(look)
+        });
+        if look.is_err() {
+            self.report_progress(RequestProgress::Unreadable)?;
+        }
+        look
+    }
+
+    fn answer_requests(&mut self, began: RequestProgress) -> Result<(), String> {
+        let requests = self.request_table(|table| table.unanswered(Selection::Oldest(BATCH)))?;
+        if requests.is_empty() {
+            self.resume_after_repair()?;
+            return self.report_progress(began);
+        }
+        let (gate, source) = (&self.context.dispatcher.requests, self.source.name.clone());
+        if gate.progress(&source).is_none() {
+            let last_row = inbox::last_row(&self.inbox).map_err(inbox_failed)?;
+            gate.report(&source, RequestProgress::CatchingUp { last_row });
+        }
+        let is_complete = requests.len() < BATCH as usize;
+        let mut answers = self.write(move |turn| turn.apply_requests(&source, &requests))?;
+        let _ = kill::point("relay-before-answers");
+        // These stay unanswered, so that they are read again with the rows that they still have to cover.
+        answers.retain(|answer| !answer.request.awaits_ingestion);
+        let written = self.write_back(&answers, answers.iter().map(|answer| &answer.request.dedup_key))?;
+        if is_complete {
+            self.resume_after_repair()?;
+            self.report_progress(began)?;
+        } else if written > 0 {
+            self.waker.interrupt();
+        }
+        Ok(())
+    }
+
+    /// A cancellation and its replacement can be committed after this round has read the requests, and before its claim. `same_text` would
+    /// then hold the replacement as a repeat. The next round writes the answers.
+    pub(super) fn apply_requests_before_replacements(&mut self) -> Result<(), String> {
+        if self.context.intake.policy.settings().limits.same_text.is_none() {
+            return Ok(());
+        }
+        let requests = self.request_table(|table| table.unanswered(Selection::Oldest(BATCH)))?;
+        if requests.is_empty() {
+            return Ok(());
+        }
+        let source = self.source.name.clone();
+        self.write(move |turn| turn.apply_requests(&source, &requests)).map(drop)
+    }
+
+    /// Updates the gate, and unblocks the messages that may pass it now.
+    fn report_progress(&self, progress: RequestProgress) -> Result<(), String> {
+        let (gate, source) = (&self.context.dispatcher.requests, &self.source.name);
+        let was_catching_up = matches!(gate.progress(source), Some(RequestProgress::CatchingUp { .. }));
+        gate.report(source, progress);
+        if matches!(progress, RequestProgress::Unreadable) && !was_catching_up {
+            return Ok(());
+        }
+        gate.unblock_with(source, || {
+            let source = source.clone();
+            self.write(move |turn| turn.unblock(Some(&source)))
+        })
+    }
+
+    /// The requests for rows that were just claimed.
+    pub(super) fn requests_for(&mut self, rows: &[Row]) -> Result<Vec<OutboxRequest>, String> {
+        let keys: Vec<&str> = rows.iter().map(|row| row.message.dedup_key.as_str()).collect();
+        self.request_table(|table| table.unanswered(Selection::Keys(&keys)))
+    }
+
+    /// Writes the new times among these changes: those that an operator has set, and those that a restored outbox has lost.
+    pub(super) fn write_send_times(&mut self, changes: &[StatusChange]) -> Result<(), String> {
+        let waiting = changes.iter().filter(|change| !change.status.is_finished());
+        self.write_back(&[], waiting.map(|change| &change.dedup_key)).map(drop)
+    }
+
+    fn write_back<'a>(
+        &mut self,
+        answers: &[Answer],
+        keys: impl Iterator<Item = &'a String>,
+    ) -> Result<usize, String> {
+        let revisions = keys.filter_map(|key| revision(&self.inbox, &self.source.name, key).transpose());
+        let revisions: Vec<_> = revisions.collect::<Result<_, _>>().map_err(inbox_failed)?;
+        if answers.is_empty() && revisions.is_empty() {
+            return Ok(0);
+        }
+        self.request_table(|table| table.write_back(answers, &revisions))
+    }
+
+    pub(super) fn request_table<T: Default>(
+        &mut self,
+        work: impl FnOnce(&mut dyn RequestTable) -> Result<T, DbError>,
+    ) -> Result<T, String> {
+        self.outbox.requests().map_or(Ok(T::default()), work).map_err(|error| error.source_reason())
+    }
+}

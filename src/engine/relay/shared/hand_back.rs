@@ -1,0 +1,59 @@
+//! At a clean stop, returns the messages that this agent has not started, so that the other agents send them.
+
+use std::time::Duration;
+
+use super::{Lease, Membership};
+use crate::base::kill;
+use crate::engine::relay::{Link, inbox_failed};
+use crate::model::reason;
+use crate::store::inbox;
+
+/// The timeout of each database call while the agent stops. The first failure ends the hand-back.
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+
+const NOT_RECONCILED: &str = "the database is unreachable, or the agents are still reconciling with it";
+
+impl Membership {
+    /// Follows the last round. The next start completes whatever fails here.
+    pub(in crate::engine::relay) fn leave(&mut self, link: &mut Link) {
+        if let Err(error) = self.hand_back(link) {
+            let (source, error) = (&link.source.name, reason::detail(&error));
+            log::warn!(
+                "source {source}: cannot hand back unsent messages, so they wait for the next start of this agent: {error}"
+            );
+        }
+    }
+
+    fn hand_back(&mut self, link: &mut Link) -> Result<(), String> {
+        let Some(agents) = self.agents else {
+            let unsent = inbox::could_be_sent(&link.inbox, &link.source.name).map_err(inbox_failed)?;
+            return if unsent.is_empty() { Ok(()) } else { Err(NOT_RECONCILED.into()) };
+        };
+        // A lone agent keeps its holds, so that an operator can still find and release them.
+        let source = link.source.name.clone();
+        let count = link.write(move |turn| turn.give_up_unstarted(&source, agents > 1))?;
+        let _ = kill::point("hand-back-after-inbox");
+        prepare_to_stop(link);
+        link.check_schema()?;
+        let look = link.outbox.look().map_err(|error| error.source_reason())?;
+        self.reconcile(link, look.last_change, agents)?;
+        let _ = kill::point("hand-back-after-outbox");
+        if self.lease == Lease::Unreconciled {
+            return Err(NOT_RECONCILED.into());
+        }
+        link.outbox
+            .shared()
+            .map_or(Ok(()), |outbox| outbox.leave())
+            .map_err(|error| error.source_reason())?;
+        if count > 0 {
+            log::info!("source {}: handed back {count} unsent messages", link.source.name);
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn prepare_to_stop(link: &mut Link) {
+    if let Some(outbox) = link.outbox.shared() {
+        outbox.prepare_to_stop(STOP_TIMEOUT);
+    }
+}

@@ -1,0 +1,95 @@
+//! The right to send messages from a shared outbox. It is granted after a reconciliation, and expires unless it is renewed.
+
+use std::time::{Duration, Instant};
+
+use super::reconcile::suspend_as_copy;
+use crate::base::clock;
+use crate::engine::dispatcher::{Event, SourcePermission};
+use crate::engine::relay::{Link, inbox_failed};
+use crate::store::inbox;
+use crate::store::outbox::{Look, Permission};
+
+/// How often the dispatcher's lease is extended.
+const RENEW_EVERY: Duration = Duration::from_secs(5);
+
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum Lease {
+    /// This agent and the outbox may disagree on which messages it owns.
+    #[default]
+    Unreconciled,
+    /// They agree, but the dispatcher has no lease yet.
+    Reconciled,
+    Granted {
+        at: Instant,
+        agents: u32,
+    },
+}
+
+/// What the relay does next.
+pub(super) enum Next {
+    Exchange,
+    Reconcile {
+        agents: u32,
+    },
+    /// Other agents have to reconcile, or an operator has to act.
+    Wait,
+}
+
+impl Lease {
+    pub(super) fn is_valid(self, look: &Look) -> bool {
+        let is_permitted = |permission: &Permission| {
+            permission.until.is_some() && permission.held.is_none() && !permission.is_new
+        };
+        self != Self::Unreconciled && look.permission.as_ref().is_none_or(is_permitted)
+    }
+
+    /// Extends the dispatcher's lease if the outbox allows it.
+    pub(super) fn renew(&mut self, link: &mut Link, look: &Look) -> Result<Next, String> {
+        let Some(permission) = &look.permission else { return Ok(Next::Exchange) };
+        if look.last_change > inbox::last_change(&link.inbox).map_err(inbox_failed)? {
+            suspend_as_copy(
+                link,
+                "inbox.db is an old copy: the shared outbox has newer records from this agent",
+            )?;
+            return Ok(Next::Wait);
+        }
+        let agents = permission.agents;
+        let Some(until) = permission.until else { return Ok(Next::Reconcile { agents }) };
+        link.notice.clone_from(&permission.notice);
+        if permission.held.is_some() || permission.is_new {
+            match &permission.held {
+                Some(why) => link.show_trouble(why),
+                None => link.succeeded(),
+            }
+            if *self != Self::Unreconciled {
+                self.revoke(link, agents)?;
+            }
+            // A hold or cancellation has to reach the outbox before the other agents may claim again.
+            let changes = inbox::changed_after(&link.inbox, &link.source.name, look.last_change, 1)
+                .map_err(inbox_failed)?;
+            return Ok(if changes.is_empty() { Next::Wait } else { Next::Reconcile { agents } });
+        }
+        let now = clock::mono();
+        match *self {
+            Self::Unreconciled => return Ok(Next::Reconcile { agents }),
+            Self::Granted { at, agents: known } if known == agents && now < at + RENEW_EVERY => {}
+            Self::Reconciled | Self::Granted { .. } => {
+                grant(link, until, agents);
+                *self = Self::Granted { at: now, agents };
+            }
+        }
+        Ok(Next::Exchange)
+    }
+
+    /// Once this returns, the dispatcher claims no further message from this outbox.
+    pub(super) fn revoke(&mut self, link: &Link, agents: u32) -> Result<(), String> {
+        *self = Self::Unreconciled;
+        grant(link, clock::mono(), agents);
+        link.write(|_| Ok(()))
+    }
+}
+
+fn grant(link: &Link, until: Instant, agents: u32) {
+    let source = link.source.name.clone();
+    link.context.dispatcher.send(Event::Permission(SourcePermission { source, until, agents }));
+}

@@ -1,0 +1,171 @@
+//! The round of an outbox that several agents share. The relay reconciles first, claims only what this agent can send soon, and
+//! lets the dispatcher send only while it holds a lease.
+
+mod hand_back;
+mod lease;
+mod opt_outs;
+mod pause;
+mod prefetch;
+mod reconcile;
+mod reports;
+
+use std::time::{Duration, Instant};
+
+use self::lease::{Lease, Next};
+use self::opt_outs::Progress;
+use self::prefetch::{Demand, Prefetch};
+use super::intake::Judged;
+use super::{CHANGES_WAIT, Link};
+use crate::base::clock;
+use crate::model::message::MessageId;
+use crate::model::reason::{Reason, ReasonCode};
+use crate::store::db::DbError;
+use crate::store::outbox::shared::{Session, SharedStore};
+use crate::store::outbox::{Look, Row};
+
+/// Poll interval while the prefetch buffer is full.
+const REFILL: Duration = Duration::from_millis(10);
+/// Poll interval for pauses, reports and new local opt-outs.
+const FOLLOW_EVERY: Duration = Duration::from_millis(400);
+/// The other agents need a moment to notice that one more shares the vendors' rates.
+const NOTICE: Duration = Duration::from_millis(600);
+
+/// What a relay remembers of a shared outbox.
+#[derive(Default)]
+pub(super) struct Membership {
+    lease: Lease,
+    /// The number of running agents, if the last complete round found this one reconciled, and no reconciliation has begun since.
+    agents: Option<u32>,
+    next_follow: Option<Instant>,
+    /// Messages that the outbox has confirmed as ours, and that are still blocked in the inbox.
+    confirmed: Vec<MessageId>,
+    prefetch: Prefetch,
+    last_exchange: Option<Instant>,
+    /// This agent's starts, the present one last. Empty before the first reconciliation.
+    runs: Vec<String>,
+}
+
+impl Membership {
+    /// See [`Relay::round`](super::Relay::round).
+    pub(super) fn round(&mut self, link: &mut Link, stopping: bool) -> Result<Option<Duration>, String> {
+        if stopping {
+            hand_back::prepare_to_stop(link);
+        } else if self.has_enough(link)? {
+            return Ok(Some(REFILL));
+        }
+        let look = link.look_and_answer(|link, look| {
+            if std::mem::take(&mut link.drift.has_dropped_claims) {
+                self.lease = Lease::Unreconciled;
+            }
+            self.lease.is_valid(look)
+        });
+        // A pause also covers this agent's other sources, so it applies even if this one has drifted.
+        let look = look.inspect_err(|error| {
+            if Reason::parse(error).code == ReasonCode::SourceDrift {
+                let _ = pause::follow(link);
+            }
+        })?;
+        self.follow_other_agents(link, &look)?;
+        let wait = match self.lease.renew(link, &look)? {
+            Next::Exchange => self.exchange(link, &look, stopping)?,
+            Next::Reconcile { agents } => {
+                let wait = self.reconcile(link, look.last_change, agents)?;
+                if self.lease == Lease::Reconciled && agents > 1 {
+                    std::thread::sleep(NOTICE);
+                }
+                Some(wait)
+            }
+            Next::Wait => Some(link.context.poll),
+        };
+        self.agents =
+            look.permission.filter(|_| self.lease != Lease::Unreconciled).map(|permission| permission.agents);
+        Ok(wait)
+    }
+
+    /// Exchanges pauses, reports and opt-outs: before a lease is granted, and at intervals afterwards.
+    fn follow_other_agents(&mut self, link: &mut Link, look: &Look) -> Result<(), String> {
+        let now = clock::mono();
+        if !matches!(self.lease, Lease::Granted { .. }) || self.next_follow.is_none_or(|next| next <= now) {
+            pause::follow(link)?;
+            let is_registered = look.permission.as_ref().is_some_and(|permission| permission.until.is_some());
+            let mut has_more = is_registered && reports::follow(link)?;
+            if opt_outs::publish_page(link)? == Progress::More {
+                link.waker.interrupt();
+                has_more = true;
+            }
+            self.next_follow = (!has_more).then_some(now + FOLLOW_EVERY);
+        }
+        Ok(())
+    }
+
+    fn exchange(&mut self, link: &mut Link, look: &Look, stopping: bool) -> Result<Option<Duration>, String> {
+        self.confirm(link)?; // if that has failed before
+        // Claims are serialized across all agents, so none is made before the previous one counts towards the prefetch buffer.
+        let claims = !stopping && link.taken.is_empty() && link.can_claim(look);
+        // Ingested rows do not wait, because they are sent only once the outbox has confirmed them.
+        let wait =
+            if link.taken.is_empty() { link.wait_for_changes(look.last_change) } else { Duration::ZERO };
+        if !claims && !stopping && !wait.is_zero() {
+            return Ok(Some(wait));
+        }
+        link.waker.reset();
+        let Demand { busy, rows } = if claims { self.prefetch.next_claim(link)? } else { Demand::default() };
+        let updates = link.take_updates(look.last_change)?;
+        let rows = reports::publish_vendor_ids(link, look.last_change, updates.last_change)
+            .and_then(|()| link.exchange(&updates, rows, &busy));
+        // A failed commit may have taken effect all the same.
+        let rows = rows.inspect_err(|_| self.lease = Lease::Unreconciled)?;
+        self.last_exchange = Some(clock::mono());
+        let is_idle = rows.is_empty() && updates.is_empty();
+        self.confirmed.extend(updates.taken.into_iter().map(|taken| taken.message_id));
+        if rows.is_empty() {
+            self.confirm(link)?;
+        } else {
+            self.confirm_and_ingest(link, rows)?;
+        }
+        link.finish_round(is_idle)
+    }
+
+    /// Unblocks the messages that the outbox has confirmed.
+    fn confirm(&mut self, link: &Link) -> Result<(), String> {
+        if !self.confirmed.is_empty() {
+            let confirmed = self.confirmed.clone();
+            link.write(move |turn| turn.confirm(&confirmed))?;
+            self.confirmed.clear();
+        }
+        Ok(())
+    }
+
+    fn confirm_and_ingest(&mut self, link: &mut Link, rows: Vec<Row>) -> Result<(), String> {
+        let (confirmed, reports) = (self.confirmed.clone(), reports::about_doubtful(link, &rows)?);
+        link.hand_over(rows, move |turn, source, arrivals| {
+            turn.confirm(&confirmed)?;
+            let ingest =
+                |new: &Judged| turn.take_over_shared_rendered(source, &new.arrival, new.rendered.as_ref());
+            let ids = arrivals.iter().map(ingest).collect::<Result<_, _>>()?;
+            turn.take_shared_reports(&reports)?;
+            Ok(ids)
+        })?;
+        self.confirmed.clear();
+        Ok(())
+    }
+
+    /// Whether the workers have enough to do. The outbox hears of changes soon in any case, and gives what can only expire.
+    fn has_enough(&mut self, link: &Link) -> Result<bool, String> {
+        let is_recent = |at| clock::mono().saturating_duration_since(at) < CHANGES_WAIT;
+        Ok(self.lease != Lease::Unreconciled
+            && link.taken.is_empty()
+            && self.last_exchange.is_some_and(is_recent)
+            && self.prefetch.free(link)?.is_empty())
+    }
+}
+
+/// Calls the shared store with this agent's name. A library user's own outbox has no store.
+fn ask<T: Default>(
+    link: &mut Link,
+    call: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,
+) -> Result<T, String> {
+    let Some(outbox) = link.outbox.shared() else { return Ok(T::default()) };
+    let Session { store, this, .. } = outbox.session();
+    call(store, this).map_err(|error| error.source_reason())
+}

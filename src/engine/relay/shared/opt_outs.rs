@@ -1,0 +1,58 @@
+//! Publishes the opt-outs that this agent has and the shared outbox lacks: those from a vendor or a local program, those from before the
+//! agent joined, and those that a failover has lost.
+
+use crate::engine::relay::{Link, inbox_failed};
+use crate::model::reason::ReasonCode;
+use crate::store::inbox::opt_outs;
+use crate::store::inbox::opt_outs::published;
+use crate::store::outbox::shared::Session;
+use crate::store::outbox::suppress::BATCH;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Progress {
+    Complete,
+    More,
+    /// Another transaction is writing to the shared log.
+    Blocked,
+}
+
+/// Must precede a reconciliation, after which other agents can send messages that this one would have skipped.
+pub(super) fn publish_all(link: &mut Link) -> Result<(), String> {
+    loop {
+        match publish_page(link)? {
+            Progress::Complete => return Ok(()),
+            Progress::More => {}
+            Progress::Blocked => {
+                return Err(ReasonCode::OptOuts.with(
+                    "cannot share opt-outs with the other servers until an open transaction on onceward.suppress ends",
+                ));
+            }
+        }
+    }
+}
+
+/// Must follow a look, which applies the shared log, so that an opt-out that was removed is not published again.
+pub(super) fn publish_page(link: &mut Link) -> Result<Progress, String> {
+    let Some(outbox) = link.outbox.shared() else { return Ok(Progress::Complete) };
+    let Session { store, opt_outs: replica, .. } = outbox.session();
+    if !replica.publish_renewed(store).map_err(|error| error.source_reason())? {
+        return Ok(Progress::Blocked);
+    }
+    let (source, epoch) = (link.source.name.clone(), replica.epoch().to_owned());
+    link.context.dispatcher.sync_opt_outs().map_err(|error| ReasonCode::OptOuts.with(error))?;
+    let mut last = published::cursor(&link.inbox, &source, &epoch).map_err(inbox_failed)?;
+    let mut rows = opt_outs::page(&link.inbox, &mut last, BATCH).map_err(inbox_failed)?;
+    let found = rows.len();
+    rows.retain(|row| !replica.has_received(&row.identity));
+    if !rows.is_empty() && !store.publish_opt_outs(&rows).map_err(|error| error.source_reason())? {
+        return Ok(Progress::Blocked);
+    }
+    let is_complete = found < BATCH as usize;
+    if is_complete {
+        replica.forget_received();
+    }
+    if found > 0 {
+        link.write(move |turn| turn.store_published_cursor(&source, &epoch, last))?;
+    }
+    Ok(if is_complete { Progress::Complete } else { Progress::More })
+}

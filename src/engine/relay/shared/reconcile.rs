@@ -1,0 +1,114 @@
+//! Brings the inbox and the shared outbox into agreement: at the start, after a failed commit, and after a failover.
+
+use std::time::Duration;
+
+use super::{Lease, Membership, ask, opt_outs, reports};
+use crate::engine::relay::{BATCH, Link, inbox_failed};
+use crate::model::reason::ReasonCode;
+use crate::store::inbox;
+use crate::store::outbox::{Compared, batches};
+
+const ANOTHER: &str =
+    "another agent with the same identity is using the shared outbox, so one of the two is a copy";
+
+/// Pause while a request is under way that began before.
+const SOON: Duration = Duration::from_millis(50);
+
+impl Membership {
+    /// Puts back what the outbox has forgotten, and gives up what belongs to another agent now. Returns how long to wait then.
+    pub(super) fn reconcile(
+        &mut self,
+        link: &mut Link,
+        mut told: i64,
+        agents: u32,
+    ) -> Result<Duration, String> {
+        let source = link.source.name.clone();
+        // Even an attempt that fails may commit, after which the outbox no longer shows that it has lost rows.
+        self.agents = None;
+        self.lease.revoke(link, agents)?;
+        // What is under way comes to its end first.
+        if inbox::is_sending_from(&link.inbox, &source).map_err(inbox_failed)? {
+            return Ok(SOON);
+        }
+        let name = source.clone();
+        link.write(move |turn| turn.stop_retries_from(&name))?;
+        opt_outs::publish_all(link)?;
+        let definitions =
+            batches::to_share(&link.inbox, &link.context.state_dir, &source).map_err(inbox_failed)?;
+        if !definitions.is_empty() {
+            ask(link, |store, _| store.define_batches(&definitions))?;
+        }
+        if self.runs.is_empty() {
+            self.runs = link.write(|turn| turn.begin_run())?;
+        }
+        link.taken.clear();
+        link.notice = None;
+        self.confirmed.clear();
+        loop {
+            let changed = inbox::changed_after(&link.inbox, &source, told, BATCH).map_err(inbox_failed)?;
+            let (ids, changes): (Vec<i64>, Vec<i64>) = changed.into_iter().unzip();
+            let Some(last) = changes.last() else { break };
+            reports::publish_vendor_ids(link, told, *last)?;
+            told = *last;
+            let records = inbox::records(&link.inbox, &ids).map_err(inbox_failed)?;
+            if link
+                .outbox
+                .compare(&self.runs, &records, told, false)
+                .map_err(|error| error.source_reason())?
+                .is_none()
+            {
+                return suspend_as_copy(link, ANOTHER);
+            }
+        }
+        let ids = inbox::could_be_sent(&link.inbox, &source).map_err(inbox_failed)?;
+        let mine = inbox::records(&link.inbox, &ids).map_err(inbox_failed)?;
+        let compared =
+            link.outbox.compare(&self.runs, &mine, told, true).map_err(|error| error.source_reason())?;
+        let Some(Compared { lost, doubtful, may_send }) = compared else {
+            return suspend_as_copy(link, ANOTHER);
+        };
+        if !lost.is_empty() {
+            log::warn!("source {source}: {} messages belong to another agent now", lost.len());
+        }
+        let ours = mine.into_iter().filter(|one| !lost.contains(&one.id));
+        let ours: Vec<_> = ours.map(|one| one.message.message_id).collect();
+        link.write(move |turn| {
+            turn.give_away(&lost)?;
+            turn.hold(&doubtful, &ReasonCode::MayBeSent.with("it may have been sent by another agent"))?;
+            if may_send {
+                turn.confirm(&ours)?;
+                turn.outbox_answers(&source)?;
+            }
+            Ok(())
+        })?;
+        // Not before: what belongs to another agent must not be sent here.
+        if may_send {
+            replay_cancels(link)?;
+            self.lease = Lease::Reconciled;
+        }
+        Ok(if may_send { Duration::ZERO } else { SOON })
+    }
+}
+
+/// Once after a restore, before the first lease.
+fn replay_cancels(link: &mut Link) -> Result<(), String> {
+    let mut after = 0;
+    while inbox::actions::requests::needs_replay(&link.inbox, &link.source.name).map_err(inbox_failed)? {
+        let cancels = ask(link, |store, _| store.answered_cancels(after, BATCH))?;
+        after = cancels.last().map_or(after, |last| last.row);
+        let source = link.source.name.clone();
+        link.write(move |turn| match &cancels[..] {
+            [] => turn.mark_replayed(&source),
+            cancels => turn.replay_cancels(&source, cancels),
+        })?;
+    }
+    Ok(())
+}
+
+/// Nothing goes out from here any more until `adopt`, whatever outbox it came from.
+pub(super) fn suspend_as_copy(link: &Link, why: &'static str) -> Result<Duration, String> {
+    if link.write(move |turn| inbox::mark_as_copy(turn, why))? {
+        log::error!("sending is suspended: {why}. See `onceward adopt`");
+    }
+    Ok(link.context.poll)
+}

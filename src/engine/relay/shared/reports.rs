@@ -1,0 +1,85 @@
+//! Takes in the delivery reports that other agents have received, and restores those that a failover has lost.
+
+use super::ask;
+use crate::base::clock;
+use crate::engine::relay::{Link, inbox_failed};
+use crate::store::inbox::shared::report_exchange;
+use crate::store::inbox::shared::report_exchange::{ReportCursor, ReportPage, SharedReport};
+use crate::store::outbox::Row;
+use crate::store::outbox::shared::report_log::LogEntry;
+
+/// Handles one page in each direction. True if there is more.
+pub(super) fn follow(link: &mut Link) -> Result<bool, String> {
+    let Some(log) = ask(link, |store, _| store.report_log())? else { return Ok(false) };
+    let stored = report_exchange::cursor(&link.inbox, &link.source.name).map_err(inbox_failed)?;
+    let mut cursor = match stored.epoch == log.epoch {
+        true => stored.clone(),
+        false => ReportCursor { epoch: log.epoch, read_to: 0, republish_before: Some(i64::MAX) },
+    };
+    if let Some(before) = cursor.republish_before {
+        cursor.republish_before = republish(link, before)?;
+    }
+    let mut page = ReportPage::default();
+    if cursor.read_to < log.end {
+        page = ask(link, |store, _| store.reports_after(cursor.read_to))?;
+        cursor.read_to = page.last.unwrap_or(log.end);
+    }
+    let has_more = cursor.republish_before.is_some() || cursor.read_to < log.end;
+    if cursor != stored {
+        let source = link.source.name.clone();
+        link.write(move |turn| {
+            turn.take_shared_reports(&page.reports)?;
+            // A failed webhook request may have asked for republishing meanwhile.
+            if report_exchange::cursor(turn, &source)? == stored {
+                turn.store_report_log_cursor(&source, &cursor)?;
+            }
+            Ok(())
+        })?;
+    }
+    if has_more {
+        link.waker.interrupt();
+    }
+    Ok(has_more)
+}
+
+/// Returns where to continue.
+fn republish(link: &mut Link, before: i64) -> Result<Option<i64>, String> {
+    let page =
+        report_exchange::foreign_before(&link.inbox, before, clock::wall_ms()).map_err(inbox_failed)?;
+    if !page.reports.is_empty() {
+        let entries: Vec<LogEntry> = page.reports.into_iter().map(LogEntry::Report).collect();
+        ask(link, |store, _| store.append_to_report_log(&entries))?;
+    }
+    Ok(page.last)
+}
+
+/// Lets any agent find the recipient of an opt-out that names only the vendor's id. Must precede writing these changes to the outbox,
+/// which moves this agent's cursor past them.
+pub(super) fn publish_vendor_ids(link: &mut Link, after_change: i64, last_change: i64) -> Result<(), String> {
+    let destinations = &link.context.intake.policy.settings().destinations;
+    let mut entries = Vec::new();
+    for destination in destinations.iter().filter(|one| one.capabilities().opt_outs_by_vendor_ref) {
+        let ids = report_exchange::vendor_ids(
+            &link.inbox,
+            &link.source.name,
+            &destination.name,
+            after_change,
+            last_change,
+        );
+        entries.extend(ids.map_err(inbox_failed)?.into_iter().map(LogEntry::VendorId));
+    }
+    if !entries.is_empty() && ask(link, |store, _| store.report_log())?.is_some() {
+        ask(link, |store, _| store.append_to_report_log(&entries))?;
+    }
+    Ok(())
+}
+
+/// The reports about claimed rows that another agent may have sent. This agent skipped them while the messages were not its own.
+pub(super) fn about_doubtful(link: &mut Link, rows: &[Row]) -> Result<Vec<SharedReport>, String> {
+    let ids: Vec<&str> =
+        rows.iter().filter(|row| row.initial.is_some()).map(|row| row.message.message_id.as_str()).collect();
+    if ids.is_empty() || ask(link, |store, _| store.report_log())?.is_none() {
+        return Ok(Vec::new());
+    }
+    ask(link, |store, _| store.reports_about(&ids))
+}

@@ -1,0 +1,46 @@
+//! Records the state of a source for `onceward status` and the alerts.
+
+use std::time::Instant;
+
+use super::{Link, RETRY};
+use crate::base::clock;
+use crate::model::reason;
+
+impl Link {
+    pub(super) fn succeeded(&mut self) {
+        self.failing_since = None;
+        let notice = self.notice.clone();
+        self.show("OK", notice.or_else(|| self.drift.notice.clone()));
+    }
+
+    pub(super) fn failed(&mut self, trouble: &str, began: Instant) {
+        // A file that somebody is just replacing looks damaged for a moment: no reason to worry people.
+        let since = *self.failing_since.get_or_insert(began);
+        if clock::mono().saturating_duration_since(since) < RETRY {
+            return;
+        }
+        self.show_trouble(trouble);
+    }
+
+    pub(super) fn show_trouble(&mut self, trouble: &str) {
+        self.show("TROUBLE", Some(trouble.to_owned()));
+    }
+
+    /// Writes down how the source is, for `onceward status`, if that has changed.
+    fn show(&mut self, state: &'static str, reason: Option<String>) {
+        let new = Some((state, reason.clone()));
+        let before = std::mem::replace(&mut self.shown, new.clone());
+        if before == new && self.is_shown_stored {
+            return;
+        }
+        let name = self.source.name.clone();
+        match (state, &reason) {
+            _ if before == new => {}
+            ("OK", None) if before.is_some() => log::info!("source {name}: works again"),
+            ("OK", None) => {}
+            (_, reason) => log::warn!("source {name}: {}", reason.as_deref().map_or(state, reason::detail)),
+        }
+        self.is_shown_stored =
+            self.write(move |turn| turn.show_source(&name, state, reason.as_deref())).is_ok();
+    }
+}

@@ -1,0 +1,67 @@
+//! Asks the vendor about one message that it may have, and stores the findings.
+
+use super::Fetcher;
+use crate::adapters::NoReports;
+use crate::adapters::contract::{Found, Queries};
+use crate::engine::dispatcher::ToDispatcher;
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::model::reports::{LookedUp, LookupQuery};
+
+impl Fetcher {
+    /// Asks for every id that the message's text can have, until one is found. Returns the verdict of a lookup rule about the message itself, on
+    /// which the caller has to act.
+    pub(crate) fn look_up(
+        &self,
+        queries: &dyn Queries,
+        id: i64,
+        dispatcher: &ToDispatcher,
+    ) -> Result<Option<LookedUp>, NoReports> {
+        let query = self.write(dispatcher, move |turn, _| turn.lookup_query(id))?;
+        let found = self.find(queries, id, &query, dispatcher)?;
+        let is_settled = match &found {
+            Found::Ours(_) => true,
+            Found::ByRule(verdict) => verdict.status != Status::Pending,
+            Found::Similar(_) | Found::Nothing => false,
+        };
+        if !is_settled && !self.capabilities.looks_up_by_recipient {
+            for related in &query.related_ids {
+                let message = Message { message_id: related.clone(), ..query.message.clone() };
+                let related_query = LookupQuery { message, related_ids: Vec::new(), ..query };
+                if let Found::ByRule(verdict) = self.find(queries, id, &related_query, dispatcher)? {
+                    let related = related.clone();
+                    self.write(dispatcher, move |turn, _| turn.keep_lookup_verdict(id, &related, &verdict))?;
+                }
+            }
+        }
+        Ok(if let Found::ByRule(verdict) = found { Some(verdict) } else { None })
+    }
+
+    /// One lookup. Stores all that it finds, except the verdict of a rule.
+    fn find(
+        &self,
+        queries: &dyn Queries,
+        id: i64,
+        query: &LookupQuery,
+        dispatcher: &ToDispatcher,
+    ) -> Result<Found, NoReports> {
+        let found = queries.find(query);
+        match found.clone() {
+            Ok(Found::ByRule(_)) => {}
+            Ok(Found::Ours(mut reports)) => {
+                for report in &mut reports {
+                    report.message_id.get_or_insert_with(|| query.message.message_id.clone());
+                }
+                self.store(&reports, dispatcher)?;
+            }
+            Ok(Found::Similar(found)) => {
+                self.write(dispatcher, move |turn, _| turn.store_resemblances(id, &found))?
+            }
+            Ok(Found::Nothing) => self.write(dispatcher, move |turn, _| turn.store_resemblances(id, &[]))?,
+            Err(NoReports { reason, wait }) => {
+                self.write(dispatcher, move |turn, name| turn.store_lookup_error(name, id, &reason, wait))?;
+            }
+        }
+        found
+    }
+}

@@ -1,0 +1,216 @@
+//! Polls a vendor account: its reports, its balance and its opt-out list. Everything is stored before a cursor moves past it or a
+//! receipt is confirmed.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use super::reservation::reserve;
+use crate::adapters::contract::{Page, Queries};
+use crate::adapters::{NoReports, Vendor};
+use crate::base::{clock, kill};
+use crate::config::{Capabilities, DestinationSettings, FollowUp};
+use crate::engine::dispatcher::ToDispatcher;
+use crate::model::message::DestinationName;
+use crate::model::reports::VendorReport;
+use crate::store::inbox::Turn;
+use crate::store::outbox::shared::ReportExchange;
+
+/// Reports or opt-outs that are written in one turn.
+const ITEMS_IN_A_TURN: usize = 50;
+
+/// Shared by the workers of a destination.
+pub struct Fetcher {
+    destination: DestinationName,
+    /// None for a library user's own [`Vendor`], which has only the public methods.
+    pub(super) queries: Option<Arc<dyn Queries>>,
+    pub(super) capabilities: Capabilities,
+    timers: Mutex<Timers>,
+    exchange: Arc<ReportExchange>,
+}
+
+#[derive(Default)]
+struct Timers {
+    reports: Timer,
+    balance: Timer,
+    opt_outs: Timer,
+}
+
+/// When a poll is due again. None: at once.
+#[derive(Default)]
+struct Timer(Option<Instant>);
+
+impl Timer {
+    /// Runs `poll` if it is enabled and due. It stays due if it fails, or returns true because there is more.
+    fn run(
+        &mut self,
+        every: Option<Duration>,
+        poll: impl FnOnce() -> Result<bool, NoReports>,
+    ) -> Result<bool, NoReports> {
+        let now = clock::mono();
+        let Some(every) = every.filter(|_| self.0.is_none_or(|due| due <= now)) else { return Ok(false) };
+        let more = poll()?;
+        self.0 = (!more).then_some(now + every);
+        Ok(more)
+    }
+}
+
+impl Fetcher {
+    /// Fetches nothing yet.
+    pub fn new(destination: &str) -> Self {
+        Self {
+            destination: DestinationName::new(destination),
+            queries: None,
+            capabilities: Capabilities::default(),
+            timers: Mutex::default(),
+            exchange: Arc::default(),
+        }
+    }
+
+    pub(crate) fn with_queries(
+        settings: &DestinationSettings,
+        queries: Arc<dyn Queries>,
+        exchange: Arc<ReportExchange>,
+    ) -> Self {
+        Self {
+            queries: Some(queries),
+            capabilities: settings.capabilities(),
+            exchange,
+            ..Self::new(&settings.name)
+        }
+    }
+
+    /// Fetches one page of everything that is due. True if there may be more.
+    pub(super) fn fetch(&self, vendor: &dyn Vendor, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
+        let Some(queries) = self.queries.as_deref() else {
+            return self.fetch_from_source(vendor, dispatcher);
+        };
+        let (can, mut timers) =
+            (&self.capabilities, self.timers.lock().unwrap_or_else(PoisonError::into_inner));
+        let interval = can.poll_reports_early().or(can.poll_reports);
+        let results = [
+            timers.reports.run(interval, || Ok(self.fetch_page(queries, dispatcher)?.more)),
+            can.follow_up.map_or(Ok(false), |rule| self.follow_up(queries, rule, dispatcher)),
+            timers.opt_outs.run(can.poll_opt_outs, || self.fetch_opt_outs(queries, dispatcher)),
+            timers
+                .balance
+                .run(can.poll_balance(), || self.fetch_balance(queries, dispatcher).map(|()| false)),
+        ];
+        results.into_iter().try_fold(false, |more, result| Ok(result? || more))
+    }
+
+    /// Fetches, stores and confirms one page of reports.
+    pub(crate) fn fetch_page(
+        &self,
+        queries: &dyn Queries,
+        dispatcher: &ToDispatcher,
+    ) -> Result<Page<VendorReport>, NoReports> {
+        let account = queries.report_source().map(|source| reserve(source, &self.exchange)).transpose()?;
+        let _one_at_a_time = account.as_ref().map(|account| account.lock());
+        let cursor = self.write(dispatcher, |turn, name| turn.cursors(name))?.report_cursor;
+        let page = queries.poll_reports(cursor.as_deref(), clock::wall_ms())?;
+        if self.capabilities.polling_consumes {
+            self.store_for_all_agents(&page.items, dispatcher)?;
+        } else {
+            self.store(&page.items, dispatcher)?;
+        }
+        let _ = kill::point("reports-before-confirm");
+        if page.cursor != cursor {
+            let cursor = page.cursor.clone();
+            self.write(dispatcher, move |turn, name| turn.store_report_cursor(name, cursor.as_deref()))?;
+        }
+        if !page.receipts.is_empty() {
+            queries.confirm_reports(&page.receipts)?;
+        }
+        Ok(page)
+    }
+
+    fn fetch_from_source(&self, vendor: &dyn Vendor, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
+        let Some(source) = vendor.report_source() else { return Ok(false) };
+        let account = reserve(source, &self.exchange)?;
+        let _one_at_a_time = account.lock();
+        let fetched = source.fetch()?;
+        self.store(&fetched.reports.into_iter().map(Into::into).collect::<Vec<_>>(), dispatcher)?;
+        if !fetched.receipts.is_empty() {
+            source.confirm(&fetched.receipts)?;
+        }
+        Ok(fetched.more)
+    }
+
+    fn follow_up(
+        &self,
+        queries: &dyn Queries,
+        rule: FollowUp,
+        dispatcher: &ToDispatcher,
+    ) -> Result<bool, NoReports> {
+        let awaited = self.write(dispatcher, move |turn, name| turn.take_awaited(name, rule))?;
+        if awaited.is_empty() {
+            return Ok(false);
+        }
+        self.store(&queries.reports_for(&awaited)?, dispatcher)?;
+        Ok(awaited.len() == rule.batch as usize)
+    }
+
+    /// A failure at the vendor is stored instead of returned, so that it does not delay the reports.
+    fn fetch_opt_outs(&self, queries: &dyn Queries, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
+        let cursor = self.write(dispatcher, |turn, name| turn.cursors(name))?.opt_out_cursor;
+        let Page { items, cursor, more, .. } =
+            match queries.poll_opt_outs(cursor.as_deref(), clock::wall_ms()) {
+                Ok(page) => page,
+                Err(error) => {
+                    return self
+                        .write(dispatcher, move |turn, name| turn.store_opt_out_error(name, &error.reason))
+                        .map(|()| false);
+                }
+            };
+        for part in items.chunks(ITEMS_IN_A_TURN) {
+            let (part, region) = (part.to_vec(), dispatcher.opt_outs.region);
+            self.write(dispatcher, move |turn, name| turn.take_vendor_opt_outs(name, &part, region))?;
+        }
+        self.write(dispatcher, move |turn, name| turn.store_opt_out_cursor(name, cursor.as_deref()))?;
+        Ok(more)
+    }
+
+    fn fetch_balance(&self, queries: &dyn Queries, dispatcher: &ToDispatcher) -> Result<(), NoReports> {
+        let result = queries.balance();
+        self.write(dispatcher, move |turn, name| match &result {
+            Ok(balance) => {
+                turn.store_balance(name, balance.as_ref().filter(|balance| balance.amount.is_finite()))
+            }
+            Err(error) => turn.store_balance_error(name, &error.reason),
+        })
+    }
+
+    fn store_for_all_agents(
+        &self,
+        reports: &[VendorReport],
+        dispatcher: &ToDispatcher,
+    ) -> Result<(), NoReports> {
+        for part in reports.chunks(ITEMS_IN_A_TURN) {
+            let stored = self.write(dispatcher, self.exchange.storing(part.to_vec()))?;
+            self.exchange
+                .pass_on(stored)
+                .map_err(|reason| NoReports { reason, wait: None })?
+                .log(&self.destination);
+        }
+        Ok(())
+    }
+
+    pub(super) fn store(&self, reports: &[VendorReport], dispatcher: &ToDispatcher) -> Result<(), NoReports> {
+        for part in reports.chunks(ITEMS_IN_A_TURN) {
+            let part = part.to_vec();
+            self.write(dispatcher, move |turn, name| turn.take_vendor_reports(name, &part))?
+                .log(&self.destination);
+        }
+        Ok(())
+    }
+
+    pub(super) fn write<T: Send + 'static>(
+        &self,
+        dispatcher: &ToDispatcher,
+        work: impl Fn(&Turn<'_>, &DestinationName) -> rusqlite::Result<T> + Send + 'static,
+    ) -> Result<T, NoReports> {
+        let name = self.destination.clone();
+        let result = dispatcher.write(move |turn| work(turn, &name));
+        result.map_err(|error| NoReports { reason: format!("cannot write to inbox.db: {error}"), wait: None })
+    }
+}

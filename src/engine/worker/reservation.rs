@@ -1,0 +1,46 @@
+//! Gives this process the sole right to poll an account whose reports go to whoever asks first.
+
+use std::collections::BTreeMap;
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use crate::adapters::{NoReports, ReportSource};
+use crate::model::fingerprint;
+use crate::store::outbox::shared::ReportExchange;
+
+/// The sockets that this process holds for an account. Workers and `settle` lock it while they poll.
+type Reservation = Arc<Mutex<Vec<UnixDatagram>>>;
+
+/// Another agent on this machine would take reports that are ours. An abstract socket with the account's name keeps it out; the system
+/// frees it when the process ends. A second socket admits the agents that pass reports on through the same shared outboxes.
+pub(super) fn reserve(
+    source: &dyn ReportSource,
+    exchange: &ReportExchange,
+) -> Result<Reservation, NoReports> {
+    static RESERVED: Mutex<BTreeMap<String, Reservation>> = Mutex::new(BTreeMap::new());
+    let account = format!("onceward-reports-{}", fingerprint::of_parts("", "", &source.account()));
+    let group = format!("{account}-{}", fingerprint::of_parts("", "", exchange.group()));
+    let reservation =
+        RESERVED.lock().unwrap_or_else(PoisonError::into_inner).entry(account.clone()).or_default().clone();
+    let mut sockets = reservation.lock().unwrap_or_else(PoisonError::into_inner);
+    if sockets.is_empty() {
+        match bind(&group).map(|group| (group, bind(&account))) {
+            Some((group, Some(account))) => *sockets = vec![group, account],
+            None if exchange.is_available().map_err(refused)? => {}
+            _ => return Err(refused(TAKEN.into())),
+        }
+    }
+    Ok(reservation.clone())
+}
+
+const TAKEN: &str = "another agent on this machine is fetching this account's reports. Stop it, set reports = \"off\" for this agent, \
+                     or give both the same [[source]] URLs so that they share the reports";
+
+fn bind(name: &str) -> Option<UnixDatagram> {
+    UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(name).ok()?).ok()
+}
+
+fn refused(reason: String) -> NoReports {
+    NoReports { reason, wait: None }
+}

@@ -1,0 +1,61 @@
+//! What a message says, independent of any vendor: the neutral payload, templates and the marks of advertising.
+//!
+//! Everything here is a pure function. Errors name fields and sizes, never a text or a phone number.
+
+pub(crate) mod advertising;
+mod fields;
+mod native;
+mod neutral;
+mod number;
+mod preview;
+mod rendered;
+mod sms;
+mod template;
+pub(crate) mod variables;
+
+use std::fmt::Display;
+
+pub(crate) use self::native::Native;
+pub(crate) use self::neutral::{Alimtalk, Button, Neutral, channels, is_neutral, region};
+pub(crate) use self::number::Number;
+pub use self::preview::FinalText;
+pub(crate) use self::rendered::{MessageType, Rendered};
+pub(crate) use self::sms::{Limits, Sms, SmsType};
+pub(crate) use self::template::{Expanded, Template, expand, names_template};
+use crate::model::reason::ReasonCode;
+
+/// Why content cannot be sent.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct ContentError {
+    /// In the stored form, `CODE: detail`.
+    pub reason: String,
+}
+
+impl ContentError {
+    fn new(code: ReasonCode, detail: impl Display) -> Self {
+        Self { reason: code.with(detail) }
+    }
+
+    fn invalid(detail: impl Display) -> Self {
+        Self::new(ReasonCode::InvalidPayload, detail)
+    }
+
+    fn missing(detail: impl Display) -> Self {
+        Self::new(ReasonCode::MissingField, detail)
+    }
+}
+
+fn check_size(what: &str, size: usize, unit: &str, limit: usize) -> Result<(), ContentError> {
+    if size <= limit {
+        return Ok(());
+    }
+    Err(ContentError::new(ReasonCode::TooLong, format_args!("{what} has {size} {unit}, {limit} are allowed")))
+}
+
+/// A name from a payload, for an error. Anything can end up there by mistake, so only an identifier is repeated.
+fn quoted_name(name: &str) -> String {
+    let is_identifier = name.chars().count() <= 40
+        && name.chars().all(|character| character.is_alphanumeric() || "_-.".contains(character))
+        && name.matches(char::is_numeric).count() < 7;
+    if is_identifier { format!("{name:?}") } else { "(name not shown)".to_owned() }
+}

@@ -1,0 +1,211 @@
+//! The vendor-neutral payload: a text message, an Alimtalk, or an Alimtalk with a text message as its fallback.
+
+use serde::Serialize;
+
+use super::fields::Fields;
+use super::variables::{self, Variables};
+use super::{ContentError, Limits, Number, Sms, SmsType, check_size};
+use crate::base::text::normalize;
+use crate::model::message::Message;
+use crate::model::reason::{Reason, ReasonCode};
+use crate::model::recipient::Region;
+
+/// Kakao's limits, which apply at every vendor.
+const ALIMTALK_CHARS_MAX: usize = 1_300;
+const BUTTONS_MAX: usize = 5;
+const BUTTON_NAME_CHARS_MAX: usize = 28;
+
+/// A neutral payload. It has `text`, `alimtalk` or both.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
+pub(crate) struct Neutral {
+    /// The text message. With `alimtalk`, it is the fallback.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub subject: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub alimtalk: Option<Alimtalk>,
+    /// The region of a recipient without a country code, if it is not Korea. Rendering copies it from the settings.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
+}
+
+/// A KakaoTalk notification. Some vendors take the finished text, and others take the variables.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
+pub(crate) struct Alimtalk {
+    /// The code under which the template is registered with the vendor.
+    pub template: String,
+    pub text: String,
+    pub variables: Variables,
+    pub buttons: Vec<Button>,
+    /// The payload's placeholders have been replaced, so any `#{` that is left belongs to a value.
+    pub rendered: bool,
+}
+
+/// A button that opens a web page (Kakao's type `WL`).
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub(crate) struct Button {
+    pub name: String,
+    pub url: String,
+}
+
+/// Whether a payload has the neutral shape, valid or not. This includes a reference to a template.
+pub(crate) fn is_neutral(payload: &str) -> bool {
+    neutral_fields(payload).is_some()
+}
+
+/// The channels of a rendered neutral payload, by the names that opt-outs use.
+pub(crate) fn channels(message: &Message) -> Option<Vec<&'static str>> {
+    let content = Neutral::of(message).ok()??;
+    Some(content.alimtalk.map(|_| "at").into_iter().chain(content.text.map(|_| "sms")).collect())
+}
+
+/// The region in which the adapter reads the recipient, if a rendered payload names one.
+pub(crate) fn region(payload: &str) -> Option<Region> {
+    let mut fields = payload.contains("\"region\"").then(|| neutral_fields(payload))??;
+    fields.text("region").ok()??.parse().ok()
+}
+
+pub(super) fn neutral_fields(payload: &str) -> Option<Fields<'_>> {
+    let fields = Fields::parse("payload".to_owned(), payload).ok()?;
+    let has_any = |keys: &[&str]| keys.iter().any(|key| fields.has(key));
+    (has_any(&["text", "alimtalk", "template"]) && !has_any(&["type", "content"])).then_some(fields)
+}
+
+impl Neutral {
+    /// The finished content of a message, or `None` if its payload is vendor-specific. Fails for an unrendered template.
+    pub(crate) fn of(message: &Message) -> Result<Option<Self>, ContentError> {
+        neutral_fields(&message.payload).map(Self::read).transpose()
+    }
+
+    /// Like [`Neutral::of`], for a vendor that has no payload format of its own.
+    pub(crate) fn required(message: &Message) -> Result<Self, ContentError> {
+        Self::of(message)?.ok_or_else(|| {
+            ContentError::invalid(
+                r#"this destination takes only neutral payloads, such as {"text": "Hello"}"#,
+            )
+        })
+    }
+
+    /// The message's recipient.
+    pub(crate) fn recipient(&self, message: &Message) -> Result<Number, ContentError> {
+        let region = self.region.as_deref().map_or(Ok(Region::KOREA), str::parse);
+        let region = region.map_err(|why| ContentError::invalid(format_args!("payload.region {why}")))?;
+        Number::parse(&message.recipient, region)
+    }
+
+    /// The text as an SMS or LMS. `None` for an Alimtalk without a fallback.
+    pub(crate) fn sms(&self, to: &Number, limits: &Limits) -> Result<Option<Sms>, ContentError> {
+        self.text.as_deref().map(|text| Sms::new(text, self.subject.as_deref(), to, limits)).transpose()
+    }
+
+    /// The type that [`Neutral::sms`] chooses. A text that it refuses counts as an LMS only if it is too long.
+    pub(super) fn sms_type(&self, to: &Number, limits: &Limits) -> Option<SmsType> {
+        match self.sms(to, limits) {
+            Ok(sms) => sms.map(|sms| sms.kind),
+            Err(error) => (Reason::parse(&error.reason).code == ReasonCode::TooLong).then_some(SmsType::Lms),
+        }
+    }
+
+    /// The subject and the text of each channel.
+    pub(super) fn texts(&self) -> impl Iterator<Item = &str> {
+        let alimtalk = self.alimtalk.iter().map(|alimtalk| &alimtalk.text);
+        self.subject.iter().chain(&self.text).chain(alimtalk).map(String::as_str)
+    }
+
+    pub(super) fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
+        if fields.text("template")?.is_some() {
+            return Err(ContentError::invalid(
+                "the template has not been rendered; release the message to render it",
+            ));
+        }
+        let mut values = variables::read(&mut fields)?;
+        let mut neutral = Self {
+            text: fields.text("text")?,
+            subject: fields.text("subject")?,
+            alimtalk: fields.object("alimtalk")?.map(Alimtalk::read).transpose()?,
+            region: fields.text("region")?,
+        };
+        fields.finish("text, subject, alimtalk and variables")?;
+        if let Some(alimtalk) = neutral.alimtalk.as_ref().filter(|alimtalk| !alimtalk.rendered) {
+            values.get_or_insert_default().extend(alimtalk.variables.clone());
+        }
+        if let Some(values) = &values {
+            neutral.fill(values)?;
+        }
+        neutral.validated()
+    }
+
+    pub(super) fn fill(&mut self, values: &Variables) -> Result<(), ContentError> {
+        for text in self.text.iter_mut().chain(&mut self.subject) {
+            *text = variables::fill(text, values)?;
+        }
+        self.alimtalk.as_mut().map_or(Ok(()), |alimtalk| alimtalk.fill(values))
+    }
+
+    pub(super) fn validated(mut self) -> Result<Self, ContentError> {
+        self.text.take_if(|text| is_blank(text));
+        self.subject.take_if(|subject| is_blank(subject));
+        match &self.alimtalk {
+            Some(alimtalk) => alimtalk.validate()?,
+            None if self.text.is_none() => return Err(ContentError::missing("the text is empty")),
+            None => {}
+        }
+        Ok(self)
+    }
+}
+
+impl Alimtalk {
+    fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
+        let alimtalk = Self {
+            template: fields.required_text("template")?,
+            text: fields.required_text("text")?,
+            variables: variables::read(&mut fields)?.unwrap_or_default(),
+            buttons: fields.objects("buttons")?.into_iter().map(Button::read).collect::<Result<_, _>>()?,
+            rendered: fields.take("rendered", "true or false")?.unwrap_or(false),
+        };
+        fields.finish("template, text, variables and buttons")?;
+        Ok(alimtalk)
+    }
+
+    fn fill(&mut self, values: &Variables) -> Result<(), ContentError> {
+        let buttons = self.buttons.iter_mut().flat_map(|button| [&mut button.name, &mut button.url]);
+        for text in [&mut self.text].into_iter().chain(buttons) {
+            // The vendor gets no values that only other texts use.
+            for name in variables::names(text)? {
+                self.variables.extend(values.get(&name).map(|value| (name, normalize::for_unicode(value))));
+            }
+            *text = normalize::for_unicode(&variables::fill(text, values)?);
+        }
+        self.rendered = true;
+        Ok(())
+    }
+
+    fn validate(&self) -> Result<(), ContentError> {
+        check_size("alimtalk.text", self.text.chars().count(), "characters", ALIMTALK_CHARS_MAX)?;
+        check_size("alimtalk", self.buttons.len(), "buttons", BUTTONS_MAX)?;
+        self.buttons.iter().try_for_each(Button::validate)
+    }
+}
+
+impl Button {
+    fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
+        let button = Self { name: fields.required_text("name")?, url: fields.required_text("url")? };
+        fields.finish("name and url")?;
+        Ok(button)
+    }
+
+    fn validate(&self) -> Result<(), ContentError> {
+        let has_scheme = self.url.starts_with("https://") || self.url.starts_with("http://");
+        if !has_scheme || self.url.contains(char::is_whitespace) {
+            return Err(ContentError::invalid(
+                "a button's url must begin with https:// or http:// and have no spaces",
+            ));
+        }
+        check_size("a button's name", self.name.chars().count(), "characters", BUTTON_NAME_CHARS_MAX)
+    }
+}
+
+fn is_blank(text: &str) -> bool {
+    !text.contains(char::is_alphanumeric) && normalize::for_euc_kr(text).trim().is_empty()
+}

@@ -1,0 +1,45 @@
+//! The recipient of a neutral message, in the forms that vendors ask for.
+
+use super::ContentError;
+use crate::model::reason::ReasonCode;
+use crate::model::recipient;
+use crate::model::recipient::Region;
+
+/// A phone number that is certain enough to send to.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Number {
+    e164: String,
+    /// Where the national number begins in `e164`.
+    national_at: usize,
+}
+
+impl Number {
+    /// A number without a country code belongs to `region`.
+    pub(crate) fn parse(text: &str, region: Region) -> Result<Self, ContentError> {
+        let number = recipient::for_sending(text, region)
+            .and_then(|e164| Some(Self { national_at: 1 + recipient::calling_code(&e164)?.len(), e164 }));
+        number.ok_or_else(|| {
+            let detail = format!("recipient: is not a phone number of region {region}; write other numbers with + and the country code");
+            ContentError::new(ReasonCode::InvalidRecipient, detail)
+        })
+    }
+
+    /// Such as `+821000000001`.
+    pub(crate) fn e164(&self) -> &str {
+        &self.e164
+    }
+
+    /// The calling code, such as `82`.
+    pub(crate) fn country(&self) -> &str {
+        &self.e164[1..self.national_at]
+    }
+
+    /// As Korean vendors take it beside the country: `01000000001` in Korea, and without a trunk prefix elsewhere.
+    pub(crate) fn national(&self) -> String {
+        format!("{}{}", if self.is_korean() { "0" } else { "" }, &self.e164[self.national_at..])
+    }
+
+    pub(crate) fn is_korean(&self) -> bool {
+        self.country() == "82"
+    }
+}

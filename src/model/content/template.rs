@@ -1,0 +1,83 @@
+//! Named texts from the settings, which a payload selects with `{"template": NAME, "variables": {...}}`.
+
+use super::neutral::neutral_fields;
+use super::{ContentError, Neutral, quoted_name, variables};
+use crate::base::text::normalize;
+use crate::model::message::Class;
+use crate::model::reason::ReasonCode;
+
+/// `[[template]]`
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Template {
+    pub name: String,
+    pub class: Class,
+    /// With placeholders.
+    pub content: Neutral,
+}
+
+impl Template {
+    /// The variables that a payload must provide, in the order of their first use.
+    pub(crate) fn variable_names(&self) -> Vec<String> {
+        let buttons = self.content.alimtalk.iter().flat_map(|alimtalk| &alimtalk.buttons);
+        let texts = self.content.texts().chain(buttons.flat_map(|button| [&*button.name, &*button.url]));
+        // Malformed placeholders are refused when the settings are loaded.
+        let mut names: Vec<String> =
+            texts.flat_map(|text| variables::names(text).unwrap_or_default()).collect();
+        let mut seen = std::collections::BTreeSet::new();
+        names.retain(|name| seen.insert(name.clone()));
+        names
+    }
+
+    /// The template that a payload refers to, if it is one of these.
+    pub(crate) fn named_in<'a>(payload: &str, templates: &'a [Self]) -> Option<&'a Self> {
+        find(templates, &neutral_fields(payload)?.text("template").ok()??).ok()
+    }
+
+    pub(crate) fn fill(&self, values: &variables::Variables) -> Result<Neutral, ContentError> {
+        let names = self.variable_names();
+        let missing: Vec<String> = names.into_iter().filter(|name| !values.contains_key(name)).collect();
+        if !missing.is_empty() {
+            let detail = format!("the template {:?} needs a value for {}", self.name, missing.join(", "));
+            return Err(ContentError::new(ReasonCode::MissingVariable, detail));
+        }
+        let mut content = self.content.clone();
+        content.fill(values)?;
+        content.validated()
+    }
+}
+
+/// A neutral payload with its variables filled in.
+pub(crate) struct Expanded {
+    pub content: Neutral,
+    /// According to its template or its marks.
+    pub is_advertising: bool,
+}
+
+/// Whether a payload takes its text from the settings.
+pub(crate) fn names_template(payload: &str) -> bool {
+    neutral_fields(payload).is_some_and(|fields| fields.has("template"))
+}
+
+/// Reads a producer's payload. `None` if it is vendor-specific.
+pub(crate) fn expand(payload: &str, templates: &[Template]) -> Result<Option<Expanded>, ContentError> {
+    let Some(mut fields) = neutral_fields(payload) else { return Ok(None) };
+    let (content, class) = match fields.text("template")? {
+        None => (Neutral::read(fields)?, Class::Transactional),
+        Some(name) => {
+            let values = variables::read(&mut fields)?.unwrap_or_default();
+            fields.finish("only variables beside a template")?;
+            let template = find(templates, &name)?;
+            (template.fill(&values)?, template.class)
+        }
+    };
+    let is_advertising = class == Class::Advertising || content.texts().any(super::advertising::is_marked);
+    Ok(Some(Expanded { content, is_advertising }))
+}
+
+fn find<'a>(templates: &'a [Template], name: &str) -> Result<&'a Template, ContentError> {
+    let name = normalize::for_unicode(name);
+    templates.iter().find(|template| template.name == name).ok_or_else(|| {
+        let detail = format!("the agent's settings have no template {}", quoted_name(&name));
+        ContentError::new(ReasonCode::NoTemplate, detail)
+    })
+}

@@ -1,0 +1,77 @@
+//! Placeholders such as `#{name}`, in the syntax of Kakao's templates. A value is inserted once and never scanned again.
+
+use std::collections::BTreeMap;
+
+use super::fields::Fields;
+use super::{ContentError, check_size, quoted_name};
+use crate::base::text::normalize;
+use crate::model::reason::ReasonCode;
+
+/// Far above any channel's limit. Bounds the memory of a text that repeats a long value many times.
+const FILLED_BYTES_MAX: usize = 64 * 1024;
+
+/// Values by name, without `#{}`.
+pub(crate) type Variables = BTreeMap<String, String>;
+
+/// Reads the field `variables`. A number keeps its spelling, so `12.50` does not become `12.5`.
+pub(super) fn read(parent: &mut Fields<'_>) -> Result<Option<Variables>, ContentError> {
+    // `"variables": null` means that the values are missing, not that the placeholders are literal text.
+    let is_named = parent.has("variables");
+    let Some(fields) = parent.object("variables")? else { return Ok(is_named.then(Variables::new)) };
+    let entry = |(key, json): (&str, &str)| {
+        let name = key.strip_prefix("#{").and_then(|rest| rest.strip_suffix('}')).unwrap_or(key);
+        let is_number = json.starts_with(|first: char| first.is_ascii_digit() || first == '-');
+        let value = if is_number { Ok(json.to_owned()) } else { serde_json::from_str(json) };
+        value.map(|value| (normalize::for_unicode(name), value)).map_err(|_| {
+            ContentError::invalid(format_args!(
+                "the variable {} must be a string or a number",
+                quoted_name(name)
+            ))
+        })
+    };
+    fields.remaining().map(entry).collect::<Result<_, _>>().map(Some)
+}
+
+/// The first placeholder of a text.
+struct Placeholder<'a> {
+    before: &'a str,
+    name: String,
+    after: &'a str,
+}
+
+fn first_placeholder(text: &str) -> Result<Option<Placeholder<'_>>, ContentError> {
+    let Some((before, rest)) = text.split_once("#{") else { return Ok(None) };
+    match rest.split_once('}') {
+        Some((name, after)) if !name.trim().is_empty() && !name.contains(['{', '\n']) => {
+            Ok(Some(Placeholder { before, name: normalize::for_unicode(name), after }))
+        }
+        _ => Err(ContentError::invalid("a placeholder is empty or not closed; write it as #{name}")),
+    }
+}
+
+/// The names of a text's placeholders, in order.
+pub(crate) fn names(mut text: &str) -> Result<Vec<String>, ContentError> {
+    let mut names = Vec::new();
+    while let Some(Placeholder { name, after, .. }) = first_placeholder(text)? {
+        names.push(name);
+        text = after;
+    }
+    Ok(names)
+}
+
+/// Replaces every placeholder with its value.
+pub(super) fn fill(mut text: &str, variables: &Variables) -> Result<String, ContentError> {
+    let mut filled = String::with_capacity(text.len());
+    while let Some(Placeholder { before, name, after }) = first_placeholder(text)? {
+        let value = variables.get(&name).ok_or_else(|| {
+            ContentError::new(
+                ReasonCode::MissingVariable,
+                format_args!("the payload has no value for the variable {}", quoted_name(&name)),
+            )
+        })?;
+        filled.extend([before, value]);
+        check_size("the text with its variables", filled.len(), "bytes or more", FILLED_BYTES_MAX)?;
+        text = after;
+    }
+    Ok(filled + text)
+}

@@ -1,0 +1,127 @@
+//! A short hash of what is sent. By it, a message that comes again is known when its text has long been wiped.
+//!
+//! It covers kind, recipient and payload, each in one form, with NUL between them. `3:` is the version of these forms: only
+//! fingerprints of one version can be compared.
+
+use std::borrow::Cow;
+
+use ring::digest::{Context, SHA256};
+use serde_json::Value;
+
+use super::recipient::frozen;
+use crate::base::json;
+use crate::model::message::Message;
+
+/// `3:` and 32 hex digits.
+pub fn of(message: &Message) -> String {
+    of_parts(&message.kind, &message.recipient, &message.payload)
+}
+
+/// The same from the three parts. A wiped row of an outbox has its fingerprint as its payload.
+pub fn of_parts(kind: &str, recipient: &str, payload: &str) -> String {
+    if let Some(fingerprint) = of_wiped(recipient, payload) {
+        return fingerprint.to_owned();
+    }
+    let recipient = frozen::in_country(recipient, frozen::country(payload).as_deref());
+    let mut context = Context::new(&SHA256);
+    for part in [kind, &recipient, &*canonical(payload)] {
+        context.update(part.as_bytes());
+        context.update(&[0]);
+    }
+    format!("3:{}", hex(&context.finish().as_ref()[..16]))
+}
+
+/// The fingerprint in the place of a payload that is wiped.
+pub fn of_wiped<'p>(recipient: &str, payload: &'p str) -> Option<&'p str> {
+    let is_fingerprint = payload.len() == 34 && payload.starts_with("3:");
+    (recipient.is_empty() && is_fingerprint).then_some(payload)
+}
+
+/// Whether two fingerprints prove two contents: those of two versions prove nothing.
+pub fn tells_apart(a: &str, b: &str) -> bool {
+    let version = |text: &str| text.split_once(':').map(|(version, _)| version.to_owned());
+    a != b && version(a).is_some() && version(a) == version(b)
+}
+
+/// The key that a conflicting message was inserted with. The inbox stores such a message as `KEY#FINGERPRINT`.
+pub(crate) fn original_key(stored_key: &str) -> Option<&str> {
+    let (key, suffix) = stored_key.rsplit_once('#')?;
+    let [b'0'..=b'9', b':', hash @ ..] = suffix.as_bytes() else { return None };
+    (hash.len() == 32 && hash.iter().all(u8::is_ascii_hexdigit)).then_some(key)
+}
+
+/// Lower-case hex digits.
+pub(crate) fn hex(bytes: &[u8]) -> String {
+    let digit = |value: u8| char::from_digit(u32::from(value), 16).unwrap_or('0');
+    bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]).collect()
+}
+
+/// So many random bytes as hex digits.
+pub(crate) fn random<const BYTES: usize>() -> String {
+    let mut bytes = [0; BYTES];
+    getrandom::fill(&mut bytes).expect("the system gives random numbers");
+    hex(&bytes)
+}
+
+/// The same JSON gives the same text: keys sorted, no spaces. Where two different texts could become one (numbers that
+/// are no 64-bit integers, a key named twice) and where it is no JSON, the text stays as it is.
+pub fn canonical(payload: &str) -> Cow<'_, str> {
+    match json::strict(payload.as_bytes()) {
+        Some(value) if is_exact(&value) => Cow::Owned(value.to_string()),
+        _ => Cow::Borrowed(payload),
+    }
+}
+
+fn is_exact(value: &Value) -> bool {
+    match value {
+        Value::Number(number) => !number.is_f64(),
+        Value::Array(items) => items.iter().all(is_exact),
+        Value::Object(fields) => fields.values().all(is_exact),
+        Value::Null | Value::Bool(_) | Value::String(_) => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn version_3_keeps_its_number_rules() {
+        for (recipient, expected) in [
+            ("+82 10-0000-0001", "3:7287950db6467639299713af446ddf1f"),
+            ("7000002002", "3:f75277c1c899171d90a7eead12604414"),
+            ("+7 8 900 000 2001", "3:ceeca20a6812eb66bd8227cc109af0a4"),
+            ("Kim@example.com", "3:51eec0f959e608f2237ada3e397934b5"),
+        ] {
+            assert_eq!(of_parts("K", recipient, "{}"), expected, "{recipient}");
+        }
+    }
+
+    #[test]
+    fn one_number_is_one_content_and_versions_are_not_compared() {
+        let of = |recipient: &str, payload: &str| of_parts("K", recipient, payload);
+        assert_eq!(of("010-0000-0001", "{ }"), of("+82 10 0000 0001", "{}"));
+        assert_eq!(of("212-555-0100", r#"{"country":"1"}"#), of("+12125550100", r#"{ "country": "1" }"#));
+        assert!(tells_apart(&of("010-0000-0001", "{}"), &of("010-0000-0002", "{}")));
+        assert!(tells_apart(&of("store-1", "{}"), &of("store1", "{}")));
+        assert_eq!(of("", &of("store1", "{}")), of("store1", "{}"));
+        assert!(!tells_apart("2:00", "3:01"));
+        assert!(!tells_apart(&of("a", "{}"), ""));
+    }
+
+    #[test]
+    fn the_same_json_is_one_text_and_different_json_never_is() {
+        for (a, b, same) in [
+            (r#"{"a":1,"b":[true,null]}"#, "{ \"b\": [ true , null ],\n\"a\":1 }", true),
+            (r#"{"a":"x y"}"#, r#"{"a":"xy"}"#, false),
+            (r#"{"a":1}"#, r#"{"a":"1"}"#, false),
+            (r#"{"a":"\u0041"}"#, r#"{"a":"A"}"#, true),
+            (r#"[1,2]"#, r#"[2,1]"#, false),
+            (r#"{"a":12345678901234567890123}"#, r#"{"a":12345678901234567890124}"#, false),
+            (r#"{"a":1,"a":2}"#, r#"{"a":2}"#, false),
+            ("no json", "no  json", false),
+        ] {
+            assert_eq!(canonical(a) == canonical(b), same, "{a} and {b}");
+        }
+    }
+}

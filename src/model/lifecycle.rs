@@ -1,0 +1,184 @@
+//! The life of a message: its states, and the one table of legal moves. The trigger `inbox_move` in `schema.sql` says
+//! the same.
+
+use std::fmt;
+
+use rusqlite::types::{FromSql, FromSqlError, FromSqlResult, ToSql, ToSqlOutput, ValueRef};
+
+/// Where a message is in its life.
+#[derive(
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Debug,
+    Hash,
+    PartialOrd,
+    Ord,
+    serde::Serialize,
+    serde::Deserialize,
+    schemars::JsonSchema,
+)]
+#[schemars(rename = "MessageStatus")]
+#[serde(rename_all = "UPPERCASE")]
+pub enum Status {
+    /// It waits for its turn.
+    Pending,
+    /// A request may be under way. On disk before the request begins.
+    Sending,
+    /// The vendor accepted it.
+    Sent,
+    /// The vendor refused it for good.
+    Failed,
+    /// Nobody knows whether it was sent. Never sent again by itself.
+    Error,
+    /// A person must look first.
+    Held,
+    /// It is invalid, or its retries are exhausted.
+    Parked,
+    /// It is not allowed: an opt-out, or a test system.
+    Skipped,
+    /// Its deadline has passed.
+    Expired,
+    /// An operator or the application cancelled it.
+    Cancelled,
+}
+
+use Status::*;
+
+impl Status {
+    /// All of them, in the order in which people read them.
+    pub const ALL: [Self; 10] =
+        [Pending, Sending, Sent, Failed, Error, Held, Parked, Skipped, Expired, Cancelled];
+
+    /// As it stands in the databases.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Pending => "PENDING",
+            Sending => "SENDING",
+            Sent => "SENT",
+            Failed => "FAILED",
+            Error => "ERROR",
+            Held => "HELD",
+            Parked => "PARKED",
+            Skipped => "SKIPPED",
+            Expired => "EXPIRED",
+            Cancelled => "CANCELLED",
+        }
+    }
+
+    /// Reads the column's text.
+    pub fn parse(text: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|status| status.as_str().eq_ignore_ascii_case(text))
+    }
+
+    /// What the producer's row says: the message is on its way until it has ended.
+    pub fn in_outbox(self) -> &'static str {
+        if self.is_finished() { self.as_str() } else { "PUBLISHED" }
+    }
+
+    /// Whether nothing more happens by itself.
+    pub fn is_finished(self) -> bool {
+        !matches!(self, Pending | Sending | Held | Parked)
+    }
+
+    /// Whether it can still be sent, and no request is in flight.
+    pub(crate) fn is_waiting(self) -> bool {
+        matches!(self, Pending | Held | Parked)
+    }
+
+    /// Whether a person has to do something.
+    pub fn needs_a_person(self) -> bool {
+        matches!(self, Error | Held | Parked)
+    }
+
+    /// Whether a message may go from this state to the other.
+    pub fn may_become(self, next: Self) -> bool {
+        MOVES.iter().any(|(from, to, _)| *from == self && to.contains(&next))
+    }
+}
+
+/// From, to, when. Besides these, a message that was CANCELLED in doubt can turn out to be SENT, FAILED or ERROR.
+pub const MOVES: &[(Status, &[Status], &str)] = &[
+    (Pending, &[Sending], "claimed for a free worker, in a synced commit"),
+    (Pending, &[Skipped, Expired, Parked], "no longer allowed; too late; its destination was removed"),
+    (Pending, &[Held, Cancelled], "a person"),
+    (Pending, &[Sent, Failed, Error], "a report, or what an outbox knows after `adopt`"),
+    (Sending, &[Sent, Failed, Error], "accepted; refused for good; nobody knows"),
+    (Sending, &[Pending, Parked, Skipped, Expired], "certainly not sent"),
+    (Held, &[Pending, Cancelled], "a person"),
+    (
+        Held,
+        &[Sent, Failed, Error, Skipped, Expired, Parked],
+        "a report, or what an outbox knows after `adopt`",
+    ),
+    (Parked, &[Pending, Cancelled], "a person"),
+    (
+        Parked,
+        &[Sent, Failed, Error, Skipped, Expired, Held],
+        "a report, or what an outbox knows after `adopt`",
+    ),
+    (Error, &[Sent, Failed, Pending], "a report, a lookup or a person; PENDING only by a lookup or a person"),
+    (Error, &[Cancelled], "another agent has it now, and a person settles it there"),
+    (Failed, &[Sent], "a report says that the customer has it"),
+];
+
+impl fmt::Display for Status {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.as_str())
+    }
+}
+
+impl ToSql for Status {
+    fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
+        Ok(self.as_str().into())
+    }
+}
+
+impl FromSql for Status {
+    fn column_result(value: ValueRef<'_>) -> FromSqlResult<Self> {
+        Self::parse(value.as_str()?).ok_or(FromSqlError::InvalidType)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_trigger_in_the_schema_allows_exactly_these_moves() {
+        for from in Status::ALL {
+            for to in Status::ALL.into_iter().filter(|to| *to != from) {
+                let connection = rusqlite::Connection::open_in_memory().expect("opens");
+                connection.execute_batch(crate::store::db::schema("inbox")).expect("the schema is sound");
+                connection
+                    .execute(
+                        "INSERT INTO inbox (message_id, source, dedup_key, kind, class, destination, recipient, payload, priority, urgency,
+                                            not_before_ms, due_ms, created_at_ms, taken_at_ms, status, updated_at_ms)
+                         VALUES ('ow-1', 'outbox', 'k', 'K', 'TRANSACTIONAL', 'd', '010', '{}', 5, 10, 0, 0, 0, 0, ?1, 0)",
+                        [from],
+                    )
+                    .expect("inserted");
+                let moved = connection.execute("UPDATE inbox SET status = ?1, reason = 'new'", [to]).is_ok();
+                assert_eq!(moved, from.may_become(to), "{from} -> {to}");
+            }
+        }
+    }
+
+    #[test]
+    fn an_unknown_outcome_does_not_wait_again_without_a_reason() {
+        let connection = rusqlite::Connection::open_in_memory().expect("opens");
+        connection.execute_batch(crate::store::db::schema("inbox")).expect("the schema is sound");
+        for (row, status) in ["SENDING", "ERROR"].into_iter().enumerate() {
+            connection
+                .execute(
+                    "INSERT INTO inbox (message_id, source, dedup_key, kind, class, destination, recipient, payload, priority, urgency,
+                                        not_before_ms, due_ms, created_at_ms, taken_at_ms, status, updated_at_ms)
+                     VALUES (?1, 'outbox', ?1, 'K', 'TRANSACTIONAL', 'd', '010', '{}', 5, 10, 0, 0, 0, 0, ?2, 0)",
+                    (format!("ow-{row}"), status),
+                )
+                .expect("inserted");
+        }
+        assert!(connection.execute("UPDATE inbox SET status = 'PENDING'", []).is_err());
+    }
+}

@@ -1,0 +1,9 @@
+//! The vocabulary of all other modules: messages, their states and reasons, recipients and delivery reports. No I/O.
+
+pub(crate) mod content;
+pub mod fingerprint;
+pub mod lifecycle;
+pub mod message;
+pub mod reason;
+pub mod recipient;
+pub mod reports;

@@ -1,0 +1,51 @@
+//! A response's `Date` header as evidence that our clock is right. A `Date` that disagrees proves nothing, since the vendor's clock may
+//! be the wrong one.
+
+use std::net::{IpAddr, UdpSocket};
+use std::time::Instant;
+
+use http::Uri;
+
+use super::{Answer, Client};
+use crate::base::clock;
+use crate::net::pace::http_date_ms;
+
+/// The header has whole seconds, and the response takes time to arrive.
+const TOLERANCE_MS: u64 = 30_000;
+
+impl Client {
+    pub(super) fn compare_clocks(&self, url: &str, answer: &Answer) {
+        let now = clock::now();
+        // An error page may come from a proxy on this machine.
+        if now.trusted || !(200..300).contains(&answer.status) {
+            return;
+        }
+        let agrees = answer
+            .header("date")
+            .and_then(http_date_ms)
+            .is_some_and(|ms| ms.abs_diff(now.ms) <= TOLERANCE_MS);
+        if agrees && (self.is_another_machine(url) == Some(true) || clock::is_set_by_a_test()) {
+            clock::compared(true);
+        }
+    }
+
+    /// A receiver on this machine reads our own clock, and always agrees.
+    fn is_another_machine(&self, url: &str) -> Option<bool> {
+        let uri: Uri = url.parse().ok()?;
+        let host = uri.host()?;
+        if self.proxy.is_some() {
+            // Only the proxy resolves the name.
+            return Some(
+                host != "localhost" && !host.trim_matches(['[', ']']).parse().is_ok_and(is_own_address),
+            );
+        }
+        let port = uri.port_u16().unwrap_or(if uri.scheme_str() == Some("https") { 443 } else { 80 });
+        let addresses = self.resolver.addresses(&format!("{host}:{port}"), Instant::now())?.ok()?;
+        Some(!addresses.iter().any(|address| is_own_address(address.ip())))
+    }
+}
+
+/// Only an address of this machine can be bound. Nothing is sent.
+pub(crate) fn is_own_address(address: IpAddr) -> bool {
+    address.is_loopback() || UdpSocket::bind((address, 0)).is_ok()
+}

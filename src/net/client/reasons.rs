@@ -1,0 +1,164 @@
+//! What went wrong, in words for people. Never a path, a query, a header's value or a body.
+
+use std::io::ErrorKind;
+use std::time::Duration;
+
+use rustls::{AlertDescription, CertificateError};
+use ureq::Error;
+
+use super::guard::Refused;
+use super::resolver::LookupFailed;
+use super::tls::NoCertificates;
+use super::{ANSWER_BYTES_MAX, ANSWER_HEAD_BYTES_MAX};
+use crate::model::reason::ReasonCode;
+
+/// Why nothing was sent. Says host and port, never the rest of the url.
+pub(super) fn unsent(error: &Error, name: &str, proxied: bool, connect_timeout: Duration) -> String {
+    let connect_timeout = spoken(connect_timeout);
+    match error {
+        Error::Timeout(ureq::Timeout::Resolve) => ReasonCode::Unreachable
+            .with(format_args!("DNS lookup of {name} timed out after {connect_timeout}")),
+        Error::Timeout(_) => {
+            ReasonCode::Unreachable.with(format_args!("no connection to {name} within {connect_timeout}"))
+        }
+        Error::HostNotFound => {
+            ReasonCode::Unreachable.with(format_args!("DNS lookup of {name} failed: no usable address"))
+        }
+        Error::Other(why) if why.is::<LookupFailed>() => {
+            ReasonCode::Unreachable.with(format_args!("DNS lookup of {name} failed: {why}"))
+        }
+        Error::Other(why) if why.is::<NoCertificates>() => ReasonCode::TlsFailed.with(why),
+        Error::ConnectProxyFailed(why) => {
+            ReasonCode::Unreachable.with(format_args!("no connection to {name}: {why}"))
+        }
+        Error::Protocol(_) if proxied => ReasonCode::Unreachable
+            .with(format_args!("no connection to {name}: the proxy does not speak HTTP")),
+        Error::Tls(_) => {
+            ReasonCode::TlsFailed.with(format_args!("the host of {name} is not a valid TLS server name"))
+        }
+        Error::Http(_) => {
+            ReasonCode::Misconfigured.with("invalid request header; check the settings and the message")
+        }
+        Error::Io(error) => match (tls_reason(error), error.kind()) {
+            (Some(why), _) => ReasonCode::TlsFailed.with(format_args!("TLS with {name}: {why}")),
+            (None, ErrorKind::ConnectionRefused) => {
+                ReasonCode::Unreachable.with(format_args!("connection refused by {name}"))
+            }
+            (None, kind) if is_closed(kind) => ReasonCode::Unreachable
+                .with(format_args!("connection closed by {name} before the request could begin")),
+            (None, _) => ReasonCode::Unreachable.with(format_args!("no connection to {name}: {error}")),
+        },
+        _ => ReasonCode::Unreachable.with(format_args!("no connection to {name}")),
+    }
+}
+
+/// Why the outcome is unknown although (some of) the request was handed over.
+pub(super) fn unknown(error: &Error, status: Option<u16>, timeout: Duration) -> String {
+    let timeout = spoken(timeout);
+    match (error, status) {
+        (Error::Timeout(_), None) => ReasonCode::Timeout.with(format_args!("no response within {timeout}")),
+        (Error::Timeout(_), Some(_)) => ReasonCode::ConnectionLost
+            .with(format_args!("response truncated: the body was not complete within {timeout}")),
+        (Error::BodyExceedsLimit(_), _) => ReasonCode::UnclearResponse
+            .with(format_args!("response too large: the body exceeds {} KiB", ANSWER_BYTES_MAX / 1024)),
+        (Error::LargeResponseHeader(..), _) => ReasonCode::UnclearResponse.with(format_args!(
+            "response too large: the headers exceed {} KiB",
+            ANSWER_HEAD_BYTES_MAX / 1024
+        )),
+        (Error::Protocol(_), None) => ReasonCode::UnclearResponse.with("invalid response: malformed HTTP"),
+        (Error::Protocol(_), Some(_)) => {
+            ReasonCode::ConnectionLost.with("response truncated: malformed HTTP body")
+        }
+        (Error::Other(why), _) if why.is::<Refused>() => ReasonCode::UnclearResponse.with(why),
+        (Error::Io(io), None) => match tls_reason(io) {
+            Some(why) => ReasonCode::ConnectionLost
+                .with(format_args!("connection lost after the request was sent: TLS: {why}")),
+            None if is_closed(io.kind()) => {
+                ReasonCode::ConnectionLost.with("connection closed before a response")
+            }
+            None => ReasonCode::ConnectionLost.with(format_args!("connection lost before a response: {io}")),
+        },
+        (_, Some(_)) => ReasonCode::ConnectionLost
+            .with("response truncated: the connection closed before the end of the body"),
+        _ => ReasonCode::ConnectionLost.with("connection lost before a response"),
+    }
+}
+
+fn is_closed(kind: ErrorKind) -> bool {
+    use ErrorKind as K;
+    matches!(
+        kind,
+        K::ConnectionReset | K::ConnectionAborted | K::BrokenPipe | K::UnexpectedEof | K::NotConnected
+    )
+}
+
+/// What TLS said, if it was TLS that failed.
+pub fn tls_reason(error: &std::io::Error) -> Option<String> {
+    let error = error.get_ref()?.downcast_ref::<rustls::Error>()?;
+    Some(match error {
+        rustls::Error::InvalidCertificate(why) => match why {
+            CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
+                "the certificate has expired".into()
+            }
+            CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
+                "the certificate is not valid yet; check this machine's clock".into()
+            }
+            CertificateError::UnknownIssuer => "the certificate's issuer is unknown; check `ca_file`".into(),
+            CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
+                "the certificate does not match the host name".into()
+            }
+            CertificateError::BadSignature => {
+                "the certificate is not signed by the issuer that it names; check `ca_file`".into()
+            }
+            CertificateError::Revoked => "the certificate has been revoked".into(),
+            other => format!("the certificate is not accepted: {other}"),
+        },
+        rustls::Error::AlertReceived(AlertDescription::CertificateRequired) => {
+            "the server requires a client certificate".into()
+        }
+        rustls::Error::AlertReceived(alert) => {
+            format!("the server refused with the alert {}", apart(&format!("{alert:?}")))
+        }
+        rustls::Error::InvalidMessage(_) => "the server does not speak TLS on this port".into(),
+        other => other.to_string(),
+    })
+}
+
+/// `HandshakeFailure` as the words that other tools print: `handshake failure`.
+fn apart(name: &str) -> String {
+    let mut words = String::new();
+    let mut small = false;
+    for letter in name.chars() {
+        if small && letter.is_ascii_uppercase() {
+            words.push(' ');
+        }
+        small = letter.is_ascii_lowercase();
+        words.push(letter.to_ascii_lowercase());
+    }
+    words
+}
+
+/// A duration as people say it: `15 s`, `1.5 s`, `300 ms`.
+pub(super) fn spoken(duration: Duration) -> String {
+    match duration.as_millis() {
+        ms if ms >= 1000 && ms.is_multiple_of(1000) => format!("{} s", ms / 1000),
+        ms if ms >= 1000 => format!("{:.1} s", duration.as_secs_f64()),
+        ms => format!("{ms} ms"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn alerts_are_told_in_words() {
+        for (alert, words) in [
+            (AlertDescription::HandshakeFailure, "handshake failure"),
+            (AlertDescription::UnknownCA, "unknown ca"),
+            (AlertDescription::NoApplicationProtocol, "no application protocol"),
+        ] {
+            assert_eq!(apart(&format!("{alert:?}")), words);
+        }
+    }
+}

@@ -1,0 +1,4 @@
+//! The HTTP and TLS client for vendors, alerts and webhooks. It knows whether any byte of a request was written.
+
+pub mod client;
+pub(crate) mod pace;

@@ -1,0 +1,146 @@
+//! `page`: a link that opens the page once, and the login that a browser gets for it.
+
+use ring::digest::{SHA256, digest};
+use serde::{Deserialize, Serialize};
+
+use crate::base::clock;
+use crate::model::fingerprint::{hex, random};
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::inbox;
+use crate::store::inbox::admin::logins;
+use crate::store::inbox::{Login, StoredLogin};
+
+/// A link waits for so long to be opened.
+const LINK_MS: i64 = 10 * 60_000;
+/// A browser stays logged in for so long.
+pub const BROWSER_MS: i64 = 30 * 86_400_000;
+
+/// The path of a link to the loopback address, which logs in as soon as it is opened.
+pub(crate) const LOCAL_LINK: &str = "/login/";
+/// The path of a link to the public address. Chat previews and QR scanners fetch these, so logging in takes a button.
+pub(crate) const PUBLIC_LINK: &str = "/sign-in/";
+const NAME_LENGTH_MAX: usize = 60;
+
+/// A link that logs one browser in.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
+#[serde(default, deny_unknown_fields)]
+pub struct OpenPage {
+    /// Create a read-only login
+    #[arg(long)]
+    pub read_only: bool,
+}
+
+/// [`OpenPage`] with all options. Defaults are not serialized, because an older agent refuses unknown fields.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct CreateLogin {
+    /// Create a read-only login
+    #[arg(long)]
+    pub read_only: bool,
+    /// Also allow this login to send to a list
+    #[arg(long)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub send_lists: bool,
+    /// Person or device that the login is for; shown in the list of logins and in the audit log
+    #[arg(long)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// Link to the loopback address even if a public URL is configured
+    #[arg(long)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub local: bool,
+}
+
+impl CreateLogin {
+    /// Includes the creator, so that a chosen name cannot impersonate another user in the audit log.
+    fn audit_name(&self, creator: &str) -> Result<String, Refusal> {
+        let Some(name) = self.name.as_deref().map(str::trim) else { return Ok(creator.to_owned()) };
+        if !(1..=NAME_LENGTH_MAX).contains(&name.chars().count()) || name.contains(char::is_control) {
+            let text = format!("--name must be one line of 1 to {NAME_LENGTH_MAX} characters");
+            return Err(Refusal::new(Kind::Usage, text));
+        }
+        Ok(format!("{name} ({creator})"))
+    }
+}
+
+/// The answer to [`OpenPage`] and [`CreateLogin`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Link {
+    /// Where to go with a browser.
+    pub url: String,
+}
+
+impl Request for OpenPage {
+    const NAME: &'static str = "page";
+    type Answer = Link;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Link, Refusal> {
+        CreateLogin { read_only: self.read_only, ..CreateLogin::default() }.answer(operator, who)
+    }
+}
+
+impl Request for CreateLogin {
+    const NAME: &'static str = OpenPage::NAME;
+    type Answer = Link;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Link, Refusal> {
+        if self.read_only && self.send_lists {
+            let text = "a read-only login cannot send to a list. Use either --read-only or --send-lists";
+            return Err(Refusal::new(Kind::Usage, text));
+        }
+        let address = operator.settings.listen.http.ok_or_else(|| {
+            let what = "the web page is not enabled. Set http = \"127.0.0.1:7780\" under [listen] in the settings, and restart the agent";
+            Refusal::unavailable(what)
+        })?;
+        let code = random::<16>();
+        let link = digest_of(&code);
+        let login = Login { who: self.audit_name(who)?, may_act: !self.read_only };
+        let send_lists = self.send_lists;
+        operator.write(move |turn| {
+            turn.add_login_link(&link, &login, turn.now_ms + LINK_MS)?;
+            if send_lists {
+                turn.allow_sending_lists(&link)?;
+            }
+            Ok(())
+        })?;
+        let url = match &operator.settings.listen.public_url {
+            Some(public) if !self.local => format!("{public}{PUBLIC_LINK}{code}"),
+            _ => format!("http://{address}{LOCAL_LINK}{code}"),
+        };
+        Ok(Link { url })
+    }
+}
+
+impl Operator {
+    /// Opens a link, and gives the browser its cookie. None if the link was used or is too old.
+    pub fn open_link(&self, code: &str) -> Result<Option<String>, Refusal> {
+        let cookie = random::<16>();
+        let (link, browser) = (digest_of(code), digest_of(&cookie));
+        let opened =
+            self.write(move |turn| turn.open_login_link(&link, &browser, turn.now_ms + BROWSER_MS))?;
+        Ok(opened.then_some(cookie))
+    }
+
+    /// Looks a link up without using it.
+    pub(crate) fn unused_link(&self, code: &str) -> Result<Option<StoredLogin>, Refusal> {
+        let found = logins::find_login(&*self.read()?, &digest_of(code), clock::wall_ms())?;
+        Ok(found.filter(|login| login.is_link))
+    }
+
+    /// The session of the browser that has this cookie.
+    pub(crate) fn session(&self, cookie: &str) -> Result<Option<StoredLogin>, Refusal> {
+        let found = logins::find_login(&*self.read()?, &digest_of(cookie), clock::wall_ms())?;
+        Ok(found.filter(|login| !login.is_link))
+    }
+
+    /// Who has this cookie.
+    pub fn login(&self, cookie: &str) -> Result<Option<Login>, Refusal> {
+        Ok(inbox::login(&*self.read()?, &digest_of(cookie), clock::wall_ms())?)
+    }
+}
+
+/// SHA-256 in hexadecimal digits.
+pub fn digest_of(text: &str) -> String {
+    hex(digest(&SHA256, text.as_bytes()).as_ref())
+}

@@ -1,0 +1,40 @@
+//! Who did something, as the audit trail names them.
+
+use std::os::unix::net::UnixStream;
+
+use rustix::net::sockopt::socket_peercred;
+
+use crate::base::user;
+
+/// What the kernel shows for a user whom the agent's service (`PrivateUsers=yes`) does not have.
+const NOBODY: u32 = 65534;
+
+/// The user who started this process; under sudo, the user who called sudo.
+pub fn this_user() -> String {
+    // The name travels in an HTTP header.
+    let is_valid = |name: &String| !name.is_empty() && !name.contains(char::is_control);
+    std::env::var("SUDO_USER").ok().filter(is_valid).unwrap_or_else(|| name(user::caller().as_raw()))
+}
+
+/// The user at the other end of a local socket, by the kernel's word. `own_word` counts where the kernel cannot tell, and for
+/// root and the agent's user, who could write anything into the database.
+pub fn peer(stream: &UnixStream, own_word: Option<&str>) -> String {
+    let word = own_word
+        .map(|word| word.chars().filter(|letter| matches!(letter, ' '..='~')).take(60).collect::<String>());
+    match (socket_peercred(stream).map(|peer| peer.uid.as_raw()), word) {
+        (Ok(uid), Some(word)) if uid == 0 || uid == rustix::process::geteuid().as_raw() => word,
+        (Ok(NOBODY), Some(word)) => format!("{word} (self-reported)"),
+        (Ok(uid), _) => name(uid),
+        (Err(_), _) => "unknown".to_owned(),
+    }
+}
+
+fn name(uid: u32) -> String {
+    let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
+    let found = users.lines().find_map(|line| {
+        let mut fields = line.split(':');
+        let name = fields.next()?;
+        (fields.nth(1)?.parse() == Ok(uid)).then(|| name.to_owned())
+    });
+    found.unwrap_or_else(|| format!("uid {uid}"))
+}

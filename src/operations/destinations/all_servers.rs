@@ -1,0 +1,147 @@
+//! `pause --all-servers` and `resume --all-servers`: an order in each shared outbox, which every agent applies and confirms.
+
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+
+use super::flow::{name, names};
+use super::obstacle::Obstacles;
+use crate::base::clock;
+use crate::operations::{Operator, Pause, Refusal, Request, Resume};
+use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::shared::pauses::{PauseOrder, applied};
+use crate::store::outbox::shared::SharedStore;
+
+/// How long the other agents have to confirm, and the database to respond.
+const TIMEOUT: Duration = Duration::from_secs(2);
+const POLL: Duration = Duration::from_millis(50);
+
+/// Pauses or resumes this server and every server that shares an outbox with it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct SwitchAllServers {
+    pub(crate) pause: bool,
+    pub(crate) destination: Option<String>,
+    pub(crate) note: Option<String>,
+}
+
+/// The result of pausing or resuming all servers.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct AllServersState {
+    /// The result in a few sentences.
+    pub(crate) text: String,
+    /// Whether every server has confirmed the change.
+    pub(crate) confirmed: bool,
+    /// The IDs of the agents that have not confirmed within two seconds.
+    pub(crate) unconfirmed: Vec<String>,
+    /// The shared sources through which the change could not be made or verified.
+    pub(crate) failed_sources: Vec<String>,
+}
+
+/// An order that one shared outbox has stored.
+struct Published {
+    store: Box<dyn SharedStore>,
+    this: String,
+    revision: i64,
+}
+
+impl Request for SwitchAllServers {
+    const NAME: &'static str = "switch_all_servers";
+    const ACTS: bool = true;
+    type Answer = AllServersState;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<AllServersState, Refusal> {
+        let Self { pause, destination, note } = self.clone();
+        let name = name(operator, destination.as_deref())?;
+        // This server comes first, because it needs no database.
+        if pause {
+            Pause { destination, note: note.clone() }.answer(operator, who)?;
+        } else {
+            Resume { destination }.answer(operator, who)?;
+        }
+        let order = PauseOrder {
+            destination: name.clone(),
+            revision: 0,
+            is_paused: pause,
+            who: who.to_owned(),
+            note,
+        };
+        let mut state = broadcast(operator, &order);
+        let obstacles = Obstacles::now(operator)?;
+        let here = match (pause, state.confirmed) {
+            (true, true) => obstacles.pause(&name).unwrap_or_default(),
+            (true, false) => "Paused on this server, but others may still be sending.".to_owned(),
+            (false, _) if obstacles.pause("ALL").is_some() => {
+                obstacles.tell(&format!("{name} stays paused, because all destinations are."), &[]).text
+            }
+            (false, _) => obstacles.tell("Resumed.", &names(operator, &name)).text,
+        };
+        state.text.insert_str(0, &here);
+        Ok(state)
+    }
+}
+
+fn broadcast(operator: &Operator, order: &PauseOrder) -> AllServersState {
+    let sources = operator.settings.sources.iter().map(|source| &source.name);
+    let published: Vec<_> =
+        sources.map(|source| (source, publish(operator, source, order.clone()))).collect();
+    let (mut state, deadline) = (AllServersState::default(), clock::mono() + TIMEOUT);
+    for (source, published) in published {
+        match published.and_then(|published| published.unconfirmed_at(deadline)) {
+            Ok(agents) => state.unconfirmed.extend(agents),
+            Err(refusal) => {
+                state.text += &format!(
+                    " Cannot reach the servers that share {source}: {}. Run the command on each of them.",
+                    refusal.text
+                );
+                state.failed_sources.push(source.clone());
+            }
+        }
+    }
+    state.confirmed = state.unconfirmed.is_empty() && state.failed_sources.is_empty();
+    if !state.unconfirmed.is_empty() {
+        state.text += &format!(
+            " Not confirmed by: {}. A stopped or disconnected agent follows when it reconnects; release 0.1.0 never does.",
+            state.unconfirmed.join(", ")
+        );
+    } else if state.confirmed && !operator.settings.sources.is_empty() {
+        state.text += " Every server has confirmed.";
+    }
+    state
+}
+
+fn publish(operator: &Operator, source: &str, order: PauseOrder) -> Result<Published, Refusal> {
+    let (store, this) = operator.connect(source)?;
+    let mut store = store.with_patience(TIMEOUT);
+    let Some(revision) = store.order_pause(&order)? else {
+        return Err(Refusal::unavailable(format!("its outbox needs `onceward migrate {source}`")));
+    };
+    let (source, orders) = (source.to_owned(), [PauseOrder { revision, ..order }]);
+    let clock_offset_ms = clock::wall_ms() - revision;
+    operator.write(move |turn| turn.apply_pause_orders(&source, &orders, clock_offset_ms))?;
+    Ok(Published { store, this, revision })
+}
+
+impl Published {
+    fn unconfirmed_at(mut self, deadline: Instant) -> Result<Vec<String>, Refusal> {
+        loop {
+            let mut agents = self.store.unconfirmed_agents(self.revision)?;
+            agents.retain(|agent| *agent != self.this);
+            if agents.is_empty() || clock::mono() >= deadline {
+                return Ok(agents);
+            }
+            std::thread::sleep(POLL);
+        }
+    }
+}
+
+impl Operator {
+    /// Whether a pause of all servers is in force for this destination, or for `ALL`. Only for display.
+    pub(crate) fn is_paused_everywhere(&self, name: &str) -> bool {
+        let orders =
+            self.settings.sources.iter().filter_map(|source| applied(&*self.read().ok()?, &source.name).ok());
+        let names = self.read().ok().and_then(|inbox| Names::read(&inbox).ok()).unwrap_or_default();
+        let orders = orders.flatten().filter(|order| names.current(&order.destination) == name);
+        orders.max_by_key(|order| order.revision).is_some_and(|order| order.is_paused)
+    }
+}

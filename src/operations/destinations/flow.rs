@@ -1,0 +1,161 @@
+//! `pause`, `resume` and `probe`: for one destination, or for all.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::obstacle::Obstacles;
+use crate::base::clock;
+use crate::engine::dispatcher::Event;
+use crate::operations::{Operator, Refusal, Request};
+use crate::store::inbox::By;
+
+// (In all three, no destination, or `ALL`, is every one.)
+
+/// Sends nothing more there, until [`Resume`]. Kept across restarts.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
+#[serde(default, deny_unknown_fields)]
+pub struct Pause {
+    /// Limit the command to this destination [default: all destinations]
+    pub destination: Option<String>,
+    /// Reason for the pause, shown by `status`
+    #[arg(long, value_name = "TEXT")]
+    pub note: Option<String>,
+}
+
+/// Sends there again.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
+#[serde(default, deny_unknown_fields)]
+pub struct Resume {
+    /// Limit the command to this destination [default: all destinations]
+    pub destination: Option<String>,
+}
+
+/// Tries a closed destination now, instead of at its next time, and says what came of it.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Probe {
+    /// Only this one.
+    pub destination: Option<String>,
+}
+
+/// The answer to all three.
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "SendingState")]
+pub struct Flow {
+    /// How it stands now, in a sentence or two.
+    pub text: String,
+    /// Whether messages can go there now.
+    pub sends: bool,
+}
+
+/// Every destination.
+const ALL: &str = "ALL";
+/// How long an answer to a try is waited for.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+impl Request for Pause {
+    const NAME: &'static str = "pause";
+    const ACTS: bool = true;
+    type Answer = Flow;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Flow, Refusal> {
+        let name = name(operator, self.destination.as_deref())?;
+        let by = By { who: who.to_owned(), did: "PAUSE", note: self.note.clone() };
+        let paused = name.clone();
+        operator.write(move |turn| turn.pause(&paused, &by))?;
+        let obstacles = Obstacles::now(operator)?;
+        Ok(Flow { text: obstacles.pause(&name).unwrap_or_default(), sends: false })
+    }
+}
+
+impl Request for Resume {
+    const NAME: &'static str = "resume";
+    const ACTS: bool = true;
+    type Answer = Flow;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Flow, Refusal> {
+        let name = name(operator, self.destination.as_deref())?;
+        let by = By { who: who.to_owned(), did: "RESUME", note: None };
+        let resumed = name.clone();
+        let ended = operator.write(move |turn| turn.resume(&resumed, &by))?;
+        let begin = match ended {
+            _ if operator.is_paused_everywhere(&name) => {
+                "Resumed on this server only. To resume the others, add --all-servers."
+            }
+            true => "Resumed.",
+            false => "Nothing was paused.",
+        };
+        // Something else may still keep messages back: say so now, and not when somebody wonders.
+        Ok(Obstacles::now(operator)?.tell(begin, &names(operator, &name)))
+    }
+}
+
+impl Request for Probe {
+    const NAME: &'static str = "probe";
+    type Answer = Flow;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Flow, Refusal> {
+        let name = name(operator, self.destination.as_deref())?;
+        let names = names(operator, &name);
+        if let Some(why) = Obstacles::now(operator)?.stopped() {
+            return Err(Refusal::unavailable(why));
+        }
+        let dispatcher = operator.dispatcher.as_ref();
+        let dispatcher = dispatcher.ok_or_else(|| Refusal::unavailable("the agent is not running"))?;
+        dispatcher.send(Event::TryNow((name != ALL).then_some(name)));
+        operator.write(|_| Ok(()))?; // the try is under way then, or waits for a message
+        let asked_ms = clock::wall_ms();
+        let end = clock::mono() + PATIENCE;
+        loop {
+            let obstacles = Obstacles::now(operator)?;
+            let is_tried = |name: &String| {
+                let state = obstacles.of(name);
+                state.state != "CLOSED" || state.until_ms.is_some_and(|next_ms| next_ms > asked_ms + 500)
+            };
+            if names.iter().all(is_tried) {
+                return Ok(obstacles.tell("Tried.", &names));
+            }
+            if clock::mono() > end {
+                return Ok(obstacles.tell(
+                    "The vendor has not responded yet, or no message is queued to probe it with.",
+                    &names,
+                ));
+            }
+            std::thread::sleep(Duration::from_millis(50));
+        }
+    }
+}
+
+impl Obstacles<'_> {
+    /// How these destinations are, after a first sentence.
+    pub(super) fn tell(&self, begin: &str, names: &[String]) -> Flow {
+        let mut text = begin.to_owned();
+        let states: Vec<_> = names.iter().map(|name| self.of(name)).collect();
+        let stopped = self.stopped();
+        let sends = stopped.is_none() && states.iter().any(|state| state.sends());
+        for why in stopped.into_iter().chain(states.into_iter().filter_map(|state| state.text)) {
+            text.push_str(&format!(" {why}"));
+        }
+        if sends && names.len() == 1 {
+            text.push_str(&format!(" {} is open.", names[0]));
+        }
+        Flow { text, sends }
+    }
+}
+
+/// The destination that is meant, or `ALL`.
+pub(super) fn name(operator: &Operator, given: Option<&str>) -> Result<String, Refusal> {
+    match given {
+        None | Some(ALL) => Ok(ALL.into()),
+        Some(name) if names(operator, ALL).iter().any(|known| known == name) => Ok(name.into()),
+        Some(name) => Err(operator.no_destination(name)),
+    }
+}
+
+pub(super) fn names(operator: &Operator, name: &str) -> Vec<String> {
+    match name {
+        ALL => operator.settings.destinations.iter().map(|one| one.name.clone()).collect(),
+        name => vec![name.to_owned()],
+    }
+}

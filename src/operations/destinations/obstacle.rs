@@ -1,0 +1,204 @@
+//! What keeps messages from going out, in one sentence: everything, or one destination.
+
+use std::sync::atomic::Ordering;
+
+use super::status::DestinationStatus;
+use crate::base::{clock, disk};
+use crate::config::DestinationSettings;
+use crate::model::reason;
+use crate::model::reason::ReasonCode;
+use crate::operations::text::words;
+use crate::operations::{Operator, Refusal};
+use crate::store::inbox;
+use crate::store::inbox::DestinationRow;
+use crate::store::inbox::recovery::moving::FinalMark;
+
+/// What is said of the practice vendor.
+pub const PRACTICE: &str =
+    "the mock vendor, which delivers no real messages. Remove `url` from the settings to use the real vendor";
+
+/// How destinations are, at one moment.
+pub struct Obstacles<'a> {
+    operator: &'a Operator,
+    all: Vec<DestinationRow>,
+    /// Why the inbox has to be adopted first, and how.
+    copy: Option<String>,
+    now_ms: i64,
+}
+
+impl<'a> Obstacles<'a> {
+    /// As they are now.
+    pub fn now(operator: &'a Operator) -> Result<Self, Refusal> {
+        let reader = operator.read()?;
+        let command = match FinalMark::read(&reader)? {
+            Some(_) => {
+                "`onceward adopt --moved` if no server has run from this final backup, and otherwise `onceward adopt`"
+            }
+            None => "`onceward adopt`",
+        };
+        let copy =
+            inbox::needs_adopt(&reader)?.map(|why| format!("{why}. To send from this data, run {command}"));
+        let all = inbox::destinations(&reader)?;
+        Ok(Self { operator, all, copy, now_ms: clock::wall_ms() })
+    }
+
+    /// Why nothing goes out at all.
+    pub fn stopped(&self) -> Option<String> {
+        self.stops().into_iter().next()
+    }
+
+    /// What can stop all messages beside a pause, in a word; and why, if it does.
+    pub fn causes(&self) -> [(&'static str, Option<String>); 4] {
+        let Operator { dispatcher, settings, .. } = self.operator;
+        let copy = self.copy.clone();
+        let trouble = dispatcher.as_ref().and_then(|dispatcher| dispatcher.trouble());
+        let dir = &settings.agent.state_dir;
+        let full =
+            disk::is_low(dir).then(|| format!("the disk of {} has less than 64 MiB free", dir.display()));
+        [("adopt", copy), ("not_running", self.operator.not_running()), ("database", trouble), ("disk", full)]
+    }
+
+    /// Everything that stops all messages.
+    pub fn stops(&self) -> Vec<String> {
+        let stopping = self.operator.is_stopping.load(Ordering::Relaxed);
+        let stopping =
+            stopping.then(|| "The agent is stopping, and is waiting for requests in flight.".to_owned());
+        let causes = self.causes().into_iter().filter_map(|(_, why)| why);
+        let told = causes.map(|why| format!("Sending is suspended: {why}."));
+        stopping.into_iter().chain(told).chain(self.pause("ALL")).collect()
+    }
+
+    /// How a destination is, without what waits for it.
+    pub fn of(&self, name: &str) -> DestinationStatus {
+        let open =
+            DestinationStatus { name: name.to_owned(), state: "OPEN".into(), ..DestinationStatus::default() };
+        if self.operator.settings.destination(name).is_none() {
+            return DestinationStatus {
+                state: "REMOVED".into(),
+                reason: Some("no longer in the settings".into()),
+                reason_code: Some(ReasonCode::NoDestination),
+                text: Some(format!("The destination {name:?} is no longer in the settings.")),
+                ..open
+            };
+        }
+        let find = |name: &str| self.all.iter().find(|known| known.name == name);
+        // A pause of everything is told once, and not for each destination.
+        for (paused, text) in [(find(name), self.pause(name)), (find("ALL"), None)] {
+            if let Some(paused) = paused.filter(|known| known.paused_at_ms.is_some()) {
+                return DestinationStatus {
+                    state: "PAUSED".into(),
+                    reason: paused.paused_note.clone(),
+                    reason_code: paused.paused_note.as_ref().map(|_| ReasonCode::Paused),
+                    text,
+                    since_ms: paused.paused_at_ms,
+                    ..open
+                };
+            }
+        }
+        let Some(known) = find(name) else {
+            return open;
+        };
+        let reason = known.reason.as_deref().map(|why| words::reason(why).to_owned());
+        let why = reason.as_deref().unwrap_or("no reason given");
+        // Nobody tries while the agent does not run.
+        let is_running = self.operator.dispatcher.is_some();
+        let until_ms = known.until_ms.filter(|ms| is_running && *ms > clock::wall_ms());
+        let next = |begin: &str, now: &str| match until_ms.map(|ms| self.when(ms)) {
+            _ if !is_running => String::new(),
+            Some(next) => format!(" {begin} {next}."),
+            None => format!(" {now}."),
+        };
+        let text = match known.state.as_str() {
+            "CLOSED" => Some(format!(
+                "{name} is closed: {why}.{}",
+                next("Next retry", "The next message will probe it")
+            )),
+            "WAITING" => {
+                Some(format!("{name} is waiting: {why}.{}", next("Sending resumes", "Sending resumes soon")))
+            }
+            _ => reason.as_ref().map(|why| format!("{name}: {why}.")),
+        };
+        DestinationStatus {
+            state: known.state.clone(),
+            reason,
+            reason_code: reason::code(known.reason.as_deref()),
+            text,
+            since_ms: known.since_ms,
+            until_ms,
+            ..open
+        }
+    }
+
+    /// Since when a person has paused everything, and why.
+    pub fn all_paused(&self) -> Option<(i64, Option<String>)> {
+        let all = self.all.iter().find(|known| known.name == "ALL")?;
+        Some((all.paused_at_ms?, all.paused_note.clone()))
+    }
+
+    /// Says that a destination (or `ALL`) is paused, if it is.
+    pub fn pause(&self, name: &str) -> Option<String> {
+        let known = self.all.iter().find(|known| known.name == name)?;
+        let since = self.time(known.paused_at_ms?);
+        let note = known.paused_note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
+        if self.operator.is_paused_everywhere(name) {
+            let (what, argument) =
+                if name == "ALL" { ("Sending", String::new()) } else { (name, format!(" {name}")) };
+            return Some(format!(
+                "{what} has been paused for all servers since {since}{note}. To resume, run `onceward resume{argument} --all-servers`."
+            ));
+        }
+        let shared = self.operator.shared();
+        let (what, command) = match name {
+            "ALL" if shared.is_empty() => ("Everything", "onceward resume".to_owned()),
+            "ALL" => ("This server", "onceward resume".to_owned()),
+            name => (name, format!("onceward resume {name}")),
+        };
+        let mut text = format!("{what} has been paused since {since}{note}. To resume, run `{command}`.");
+        if !shared.is_empty() {
+            text += &format!(
+                " Other servers that share {shared} keep sending until they are paused, too: add --all-servers."
+            );
+        }
+        Some(text)
+    }
+
+    /// Whether a destination is the practice vendor.
+    pub fn is_practice(&self, name: &str) -> bool {
+        self.operator.settings.destination(name).is_some_and(DestinationSettings::is_practice)
+    }
+
+    /// Which destinations are the practice vendor.
+    pub fn practice(&self) -> impl Iterator<Item = String> {
+        let practice = self.operator.settings.destinations.iter().filter(|one| one.is_practice());
+        practice.map(|one| format!("{} is {PRACTICE}.", one.name))
+    }
+
+    /// Whose reports cannot be fetched, and why.
+    pub fn without_reports(&self) -> impl Iterator<Item = String> {
+        let told = |one: &DestinationRow| {
+            Some((one.name.clone(), words::reason(one.reports.as_deref()?).to_owned()))
+        };
+        self.all
+            .iter()
+            .filter_map(told)
+            .map(|(name, why)| format!("Delivery reports from {name} cannot be fetched: {why}."))
+    }
+
+    /// Whether the reports of this destination cannot be fetched.
+    pub fn lacks_reports(&self, name: &str) -> bool {
+        self.all.iter().any(|one| one.name == name && one.reports.is_some())
+    }
+
+    /// `in 20 s`, `at 15:04`.
+    fn when(&self, ms: i64) -> String {
+        match ms - self.now_ms {
+            left @ ..60_000 => format!("in {}", words::span(left)),
+            _ => format!("at {}", self.time(ms)),
+        }
+    }
+
+    /// A local time.
+    pub fn time(&self, ms: i64) -> String {
+        words::time(ms, self.now_ms, &self.operator.settings.agent.timezone)
+    }
+}

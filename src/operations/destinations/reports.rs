@@ -1,0 +1,60 @@
+//! The vendor's webhook: requests to `/v1/reports/DESTINATION` and below.
+
+use crate::adapters::contract::{WebhookError, WebhookRequest};
+use crate::base::clock;
+use crate::model::message::DestinationName;
+use crate::operations::{Kind, Operator, Refusal};
+use crate::store::inbox::admin::names::Names;
+
+impl Operator {
+    /// Takes reports in. Once this returns without a refusal they are on disk; until then the vendor has to post them again.
+    pub fn take_reports(&self, destination: &str, secret: &str, body: &[u8]) -> Result<(), Refusal> {
+        let request = WebhookRequest {
+            method: "POST",
+            path: &[secret],
+            body,
+            now_ms: clock::wall_ms(),
+            ..WebhookRequest::default()
+        };
+        self.take_webhook(destination, &request)
+    }
+
+    /// Has the destination's adapter verify and read a request, and stores its content.
+    pub(crate) fn take_webhook(
+        &self,
+        destination: &str,
+        request: &WebhookRequest<'_>,
+    ) -> Result<(), Refusal> {
+        // The vendor may still post to the address of a former name.
+        let names = match self.settings.destination(destination) {
+            Some(_) => Names::default(),
+            None => Names::read(&*self.read()?)?,
+        };
+        let destination = names.current(destination);
+        // Secrets that were not loaded are empty, and anybody could sign with them.
+        let known = self.settings.destination(destination).filter(|_| self.settings.with_secrets);
+        let posted = match known.map(|known| known.adapter().read_webhook(request)) {
+            Some(Ok(posted)) => posted,
+            Some(Err(WebhookError::Malformed(why))) => return Err(Refusal::new(Kind::BadData, why)),
+            Some(Err(WebhookError::Unverified)) | None => return Err(Refusal::not_found("unknown webhook")),
+        };
+        let region = self.settings.agent.region;
+        let destination = DestinationName::new(destination);
+        let name = destination.clone();
+        let store = self.report_exchange.storing(posted.reports);
+        let stored = self.write(move |turn| {
+            turn.take_vendor_opt_outs(&name, &posted.opt_outs, region)?;
+            store(turn, &name)
+        })?;
+        let taken = self.report_exchange.pass_on(stored);
+        if taken.is_err() {
+            // Not every vendor repeats a failed request.
+            let settings = self.settings.clone();
+            self.write(move |turn| {
+                settings.sources.iter().try_for_each(|source| turn.republish_reports(&source.name))
+            })?;
+        }
+        taken.map_err(Refusal::try_again)?.log(&destination);
+        Ok(())
+    }
+}

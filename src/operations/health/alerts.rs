@@ -1,0 +1,27 @@
+//! `check --alerts`: sends a test through every way in which people are alerted.
+
+use serde::{Deserialize, Serialize};
+
+use super::check::{Grade, Verdicts};
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::service::alert;
+
+/// Tries the alerts.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TryAlerts {}
+
+impl Request for TryAlerts {
+    const NAME: &'static str = "try_alerts";
+    type Answer = Verdicts;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Verdicts, Refusal> {
+        let mut verdicts = Verdicts::default();
+        alert::try_hooks(&operator.settings, |hook, done| match done {
+            Ok(()) => verdicts.add(Grade::Ok, hook, "test alert sent"),
+            Err(why) => verdicts.add(Grade::Bad, hook, why),
+        })
+        .map_err(|why| Refusal::new(Kind::Settings, why))?;
+        Ok(verdicts)
+    }
+}

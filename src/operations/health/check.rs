@@ -1,0 +1,335 @@
+//! `check`: whether everything is there that the agent needs, one verdict for each thing.
+
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use crate::adapters;
+use crate::base::{clock, disk};
+use crate::config::{DestinationSettings, Settings, SourceSettings};
+use crate::model::reason;
+use crate::model::reason::ReasonCode;
+use crate::operations::destinations::obstacle::{Obstacles, PRACTICE};
+use crate::operations::{Operator, Refusal, Request};
+use crate::policy::opt_out_validity::Defect;
+use crate::service::alert;
+use crate::store::db::migrate::{Migrations, OUTBOX};
+use crate::store::db::{DbError, Use};
+use crate::store::inbox;
+use crate::store::outbox::drift::Drift;
+use crate::store::outbox::{OWN, shared, sqlite};
+
+/// Tries everything once, with the settings as they are in the file now. A running agent reads them again for this: it alone
+/// may read some secrets, and it is the one that has to start with them.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Check {
+    /// Only this destination.
+    pub destination: Option<String>,
+    /// The settings file that is meant.
+    pub file: Option<PathBuf>,
+}
+
+/// The answer to [`Check`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Verdicts {
+    /// One for each thing.
+    pub verdicts: Vec<Checked>,
+}
+
+/// What was found about one thing.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Checked {
+    /// Whether it is good.
+    pub verdict: Grade,
+    /// The thing, like `disk`.
+    pub what: String,
+    /// What was found, and what to do.
+    pub text: String,
+}
+
+/// How good something is.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Grade {
+    /// Good.
+    Ok,
+    /// It works, but not as somebody may expect.
+    Warning,
+    /// It does not work.
+    Bad,
+}
+
+impl Verdicts {
+    /// Adds one.
+    pub fn add(&mut self, verdict: Grade, what: &str, text: impl Into<String>) {
+        self.verdicts.push(Checked { verdict, what: what.to_owned(), text: text.into() });
+    }
+
+    /// Points to `onceward migrate` if a source has drifted or has an earlier format version.
+    fn schema(&mut self, source: &str, drift: &Drift, migrations: &Migrations) {
+        let (version, latest) = (drift.version, migrations.latest());
+        if let Some(why) = drift.reason(source) {
+            let grade = if drift.needs_repair() { Grade::Bad } else { Grade::Warning };
+            self.add(grade, &format!("source {source}"), reason::detail(&why));
+        } else if version < latest {
+            let text = format!(
+                "has format version {version} and keeps working. `onceward migrate {source}` upgrades it to version {latest}"
+            );
+            self.add(Grade::Warning, &format!("source {source}"), text);
+        }
+    }
+
+    fn tell(&mut self, what: &str, found: Result<String, String>) {
+        match found {
+            Ok(text) => self.add(Grade::Ok, what, text),
+            Err(text) => self.add(Grade::Bad, what, text),
+        }
+    }
+}
+
+impl Request for Check {
+    const NAME: &'static str = "check";
+    const ACTS: bool = true;
+    type Answer = Verdicts;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Verdicts, Refusal> {
+        let mut verdicts = Verdicts::default();
+        let read = self.read_again(operator, &mut verdicts);
+        let settings = read.as_ref().unwrap_or(&operator.settings);
+        let obstacles = Obstacles::now(operator)?;
+        if let Some(name) = &self.destination {
+            let known = settings.destination(name);
+            let known = known.ok_or_else(|| operator.no_destination(name))?;
+            destination(self, &mut verdicts, operator, &obstacles, known, read.is_some());
+            return Ok(verdicts);
+        }
+        let state_dir = &operator.settings.agent.state_dir;
+        let outbox = sqlite::own_path(state_dir);
+        verdicts.tell("outbox.db", commit(&outbox, || prove_outbox(&outbox)));
+        let inbox = inbox::path(state_dir);
+        verdicts
+            .tell("inbox.db", commit(&inbox, || operator.write(|turn| turn.prove()).map_err(|why| why.text)));
+        let reader = operator.read()?;
+        for source in operator.sources(&reader)? {
+            file_source(&mut verdicts, &source);
+        }
+        opt_outs(&mut verdicts, operator, settings)?;
+        for hook in alert::hook_health(settings, &reader)? {
+            if let Some(failure) = hook.failure {
+                verdicts.add(Grade::Warning, &format!("alert {}", hook.name), failure);
+            }
+        }
+        super::event_webhook::check(&mut verdicts, settings, &reader)?;
+        if inbox::Erasure::read(&reader)?.needs_rebuild() {
+            verdicts.add(
+                Grade::Warning,
+                "retention",
+                "fragments of deleted text may remain in the database files. `onceward purge` erases them",
+            );
+        }
+        let known = inbox::sources(&reader)?;
+        drop(reader);
+        for source in read.iter().flat_map(|settings| &settings.sources) {
+            shared_source(&mut verdicts, source);
+            let known = known.iter().find(|known| known.name == source.name && operator.dispatcher.is_some());
+            let known = known.filter(|known| known.reason_code != Some(ReasonCode::SourceDrift));
+            if let Some(why) = known.and_then(|known| known.reason.clone()) {
+                verdicts.add(Grade::Warning, &format!("source {}", source.name), why);
+            }
+        }
+        for failure in operator.health().failures() {
+            verdicts.add(Grade::Bad, &format!("{} thread", failure.thread.name()), failure.cause);
+        }
+        verdicts.tell("disk", free(state_dir));
+        super::fallbacks::check(&mut verdicts, settings);
+        super::backup::check(&mut verdicts, state_dir);
+        let now = clock::now();
+        let (grade, text) = if now.trusted {
+            (Grade::Ok, "synchronised, or stable for ten minutes")
+        } else {
+            (
+                Grade::Warning,
+                "not synchronised. Messages that depend on the time stay queued until the clock has been stable for ten minutes",
+            )
+        };
+        verdicts.add(grade, "clock", text);
+        for why in obstacles.stops() {
+            verdicts.add(Grade::Warning, "sending", why.trim_end_matches('.'));
+        }
+        for one in &settings.destinations {
+            destination(self, &mut verdicts, operator, &obstacles, one, read.is_some());
+        }
+        Ok(verdicts)
+    }
+}
+
+impl Check {
+    /// The settings and secrets as an agent that starts now would read them. None if it could not, or if only the service can.
+    fn read_again(&self, operator: &Operator, verdicts: &mut Verdicts) -> Option<Settings> {
+        let old = &operator.settings;
+        let is_running = old.with_secrets;
+        if let Some(file) = self.file.as_ref().filter(|file| **file != old.file) {
+            let text = format!(
+                "the agent uses {}, so that file was checked instead of {}",
+                old.file.display(),
+                file.display()
+            );
+            verdicts.add(Grade::Warning, "agent", text);
+        }
+        match Settings::load_with_secrets(&old.file_as_named) {
+            Ok(new) => {
+                if is_running && new != **old {
+                    let text = "the settings or secrets have changed. Restart the agent to apply them";
+                    verdicts.add(Grade::Warning, "agent", text);
+                }
+                return Some(new);
+            }
+            Err(error) if !is_running && error.is_for_the_service() => {
+                error.to_string().lines().for_each(|line| verdicts.add(Grade::Warning, "secrets", line));
+            }
+            Err(error) => {
+                error.to_string().lines().for_each(|line| verdicts.add(Grade::Bad, "settings", line));
+                let text = if is_running {
+                    "the agent is running, but could not restart"
+                } else {
+                    "the agent cannot start"
+                };
+                verdicts.add(Grade::Bad, "agent", format!("{text} with these settings"));
+            }
+        }
+        None
+    }
+}
+
+/// Reports opt-outs that cannot be indexed or that match nothing.
+fn opt_outs(verdicts: &mut Verdicts, operator: &Operator, settings: &Settings) -> Result<(), Refusal> {
+    let Some(dispatcher) = &operator.dispatcher else { return Ok(()) };
+    if let Err(error) = dispatcher.sync_opt_outs() {
+        verdicts.add(Grade::Bad, "opt-outs", error.to_string());
+    }
+    for rows in inbox::opt_outs::defective_rows(&*operator.read()?, settings)? {
+        let grade = if rows.defect == Defect::CustomChannel { Grade::Warning } else { Grade::Bad };
+        verdicts.add(grade, "opt-outs", rows.to_string());
+    }
+    Ok(())
+}
+
+/// Opens an outbox file, because its relay may not have looked at it yet.
+fn file_source(verdicts: &mut Verdicts, source: &inbox::SourceState) {
+    let what = format!("source {}", source.name);
+    match sqlite::drift::inspect(source.path.as_ref()) {
+        Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
+        Ok(drift) if drift.stops_sending() => verdicts.schema(&source.name, &drift, &OUTBOX.migrations),
+        Ok(_) if source.state != "OK" && source.reason_code != Some(ReasonCode::SourceDrift) => {
+            verdicts.add(
+                Grade::Bad,
+                &what,
+                format!("{}: {}", source.path, source.reason.as_deref().unwrap_or_default()),
+            );
+        }
+        Ok(drift) => {
+            if source.name != OWN {
+                verdicts.add(Grade::Ok, &what, &source.path);
+            }
+            verdicts.schema(&source.name, &drift, &OUTBOX.migrations);
+        }
+    }
+}
+
+/// A commit that is really written and synced, and how long it took.
+fn commit(path: &Path, write: impl FnOnce() -> Result<(), String>) -> Result<String, String> {
+    let begun = clock::mono();
+    write()?;
+    let ms = clock::mono().saturating_duration_since(begun).as_secs_f64() * 1_000.0;
+    Ok(format!("{}: a synced commit took {ms:.1} ms", path.display()))
+}
+
+fn prove_outbox(path: &Path) -> Result<(), String> {
+    let prove = || {
+        let connection = OUTBOX.open(path, Use::Own)?;
+        sqlite::prove(&connection).map_err(|error| DbError::new(path, error))
+    };
+    prove().map_err(|error| error.to_string())
+}
+
+fn free(state_dir: &Path) -> Result<String, String> {
+    let Some(free) = disk::free_bytes(state_dir) else {
+        return Err(format!("{}: cannot determine the free disk space", state_dir.display()));
+    };
+    let text = format!("{} MiB free in {}", free >> 20, state_dir.display());
+    if free < disk::FREE_MIN {
+        return Err(format!(
+            "{text}. Ingestion and sending stop below {} MiB. Free up disk space",
+            disk::FREE_MIN >> 20
+        ));
+    }
+    Ok(text)
+}
+
+/// Looks up the name, connects, agrees on TLS and logs in. Sends no message.
+fn destination(
+    request: &Check,
+    verdicts: &mut Verdicts,
+    operator: &Operator,
+    obstacles: &Obstacles<'_>,
+    destination: &DestinationSettings,
+    with_secrets: bool,
+) {
+    let what = format!("destination {}", destination.name);
+    if let Some(why) = obstacles.pause(&destination.name) {
+        verdicts.add(Grade::Warning, &what, why.trim_end_matches('.'));
+    }
+    if !with_secrets {
+        // A login without its password could lock the account.
+        return verdicts.add(Grade::Warning, &what, "not tested, because its credentials could not be read");
+    }
+    let vendor = adapters::build_with_queries(destination);
+    let found = vendor.clone().and_then(|vendor| vendor.probe());
+    verdicts.tell(&what, found.clone().map_err(|why| reason::detail(&why).to_owned()));
+    if let (Ok(vendor), Ok(_)) = (vendor, found) {
+        let status = obstacles.of(&destination.name);
+        super::check_account::try_now(operator, &status, request.destination.is_some());
+        for (grade, text) in super::check_account::check(&status, destination, vendor.as_ref()) {
+            verdicts.add(grade, &what, text);
+        }
+    }
+    if destination.is_practice() {
+        verdicts.add(Grade::Warning, &what, format!("this is {PRACTICE}"));
+    }
+}
+
+/// Tests the connection to a shared outbox.
+fn shared_source(verdicts: &mut Verdicts, source: &SourceSettings) {
+    let what = format!("source {}", source.name);
+    let begun = clock::mono();
+    let mut server = match shared::connect(source) {
+        Ok(server) => server,
+        Err(error) => return verdicts.add(Grade::Bad, &what, error.to_string()),
+    };
+    let drift = match server.drift() {
+        Ok(drift) if drift.stops_sending() => {
+            return verdicts.schema(&source.name, &drift, server.migrations());
+        }
+        Ok(drift) => drift,
+        Err(error) => return verdicts.add(Grade::Bad, &what, error.to_string()),
+    };
+    match server.check() {
+        Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
+        Ok(warnings) => {
+            let ms = clock::mono().saturating_duration_since(begun).as_millis();
+            verdicts.add(
+                Grade::Ok,
+                &what,
+                format!("{}: connected and ran a transaction in {ms} ms", source.url),
+            );
+            verdicts.schema(&source.name, &drift, server.migrations());
+            match server.never_due() {
+ Ok(ids) if ids.is_empty() => {}
+ Ok(ids) => verdicts.add(Grade::Bad, &what, format!("not_before_ms is not in epoch milliseconds in these rows of onceward.outbox: {}. Correct or delete them", ids.join(", "))),
+ Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
+}
+            warnings.into_iter().for_each(|text| verdicts.add(Grade::Warning, &what, text));
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! The part of `check` that a successful probe says nothing about: the balance, account trouble and unknown outcomes.
+
+use super::check::Grade;
+use crate::adapters::contract::Queries;
+use crate::base::clock;
+use crate::config::DestinationSettings;
+use crate::engine::dispatcher::Event;
+use crate::model::reason;
+use crate::model::reason::ReasonCode;
+use crate::operations::Operator;
+use crate::operations::destinations::status::DestinationStatus;
+use crate::store::inbox::AccountBalance;
+
+/// Has a closed destination tried now. Without credit or after unknown outcomes, a trial can cost a message. So a check of everything,
+/// which monitoring may run every minute, does not start one.
+pub(super) fn try_now(operator: &Operator, status: &DestinationStatus, is_named: bool) {
+    let lacks_credit = matches!(status.reason_code, Some(ReasonCode::NoBalance | ReasonCode::AccountLimit));
+    let is_harmless =
+        !lacks_credit && !has_failing_requests(status) && status.reason_code != Some(ReasonCode::KindWaits);
+    if let Some(dispatcher) = operator.dispatcher.as_ref().filter(|_| is_named || is_harmless) {
+        dispatcher.send(Event::TryNow(Some(status.name.clone())));
+    }
+}
+
+/// Whether it is closed although neither the connection nor the account is at fault.
+fn has_failing_requests(status: &DestinationStatus) -> bool {
+    let cannot_connect = matches!(status.reason_code, Some(ReasonCode::Unreachable | ReasonCode::TlsFailed));
+    status.state == "CLOSED" && !cannot_connect && !status.has_account_trouble()
+}
+
+pub(super) fn check(
+    status: &DestinationStatus,
+    destination: &DestinationSettings,
+    vendor: &dyn Queries,
+) -> Vec<(Grade, String)> {
+    // A warning only, because the cause may have been fixed since the last trial.
+    let trouble =
+        status.reason.as_ref().filter(|_| status.has_account_trouble() || has_failing_requests(status));
+    let first =
+        if status.has_account_trouble() { "Fix the account" } else { "Wait until the vendor has recovered" };
+    let trouble = trouble.map(|why| {
+        (
+            Grade::Warning,
+            format!(
+                "sending has stopped: {why}. {first}, then run `onceward check {}` to retry now",
+                status.name
+            ),
+        )
+    });
+    balance(destination, vendor).into_iter().chain(trouble).collect()
+}
+
+fn balance(destination: &DestinationSettings, vendor: &dyn Queries) -> Option<(Grade, String)> {
+    let fetched = destination.capabilities().balance.then(|| vendor.balance())?.transpose()?;
+    Some(match fetched.map(|balance| AccountBalance::new(balance, clock::wall_ms(), destination)) {
+        Ok(balance) if balance.low => {
+            (Grade::Warning, format!("the balance is low: {balance}. Top up the account"))
+        }
+        Ok(balance) => (Grade::Ok, format!("the balance is {balance}")),
+        Err(error) => {
+            (Grade::Warning, format!("the balance cannot be fetched: {}", reason::detail(&error.reason)))
+        }
+    })
+}

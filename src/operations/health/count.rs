@@ -1,0 +1,71 @@
+//! How much waits. To count a million messages takes half a second, and many pages may be open, each of which asks every few
+//! seconds. So such a count serves everybody for ten times as long as it took.
+
+use std::sync::{Mutex, PoisonError};
+use std::time::Instant;
+
+use rusqlite::Connection;
+
+use crate::base::clock;
+use crate::model::lifecycle::Status;
+use crate::model::message::DestinationName;
+use crate::operations::Operator;
+use crate::store::inbox;
+use crate::store::inbox::Load;
+
+/// Fewer are always counted anew.
+const MANY: u32 = 50_000;
+
+/// What waits.
+#[derive(Clone, Debug)]
+pub struct Count {
+    /// By destination.
+    pub loads: Vec<(String, Load)>,
+    /// Only because the clock may be wrong.
+    pub for_clock: u32,
+}
+
+/// The last count of many messages, and until when it serves.
+#[derive(Debug, Default)]
+pub struct LastCount(Mutex<Option<(Instant, Count)>>);
+
+impl Operator {
+    /// Counts what waits. Whoever asks meanwhile gets the same answer.
+    pub fn count(&self, reader: &Connection, now_ms: i64) -> rusqlite::Result<Count> {
+        let mut last = self.last_count.0.lock().unwrap_or_else(PoisonError::into_inner);
+        // One snapshot: a message that goes from SENDING back to PENDING must be in one of the counts.
+        let _snapshot = reader.is_autocommit().then(|| reader.unchecked_transaction()).transpose()?;
+        let begun = clock::mono();
+        if let Some((_, count)) = last.as_ref().filter(|(until, _)| begun < *until)
+            && !is_falsely_idle(count, reader, self, now_ms)?
+        {
+            return Ok(count.clone());
+        }
+        let count =
+            Count { loads: inbox::loads(reader, now_ms)?, for_clock: inbox::wait_for_clock(reader, now_ms)? };
+        let is_much = count.loads.iter().map(|(_, load)| load.waiting + load.later).sum::<u32>() > MANY;
+        let end = clock::mono();
+        *last = is_much.then(|| (end + 10 * end.saturating_duration_since(begun), count.clone()));
+        Ok(count)
+    }
+}
+
+/// Whether a cached count says that nothing is due although something is. `drain` relies on that answer.
+fn is_falsely_idle(
+    cached: &Count,
+    reader: &Connection,
+    operator: &Operator,
+    now_ms: i64,
+) -> rusqlite::Result<bool> {
+    if cached.loads.iter().any(|(_, load)| load.waiting + load.sending > 0) {
+        return Ok(false);
+    }
+    let cached_next_ms = cached.loads.iter().filter_map(|(_, load)| load.next_ms).min().unwrap_or(i64::MAX);
+    for destination in &operator.settings.destinations {
+        let next_ms = inbox::next_due_ms(reader, &DestinationName::new(&destination.name))?;
+        if next_ms.is_some_and(|next_ms| next_ms <= now_ms || next_ms < cached_next_ms) {
+            return Ok(true);
+        }
+    }
+    Ok(!inbox::count(reader, Status::Sending)?.is_empty())
+}

@@ -1,0 +1,134 @@
+//! `check --ledger`: proves that every message is in exactly one state, and that inbox and outboxes agree.
+
+use rusqlite::Connection;
+use serde::{Deserialize, Serialize};
+
+use crate::model::lifecycle::Status;
+use crate::operations::text::words;
+use crate::operations::{Operator, Refusal, Request};
+use crate::store::inbox::SourceState;
+use crate::store::inbox::queries::ledger;
+use crate::store::outbox::sqlite::waiting;
+use crate::store::outbox::sqlite::waiting::OutboxPage;
+
+/// Compares every row of the inbox and of each outbox (where agents share one, this agent's). Takes about a second for 100,000
+/// messages.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Ledger {}
+
+/// The answer to [`Ledger`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Books {
+    /// One sentence: "120,000 messages, each in exactly one state. Inbox and outboxes agree."
+    pub text: String,
+    /// Whether they do.
+    pub agree: bool,
+    /// All messages, by state.
+    pub messages: Vec<(Status, u32)>,
+    /// What does not agree, or could not be compared: what, how many, and one of them.
+    pub findings: Vec<Finding>,
+}
+
+/// Something that should not be.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Finding {
+    /// What it is, and what to do.
+    pub text: String,
+    /// How many messages.
+    pub count: u32,
+    /// One of them.
+    pub example: Option<String>,
+}
+
+/// Rows of an outbox that are read at once: its programs can write in between.
+const PAGE: u32 = 1_000;
+
+impl Request for Ledger {
+    const NAME: &'static str = "ledger";
+    type Answer = Books;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Books, Refusal> {
+        let reader = operator.read()?;
+        let messages = ledger::by_state(&reader)?;
+        let mut findings = Findings::default();
+        for id in ledger::sent_twice(&reader)? {
+            findings.add("The vendor has accepted a message more than once.", &id);
+        }
+        for id in ledger::stuck(&reader)? {
+            findings
+                .add("A message is blocked by its ordering_key, but no earlier message has that key.", &id);
+        }
+        let mut late = 0;
+        for SourceState { name, path, .. } in operator.sources(&reader)? {
+            late += compare(&reader, &name, &mut findings, |after| {
+                waiting::page(path.as_ref(), after, PAGE).map_err(|error| error.to_string())
+            })?;
+        }
+        for shared in &operator.settings.sources {
+            late += compare(&reader, &shared.name, &mut findings, |after| {
+                operator.ask_shared(shared, |server, this| server.page(this, after, PAGE))
+            })?;
+        }
+        let total = words::count(messages.iter().map(|(_, count)| count).sum(), "message", "messages");
+        let agree = findings.0.is_empty();
+        let end = if agree { "Inbox and outboxes agree." } else { "Inconsistencies were found." };
+        let mut text = format!("{total}, each in exactly one state. {end}");
+        if late > 0 {
+            text +=
+                &format!(" {} not up to date yet.", words::count(late, "outbox row is", "outbox rows are"));
+        }
+        Ok(Books { text, agree, messages, findings: findings.0 })
+    }
+}
+
+/// Whatever an outbox was told must be what the inbox says. Counts what it has not been told yet.
+fn compare(
+    reader: &Connection,
+    name: &str,
+    findings: &mut Findings,
+    next: impl Fn(i64) -> Result<OutboxPage, String>,
+) -> Result<u32, Refusal> {
+    let (outbox, mut after, mut late) = (words::outbox(name), 0, 0);
+    loop {
+        let page = match next(after) {
+            Ok(page) => page,
+            Err(error) => {
+                findings.add(&format!("The comparison with {outbox} is incomplete: {error}."), name);
+                return Ok(late);
+            }
+        };
+        let Some((last, ..)) = page.rows.last() else { return Ok(late) };
+        after = *last;
+        for (_, key, message_id, status) in &page.rows {
+            let is_with_its_program = status == "PENDING" || status == "PUBLISHING";
+            match ledger::entry(reader, name, key, message_id)? {
+                _ if is_with_its_program => {}
+                None if status == "PUBLISHED" => {
+                    findings
+                        .add(&format!("A message is in {outbox}, but missing from the inbox."), message_id);
+                }
+                None => {} // finished, and deleted after its time
+                Some(entry) if entry.change.is_some_and(|change| change > page.last_change) => late += 1,
+                Some(entry) if entry.status.in_outbox() != status || entry.message_id != *message_id => {
+                    findings.add(&format!("The inbox and {outbox} show different statuses."), message_id);
+                }
+                Some(_) => {}
+            }
+        }
+    }
+}
+
+#[derive(Default)]
+struct Findings(Vec<Finding>);
+
+impl Findings {
+    fn add(&mut self, text: &str, example: &str) {
+        match self.0.iter_mut().find(|known| known.text == text) {
+            Some(known) => known.count += 1,
+            None => {
+                self.0.push(Finding { text: text.to_owned(), count: 1, example: Some(example.to_owned()) })
+            }
+        }
+    }
+}

@@ -1,0 +1,247 @@
+//! `metrics`: how everything stands, as Prometheus reads it. Most numbers are those of `status`, and none goes through old
+//! messages.
+//!
+//! Labels hold nothing that programs have written: a destination that the settings do not have is `OTHER`. Counters
+//! keep the series of a destination that was removed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::path::Path;
+
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, NoLabelSet, prometheus_text};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::registry::Registry;
+use serde::{Deserialize, Serialize};
+
+use crate::base::health::Thread;
+use crate::base::{clock, disk};
+use crate::model::lifecycle::Status as State;
+use crate::operations::destinations::obstacle::Obstacles;
+use crate::operations::destinations::status::DestinationStatus;
+use crate::operations::maintenance::last_backup;
+use crate::operations::sources::status::SourceStatus;
+use crate::operations::{GetStatus, Operator, Refusal, Request};
+use crate::service::alert;
+use crate::store::inbox::queries::counters;
+use crate::store::inbox::queries::counters::OTHER;
+use crate::store::outbox::sqlite;
+use crate::store::{db, inbox, outbox};
+
+/// All metrics.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Metrics {}
+
+impl Request for Metrics {
+    const NAME: &'static str = "metrics";
+    /// The text format of Prometheus.
+    type Answer = String;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
+        let mut registry = Registry::with_prefix("onceward");
+        registry.register_collector(Box::new(Figures::now(operator, who)?));
+        let mut text = String::new();
+        prometheus_text::encode(&mut text, &registry).expect("a String takes everything");
+        Ok(text)
+    }
+}
+
+/// Metrics in the order in which people read them.
+#[derive(Debug)]
+struct Figures(Vec<(MetricType, &'static str, &'static str, Vec<Series>)>);
+
+/// Labels and a value.
+type Series = (Vec<(&'static str, String)>, f64);
+
+impl Figures {
+    fn now(operator: &Operator, who: &str) -> Result<Self, Refusal> {
+        let settings = &operator.settings;
+        let state_dir = &settings.agent.state_dir;
+        let overview = GetStatus::default().answer(operator, who)?;
+        let obstacles = Obstacles::now(operator)?;
+        let reader = operator.read()?;
+
+        let mut unfinished = Vec::new();
+        for one in &overview.destinations {
+            unfinished.push((one.name.clone(), State::Pending, one.load.waiting + one.load.later));
+            unfinished.push((one.name.clone(), State::Sending, one.load.sending));
+        }
+        for state in State::ALL.into_iter().filter(|state| state.needs_a_person()) {
+            let counts = inbox::count(&reader, state)?;
+            unfinished.extend(counts.into_iter().map(|(name, count)| (name, state, count)));
+        }
+        let configured: BTreeSet<String> = settings.destinations.iter().map(|one| one.name.clone()).collect();
+        let unfinished = by_state(
+            &configured,
+            "state",
+            |state| !state.is_finished() || state.needs_a_person(),
+            unfinished,
+        );
+        // A starting agent changes labels and counts together.
+        let snapshot = reader.unchecked_transaction()?;
+        let labels = counters::labels(&snapshot)?.unwrap_or(configured);
+        let finished = by_state(&labels, "outcome", State::is_finished, counters::finished(&snapshot)?);
+        let enqueued = inbox::taken_over(&snapshot)?;
+        drop(snapshot);
+
+        let now_ms = clock::wall_ms();
+        let age = |since_ms: Option<i64>| since_ms.map_or(0.0, |ms| (now_ms - ms).max(0) as f64 / 1_000.0);
+        let each = |value: &dyn Fn(&DestinationStatus) -> f64| -> Vec<Series> {
+            let known = overview.destinations.iter().filter(|one| settings.destination(&one.name).is_some());
+            known.map(|one| (vec![("destination", one.name.clone())], value(one))).collect()
+        };
+        let is_paused = |name: &str| obstacles.pause("ALL").or_else(|| obstacles.pause(name)).is_some();
+        let source = |value: &dyn Fn(&SourceStatus) -> Option<f64>| -> Vec<Series> {
+            let one = |one: &SourceStatus| Some((vec![("source", one.name.clone())], value(one)?));
+            overview.sources.iter().filter_map(one).collect()
+        };
+        let files = |suffix: &str| -> Vec<Series> {
+            let size = |path: &Path| std::fs::metadata(db::beside(path, suffix)).map_or(0, |file| file.len());
+            [("inbox", inbox::path(state_dir)), ("outbox", sqlite::own_path(state_dir))]
+                .map(|(name, path)| (vec![("database", name.into())], size(&path) as f64))
+                .into()
+        };
+        let held =
+            obstacles.causes().map(|(reason, why)| (vec![("reason", reason.into())], flag(why.is_some())));
+        let versions = vec![
+            ("version", env!("CARGO_PKG_VERSION").into()),
+            ("sqlite_version", rusqlite::version().into()),
+        ];
+        let free = disk::free_bytes(state_dir).map(|free| free as f64);
+
+        let mut page = Self(Vec::new());
+        let mut gauge = |name, help, series| page.0.push((MetricType::Gauge, name, help, series));
+        gauge("build_info", "Versions of Onceward and its bundled SQLite.", vec![(versions, 1.0)]);
+        gauge("held", "1 if sending is suspended for this reason.", held.into());
+        let threads = Thread::ALL.map(|thread| {
+            let name = thread.name().to_owned();
+            let is_ok = !overview.failing_threads.contains(&name);
+            (vec![("thread", name)], flag(is_ok))
+        });
+        gauge("thread_ok", "0 if a thread of this kind failed within the last two minutes.", threads.into());
+        gauge("messages", "Messages that are unfinished or need attention.", unfinished);
+        gauge("messages_due", "Queued messages that are due.", each(&|one| one.load.waiting.into()));
+        let help = "Time for which the oldest due message has been waiting; 0 if none is due.";
+        gauge("oldest_due_age_seconds", help, each(&|one| age(one.load.oldest_ms)));
+        let undelivered = each(&|one| one.load.undelivered.into());
+        gauge("messages_undelivered", "Messages that were not delivered in the last 7 days.", undelivered);
+        gauge(
+            "destination_open",
+            "1 if the agent can send to this destination.",
+            each(&|one| flag(one.sends())),
+        );
+        gauge(
+            "destination_paused",
+            "1 if an operator has paused this destination.",
+            each(&|one| flag(is_paused(&one.name))),
+        );
+        let ok = each(&|one| flag(!obstacles.lacks_reports(&one.name)));
+        gauge("destination_reports_ok", "0 if the vendor's delivery reports cannot be fetched.", ok);
+        let balances = overview.destinations.iter().filter_map(|one| {
+            let balance = one.balance.as_ref()?;
+            Some((
+                vec![("destination", one.name.clone()), ("currency", balance.unit.clone())],
+                balance.amount,
+            ))
+        });
+        gauge(
+            "destination_balance",
+            "Balance of the vendor account, if the vendor tells it.",
+            balances.collect(),
+        );
+        let low = each(&|one| flag(one.balance.as_ref().is_some_and(|balance| balance.low)));
+        gauge("destination_balance_low", "1 if the balance is below low_balance.", low);
+        let ok = source(&|one| Some(flag(one.state == "OK")));
+        gauge("outbox_ok", "0 if the agent cannot use this outbox.", ok);
+        let waiting = source(&|one| one.waiting.map(f64::from));
+        gauge("outbox_messages", "Messages in this outbox that have not been ingested yet.", waiting);
+        // What waits in PostgreSQL waits for any agent, and perhaps for a destination that is paused: nothing is wrong then.
+        let is_file = |one: &&SourceStatus| !outbox::is_shared(&one.path);
+        let oldest = source(&|one| Some(one).filter(is_file)?.waiting.map(|_| age(one.oldest_ms)));
+        gauge("outbox_oldest_age_seconds", help, oldest);
+        let hooks = alert::hook_health(settings, &reader)?;
+        let ok = hooks.iter().map(|hook| (vec![("hook", hook.name.into())], flag(hook.failure.is_none())));
+        gauge("alert_hook_ok", "0 if alerts cannot be delivered to this hook.", ok.collect());
+        let webhook = |value: &dyn Fn(&inbox::EventWebhookStatus) -> f64| {
+            overview.event_webhook.iter().map(value).map(plain).collect()
+        };
+        let ok = webhook(&|status| flag(status.problem.is_none()));
+        gauge("event_webhook_ok", "0 if the event webhook fails or is more than 5 minutes behind.", ok);
+        let pending = webhook(&|status| status.pending as f64);
+        gauge("event_webhook_pending", "Events that the webhook has not acknowledged.", pending);
+        let lag = webhook(&|status| age(status.oldest_ms));
+        gauge("event_webhook_lag_seconds", "Age of the oldest pending event; 0 if there is none.", lag);
+        gauge("database_size_bytes", "Size of the database file.", files(""));
+        gauge("wal_size_bytes", "Size of the database's write-ahead log.", files("-wal"));
+        gauge(
+            "disk_free_bytes",
+            "Free disk space in the state directory.",
+            free.map(plain).into_iter().collect(),
+        );
+        let backup_age = last_backup::age_ms(state_dir).map(|ms| plain(ms as f64 / 1_000.0));
+        let help = "Time since the last backup completed; absent if there has been none.";
+        gauge("last_backup_age_seconds", help, backup_age.into_iter().collect());
+        // Only a running agent has watched the clock for long enough.
+        let trusted = vec![plain(flag(operator.dispatcher.is_none() || clock::now().trusted))];
+        gauge(
+            "clock_trusted",
+            "0 if the clock may be wrong, which delays messages that depend on the time.",
+            trusted,
+        );
+
+        // The names of counters get `_total`.
+        let mut counter = |name, help, series| page.0.push((MetricType::Counter, name, help, series));
+        counter("messages_enqueued", "Messages ingested from all outboxes.", vec![plain(enqueued as f64)]);
+        let help = "Messages that ended in this status. A settled ERROR counts again, with its new status.";
+        counter("messages_finished", help, finished);
+        Ok(page)
+    }
+}
+
+impl Collector for Figures {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        for (kind, name, help, series) in &self.0 {
+            let mut metric = encoder.encode_descriptor(name, help, None, *kind)?;
+            for (labels, value) in series {
+                let mut one = metric.encode_family(labels)?;
+                match kind {
+                    MetricType::Counter => one.encode_counter::<NoLabelSet, f64, f64>(value, None)?,
+                    _ => one.encode_gauge(value)?,
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn plain(value: f64) -> Series {
+    (Vec::new(), value)
+}
+
+fn flag(is_so: bool) -> f64 {
+    f64::from(u8::from(is_so))
+}
+
+/// Counts by destination and state. What has not happened yet is 0, so that its first time is seen as a change.
+fn by_state(
+    destinations: &BTreeSet<String>,
+    label: &'static str,
+    states: fn(State) -> bool,
+    counts: Vec<(String, State, impl Into<i64>)>,
+) -> Vec<Series> {
+    let mut table = BTreeMap::new();
+    for name in destinations.iter().map(String::as_str).chain([OTHER]) {
+        table.extend(
+            State::ALL.into_iter().filter(|state| states(*state)).map(|state| ((name, state), 0_i64)),
+        );
+    }
+    for (name, state, count) in counts {
+        let name = destinations.get(&name).map_or(OTHER, String::as_str);
+        *table.entry((name, state)).or_default() += count.into();
+    }
+    let labels = |name: &str, state: State| {
+        vec![("destination", name.to_owned()), (label, state.as_str().to_lowercase())]
+    };
+    table.into_iter().map(|((name, state), count)| (labels(name, state), count as f64)).collect()
+}

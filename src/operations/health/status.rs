@@ -1,0 +1,250 @@
+//! `status`: is it sending, what waits, and what needs a person.
+
+use serde::{Deserialize, Serialize};
+
+use super::count::Count;
+use crate::base::clock;
+use crate::operations::destinations::obstacle::Obstacles;
+use crate::operations::destinations::status::{AGES_S, DestinationStatus};
+use crate::operations::sources::status::{COUNTED, SourceStatus, sources};
+use crate::operations::text::words;
+use crate::operations::{Operator, Refusal, Request};
+use crate::policy::Policy;
+use crate::service::alert::{HookHealth, account_remarks, hook_health};
+use crate::store::inbox::{EventWebhookStatus, Load};
+use crate::store::{inbox, outbox};
+
+/// How everything stands.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
+#[serde(default, deny_unknown_fields)]
+pub struct GetStatus {
+    /// Limit the command to this destination [default: all destinations]
+    #[arg(value_name = "DESTINATION")]
+    pub destination: Option<String>,
+    /// Count queued messages by age
+    #[arg(long)]
+    pub by_age: bool,
+}
+
+/// The answer to [`GetStatus`].
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Overview {
+    /// The agent's id, which its outboxes carry, too.
+    pub agent: String,
+    /// One sentence: "Sending. 14 wait, the oldest for 3 min. 2 need you."
+    pub text: String,
+    /// Further sentences, the worst first: what is wrong or unusual, why, and what to do. Empty if all is well.
+    pub remarks: Vec<String>,
+    /// Whether messages can go out now, at least to one destination.
+    pub sends: bool,
+    /// Since when a person has stopped all sending, UTC milliseconds.
+    pub paused_at_ms: Option<i64>,
+    /// Why, in their words.
+    pub paused_note: Option<String>,
+    /// What else stops all sending, in a word and in a sentence.
+    pub fault: Option<(String, String)>,
+    /// Kinds of threads that failed within the last two minutes, such as `relay`. `remarks` has the causes.
+    #[serde(default)]
+    pub failing_threads: Vec<String>,
+    /// Messages that have reached their customers today, by their vendors' reports.
+    pub delivered_today: u32,
+    /// Messages that wait and expire within 24 hours.
+    pub expiring: u32,
+    /// When the first of them does, UTC milliseconds.
+    pub expires_at_ms: Option<i64>,
+    /// Messages that wait only because the clock is not trusted. `total` counts them as due later.
+    #[serde(default)]
+    pub waiting_for_clock: u32,
+    /// What waits in all, in outboxes too.
+    pub total: Load,
+    /// More may wait in PostgreSQL than were counted.
+    pub more: bool,
+    /// Each destination of the settings, and others that messages still name.
+    pub destinations: Vec<DestinationStatus>,
+    /// Each outbox.
+    pub sources: Vec<SourceStatus>,
+    /// The state of `[events] webhook`, if it is set.
+    #[serde(default)]
+    pub event_webhook: Option<EventWebhookStatus>,
+}
+
+const DAY_MS: i64 = 86_400_000;
+
+impl Request for GetStatus {
+    const NAME: &'static str = "status";
+    type Answer = Overview;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Overview, Refusal> {
+        let obstacles = Obstacles::now(operator)?;
+        let reader = operator.read()?;
+        let settings = &operator.settings;
+        // In the direction in which messages move, so that one that moves meanwhile is counted twice rather than missed.
+        let sources = if self.destination.is_none() { sources(operator, &reader)? } else { Vec::new() };
+        let now_ms = clock::wall_ms();
+        let Count { mut loads, for_clock } = operator.count(&reader, now_ms)?;
+        for known in &settings.destinations {
+            if !loads.iter().any(|(name, _)| *name == known.name) {
+                loads.push((known.name.clone(), Load::default()));
+            }
+        }
+        if let Some(wanted) = &self.destination {
+            loads.retain(|(name, _)| name == wanted);
+            if loads.is_empty() {
+                return Err(operator.no_destination(wanted));
+            }
+        }
+        loads.sort_by_key(|(name, _)| {
+            settings.destinations.iter().position(|one| one.name == *name).ok_or(())
+        });
+
+        let day = Policy::new(settings).day(now_ms);
+        let ended = inbox::ended_on(&reader, &day)?;
+        let mut total = Load::default();
+        let mut destinations = Vec::new();
+        for (name, load) in loads {
+            total.add(&load);
+            if name.is_empty() {
+                continue; // PARKED, since no route has named one
+            }
+            let by_age = if self.by_age { by_age(&inbox::ages(&reader, &name, now_ms)?) } else { Vec::new() };
+            let mine = ended.iter().filter(|(destination, ..)| *destination == name);
+            let today = mine.map(|(_, status, count)| (*status, *count)).collect();
+            destinations.push(DestinationStatus { load, today, by_age, ..obstacles.of(&name) });
+        }
+        for source in &sources {
+            let SourceStatus { waiting, oldest_ms, later, next_ms, .. } = *source;
+            total.add(&Load { waiting: waiting.unwrap_or(0), oldest_ms, later, next_ms, ..Load::default() });
+        }
+        let (expiring, expires_at_ms) = inbox::deadlines(&reader, now_ms + DAY_MS)?;
+        let is_cut = |source: &SourceStatus| {
+            outbox::is_shared(&source.path) && source.waiting.unwrap_or(0) + source.later >= COUNTED
+        };
+        let stops = obstacles.stops();
+        let (paused_at_ms, paused_note) = obstacles.all_paused().unzip();
+        let failures = operator.health().failures();
+        let mut overview = Overview {
+            agent: inbox::agent_id(&reader)?,
+            text: String::new(),
+            remarks: Vec::new(),
+            sends: stops.is_empty() && destinations.iter().any(DestinationStatus::sends),
+            paused_at_ms,
+            paused_note: paused_note.flatten(),
+            fault: obstacles.causes().into_iter().find_map(|(cause, why)| Some((cause.to_owned(), why?))),
+            failing_threads: failures.iter().map(|failure| failure.thread.name().to_owned()).collect(),
+            delivered_today: inbox::delivered_on(&reader, &day)?,
+            expiring,
+            expires_at_ms,
+            waiting_for_clock: for_clock,
+            total,
+            more: sources.iter().any(is_cut),
+            event_webhook: EventWebhookStatus::read(&reader, settings)?,
+            destinations,
+            sources,
+        };
+        (overview.text, overview.remarks) = tell(&overview, &stops, &obstacles, now_ms);
+        if stops.is_empty() {
+            let failovers = inbox::queue::failover::ActiveFailover::read_all(&reader)?;
+            overview.remarks.extend(failovers.iter().map(|failover| format!("{}.", failover.headline())));
+        }
+        for status in &mut overview.destinations {
+            let Some(destination) = settings.destination(&status.name) else { continue };
+            let facts = inbox::AccountFacts::read(&reader, destination)?;
+            overview.remarks.extend(account_remarks(&status.name, &facts));
+            status.balance = facts.balance;
+        }
+        overview.remarks.extend(hook_health(settings, &reader)?.iter().filter_map(HookHealth::remark));
+        overview.remarks.extend(overview.event_webhook.as_ref().and_then(EventWebhookStatus::remark));
+        overview.remarks.splice(
+            ..0,
+            failures.iter().map(|failure| format!("{}: {}.", failure.headline(), failure.cause)),
+        );
+        Ok(overview)
+    }
+}
+
+/// What comes first, and further sentences.
+fn tell(
+    overview: &Overview,
+    stops: &[String],
+    obstacles: &Obstacles<'_>,
+    now_ms: i64,
+) -> (String, Vec<String>) {
+    let Overview { total, destinations, sources, .. } = overview;
+    let blocked: Vec<&String> = destinations.iter().filter_map(|one| one.text.as_ref()).collect();
+
+    let mut remarks: Vec<String> = stops.iter().skip(1).cloned().collect();
+    let mut text = match (stops.first(), blocked.as_slice()) {
+        (None, [why]) if !overview.sends => format!("Not sending. {why}"),
+        (first, blocked) => {
+            remarks.extend(blocked.iter().copied().cloned());
+            match first {
+                Some(why) => why.clone(),
+                None if !overview.sends => "Not sending: no destination is open.".into(),
+                None => {
+                    let begin = if total.waiting + total.sending > 0 { "Sending" } else { "Ready" };
+                    let unusable = sources.iter().filter(|source| source.state != "OK");
+                    let unusable: Vec<String> = unusable.map(|source| words::outbox(&source.name)).collect();
+                    match unusable.as_slice() {
+                        [] if overview.failing_threads.is_empty() => format!("{begin}."),
+                        [] => format!("{begin}, but a thread has failed."),
+                        names => format!("{begin}, but {} cannot be used.", names.join(" and ")),
+                    }
+                }
+            }
+        }
+    };
+    let plus = if overview.more { "+" } else { "" };
+    let mut counts = match (total.waiting, total.oldest_ms.map(|ms| words::span(now_ms.saturating_sub(ms)))) {
+        (0, _) if sources.iter().any(|source| source.waiting.is_none()) => "Nothing else queued.".into(),
+        (0, _) => "Nothing queued.".into(),
+        (1, Some(age)) => format!("1 queued (for {age})."),
+        (many, Some(age)) => format!("{many}{plus} queued (oldest {age})."),
+        (many, None) => format!("{many} queued."),
+    };
+    if let Some(next_ms) = total.next_ms {
+        let (later, are) = (total.later, if total.later == 1 { "is" } else { "are" });
+        counts += &format!(" {later}{plus} {are} scheduled, the first at {}.", obstacles.time(next_ms));
+    }
+    if total.needs_you > 0 {
+        counts += &format!(" {}.", words::count(total.needs_you, "needs attention", "need attention"));
+    }
+    if total.undelivered > 0 {
+        counts += &format!(" {} undelivered in the last 7 days.", total.undelivered);
+    }
+    // A reason is long enough for a line of its own.
+    if overview.sends {
+        text += &format!(" {counts}");
+    } else {
+        remarks.insert(stops.len().saturating_sub(1), counts);
+    }
+    if total.needs_you + total.undelivered > 0 {
+        remarks.push("See `onceward queue --trouble`.".into());
+    }
+    for source in sources {
+        let outbox = words::outbox(&source.name);
+        match &source.reason {
+            Some(why) if source.state == "OK" => remarks.push(format!("Warning for {outbox}: {why}.")),
+            Some(why) => remarks.push(format!("The agent cannot use {outbox}: {why}.")),
+            None => {}
+        }
+    }
+    remarks.extend(obstacles.without_reports());
+    remarks.extend(obstacles.practice());
+    if overview.waiting_for_clock > 0 {
+        let wait = words::count(
+            overview.waiting_for_clock,
+            "time-dependent message is delayed",
+            "time-dependent messages are delayed",
+        );
+        remarks.push(format!("The clock may be wrong: {wait}."));
+    }
+    (text, remarks)
+}
+
+fn by_age(ages: &[i64]) -> Vec<u32> {
+    let mut counts = vec![0; AGES_S.len() + 1];
+    for age_ms in ages {
+        counts[AGES_S.iter().position(|step| *age_ms < step * 1_000).unwrap_or(AGES_S.len())] += 1;
+    }
+    counts
+}

@@ -1,0 +1,159 @@
+//! Finds or starts a batch. If its earlier keys might not all be recognised, the upload is refused.
+
+use super::members::{self, Members};
+use super::witness::{Stage, Witness};
+use super::{BatchName, ListError, ListOptions, store};
+use crate::base::clock;
+use crate::base::text::remark::{Remark, remark};
+use crate::model::fingerprint;
+use crate::operations::{Operator, Refusal};
+use crate::store::inbox;
+use crate::store::inbox::admin::batches::MemberQuery;
+use crate::store::outbox::OWN;
+use crate::store::outbox::batches::Definition;
+
+pub(super) struct Batch {
+    pub(super) definition: Definition,
+    pub(super) members: Members,
+    /// The definition is not stored yet.
+    pub(super) is_new: bool,
+}
+
+impl Batch {
+    /// Writes nothing.
+    pub(super) fn open(operator: &Operator, options: &ListOptions) -> Result<Self, ListError> {
+        let name = BatchName::parse(&options.batch)?;
+        require_complete_sources(operator)?;
+        let stored = choose(&name, local_definitions(operator)?, shared_definitions(operator)?)
+            .map_err(ListError::Conflict)?;
+        let is_new = stored.is_none();
+        let definition = stored.unwrap_or_else(|| new_definition(operator, &name, options));
+        check_usable(operator, &definition).map_err(ListError::Conflict)?;
+        let members = members::load(
+            operator,
+            &definition.source,
+            MemberQuery { batch_key: &name.key(), with_payloads: true },
+        )?;
+        let batch = Self { definition, members, is_new };
+        if !Witness::confirms(operator, &batch)? {
+            return Err(ListError::Conflict(remark!(
+                "HISTORY_LOST",
+                "part of this batch's history is missing or cannot be verified, for example after a restore or a move to another \
+                 machine, so customers could get a second message. \
+                 Check the vendor's history, and send to the remaining customers under a new name",
+                "복원이나 서버 이전 등으로 이 발송의 기록이 온전한지 알 수 없어 같은 고객에게 다시 발송될 수 있습니다. \
+                 업체의 발송 내역을 확인하고, 받지 못한 고객에게만 새 이름으로 보내 주세요"
+            )));
+        }
+        Ok(batch)
+    }
+}
+
+/// Stores the next revision everywhere. The shared outbox is first, because it decides between two servers that start the same batch.
+pub(super) fn save(operator: &Operator, batch: &mut Definition, stage: Stage) -> Result<(), Refusal> {
+    if batch.revision == 0 {
+        // Otherwise a crash could leave a definition without a witness, as if it came from another machine.
+        Witness::record(operator, batch, stage)?;
+    }
+    batch.revision += 1;
+    if batch.source != OWN {
+        store::open(operator, &batch.source)?.define(batch)?;
+    }
+    store::open(operator, OWN)?.define(batch)?;
+    let (key, json) = (batch.key(), batch.to_json());
+    operator.write(move |turn| turn.define_batch(&key, &json))?;
+    Witness::record(operator, batch, stage)
+}
+
+pub(super) fn local_definitions(operator: &Operator) -> Result<Vec<Definition>, Refusal> {
+    let mut all = store::open(operator, OWN)?.definitions()?;
+    all.extend(Definition::parse_all(&inbox::admin::batches::definitions(&*operator.read()?)?));
+    Ok(all)
+}
+
+/// Includes the local batches of other servers, whose source is [`OWN`].
+pub(super) fn shared_definitions(operator: &Operator) -> Result<Vec<Definition>, Refusal> {
+    let mut all = Vec::new();
+    for source in &operator.settings.sources {
+        for mut batch in store::open(operator, &source.name)?.definitions()? {
+            // Each server has its own name for the source.
+            if batch.source != OWN {
+                batch.source.clone_from(&source.name);
+            }
+            all.push(batch);
+        }
+    }
+    Ok(all)
+}
+
+fn require_complete_sources(operator: &Operator) -> Result<(), Refusal> {
+    for source in &operator.settings.sources {
+        if !store::open(operator, &source.name)?.is_complete()? {
+            return Err(Refusal::try_again(format!(
+                "the agents have not all reconciled with the source {} yet, so earlier uploads may be missing. See `onceward status`",
+                source.name
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// The valid copy of a batch's definition.
+fn choose(
+    name: &BatchName,
+    local: Vec<Definition>,
+    mut shared: Vec<Definition>,
+) -> Result<Option<Definition>, Remark> {
+    let local =
+        local.into_iter().filter(|batch| batch.name == name.as_str()).max_by_key(|batch| batch.revision);
+    shared.retain(|batch| batch.name == name.as_str());
+    let in_shared_source = shared.iter().find(|batch| batch.source != OWN);
+    let secret = local.as_ref().or(in_shared_source).map(|batch| &batch.secret);
+    if let Some(Definition { host, .. }) = shared.iter().find(|batch| Some(&batch.secret) != secret) {
+        return Err(remark!(
+            "OTHER_SERVER",
+            "a batch with this name was started separately on the server {host}. Upload the file there",
+            "같은 이름의 발송을 {host} 서버에서 따로 시작했습니다. 그 서버에서 파일을 올려 주세요"
+        ));
+    }
+    Ok(in_shared_source.cloned().or(local))
+}
+
+fn new_definition(operator: &Operator, name: &BatchName, options: &ListOptions) -> Definition {
+    let settings = &operator.settings;
+    Definition {
+        name: name.as_str().to_owned(),
+        secret: fingerprint::random::<32>(),
+        source: settings.sources.iter().map(|source| source.name.as_str()).min().unwrap_or(OWN).to_owned(),
+        host: rustix::system::uname().nodename().to_string_lossy().into_owned(),
+        region: settings.agent.region.to_string(),
+        key_column: options.key_column.clone(),
+        template: options.template.clone(),
+        kind: options.kind.clone(),
+        destination: options.destination.clone(),
+        is_advertising: options.advertising,
+        at: options.at.clone(),
+        not_before_ms: None,
+        created_at_ms: clock::wall_ms(),
+        revision: 0,
+    }
+}
+
+fn check_usable(operator: &Operator, batch: &Definition) -> Result<(), Remark> {
+    let (settings, source) = (&operator.settings, &batch.source);
+    if source != OWN && !settings.sources.iter().any(|known| known.name == *source) {
+        return Err(remark!(
+            "SOURCE_REMOVED",
+            "this batch is in the source {source}, which is no longer in the settings. Add it again",
+            "이 발송의 기록은 설정에서 빠진 {source}에 있습니다. 서버 담당자에게 알려 주세요"
+        ));
+    }
+    if clock::wall_ms() - batch.created_at_ms > clock::ms(settings.retention.keys) {
+        return Err(remark!(
+            "TOO_OLD",
+            "this batch is older than [retention] keys, so its recipients are no longer known. Use a new name",
+            "보관 기간이 지나 누구에게 보냈는지 알 수 없는 발송입니다. 새 이름을 사용해 주세요"
+        ));
+    }
+    Ok(())
+}

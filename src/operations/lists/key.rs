@@ -1,0 +1,89 @@
+//! The keys of a batch: `batch:NAME:RECIPIENT`, followed by `-ROW` if it has a key column.
+//!
+//! Stored keys depend on every detail here. A change would send existing batches again.
+
+use std::fmt;
+
+use ring::hmac;
+use unicode_normalization::UnicodeNormalization;
+
+use crate::base::text::remark::{Remark, remark};
+use crate::operations::{Kind, Refusal};
+use crate::store::inbox::admin::batches::PREFIX;
+
+const NAME_CHARS_MAX: usize = 60;
+
+/// In lower case and with hyphens for spaces, so that `Flu 2027` and `flu-2027` are one batch.
+pub(crate) struct BatchName(String);
+
+impl BatchName {
+    pub(crate) fn parse(text: &str) -> Result<Self, Remark> {
+        let name = fold(text);
+        let is_allowed = |character: char| character.is_alphanumeric() || "-_.".contains(character);
+        if name.starts_with(char::is_alphanumeric)
+            && name.chars().count() <= NAME_CHARS_MAX
+            && name.chars().all(is_allowed)
+        {
+            return Ok(Self(name));
+        }
+        Err(remark!(
+            "INVALID_NAME",
+            "a batch name has up to {NAME_CHARS_MAX} letters, digits, spaces, dots, - and _, and starts with a letter or digit",
+            "발송 이름은 글자나 숫자로 시작하고, 글자, 숫자, 공백, 마침표, -, _만 {NAME_CHARS_MAX}자까지 쓸 수 있습니다"
+        ))
+    }
+
+    /// The value of `Filter::key` that selects a batch.
+    pub(crate) fn pattern(text: &str) -> Result<String, Refusal> {
+        let name =
+            Self::parse(text).map_err(|remark| Refusal::in_field(Kind::Usage, "batch", remark.text))?;
+        Ok(format!("{}:*", name.key()))
+    }
+
+    pub(crate) fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    pub(super) fn key(&self) -> String {
+        format!("{PREFIX}{}", self.0)
+    }
+}
+
+fn fold(text: &str) -> String {
+    text.nfkc().collect::<String>().to_lowercase().split_whitespace().collect::<Vec<_>>().join("-")
+}
+
+/// The part of a key after the batch name. The recipient has its own digest, so that a row is still recognised as that
+/// customer's after its key cell was edited.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct RowKey {
+    pub(super) recipient: [u8; 10],
+    row: Option<[u8; 6]>,
+}
+
+impl RowKey {
+    pub(super) fn new(secret: &hmac::Key, e164: &str, key_cell: Option<&str>) -> Self {
+        // A spreadsheet drops the leading zeros of an id when it opens a CSV file.
+        let row =
+            key_cell.map(|cell| digest(secret, &format!("{e164} {}", fold(cell).trim_start_matches('0'))));
+        Self { recipient: digest(secret, e164), row }
+    }
+
+    /// `None` for a derived key, such as that of a conflict.
+    pub(super) fn parse(dedup_key: &str) -> Option<Self> {
+        let mut parts = dedup_key.splitn(3, ':').nth(2)?.splitn(2, '-');
+        let recipient = hex::FromHex::from_hex(parts.next()?).ok()?;
+        Some(Self { recipient, row: parts.next().map(hex::FromHex::from_hex).transpose().ok()? })
+    }
+}
+
+impl fmt::Display for RowKey {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&hex::encode(self.recipient))?;
+        self.row.iter().try_for_each(|row| write!(formatter, "-{}", hex::encode(row)))
+    }
+}
+
+fn digest<const BYTES: usize>(secret: &hmac::Key, text: &str) -> [u8; BYTES] {
+    *hmac::sign(secret, text.as_bytes()).as_ref().first_chunk().expect("SHA-256 has 32 bytes")
+}

@@ -1,0 +1,186 @@
+//! What the sender should know before confirming. None of it stops an upload.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rusqlite::Connection;
+
+use super::plan::{Checked, Plan};
+use super::{members, schedule};
+use crate::base::clock;
+use crate::base::clock::Now;
+use crate::base::text::remark::{Remark, remark};
+use crate::model::lifecycle::Status;
+use crate::model::message::{Class, Message};
+use crate::policy::{Policy, Stage, Verdict};
+use crate::store::inbox;
+
+/// How long after `adopt` a preview mentions the restore.
+const RESTORE_WARNING_MS: i64 = 30 * 86_400_000;
+
+impl Plan<'_> {
+    pub(super) fn warnings(&self, inbox: &Connection) -> rusqlite::Result<Vec<Remark>> {
+        let mut all = vec![self.hidden_rows(), self.missing_rows(), self.other_time()];
+        if self.report.new > 0 {
+            all.extend([
+                self.unfilled_placeholder(),
+                self.on_hold(),
+                self.total_limit(inbox)?,
+                self.recipient_limit(),
+                self.same_text_limit(),
+            ]);
+            all.push(self.policy());
+            if self.members.is_empty() {
+                all.push(restored(inbox)?);
+            }
+        }
+        Ok(all.into_iter().flatten().collect())
+    }
+
+    fn send_time_ms(&self) -> i64 {
+        self.report.not_before_ms.unwrap_or_else(clock::wall_ms)
+    }
+
+    fn hidden_rows(&self) -> Option<Remark> {
+        let count = self.composer.mailing.sheet().hidden_rows.len();
+        (count > 0).then(|| {
+            remark!(
+                "HIDDEN_ROWS",
+                "hidden or filtered rows are left out: {count}",
+                "숨겨졌거나 필터로 가려진 {count}행은 보내지 않습니다"
+            )
+        })
+    }
+
+    fn missing_rows(&self) -> Option<Remark> {
+        let count = self
+            .members
+            .iter()
+            .filter(|(key, known)| known.may_still_go() && !self.in_file.contains_key(key))
+            .count();
+        (count > 0 && self.report.invalid == 0).then(|| {
+            remark!(
+                "NOT_IN_FILE",
+                "messages from earlier uploads that are not in this file stay queued unless you cancel them: {count}",
+                "전에 올린 메시지 중 {count}건이 이 파일에 없습니다. 따로 취소하지 않으면 그대로 발송됩니다"
+            )
+        })
+    }
+
+    fn other_time(&self) -> Option<Remark> {
+        let upcoming = |time_ms: Option<i64>| time_ms.filter(|time_ms| *time_ms > clock::wall_ms());
+        let usual_ms = members::usual_time(self.members)?;
+        (upcoming(Some(usual_ms)) != upcoming(self.report.not_before_ms)).then(|| {
+            remark!(
+                "OTHER_TIME",
+                "the send time applies only to new rows. Messages from earlier uploads keep their time",
+                "발송 시각은 새 행에만 적용됩니다. 전에 올린 메시지의 시각은 바뀌지 않습니다"
+            )
+        })
+    }
+
+    /// Finds `{Name}`, `{{Name}}` or `${Name}`, where `Name` is a column.
+    fn unfilled_placeholder(&self) -> Option<Remark> {
+        let payload = self.message(self.to_send().next()?.row).payload;
+        let (_, name) =
+            payload.split('}').filter_map(|part| part.rsplit_once('{')).find(|(before, name)| {
+                !before.ends_with('#') && self.composer.mailing.column_titled(name).is_ok()
+            })?;
+        Some(remark!(
+            "NOT_A_PLACEHOLDER",
+            "{{{name}}} will be sent as it is written. To insert the column, write #{{{name}}}",
+            "{{{name}}} 부분이 그대로 발송됩니다. 열의 값을 넣으려면 #{{{name}}}처럼 적어 주세요"
+        ))
+    }
+
+    fn on_hold(&self) -> Option<Remark> {
+        self.members.values().any(|known| known.status == Some(Status::Held)).then(|| {
+            remark!(
+                "ON_HOLD",
+                "this batch has messages on hold, but the new rows will be sent",
+                "이 발송에 확인 대기 중인 메시지가 있지만, 새 행은 그대로 발송됩니다"
+            )
+        })
+    }
+
+    fn total_limit(&self, inbox: &Connection) -> rusqlite::Result<Option<Remark>> {
+        let Some(quota) = self.settings.limits.total else { return Ok(None) };
+        let used =
+            inbox::queue::limits::admitted_since(inbox, self.send_time_ms() - clock::ms(quota.window))?;
+        let waiting =
+            self.members.values().filter(|known| known.status == Some(Status::Pending)).count() as u32;
+        let count = self.report.new.saturating_sub(quota.messages.saturating_sub(used + waiting));
+        Ok((count > 0).then(|| {
+            remark!(
+                "LIMIT_TOTAL",
+                "the list exceeds the total limit of {quota} by {count}. Once the limit is reached, all messages are put on hold, \
+                 including those outside this list",
+                "전체 발송 한도({quota})를 {count}건 넘습니다. 한도에 이르면 이 명단 외의 메시지도 확인 대기 상태가 됩니다"
+            )
+        }))
+    }
+
+    fn recipient_limit(&self) -> Option<Remark> {
+        let quota = self.settings.limits.per_recipient?;
+        let count = self.excess(quota.messages, |row| row.key.recipient)?;
+        Some(remark!(
+            "LIMIT_PER_RECIPIENT",
+            "messages above the limit of {quota} per recipient will be put on hold: {count}",
+            "고객별 발송 한도({quota})를 넘는 {count}건은 확인 대기 상태가 됩니다"
+        ))
+    }
+
+    fn same_text_limit(&self) -> Option<Remark> {
+        self.settings.limits.same_text?;
+        let mut seen = BTreeSet::new();
+        let repeats = self
+            .to_send()
+            .filter(|row| row.repeats_sent_text || !seen.insert((row.key.recipient, row.content)));
+        let count = std::num::NonZero::new(repeats.count())?;
+        Some(remark!(
+            "LIMIT_SAME_TEXT",
+            "messages that repeat a text to the same number will be put on hold: {count}",
+            "같은 번호로 같은 내용을 보내는 {count}건은 확인 대기 상태가 됩니다"
+        ))
+    }
+
+    /// The number of new rows beyond the first `allowed` of each group, if there are any.
+    fn excess<K: Ord>(&self, allowed: u32, group: impl Fn(&Checked) -> K) -> Option<u32> {
+        let mut sizes = BTreeMap::<K, u32>::new();
+        self.to_send().for_each(|row| *sizes.entry(group(row)).or_default() += 1);
+        Some(sizes.values().map(|size| size.saturating_sub(allowed)).sum()).filter(|count| *count > 0)
+    }
+
+    fn policy(&self) -> Option<Remark> {
+        let row = self.to_send().max_by_key(|row| row.class == Class::Advertising)?;
+        let message =
+            Message { class: row.class, not_before_ms: self.send_time_ms(), ..self.message(row.row) };
+        match Policy::new(self.settings).judge(&message, Stage::Claim, Now::sure(message.not_before_ms)) {
+            Verdict::Wait { until_ms, .. } => {
+                let time = schedule::describe(until_ms, &self.settings.agent.timezone);
+                Some(remark!(
+                    "WINDOW",
+                    "advertising is not allowed at the send time, so it waits until {time}",
+                    "광고를 보낼 수 없는 시간이므로 {time}부터 발송합니다"
+                ))
+            }
+            Verdict::Skip(_) => Some(remark!(
+                "ENVIRONMENT",
+                "this test system sends only to approved numbers, and skips the others",
+                "테스트 환경이므로 허용된 번호로만 발송합니다"
+            )),
+            Verdict::Go(_) | Verdict::Expire(_) => None,
+        }
+    }
+}
+
+/// On a new machine, a batch that was started after the backup looks new.
+fn restored(inbox: &Connection) -> rusqlite::Result<Option<Remark>> {
+    let is_recent = inbox::last_adoption_ms(inbox)? > Some(clock::wall_ms() - RESTORE_WARNING_MS);
+    Ok((is_recent || inbox::needs_adopt(inbox)?.is_some()).then(|| {
+        remark!(
+            "RESTORED",
+            "this server's data was restored or moved recently. If you uploaded this list after the backup, check the vendor's history first",
+            "최근에 서버 데이터를 복원하거나 옮겼습니다. 백업 이후에 올린 적이 있는 명단이면 업체의 발송 내역을 먼저 확인해 주세요"
+        )
+    }))
+}

@@ -1,0 +1,105 @@
+//! `backup`: both databases as plain SQLite files in a folder. It reads the files by itself, with or without an agent, and so works
+//! for root, too, who may save to any place.
+
+use std::fs::{File, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use jiff::tz::TimeZone;
+use rusqlite::Connection;
+
+use super::init::{cannot, make_folder};
+use super::last_backup;
+use crate::base::clock;
+use crate::operations::{Kind, Refusal};
+use crate::store::db::migrate::{INBOX, OUTBOX, Store};
+use crate::store::db::{DbError, Use};
+use crate::store::inbox::Witnessed;
+use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
+use crate::store::outbox::sqlite;
+use crate::store::{db, inbox};
+
+/// Copies both databases into a new folder, at any time.
+pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
+    copy_both(state_dir, zone, folder)?;
+    last_backup::record(state_dir);
+    Ok(())
+}
+
+pub(super) fn copy_both(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
+    for Database { path, store, .. } in databases(state_dir) {
+        store.open(&path, Use::Reading)?;
+    }
+    make_empty_folder(folder)?;
+    // The outbox first: what had left it by then is in the inbox that is copied after it.
+    for Database { path, name, .. } in databases(state_dir) {
+        let copy = folder.join(name);
+        copy_database(&path, &copy)?;
+        std::fs::set_permissions(&copy, Permissions::from_mode(0o600))
+            .map_err(|error| cannot(&copy, &error))?;
+    }
+    let (outbox, inbox) = (folder.join("outbox.db"), folder.join("inbox.db"));
+    let time = clock::local(clock::wall_ms(), zone);
+    let why = format!("inbox.db was restored from a backup of {}", time.strftime("%Y-%m-%d %H:%M"));
+    mark_as_backup(&outbox, &inbox, &why)?;
+    FinalMark::remove(&db::open(&inbox, Use::Application)?).map_err(|error| DbError::new(&inbox, error))?;
+    [outbox.as_path(), &inbox, folder].into_iter().try_for_each(|path| {
+        File::open(path).and_then(|file| file.sync_all()).map_err(|error| cannot(path, &error))
+    })
+}
+
+pub(super) fn make_empty_folder(folder: &Path) -> Result<(), Refusal> {
+    make_folder(folder, 0o700)?;
+    let mut files = std::fs::read_dir(folder).map_err(|error| cannot(folder, &error))?;
+    if files.next().is_some() {
+        let text = format!(
+            "{} is not empty. Name a new directory, or add --keep N for dated backups inside it",
+            folder.display()
+        );
+        return Err(Refusal::new(Kind::CannotCreate, text));
+    }
+    Ok(())
+}
+
+/// One of our two databases.
+pub(super) struct Database {
+    pub(super) path: PathBuf,
+    /// Its file name in a backup.
+    pub(super) name: &'static str,
+    pub(super) mode: u32,
+    pub(super) store: Store,
+}
+
+pub(super) fn databases(state_dir: &Path) -> [Database; 2] {
+    [
+        Database { path: sqlite::own_path(state_dir), name: "outbox.db", mode: 0o660, store: OUTBOX },
+        Database { path: inbox::path(state_dir), name: "inbox.db", mode: 0o600, store: INBOX },
+    ]
+}
+
+/// Makes a copy by SQLite itself, as of one moment. A damaged file fails.
+pub(super) fn copy_database(from: &Path, to: &Path) -> Result<(), Refusal> {
+    let reader = db::open(from, Use::Reading)?;
+    let copy = || {
+        reader.execute("VACUUM INTO ?1", [to.to_string_lossy()])?;
+        // A file without a log can be read from any medium.
+        let copy = Connection::open(to)?;
+        copy.query_row("PRAGMA journal_mode = DELETE", [], |_| Ok(()))
+    };
+    copy().map_err(|error| DbError::new(from, error).into())
+}
+
+/// Makes two copies wait for `adopt`, and removes what applied only to the files that they were copied from.
+pub(super) fn mark_as_backup(outbox: &Path, inbox: &Path, why: &str) -> Result<(), DbError> {
+    sqlite::retirement::lift(&db::open(outbox, Use::Application)?)
+        .map_err(|error| DbError::new(outbox, error))?;
+    let mark = |connection: &mut Connection| {
+        let tx = connection.transaction()?;
+        inbox::mark_as_copy(&tx, why)?;
+        Witnessed::revoke(&tx)?;
+        Retirement::remove(&tx)?;
+        inbox::admin::logins::remove_all(&tx)?;
+        tx.commit()
+    };
+    mark(&mut db::open(inbox, Use::Application)?).map_err(|error| DbError::new(inbox, error))
+}

@@ -1,0 +1,215 @@
+//! A pass over the inbox and every outbox.
+
+use std::collections::HashMap;
+use std::path::Path;
+
+use super::shared::RemoteCancel;
+use super::{Erased, Leftover, Remainder};
+use crate::base::kill;
+use crate::ingest::route;
+use crate::model::fingerprint;
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::model::recipient::RecipientSearch;
+use crate::operations::maintenance::purge::retry_truncation;
+use crate::operations::{Operator, Refusal};
+use crate::store::db::DbError;
+use crate::store::inbox::{By, Record};
+use crate::store::outbox::sqlite::erase::{CustomerRow, Eraser};
+use crate::store::outbox::{OWN, Place, Source};
+use crate::store::{db, inbox};
+
+/// Messages per turn of the dispatcher.
+const BATCH: usize = 256;
+
+/// What erasing means for a message, besides wiping it.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Effect {
+    None,
+    Cancels,
+    StaysUnknown,
+}
+
+impl Effect {
+    pub(super) fn on(status: Status) -> Self {
+        match status {
+            Status::Pending | Status::Held | Status::Parked => Self::Cancels,
+            Status::Error => Self::StaysUnknown,
+            _ => Self::None,
+        }
+    }
+}
+
+pub(super) struct Sweep<'a> {
+    pub operator: &'a Operator,
+    pub customer: RecipientSearch,
+    pub writes: bool,
+    by: By,
+    /// By source and key, so that a message in two stores counts once.
+    pub seen: HashMap<(String, String), Effect>,
+    pub remote_cancels: Vec<RemoteCancel>,
+    leftovers: Vec<Leftover>,
+}
+
+impl<'a> Sweep<'a> {
+    pub(super) fn new(operator: &'a Operator, customer: RecipientSearch, by: By, writes: bool) -> Self {
+        Self {
+            operator,
+            customer,
+            writes,
+            by,
+            seen: HashMap::new(),
+            remote_cancels: Vec::new(),
+            leftovers: Vec::new(),
+        }
+    }
+
+    /// Returns how many rows it found.
+    pub(super) fn pass(&mut self) -> Result<usize, Refusal> {
+        let operator = self.operator;
+        self.leftovers.clear();
+        let mut found = self.inbox()?;
+        let _ = kill::point("erase-after-inbox");
+        let files = operator.sources(&*operator.read()?)?;
+        for file in files {
+            let source = Source { name: file.name, path: file.path.into() };
+            found += self.file(&source).unwrap_or_else(|refusal| self.unreachable(&source.name, &refusal));
+        }
+        for source in &operator.settings.sources {
+            found +=
+                self.shared(&source.name).unwrap_or_else(|refusal| self.unreachable(&source.name, &refusal));
+        }
+        Ok(found)
+    }
+
+    fn unreachable(&mut self, source: &str, refusal: &Refusal) -> usize {
+        self.leave(Remainder::Unreachable, &format!("{source}: {refusal}"));
+        0
+    }
+
+    pub(super) fn leave(&mut self, remainder: Remainder, detail: &str) {
+        let leftover = remainder.with(detail);
+        if !self.leftovers.contains(&leftover) {
+            self.leftovers.push(leftover);
+        }
+    }
+
+    /// Names the program that has blocked the truncation of a file's WAL. Any such reader may be replicating the file.
+    pub(super) fn leave_file(&mut self, path: &Path, is_blocked: bool) {
+        if is_blocked {
+            let locked = DbError::Locked { path: path.to_owned(), holder: db::holder::in_words(path) };
+            self.leave(Remainder::FileBytes, &locked.to_string());
+        }
+        // Litestream keeps copies of pages in this folder, also after it has stopped.
+        let cache =
+            path.with_file_name(format!(".{}-litestream", path.file_name().unwrap_or_default().display()));
+        if is_blocked || cache.exists() {
+            self.leave(Remainder::Replica, "");
+        }
+    }
+
+    fn inbox(&mut self) -> Result<usize, Refusal> {
+        let ids = inbox::privacy::erase::find(&*self.operator.read()?, &self.customer)?;
+        for batch in ids.chunks(BATCH) {
+            for record in inbox::records(&*self.operator.read()?, batch)? {
+                self.seen.insert((record.source, record.message.dedup_key), Effect::on(record.status));
+            }
+            if self.writes {
+                let (batch, by) = (batch.to_vec(), self.by.clone());
+                let erased: Vec<_> =
+                    self.operator.write(move |turn| batch.iter().map(|id| turn.erase(*id, &by)).collect())?;
+                self.correct(erased);
+            }
+        }
+        Ok(ids.len())
+    }
+
+    /// A message that seemed to wait may have been sent meanwhile, or may have been in doubt.
+    fn correct(&mut self, erased: Vec<Option<Record>>) {
+        for record in erased.into_iter().flatten().filter(|record| record.status != Status::Cancelled) {
+            self.seen.insert((record.source, record.message.dedup_key), Effect::on(record.status));
+        }
+    }
+
+    fn file(&mut self, source: &Source) -> Result<usize, Refusal> {
+        let in_file = |error| DbError::new(&source.path, error);
+        let eraser = Eraser::open(source, &inbox::agent_id(&*self.operator.read()?)?)?;
+        let rows = eraser.find(&self.customer).map_err(in_file)?;
+        for row in &rows {
+            let effect = if row.is_open { Effect::Cancels } else { Effect::None };
+            self.seen.entry((source.name.clone(), key_in_inbox(row.place, &row.message))).or_insert(effect);
+        }
+        if self.writes {
+            for batch in rows.chunks(BATCH) {
+                let erased = self.erase_open(&source.name, batch.to_vec())?;
+                let _ = kill::point("erase-before-outbox");
+                eraser.wipe(batch, &erased).map_err(in_file)?;
+                self.correct(erased);
+            }
+        }
+        // VACUUM can renumber the rows of an application's own tables, so that decision is not ours.
+        if source.name != OWN {
+            self.leave(Remainder::ApplicationFile, &source.name);
+            let is_blocked = |result: &rusqlite::Result<()>| result.as_ref().is_err_and(db::is_busy);
+            let truncated =
+                if self.writes { retry_truncation(|| eraser.truncate_wal(), is_blocked) } else { Ok(()) };
+            self.leave_file(&source.path, is_blocked(&truncated));
+            if let Some(error) = truncated.err().filter(|error| !db::is_busy(error)) {
+                self.leave(Remainder::FileBytes, &in_file(error).to_string());
+            }
+        }
+        Ok(rows.len())
+    }
+
+    /// For each row that is open, its erased message in the inbox.
+    fn erase_open(&self, source: &str, mut rows: Vec<CustomerRow>) -> Result<Vec<Option<Record>>, Refusal> {
+        rows.iter_mut().for_each(|row| route::assign(&mut row.message, &self.operator.settings.routes));
+        let (source, by) = (source.to_owned(), self.by.clone());
+        self.operator.write(move |turn| {
+            let erase = |row: &CustomerRow| match row.is_open {
+                true => {
+                    turn.erase_arrival(&source, &row.message, matches!(row.place, Place::Conflict(_)), &by)
+                }
+                false => Ok(None),
+            };
+            rows.iter().map(erase).collect()
+        })
+    }
+
+    pub(super) fn finish(mut self) -> Result<Erased, Refusal> {
+        let (operator, seen) = (self.operator, std::mem::take(&mut self.seen));
+        let files = operator.sources(&*operator.read()?)?;
+        let served: Vec<_> = files
+            .iter()
+            .map(|file| &file.name)
+            .chain(operator.settings.sources.iter().map(|shared| &shared.name))
+            .collect();
+        for (source, _) in seen.keys().filter(|(source, _)| !served.contains(&source)) {
+            self.leave(Remainder::RemovedSource, source);
+        }
+        let count = |effect| seen.values().filter(|one| **one == effect).count();
+        let keys = seen.keys().filter(|(_, key)| self.customer.occurs_in(key)).count();
+        for (remainder, count) in
+            [(Remainder::Keys, keys), (Remainder::UnknownOutcomes, count(Effect::StaysUnknown))]
+        {
+            if count > 0 {
+                self.leave(remainder, &count.to_string());
+            }
+        }
+        self.leave(Remainder::Copies, "");
+        Ok(Erased {
+            erased: self.writes,
+            messages: seen.len() as u32,
+            cancelled: count(Effect::Cancels) as u32,
+            complete: !self.leftovers.iter().any(|leftover| leftover.code.needs_repeat()),
+            leftovers: self.leftovers,
+        })
+    }
+}
+
+fn key_in_inbox(place: Place, message: &Message) -> String {
+    match place {
+        Place::Outbox(_) => message.dedup_key.clone(),
+        Place::Conflict(_) => format!("{}#{}", message.dedup_key, fingerprint::of(message)),
+    }
+}

@@ -1,0 +1,160 @@
+//! `init`: makes both databases, with the folders and rights that they need. What is there already stays as it is.
+
+use std::fs::{DirBuilder, File, Permissions};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown};
+use std::path::{Path, PathBuf};
+
+use jiff::tz::TimeZone;
+use rusqlite::Connection;
+
+use crate::base::{clock, user};
+use crate::operations::{Kind, Refusal};
+use crate::store::db::DbError;
+use crate::store::inbox::{Inbox, Witness};
+use crate::store::lock::Lock;
+use crate::store::outbox::{OWN, sqlite};
+use crate::store::{db, inbox};
+
+/// Which databases were made. An inbox without its outbox is the sign of a loss: `adopt` comes next.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Made {
+    /// `inbox.db`
+    pub inbox: bool,
+    /// `outbox.db`
+    pub outbox: bool,
+}
+
+/// Who owns a state folder that root creates.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Owner {
+    /// The service's user, if it exists.
+    Service,
+    /// The user who runs the command.
+    Caller,
+}
+
+/// Makes what is missing. If root runs this, everything belongs to the service's user, and the program goes on as that user.
+/// `secret` is a file beside the settings that only the agent may read.
+pub fn init(state_dir: &Path, secret: &Path) -> Result<Made, Refusal> {
+    init_for(Owner::Service, state_dir, &[secret.to_owned()])
+}
+
+/// As [`init`], with a choice of owner. An initialised state folder keeps its owner.
+pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> Result<Made, Refusal> {
+    make_top_folders(new_owner, state_dir, secrets)?;
+    user::become_owner_of(state_dir)?;
+    // Programs of the group write to the outbox; the inbox is the agent's alone.
+    make_folder(&state_dir.join("outbox"), 0o2770)?;
+    make_folder(&state_dir.join("inbox"), 0o700)?;
+    let _lock = Lock::take(state_dir)?;
+
+    let path = inbox::path(state_dir);
+    let made_inbox = make(&path, 0o600, db::schema("inbox"), |inbox| {
+        let agent = inbox::new_agent_id(state_dir);
+        inbox::set_agent_id(inbox, &agent)?;
+        let witness = Witness::open(state_dir).and_then(|witness| witness.begin(&agent, 0));
+        witness.map_err(|error| db::other(error.to_string()))
+    })?;
+    let agent = inbox::agent_id(&Inbox::open_reader(&path)?)?;
+    let schema = [db::schema("outbox"), db::schema("opt-outs")].concat();
+    let path = sqlite::own_path(state_dir);
+    let made_outbox = make(&path, 0o660, &schema, |outbox| sqlite::bind(outbox, OWN, &agent))?;
+    Ok(Made { inbox: made_inbox, outbox: made_outbox })
+}
+
+/// The folders that only root may be able to make.
+fn make_top_folders(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> Result<(), Refusal> {
+    let is_new = !state_dir.join("inbox").exists();
+    make_folder(state_dir, 0o755)?;
+    let witness_dir = inbox::witness_dir(state_dir);
+    make_folder(&witness_dir, 0o700)?;
+    if !user::is_root() {
+        return Ok(());
+    }
+    let owner = std::fs::metadata(state_dir).map(|folder| (folder.uid(), folder.gid()));
+    let owner = owner.map_err(|error| cannot(state_dir, &error))?;
+    let is_for_service = new_owner == Owner::Service && is_new && owner.0 == 0;
+    let (uid, gid) = if is_for_service { user::service().unwrap_or(owner) } else { owner };
+    let witness = witness_dir.join("witness");
+    [state_dir, &witness_dir, &witness]
+        .into_iter()
+        .chain(secrets.iter().map(PathBuf::as_path))
+        .filter(|path| path.exists())
+        .try_for_each(|path| chown(path, Some(uid), Some(gid)).map_err(|error| cannot(path, &error)))
+}
+
+/// Makes a folder with exactly these rights, unless it is there.
+pub fn make_folder(path: &Path, mode: u32) -> Result<(), Refusal> {
+    if path.is_dir() {
+        return Ok(());
+    }
+    // mkdir gives no set-group-id bit, and heeds the umask.
+    let made = DirBuilder::new().recursive(true).mode(mode & 0o777).create(path);
+    made.and_then(|()| std::fs::set_permissions(path, Permissions::from_mode(mode)))
+        .map_err(|error| cannot(path, &error))
+}
+
+/// Makes a whole database under another name, and then puts it in its place. False if there is one.
+fn make(
+    path: &Path,
+    mode: u32,
+    schema: &str,
+    first_rows: impl FnOnce(&Connection) -> rusqlite::Result<()>,
+) -> Result<bool, Refusal> {
+    if path.exists() {
+        return Ok(false);
+    }
+    let new = db::beside(path, ".new");
+    remove(&new)?;
+    let connection = db::create(&new, schema)?;
+    first_rows(&connection).map_err(|error| DbError::new(&new, error))?;
+    connection.close().map_err(|(_, error)| DbError::new(&new, error))?;
+    put_in_place(&new, path, mode)?;
+    Ok(true)
+}
+
+/// Gives a closed database its final name. Whatever lies there is set aside, never overwritten; so are the `-wal` and `-shm`
+/// of a lost file, which would damage the new one.
+pub(super) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Refusal> {
+    let time = clock::local(clock::wall_ms(), &TimeZone::UTC);
+    let name = time.strftime(".old-%Y%m%dT%H%M%SZ").to_string();
+    let aside = std::iter::once(name.clone())
+        .chain((2_u32..).map(|count| format!("{name}-{count}")))
+        .map(|name| db::beside(path, &name))
+        .find(|aside| !aside.exists())
+        .expect("the names never run out");
+    for suffix in ["-wal", "-shm", ""] {
+        let (old, aside) = (db::beside(path, suffix), db::beside(&aside, suffix));
+        // A link leaves the database in place until the new one replaces it, so that a restore after a crash still finds one to merge.
+        if old.exists() && !(suffix.is_empty() && std::fs::hard_link(&old, &aside).is_ok()) {
+            std::fs::rename(&old, aside).map_err(|error| cannot(&old, &error))?;
+        }
+    }
+    let folder = path.parent().unwrap_or(Path::new("."));
+    // What root makes belongs to the folder's owner all the same.
+    let owner = std::fs::metadata(folder).map_err(|error| cannot(folder, &error))?;
+    let given = if user::is_root() { chown(new, Some(owner.uid()), Some(owner.gid())) } else { Ok(()) };
+    given
+        .and_then(|()| std::fs::set_permissions(new, Permissions::from_mode(mode)))
+        .and_then(|()| std::fs::rename(new, path))
+        .and_then(|()| File::open(folder)?.sync_all())
+        .map_err(|error| cannot(path, &error))
+}
+
+/// Removes what an earlier try has left.
+pub(super) fn remove(path: &Path) -> Result<(), Refusal> {
+    let files: Vec<PathBuf> = ["", "-wal", "-shm", "-journal"].map(|suffix| db::beside(path, suffix)).into();
+    files
+        .iter()
+        .filter(|file| file.exists())
+        .try_for_each(|file| std::fs::remove_file(file).map_err(|error| cannot(file, &error)))
+}
+
+/// The refusal for a file or folder that cannot be made.
+pub fn cannot(path: &Path, error: &std::io::Error) -> Refusal {
+    let kind = match error.kind() {
+        std::io::ErrorKind::PermissionDenied => Kind::NotPermitted,
+        _ => Kind::CannotCreate,
+    };
+    Refusal::new(kind, format!("{}: {error}", path.display()))
+}

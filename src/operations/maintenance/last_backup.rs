@@ -1,0 +1,39 @@
+//! When the last backup completed. The time is in a file of its own, because `backup` only reads the databases.
+
+use std::fs::{self, File, Permissions};
+use std::io::{self, Write};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use jiff::Timestamp;
+
+use crate::base::clock;
+use crate::model::fingerprint::random;
+
+const FILE: &str = "last-backup";
+
+/// Records that a backup has just completed. The backup is good even if this fails.
+pub(super) fn record(state_dir: &Path) {
+    let new = state_dir.join(format!("{FILE}.{}", random::<4>()));
+    if let Err(error) = write_time(&new).and_then(|()| fs::rename(&new, state_dir.join(FILE))) {
+        let _ = fs::remove_file(&new);
+        log::error!(
+            "the backup is complete, but its time cannot be recorded in {}: {error}",
+            state_dir.display()
+        );
+    }
+}
+
+fn write_time(path: &Path) -> io::Result<()> {
+    // Root writes into the service's directory here, so it must not follow a link.
+    let mut file = File::create_new(path)?;
+    file.set_permissions(Permissions::from_mode(0o644))?;
+    writeln!(file, "{}", Timestamp::from_millisecond(clock::wall_ms()).map_err(io::Error::other)?)?;
+    file.sync_all()
+}
+
+/// `None` if no backup is recorded. A time in the future counts by its distance, so that a wrong clock cannot hide missing backups.
+pub(crate) fn age_ms(state_dir: &Path) -> Option<i64> {
+    let time: Timestamp = fs::read_to_string(state_dir.join(FILE)).ok()?.trim().parse().ok()?;
+    Some((clock::wall_ms() - time.as_millisecond()).abs())
+}

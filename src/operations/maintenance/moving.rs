@@ -1,0 +1,95 @@
+//! `backup --final`: the old server's half of a planned move. [`crate::store::inbox::recovery::moving`] has the two marks.
+
+use std::path::Path;
+
+use jiff::tz::TimeZone;
+
+use super::backup;
+use crate::base::{clock, kill};
+use crate::operations::lists::witness;
+use crate::operations::{Kind, Refusal};
+use crate::store::db::migrate::OUTBOX;
+use crate::store::db::{DbError, Use};
+use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
+use crate::store::inbox::{Inbox, Witness};
+use crate::store::lock::{Lock, LockError};
+use crate::store::outbox::sqlite::{adopt, retirement};
+use crate::store::outbox::{Source, sqlite};
+use crate::store::{db, inbox, outbox};
+
+/// Retires the state folder and backs it up. On a folder that is retired already, it only makes another final backup.
+pub(crate) fn final_backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
+    let _lock = Lock::take(state_dir).map_err(|error| match error {
+        LockError::InUse { holder, .. } => Refusal::try_again(format!(
+            "{} is in use by {holder}. Stop the agent before a final backup",
+            state_dir.display()
+        )),
+        error => error.into(),
+    })?;
+    let (inbox_path, outbox_path) = (inbox::path(state_dir), sqlite::own_path(state_dir));
+    let mut outbox = OUTBOX.open(&outbox_path, Use::Own)?;
+    let mut inbox = Inbox::open(&inbox_path)?;
+    OUTBOX.migrate(&mut outbox, &outbox_path)?;
+    // The retirement must not follow a commit whose sync has failed.
+    inbox.reconnect()?;
+    backup::make_empty_folder(folder)?;
+
+    let last_turn = inbox.last_turn();
+    let turn = inbox.begin(clock::wall_ms(), "")?;
+    let earlier = Retirement::read(&turn)?;
+    let agent = inbox::agent_id(&turn)?;
+    let is_confirmed =
+        Witness::open_to_read(state_dir).is_ok_and(|witness| witness.confirms(&agent, last_turn));
+    if !is_confirmed || inbox::needs_adopt(&turn)?.is_some() {
+        let text =
+            "these databases are restored or copied, so they may lack sends. Run `onceward adopt` first";
+        return Err(Refusal::new(Kind::Conflict, text));
+    }
+    let mark = FinalMark {
+        retirement: earlier.clone().map_or_else(|| turn.retire(), Ok)?,
+        last_change: inbox::last_change(&turn)?,
+        sources: own_sources(&turn, state_dir, &agent)?,
+        machine: inbox::machine(),
+        batch_witnesses: witness::export(state_dir)?,
+    };
+    turn.commit()?;
+    let _ = kill::point("move-after-retiring");
+
+    let copied = retirement::impose(&mut outbox)
+        .map_err(|error| DbError::new(&outbox_path, error).into())
+        .and_then(|()| backup::copy_both(state_dir, zone, folder));
+    if copied.is_err() && earlier.is_none() {
+        // No folder is final, so this server may go on.
+        retirement::lift(&outbox).map_err(|error| DbError::new(&outbox_path, error))?;
+        let turn = inbox.begin(clock::wall_ms(), "")?;
+        Retirement::remove(&turn).and_then(|()| turn.commit())?;
+    }
+    copied?;
+    let _ = kill::point("move-before-final-mark");
+    let copy = folder.join("inbox.db");
+    Ok(mark.store(&db::open(&copy, Use::Application)?).map_err(|error| DbError::new(&copy, error))?)
+}
+
+/// The outbox files that are not known to belong to another agent.
+fn own_sources(inbox: &rusqlite::Connection, state_dir: &Path, agent: &str) -> rusqlite::Result<Vec<String>> {
+    let files = inbox::sources(inbox)?.into_iter().filter(|source| !outbox::is_shared(&source.path));
+    let files = files.map(|source| Source { name: source.name, path: state_dir.join(source.path) });
+    let is_foreign =
+        |source: &Source| adopt::served_by(source).is_ok_and(|owner| owner.as_deref() != Some(agent));
+    Ok(files.filter(|source| !is_foreign(source)).map(|source| source.name).collect())
+}
+
+/// A final backup is being restored on the server that it retired, so it must not start another one. Returns what to tell the operator.
+pub(super) fn call_off(folder: &Path) -> String {
+    let path = folder.join("inbox.db");
+    match db::open(&path, Use::Application).is_ok_and(|inbox| FinalMark::remove(&inbox).is_ok()) {
+        true => format!(
+            "The move is called off, and {} is an ordinary backup now. Delete every copy of it.",
+            folder.display()
+        ),
+        false => format!(
+            "The move is called off. {} is read-only and still marked as final: delete it and every copy.",
+            folder.display()
+        ),
+    }
+}

@@ -1,0 +1,92 @@
+//! `purge`: deletes at once what retention would delete in small steps over the next days.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::clock;
+use crate::operations::{Operator, Refusal, Request};
+use crate::service::maintenance::OwnFiles;
+use crate::store::inbox::Erasure;
+use crate::store::inbox::events::EventRetention;
+
+/// How long `purge` waits for a relay that makes no progress.
+const RELAY_TIMEOUT: Duration = Duration::from_secs(15);
+const POLL: Duration = Duration::from_millis(20);
+/// Outlasts ordinary transactions, including those of our own relays. After a longer reader, the maintenance thread truncates our WALs.
+const TRUNCATE_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Deletes texts, numbers and keys whose time is over.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Purge {}
+
+/// The answer to [`Purge`].
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Purged {
+    /// Messages that lost their text and their number.
+    pub wiped: usize,
+    /// Messages that are gone, with their keys.
+    pub forgotten: usize,
+}
+
+impl Request for Purge {
+    const NAME: &'static str = "purge";
+    const ACTS: bool = true;
+    type Answer = Purged;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Purged, Refusal> {
+        if !clock::now().trusted {
+            let text = "the clock is not synchronised and may be wrong. Try again when it has been stable for ten minutes";
+            return Err(Refusal::try_again(text));
+        }
+        let mut purged = Purged::default();
+        loop {
+            let settings = operator.settings.retention.clone();
+            let aged = operator.write(move |turn| turn.age(&settings, true))?;
+            purged.wiped += aged.wiped;
+            purged.forgotten += aged.forgotten;
+            if !aged.more {
+                let retention = EventRetention::new(&operator.settings);
+                while operator.write(move |turn| turn.expire_events(retention))? {}
+                return erase(operator).map(|_| purged).map_err(|refusal| {
+                    let text = format!("old texts are deleted, but not yet erased from the files: {}. Run `onceward purge` again", refusal.text);
+                    Refusal { text, ..refusal }
+                });
+            }
+        }
+    }
+}
+
+/// Removes what is left of wiped messages from the bytes of both files. Returns those in which a reader still holds the WAL.
+pub(super) fn erase(operator: &Operator) -> Result<Vec<PathBuf>, Refusal> {
+    let files = OwnFiles::new(&operator.settings.agent.state_dir);
+    let erasure = Erasure::read(&*operator.read()?)?;
+    let (mut awaited, mut since) = (0, clock::mono());
+    while let Some(change) = files.awaited_change(erasure)? {
+        if change != awaited {
+            (awaited, since) = (change, clock::mono());
+        } else if clock::mono() > since + RELAY_TIMEOUT {
+            return Err(Refusal::try_again("outbox.db is not being updated (see `onceward status`)"));
+        }
+        std::thread::sleep(POLL);
+    }
+    files.rebuild(erasure, u64::MAX, operator.running()?)?;
+    Ok(retry_truncation(
+        || files.truncate_wals(),
+        |result| result.as_ref().is_ok_and(|blocked| !blocked.is_empty()),
+    )?)
+}
+
+/// Repeats a WAL truncation while it is blocked. SQLite's own busy timeout would keep all writers out while it waits for a reader.
+pub(super) fn retry_truncation<T>(truncate: impl Fn() -> T, is_blocked: impl Fn(&T) -> bool) -> T {
+    let deadline = clock::mono() + TRUNCATE_TIMEOUT;
+    loop {
+        let result = truncate();
+        if !is_blocked(&result) || clock::mono() >= deadline {
+            return result;
+        }
+        std::thread::sleep(POLL);
+    }
+}

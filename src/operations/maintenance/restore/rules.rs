@@ -1,0 +1,257 @@
+//! What a restore does with each table of the files that it replaces. Whatever they know that prevents a send or a loss survives.
+//!
+//! The SQL runs on the restored file, with the replaced one attached as `replaced`. The rules run in the order in which they are listed.
+
+use std::borrow::Cow;
+
+pub(super) struct Table {
+    pub(super) name: &'static str,
+    pub(super) rule: Rule,
+}
+
+pub(super) enum Rule {
+    /// [`crate::store::inbox::recovery::merge`] combines the two copies of each message, and fills the table `merged` for the rules after it.
+    Messages,
+    /// `suppress` gets every opt-out that either replaced file has, and the agent rebuilds its index from that.
+    OptOuts,
+    /// Takes what the backup lacks.
+    Union(&'static str),
+    /// Takes the replaced file's state, if that file is the newer one. A new server's is not.
+    Newer(&'static str),
+    /// Takes both of these.
+    UnionAndNewer(&'static str, &'static str),
+    /// The rule of another table covers it, or nothing in it prevents a send or a loss. The entry says which.
+    Nothing,
+}
+
+impl Rule {
+    pub(super) fn sql(&self, is_newer: bool) -> Cow<'static, str> {
+        match *self {
+            Self::UnionAndNewer(union, newer) if is_newer => format!("{union};{newer}").into(),
+            Self::Union(sql) | Self::UnionAndNewer(sql, _) => sql.into(),
+            Self::Newer(sql) if is_newer => sql.into(),
+            Self::Newer(_) | Self::Messages | Self::OptOuts | Self::Nothing => "".into(),
+        }
+    }
+}
+
+const fn table(name: &'static str, rule: Rule) -> Table {
+    Table { name, rule }
+}
+
+/// The definition of each batch with the higher revision, in a table of keys and values.
+macro_rules! batches {
+    ($table:literal) => {
+        concat!(
+            "INSERT INTO main.", $table, " (key, value) SELECT key, value FROM replaced.", $table, " WHERE key GLOB 'batch:*' AND json_valid(value)
+             ON CONFLICT DO UPDATE SET value = excluded.value
+              WHERE iif(json_valid(value), excluded.value ->> 'secret' = value ->> 'secret' AND excluded.value ->> 'revision' > value ->> 'revision', TRUE);"
+        )
+    };
+}
+
+#[rustfmt::skip]
+pub(super) const INBOX: &[Table] = &[
+    // A source stays removed unless it was added again later.
+    table("source", Rule::UnionAndNewer(
+        "INSERT OR IGNORE INTO main.source (name, path, added_at_ms) SELECT name, path, added_at_ms FROM replaced.source;
+         DELETE FROM main.source WHERE 'REMOVE_SOURCE' = (
+             SELECT did FROM (SELECT at_ms, id, did, target FROM main.audit UNION ALL SELECT at_ms, id, did, target FROM replaced.audit)
+              WHERE target = source.name AND did IN ('ADD_SOURCE', 'REMOVE_SOURCE') ORDER BY at_ms DESC, id DESC LIMIT 1)
+            AND name NOT IN (SELECT name FROM replaced.source JOIN replaced.audit ON target = name AND did = 'REMOVE_SOURCE')",
+        "UPDATE main.source SET path = r.path FROM replaced.source AS r WHERE r.name = source.name AND r.path <> source.path",
+    )),
+    table("inbox", Rule::Messages),
+    table("doubt", Rule::Nothing), // with its message
+    table("attempt", Rule::Union(
+        "INSERT INTO main.attempt (message, number, started_at_ms, connect_us, answer_us, outcome, http_status, code, reason)
+         SELECT new_id, (SELECT coalesce(max(number), 0) FROM main.attempt WHERE message = new_id) + row_number() OVER (PARTITION BY new_id ORDER BY number),
+                started_at_ms, connect_us, answer_us, outcome, http_status, code, reason
+           FROM replaced.attempt AS r JOIN merged ON old_id = message
+          WHERE NOT EXISTS (SELECT 1 FROM main.attempt AS own WHERE own.message = new_id
+                               AND (own.started_at_ms, own.answer_us, own.outcome) = (r.started_at_ms, r.answer_us, r.outcome))",
+    )),
+    table("report", Rule::Union(
+        "INSERT INTO main.report (at_ms, destination, item, message_id, delivery, code, text, vendor_ref, failed_channel, fallback_open,
+                                  final_failure, account_trouble, opt_out)
+         SELECT at_ms, destination, item, coalesce(new_message_id, message_id), delivery, code, text, vendor_ref, failed_channel, fallback_open,
+                final_failure, account_trouble, opt_out
+           FROM replaced.report LEFT JOIN merged ON old_message_id = message_id WHERE TRUE ORDER BY id
+         ON CONFLICT DO UPDATE SET message_id = iif(message_id = '', excluded.message_id, message_id),
+                                   fallback_open = fallback_open AND excluded.fallback_open, final_failure = final_failure OR excluded.final_failure
+          WHERE (message_id, fallback_open, final_failure) <> (excluded.message_id, excluded.fallback_open, excluded.final_failure)",
+    )),
+    // Late cancellations, resends, failovers and overruled doubts are stored only here.
+    table("audit", Rule::Union(
+        "INSERT INTO main.audit (at_ms, who, did, target, before, after, note)
+         SELECT at_ms, who, did, coalesce(new_message_id, target), before, after, note
+           FROM replaced.audit AS r LEFT JOIN merged ON old_message_id = target
+          WHERE NOT EXISTS (SELECT 1 FROM main.audit AS own WHERE own.target = coalesce(new_message_id, r.target)
+                               AND (own.at_ms, own.who, own.did, own.before, own.after) IS (r.at_ms, r.who, r.did, r.before, r.after))
+          ORDER BY id",
+    )),
+    table("request", Rule::Union(
+        "INSERT OR IGNORE INTO main.request (at_ms, source, request_id, message_id, result, reason)
+         SELECT at_ms, source, request_id, coalesce(new_message_id, message_id), result, reason
+           FROM replaced.request LEFT JOIN merged ON old_message_id = message_id ORDER BY id",
+    )),
+    table("awaited_report", Rule::Union(
+        "INSERT OR IGNORE INTO main.awaited_report (message, destination, since_ms, due_ms)
+         SELECT new_id, destination, since_ms, due_ms FROM replaced.awaited_report JOIN merged ON old_id = message;
+         DELETE FROM main.awaited_report WHERE (SELECT delivery FROM main.inbox WHERE id = message) IS NOT NULL",
+    )),
+    table("lookup", Rule::Union(
+        "INSERT OR IGNORE INTO main.lookup (message, claimed_at_ms, resemblances, error)
+         SELECT new_id, claimed_at_ms, resemblances, error FROM replaced.lookup JOIN merged ON old_id = message",
+    )),
+    table("wiped_recipient", Rule::Union(
+        "INSERT OR IGNORE INTO main.wiped_recipient (message_id, digest, at_ms)
+         SELECT new_message_id, digest, at_ms FROM replaced.wiped_recipient JOIN merged ON old_message_id = message_id",
+    )),
+    table("opt_out", Rule::OptOuts),
+    table("opt_out_key", Rule::Nothing),    // derived from opt_out
+    table("opt_out_cursor", Rule::Nothing), // a position in the backup's own log
+    table("vendor_opt_out", Rule::Union("INSERT OR IGNORE INTO main.vendor_opt_out SELECT * FROM replaced.vendor_opt_out")),
+    // A pause in either file stays.
+    table("destination", Rule::Union(
+        "INSERT INTO main.destination (name, paused_at_ms, paused_note)
+         SELECT name, paused_at_ms, paused_note FROM replaced.destination WHERE paused_at_ms IS NOT NULL
+         ON CONFLICT DO UPDATE SET paused_at_ms = excluded.paused_at_ms, paused_note = excluded.paused_note",
+    )),
+    // The backup's cursors stay, so that the vendor's lists are read again from there. By the accounts, the next start recognises a
+    // destination that has another name in the backup.
+    table("vendor_account", Rule::UnionAndNewer(
+        "INSERT OR IGNORE INTO main.vendor_account (destination, account) SELECT destination, account FROM replaced.vendor_account",
+        "UPDATE main.vendor_account SET trouble = r.trouble, is_reported = r.is_reported, reports_from_ms = r.reports_from_ms
+           FROM replaced.vendor_account AS r WHERE (r.destination, r.account) = (vendor_account.destination, vendor_account.account)",
+    )),
+    // Its hashes and times depend on the file's own key and clock, so two tables cannot be mixed.
+    table("admission", Rule::Newer(
+        "DELETE FROM main.admission;
+         INSERT INTO main.admission SELECT * FROM replaced.admission;
+         DELETE FROM main.meta WHERE key GLOB 'limits *';
+         INSERT INTO main.meta SELECT key, value FROM replaced.meta WHERE key GLOB 'limits *'",
+    )),
+    // Prometheus reads a lower counter as a reset.
+    table("tally", Rule::Newer(
+        "DELETE FROM main.tally WHERE day IN (SELECT day FROM replaced.tally);
+         INSERT INTO main.tally SELECT * FROM replaced.tally",
+    )),
+    // Without the notes on accounts, no lookup retries a message by itself whose request may have gone to another account.
+    table("meta", Rule::UnionAndNewer(
+        concat!(batches!("meta"),
+        "INSERT OR IGNORE INTO main.meta SELECT key, value FROM replaced.meta
+          WHERE key GLOB 'drift *' OR key GLOB 'table *' OR key GLOB 'lost keys *' OR key GLOB 'region *' OR key GLOB 'id *'
+             OR key = 'destination names';
+         UPDATE main.meta SET value = json_set(meta.value, '$.former', json_patch(r.value -> 'former', meta.value -> 'former'))
+           FROM replaced.meta AS r WHERE r.key = meta.key AND r.key = 'destination names';
+         DELETE FROM main.meta WHERE key GLOB 'account of *'"),
+        "INSERT OR REPLACE INTO main.meta SELECT key, value FROM replaced.meta
+          WHERE key GLOB 'counter *' OR key GLOB 'pauses of *' OR key GLOB 'last pause of *';
+         UPDATE main.meta SET value = json_set(r.value, '$.former', json_patch(meta.value -> 'former', r.value -> 'former'))
+           FROM replaced.meta AS r WHERE r.key = meta.key AND r.key = 'destination names'",
+    )),
+    table("event", Rule::Nothing),      // each merged result is a new event
+    table("day", Rule::Nothing),        // retention counts merged messages from the restore on
+    table("turn", Rule::Nothing),       // numbers the backup's own history
+    table("page_login", Rule::Nothing), // all logins end, so that no revoked one returns
+];
+
+/// SQL for how far the outbox row with this alias has come.
+macro_rules! progress {
+    ($row:literal) => {
+        concat!(
+            "CASE ", $row, ".status WHEN 'SENT' THEN 5 WHEN 'FAILED' THEN 4 WHEN 'ERROR' THEN 3
+                                   WHEN 'PENDING' THEN 0 WHEN 'PUBLISHING' THEN 0 WHEN 'PUBLISHED' THEN 1 ELSE 2 END"
+        )
+    };
+}
+
+/// SQL: the restored row `outbox` and the replaced row `r` stand for one message. A wiped row has no content to compare.
+macro_rules! same_message {
+    () => {
+        "r.dedup_key = outbox.dedup_key
+         AND (r.message_id = outbox.message_id OR (r.kind, r.recipient, r.payload) = (outbox.kind, outbox.recipient, outbox.payload)
+              OR r.recipient = '' OR outbox.recipient = '')"
+    };
+}
+
+/// The triggers that guard the rows against applications are off while these rules run.
+#[rustfmt::skip]
+pub(super) const OUTBOX: &[Table] = &[
+    table("suppress", Rule::OptOuts),
+    table("suppress_log", Rule::Nothing), // the triggers of suppress write it
+    table("outbox_conflict", Rule::Union(
+        "INSERT INTO main.outbox_conflict (dedup_key, kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms,
+                                           expires_at_ms, traceparent, created_at_ms)
+         SELECT dedup_key, kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms, expires_at_ms, traceparent, created_at_ms
+           FROM replaced.outbox_conflict AS r
+          WHERE (kind, recipient, payload) NOT IN (SELECT kind, recipient, payload FROM main.outbox_conflict WHERE dedup_key = r.dedup_key)
+          ORDER BY id",
+    )),
+    table("outbox", Rule::UnionAndNewer(
+        concat!(
+        // A waiting row with other content under a key of the backup.
+        "INSERT INTO main.outbox_conflict (dedup_key, kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms,
+                                           expires_at_ms, traceparent, created_at_ms)
+         SELECT r.dedup_key, r.kind, r.recipient, r.payload, r.class, r.destination, r.ordering_key, r.priority, r.not_before_ms,
+                r.expires_at_ms, r.traceparent, r.created_at_ms
+           FROM replaced.outbox AS r JOIN main.outbox USING (dedup_key) WHERE ", progress!("r"), " < 2 AND NOT (", same_message!(), ");",
+        // A row that has come further.
+        "UPDATE main.outbox SET status = r.status, reason = r.reason, not_before_ms = r.not_before_ms, updated_at_ms = r.updated_at_ms,
+                                message_id = iif(outbox.status = 'PENDING', r.message_id, outbox.message_id)
+           FROM replaced.outbox AS r WHERE ", same_message!(), "
+            AND (", progress!("r"), ", coalesce(r.updated_at_ms, 0)) > (", progress!("outbox"), ", coalesce(outbox.updated_at_ms, 0));",
+        // An erasure.
+        "UPDATE main.outbox SET recipient = '', payload = r.payload, ordering_key = r.ordering_key
+           FROM replaced.outbox AS r WHERE r.dedup_key = outbox.dedup_key AND r.recipient = '' AND r.payload GLOB '[0-9]:*'
+            AND (outbox.payload, outbox.ordering_key) IS NOT (r.payload, r.ordering_key) AND ", progress!("outbox"), " >= 2;",
+        // A row that the backup lacks.
+        "INSERT INTO main.outbox (dedup_key, kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms, expires_at_ms,
+                                  traceparent, created_at_ms, status, message_id, reason, updated_at_ms)
+         SELECT dedup_key, kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms, expires_at_ms,
+                traceparent, created_at_ms, status, message_id, reason, updated_at_ms
+           FROM replaced.outbox AS r WHERE NOT EXISTS (SELECT 1 FROM main.outbox WHERE dedup_key = r.dedup_key) ORDER BY id"),
+        // An application may change or delete a row until it is ingested. A missing row may also have been lost, so it is only held.
+        concat!(
+        "UPDATE main.outbox SET (kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms, expires_at_ms) =
+                (r.kind, r.recipient, r.payload, r.class, r.destination, r.ordering_key, r.priority, r.not_before_ms, r.expires_at_ms)
+           FROM replaced.outbox AS r WHERE (r.dedup_key, r.message_id) = (outbox.dedup_key, outbox.message_id)
+            AND ", progress!("outbox"), " < 2 AND ", progress!("r"), " >= ", progress!("outbox"), ";",
+        "UPDATE main.outbox SET reason = 'ROW_CHANGED: its row was no longer in the outbox.db that a restore replaced'
+          WHERE status = 'PENDING' AND NOT EXISTS (SELECT 1 FROM replaced.outbox AS r WHERE r.dedup_key = outbox.dedup_key)"),
+    )),
+    table("outbox_request", Rule::Union(
+        "UPDATE main.outbox_request SET result = r.result, reason = r.reason, answered_at_ms = r.answered_at_ms
+           FROM replaced.outbox_request AS r WHERE r.request_id = outbox_request.request_id AND outbox_request.result IS NULL;
+         INSERT INTO main.outbox_request (dedup_key, action, not_before_ms, request_id, message_id, result, reason, answered_at_ms, last_conflict_id)
+         SELECT dedup_key, action, not_before_ms, request_id,
+                (SELECT message_id FROM main.outbox WHERE dedup_key = r.dedup_key AND r.message_id IS NOT NULL), result, reason, answered_at_ms,
+                (SELECT max(id) FROM main.outbox_conflict WHERE dedup_key = r.dedup_key AND r.last_conflict_id IS NOT NULL)
+           FROM replaced.outbox_request AS r
+          WHERE request_id IS NULL OR request_id NOT IN (SELECT request_id FROM main.outbox_request WHERE request_id IS NOT NULL) ORDER BY id",
+    )),
+    table("outbox_meta", Rule::Union(batches!("outbox_meta"))),
+];
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::store::db;
+
+    #[test]
+    fn every_table_has_exactly_one_rule() {
+        for (parts, rules) in [(&["inbox"][..], INBOX), (&["outbox", "opt-outs"][..], OUTBOX)] {
+            let connection = rusqlite::Connection::open_in_memory().unwrap();
+            parts.iter().for_each(|part| connection.execute_batch(db::schema(part)).unwrap());
+            let mut select =
+                connection.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").unwrap();
+            let tables: BTreeSet<String> =
+                select.query_map([], |row| row.get(0)).unwrap().map(Result::unwrap).collect();
+            assert_eq!(tables, rules.iter().map(|table| table.name.to_owned()).collect());
+            assert_eq!(tables.len(), rules.len());
+        }
+    }
+}

@@ -1,0 +1,262 @@
+//! Carries out what people want done with messages: looks at each, plans its change, and has the changes written in turns
+//! that stay short.
+
+use std::collections::HashSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::vendor_check::can_be_verified;
+use crate::config::Settings;
+use crate::ingest::render;
+use crate::model::fingerprint;
+use crate::model::lifecycle::Status;
+use crate::operations::text::words;
+use crate::operations::{Filter, Kind, Operator, Refusal};
+use crate::store::inbox;
+use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::{By, Move, Record, Turn};
+
+/// Messages of one turn: other events wait for it.
+pub(super) const BATCH: usize = 256;
+/// An answer names no more messages that were left as they were.
+const REFUSED_MAX: usize = 100;
+pub(super) const RETRIES_STOPPED: &str = "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`";
+
+/// What was done.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Changed {
+    /// One sentence: "12 messages are held." or "No message matches ..."
+    pub text: String,
+    /// Number of messages that were changed, or would be in a dry run.
+    pub changed: u32,
+    /// Number of messages that were not changed.
+    pub left: u32,
+    /// How many of those were in doubt: their retries have stopped, and they became ERROR instead.
+    #[serde(default)]
+    pub retries_stopped: u32,
+    /// The first of them, and why.
+    pub refused: Vec<Unchanged>,
+    /// Number of released messages that may have been sent before a restore or by another copy: these customers may get them twice.
+    #[serde(default)]
+    pub may_repeat: u32,
+    /// How many of those have a vendor that cannot be asked whether it has them.
+    #[serde(default)]
+    pub unverified: u32,
+    /// Number of messages that lost one hold and still have another. They are not counted in `changed`.
+    #[serde(default)]
+    pub still_held: u32,
+    /// Number of released messages that reuse the key of another message. Only the page shows it.
+    #[serde(skip)]
+    pub conflicts: u32,
+    /// Whether rows of a list were released. `text` says that they are not rendered again.
+    #[serde(skip)]
+    pub has_list_rows: bool,
+    /// Number of further matches in outboxes, unchanged because the agent has not taken them over. At most a thousand.
+    #[serde(default)]
+    pub in_outboxes: u32,
+    /// Of all that a filter leaves: the last change of a status before they were counted. With it in the filter, the same
+    /// messages are meant again, and none that came later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub as_of: Option<i64>,
+}
+
+/// A message that was not changed.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Unchanged {
+    /// As it was named.
+    pub message: String,
+    /// There is no such message.
+    pub unknown: bool,
+    /// Why not, and what fits.
+    pub why: String,
+}
+
+/// What a person wants done.
+pub struct Changes<'a> {
+    /// For looking and writing.
+    pub operator: &'a Operator,
+    /// Who, and why.
+    pub by: By,
+    /// Only count.
+    pub dry_run: bool,
+    /// The change of one message, or why there is none.
+    pub plan: &'a dyn Fn(&Record) -> Result<Move, String>,
+}
+
+impl Changes<'_> {
+    /// Messages by id or key.
+    pub fn named(&self, names: &[String], source: Option<&str>, done: &mut Changed) -> Result<(), Refusal> {
+        let mut seen = HashSet::new();
+        for names in names.chunks(BATCH) {
+            let reader = self.operator.read()?;
+            let mut moves = Vec::new();
+            for name in names {
+                match self.operator.find_taken(&reader, name, source) {
+                    Err(refusal) => done.refuse(name, refusal.kind == Kind::NotFound, refusal.text),
+                    Ok(record) if !seen.insert(record.id) => {}
+                    Ok(record) => moves.extend(self.plan_one(&record, name, done)),
+                }
+            }
+            drop(reader);
+            self.write(moves, done)?;
+        }
+        Ok(())
+    }
+
+    /// All messages that the filter leaves.
+    pub fn all(&self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
+        self.all_where(filter, |_| true, done)
+    }
+
+    pub(super) fn all_where(
+        &self,
+        filter: &Filter,
+        is_meant: impl Fn(&Record) -> bool,
+        done: &mut Changed,
+    ) -> Result<(), Refusal> {
+        for_each_match(self.operator, filter, |records| {
+            let plan = |record: Record| self.plan_one(&record, record.message.message_id.as_str(), done);
+            let moves = records.into_iter().filter(&is_meant).filter_map(plan).collect();
+            self.write(moves, done)
+        })
+    }
+
+    fn plan_one(&self, record: &Record, name: &str, done: &mut Changed) -> Option<Planned> {
+        let plan = (self.plan)(record).map_err(|why| done.refuse(name, false, why)).ok()?;
+        if plan.to == Status::Pending && record.has_incomplete_history() {
+            done.may_repeat += 1;
+            done.unverified += u32::from(!can_be_verified(self.operator, record));
+        }
+        let is_conflict = fingerprint::original_key(&record.message.dedup_key).is_some();
+        done.conflicts += u32::from(plan.to == Status::Pending && is_conflict);
+        let is_list_row = record.message.dedup_key.starts_with(inbox::admin::batches::PREFIX);
+        done.has_list_rows |= is_list_row && plan.to == Status::Pending && plan.from != Status::Pending;
+        let is_partial = match plan.to {
+            Status::Pending => !record.dormant_holds().is_empty(),
+            _ => self.by.did == "RELEASE",
+        };
+        Some(Planned { change: plan, holds: record.holds().to_string(), is_partial })
+    }
+
+    fn write(&self, moves: Vec<Planned>, done: &mut Changed) -> Result<(), Refusal> {
+        let outcomes: Vec<Written> = if self.dry_run || moves.is_empty() {
+            moves.iter().map(|_| Written::Done).collect()
+        } else {
+            let (moves, by, settings) = (moves.clone(), self.by.clone(), self.operator.settings.clone());
+            self.operator
+                .write(move |turn| moves.iter().map(|one| one.write(turn, &by, &settings)).collect())?
+        };
+        for (one, outcome) in moves.iter().zip(outcomes) {
+            let id = one.change.message_id.as_str();
+            match outcome {
+                Written::Done if one.is_partial => done.still_held += 1,
+                Written::Done => done.changed += 1,
+                Written::RetriesStopped => {
+                    done.retries_stopped += 1;
+                    done.refuse(id, false, RETRIES_STOPPED.into());
+                }
+                Written::Outdated => {
+                    done.refuse(
+                        id,
+                        false,
+                        "its state has just changed. Check it with `onceward show`, then try again".into(),
+                    );
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Visits the messages that a filter leaves, in batches.
+pub(super) fn for_each_match(
+    operator: &Operator,
+    filter: &Filter,
+    mut visit: impl FnMut(Vec<Record>) -> Result<(), Refusal>,
+) -> Result<(), Refusal> {
+    let mut before = Some(i64::MAX);
+    while let Some(last) = before {
+        let found = filter.find_in(operator.settings.agent.region, &*operator.read()?, last, u32::MAX)?;
+        for ids in found.ids.chunks(BATCH) {
+            let records = inbox::records(&*operator.read()?, ids)?;
+            visit(records)?;
+        }
+        before = found.next;
+    }
+    Ok(())
+}
+
+#[derive(Clone)]
+struct Planned {
+    change: Move,
+    /// The holds that the plan is based on. One that was added since must not be lost.
+    holds: String,
+    /// A release that leaves another hold.
+    is_partial: bool,
+}
+
+enum Written {
+    Done,
+    RetriesStopped,
+    Outdated,
+}
+
+impl Planned {
+    fn write(&self, turn: &Turn<'_>, by: &By, settings: &Settings) -> rusqlite::Result<Written> {
+        let change = &self.change;
+        let Some(record) = inbox::records(turn, &[change.id])?
+            .pop()
+            .filter(|record| record.holds().to_string() == self.holds)
+        else {
+            return Ok(Written::Outdated);
+        };
+        if turn.change(change, by)? {
+            return render_again(turn, change, settings).map(|()| Written::Done);
+        }
+        if record.doubt != Some(Cause::Retry) || turn.retry_doubt(change.id)?.is_some() {
+            return Ok(Written::Outdated);
+        }
+        turn.audit(by, change.message_id.as_str(), Some(change.from.as_str()), Some(Status::Error.as_str()))?;
+        Ok(Written::RetriesStopped)
+    }
+}
+
+/// A message that returns to the queue gets the current template and marks. If that fails, the claim parks it.
+fn render_again(turn: &Turn<'_>, change: &Move, settings: &Settings) -> rusqlite::Result<()> {
+    if change.to != Status::Pending || change.from == Status::Pending {
+        return Ok(());
+    }
+    turn.store_rendered(change.id, &render::predict(settings, &mut turn.input(change.id)?))
+}
+
+impl Changed {
+    pub(super) fn refuse(&mut self, name: &str, unknown: bool, why: String) {
+        self.left += 1;
+        if self.refused.len() < REFUSED_MAX {
+            self.refused.push(Unchanged { message: name.to_owned(), unknown, why });
+        }
+    }
+
+    /// Says what was done: `is held`, `are held`. Remarks follow it.
+    pub fn say(&mut self, one: &str, many: &str) {
+        let (one, many) = (format!("message {one}"), format!("messages {many}"));
+        let said = match (self.changed, self.left - self.retries_stopped) {
+            (0, _) if self.retries_stopped + self.still_held == 0 => "No status was changed.".into(),
+            (changed, 0) => format!("{}.", words::count(changed, &one, &many)),
+            (changed, left) => {
+                format!(
+                    "{}. {} not changed.",
+                    words::count(changed, &one, &many),
+                    words::count(left, "was", "were")
+                )
+            }
+        };
+        if self.retries_stopped > 0 {
+            self.text.insert_str(0, &format!(" {} became ERROR instead.", self.retries_stopped));
+        }
+        self.text.insert_str(0, &said);
+        if self.has_list_rows {
+            self.text += " Messages from a list keep their previewed text, even if the template has changed.";
+        }
+    }
+}

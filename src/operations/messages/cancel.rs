@@ -1,0 +1,177 @@
+//! `cancel`: finds the messages that a person means, and reports what [`Turn::cancel`] did to each.
+
+use std::collections::HashSet;
+
+use rusqlite::Connection;
+
+use super::batch::{BATCH, Changed, RETRIES_STOPPED, for_each_match};
+use super::change::{Action, unfitting};
+use crate::model::lifecycle::Status;
+use crate::model::reason::{ReasonCode, legacy};
+use crate::operations::text::words;
+use crate::operations::{Kind, Operator, Refusal};
+use crate::store::inbox;
+use crate::store::inbox::actions::event_group;
+use crate::store::inbox::actions::requests::Cancellation;
+use crate::store::inbox::{By, Filter, Record, Turn};
+
+pub(super) struct Canceller<'a> {
+    operator: &'a Operator,
+    by: By,
+    dry_run: bool,
+    /// A message that is reached twice counts once.
+    seen: HashSet<i64>,
+    in_doubt: u32,
+    /// Messages that were not named, and that are in flight or in ERROR.
+    started: u32,
+    /// The ids of the held key conflicts that were left alone.
+    conflicts: Vec<String>,
+}
+
+/// A message that was named or has matched.
+#[derive(Clone)]
+struct Target {
+    record: Record,
+    name: String,
+    is_by_key: bool,
+    /// It is no failure of the command if this message cannot be cancelled.
+    is_optional: bool,
+}
+
+/// A message of a target's event, as it was before. Without an effect, it was left alone.
+type Outcome = (Record, Option<Cancellation>);
+
+impl<'a> Canceller<'a> {
+    pub(super) fn new(operator: &'a Operator, by: By, dry_run: bool) -> Self {
+        Self { operator, by, dry_run, seen: HashSet::new(), in_doubt: 0, started: 0, conflicts: Vec::new() }
+    }
+
+    pub(super) fn named(
+        &mut self,
+        names: &[String],
+        source: Option<&str>,
+        done: &mut Changed,
+    ) -> Result<(), Refusal> {
+        for names in names.chunks(BATCH) {
+            let mut targets = Vec::new();
+            for name in names {
+                match self.operator.find_event(&*self.operator.read()?, name, source) {
+                    Err(refusal) => done.refuse(name, refusal.kind == Kind::NotFound, refusal.text),
+                    Ok(record) => {
+                        let is_by_key = record.is_named_by_key(name);
+                        targets.push(Target { record, name: name.clone(), is_by_key, is_optional: false });
+                    }
+                }
+            }
+            self.apply(targets, done)?;
+        }
+        Ok(())
+    }
+
+    /// Matches in flight or in ERROR cannot be cancelled, but they are not retried either.
+    pub(super) fn all(&mut self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
+        for_each_match(self.operator, filter, |records| {
+            let target = |record: Record| Target {
+                name: record.message.message_id.to_string(),
+                is_by_key: false,
+                is_optional: !record.status.is_waiting(),
+                record,
+            };
+            self.apply(records.into_iter().map(target).collect(), done)
+        })
+    }
+
+    fn apply(&mut self, targets: Vec<Target>, done: &mut Changed) -> Result<(), Refusal> {
+        let outcomes: Vec<Vec<Outcome>> = if self.dry_run || targets.is_empty() {
+            let reader = self.operator.read()?;
+            targets
+                .iter()
+                .map(|target| target.visit(&reader, |record| Ok(Cancellation::of(record))))
+                .collect::<Result<_, _>>()?
+        } else {
+            let (targets, by) = (targets.clone(), self.by.clone());
+            let reason = ReasonCode::Cancel.with(by.note.as_deref().unwrap_or(legacy::NO_NOTE));
+            self.operator.write(move |turn: &Turn<'_>| {
+                targets
+                    .iter()
+                    .map(|target| target.visit(turn, |record| turn.cancel(record, Some(&reason), &by)))
+                    .collect()
+            })?
+        };
+        for (target, outcomes) in targets.iter().zip(outcomes) {
+            self.count(target, &outcomes, done);
+        }
+        Ok(())
+    }
+
+    fn count(&mut self, target: &Target, outcomes: &[Outcome], done: &mut Changed) {
+        let stops =
+            |(_, effect): &&Outcome| matches!(effect, Some(Cancellation::Stops | Cancellation::StopsInDoubt));
+        let stopped: Vec<&str> =
+            outcomes.iter().filter(stops).map(|(record, _)| record.message.message_id.as_str()).collect();
+        for (record, effect) in outcomes {
+            let (is_target, id) = (record.id == target.record.id, record.message.message_id.as_str());
+            match effect {
+                None => self.conflicts.push(id.to_owned()),
+                Some(_) if !self.seen.insert(record.id) => {}
+                Some(Cancellation::Stops) => done.changed += 1,
+                Some(Cancellation::StopsInDoubt) => {
+                    done.changed += 1;
+                    self.in_doubt += 1;
+                }
+                Some(Cancellation::StopsRetries) => {
+                    done.retries_stopped += 1;
+                    done.refuse(id, false, RETRIES_STOPPED.into());
+                }
+                Some(_) if !is_target || target.is_optional => {
+                    self.started += u32::from(matches!(record.status, Status::Sending | Status::Error));
+                }
+                Some(_) if stopped.is_empty() => {
+                    done.refuse(&target.name, false, unfitting(Action::Cancel, record))
+                }
+                Some(_) => {
+                    let verb = if self.dry_run { "would stop" } else { "has stopped" };
+                    let why =
+                        format!("it is {}, so the command {verb} only {}", record.status, stopped.join(", "));
+                    done.refuse(&target.name, false, why);
+                }
+            }
+        }
+    }
+
+    /// Adds the remarks.
+    pub(super) fn finish(self, done: &mut Changed) {
+        if self.in_doubt > 0 {
+            done.text += &format!(" {} may have been sent before.", self.in_doubt);
+        }
+        if self.started > 0 {
+            let started = words::count(self.started, "more is", "more are");
+            done.text += &format!(
+                " {started} in flight or in ERROR: too late to cancel, but never retried afterwards."
+            );
+        }
+        for id in self.conflicts {
+            done.text += &format!(
+                " {id} has the same key and other content, and stays on hold because it may be a correction: release or cancel it by that ID."
+            );
+        }
+    }
+}
+
+impl Target {
+    fn visit(
+        &self,
+        inbox: &Connection,
+        cancel: impl Fn(&Record) -> rusqlite::Result<Cancellation>,
+    ) -> rusqlite::Result<Vec<Outcome>> {
+        let visit = |record: Record| {
+            let is_left = record.id != self.record.id && record.is_held_conflict();
+            let effect = (!is_left).then(|| cancel(&record)).transpose()?;
+            Ok((record, effect))
+        };
+        let members = event_group::named_by(inbox, &self.record, self.is_by_key)?;
+        // A damaged key does not find its own message.
+        let members = if members.is_empty() { inbox::records(inbox, &[self.record.id])? } else { members };
+        members.into_iter().map(visit).collect()
+    }
+}

@@ -1,0 +1,423 @@
+//! `hold`, `release` and `cancel`: for some messages, or for all that a filter leaves.
+
+use serde::{Deserialize, Serialize};
+
+use super::batch::{Changed, Changes};
+use super::cancel::Canceller;
+use super::edit_check::EditCheck;
+use super::queue::nothing_matches;
+use super::stop_batch::stop_in_outbox;
+use super::vendor_check::VendorCheck;
+use crate::adapters::Unfit;
+use crate::base::clock;
+use crate::config::Settings;
+use crate::ingest::{render, route};
+use crate::model::content::Template;
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::model::reason::{Holds, Reason, ReasonCode, damage, legacy};
+use crate::operations::text::words;
+use crate::operations::{Filter, Kind, Operator, Queue, Refusal, Request};
+use crate::policy::{fitness, number};
+use crate::store::inbox;
+use crate::store::inbox::doubt::CANCELLED_IN_DOUBT;
+use crate::store::inbox::{By, Move, Record};
+
+/// Changes messages.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Change {
+    /// What to do.
+    pub action: Action,
+    /// Ids or keys.
+    #[serde(default)]
+    pub messages: Vec<String>,
+    /// Instead of `messages`: all that this leaves and the action fits.
+    #[serde(default)]
+    pub all: Option<Filter>,
+    /// Where two outboxes have the same key: which one.
+    #[serde(default)]
+    pub source: Option<String>,
+    /// Only say what would be done.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Why. Kept in the audit trail.
+    #[serde(default)]
+    pub note: Option<String>,
+}
+
+/// What can be done with messages.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Action {
+    /// Keep a waiting message back.
+    #[default]
+    Hold,
+    /// Let a HELD or PARKED message go when it is due.
+    Release,
+    /// The same at once; also for a message that waits for its time.
+    ReleaseNow,
+    /// Give a message up that has not been sent.
+    Cancel,
+}
+
+impl Request for Change {
+    const NAME: &'static str = "change";
+    const ACTS: bool = true;
+    type Answer = Changed;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        self.run(operator, who, if self.all.is_some() { Lift::InBulk } else { Lift::All })
+    }
+}
+
+/// Which holds a release lifts.
+#[derive(Clone, Copy)]
+pub(crate) enum Lift {
+    All,
+    /// Only the hold of a restore or a failover, where a message has one, because that was put on all messages without regard to why
+    /// they waited. Otherwise all.
+    InBulk,
+    Only(ReasonCode),
+}
+
+impl Lift {
+    fn leaves(self, holds: Holds<'_>) -> Holds<'_> {
+        match self {
+            Self::Only(code) => holds.without(code),
+            Self::InBulk if holds.iter().any(|hold| hold.code.implies_doubt()) => {
+                holds.without(ReasonCode::Adopted).without(ReasonCode::MayBeSent)
+            }
+            Self::InBulk | Self::All => Holds::default(),
+        }
+    }
+}
+
+/// A [`Change`] that is being carried out.
+pub(super) struct Run<'a> {
+    change: &'a Change,
+    operator: &'a Operator,
+    by: By,
+    lift: Lift,
+    vendors: VendorCheck<'a>,
+    edits: EditCheck,
+    canceller: Canceller<'a>,
+    changed: Changed,
+}
+
+impl<'a> Run<'a> {
+    pub(super) fn new(change: &'a Change, operator: &'a Operator, who: &str, lift: Lift) -> Self {
+        let by = By { who: who.to_owned(), did: change.action.name(), note: change.note.clone() };
+        let canceller = Canceller::new(operator, by.clone(), change.dry_run);
+        let (vendors, edits) = (VendorCheck::new(operator), EditCheck::default());
+        Self { change, operator, by, lift, vendors, edits, canceller, changed: Changed::default() }
+    }
+
+    /// Messages that the agent has, by id or key.
+    pub(super) fn named(&mut self, names: &[String], source: Option<&str>) -> Result<(), Refusal> {
+        match self.change.action {
+            Action::Cancel => self.canceller.named(names, source, &mut self.changed),
+            _ => self.with_changes(|changes, changed| changes.named(names, source, changed)),
+        }
+    }
+
+    /// Everything that a filter leaves and the action fits, wherever it is.
+    fn matching(&mut self, filter: &Filter) -> Result<(), Refusal> {
+        let (change, operator) = (self.change, self.operator);
+        let wanted = |states: &[Status]| -> Vec<Status> {
+            states
+                .iter()
+                .copied()
+                .filter(|status| filter.states().is_none_or(|wanted| wanted.contains(status)))
+                .collect()
+        };
+        let mut narrower = Filter { states: wanted(change.action.states()), ..filter.clone() };
+        // Outboxes first: what is taken over meanwhile is found in the inbox then.
+        match stop_in_outbox(operator, change, &narrower, &self.by)? {
+            Some(stopped) => self.changed.changed = stopped,
+            None => self.changed.in_outboxes = count_in_outboxes(&narrower, operator, &self.by.who)?,
+        }
+        if self.changed.in_outboxes > 0 {
+            let more = words::count(self.changed.in_outboxes, "message was", "messages were");
+            self.changed.text = format!(
+                " At least {more} still in an outbox and unchanged. Run this again in a moment, or delete the rows from the outbox."
+            );
+        }
+        if change.stops() && narrower.states.contains(&Status::Pending) {
+            let fetched = operator.fetch_all(&narrower, change.dry_run, &mut self.changed);
+            match change.dry_run {
+                true => self.changed.changed += fetched.len() as u32,
+                false => self.named(&fetched, None)?,
+            }
+        }
+        if filter.as_of.is_none() {
+            narrower.as_of = Some(inbox::last_change(&*operator.read()?)?);
+        }
+        self.changed.as_of = narrower.as_of;
+        narrower.states.extend(match change.action {
+            Action::Hold => wanted(&[Status::Held]),
+            Action::Cancel if filter.states().is_none() => vec![Status::Sending, Status::Error],
+            _ => Vec::new(),
+        });
+        match change.action {
+            _ if narrower.states.is_empty() => Ok(()),
+            Action::Cancel => self.canceller.all(&narrower, &mut self.changed),
+            action => self.with_changes(|changes, changed| {
+                changes.all_where(
+                    &narrower,
+                    |record| action != Action::Hold || !record.holds().has(ReasonCode::Hold),
+                    changed,
+                )
+            }),
+        }
+    }
+
+    fn with_changes(
+        &mut self,
+        work: impl FnOnce(&Changes<'_>, &mut Changed) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        let Self { change, operator, by, lift, vendors, edits, changed, .. } = self;
+        let plan = &|record: &Record| match change.action {
+            Action::Hold => change.plan_hold(record),
+            _ => change.plan_release(record, *lift, operator, vendors, edits),
+        };
+        work(&Changes { operator, by: by.clone(), dry_run: change.dry_run, plan }, changed)
+    }
+
+    pub(super) fn finish(mut self) -> Changed {
+        self.canceller.finish(&mut self.changed);
+        let Changed { changed, left, in_outboxes, still_held, .. } = self.changed;
+        match &self.change.all {
+            Some(filter) if changed + left + in_outboxes + still_held == 0 => {
+                self.changed.text.insert_str(0, &nothing_matches(filter, self.change.action.states()));
+            }
+            _ => self.change.summarize(&mut self.changed),
+        }
+        self.changed
+    }
+}
+
+/// Those that the agent has not taken over yet, from outboxes of its own. Counted up to a thousand.
+fn count_in_outboxes(filter: &Filter, operator: &Operator, who: &str) -> Result<u32, Refusal> {
+    if !filter.states.contains(&Status::Pending) {
+        return Ok(0);
+    }
+    let filter = Filter { states: vec![Status::Pending], ..filter.clone() };
+    let page = Queue { filter, after: None, limit: 1_000 }.answer(operator, who)?;
+    let is_shared = |name: &str| operator.settings.sources.iter().any(|shared| shared.name == name);
+    Ok(page.messages.iter().filter(|one| one.in_outbox && !is_shared(&one.source)).count() as u32)
+}
+
+impl Change {
+    pub(crate) fn run(&self, operator: &Operator, who: &str, lift: Lift) -> Result<Changed, Refusal> {
+        let mut run = Run::new(self, operator, who, lift);
+        match (&self.all, self.messages.as_slice()) {
+            (Some(filter), []) => run.matching(filter)?,
+            (None, [_, ..]) => {
+                let (mut names, source) = (self.messages.clone(), self.source.as_deref());
+                if self.stops() {
+                    operator.fetch_named(&mut names, source, self.dry_run, &mut run.changed)?;
+                }
+                run.named(&names, source)?;
+            }
+            _ => {
+                return Err(Refusal::new(
+                    Kind::Usage,
+                    "specify either message IDs or keys, or a filter, but not both",
+                ));
+            }
+        }
+        Ok(run.finish())
+    }
+
+    /// Puts the counts into words.
+    fn summarize(&self, changed: &mut Changed) {
+        match (self.action, self.dry_run) {
+            (Action::Hold, false) => changed.say("is on hold", "are on hold"),
+            (Action::Release, false) => changed.say("is released", "are released"),
+            (Action::ReleaseNow, false) => {
+                changed.say("is released to be sent now", "are released to be sent now")
+            }
+            (Action::Cancel, false) => changed.say("is cancelled", "are cancelled"),
+            (Action::Hold, true) => changed.say("would be put on hold", "would be put on hold"),
+            (Action::Release, true) => changed.say("would be released", "would be released"),
+            (Action::ReleaseNow, true) => changed.say("would be sent now", "would be sent now"),
+            (Action::Cancel, true) => changed.say("would be cancelled", "would be cancelled"),
+        }
+        if self.dry_run && changed.may_repeat > 0 {
+            changed.text += &format!(
+                " {} of them may have been sent already, so customers may receive duplicates. The vendor has not been asked yet.",
+                changed.may_repeat
+            );
+        }
+        if changed.unverified > 0 {
+            changed.text += &format!(
+                " Warning: for {} that may have been sent already, no lookup can rule that out. The customer may get it twice; `onceward settle --from` compares with the vendor's history.",
+                words::count(changed.unverified, "message", "messages")
+            );
+        }
+        if changed.still_held > 0 {
+            let many = words::count(changed.still_held, "message has", "messages have");
+            let verb = if self.dry_run { "would" } else { "will" };
+            changed.text +=
+                &format!(" {many} another hold, and {verb} keep waiting: see `onceward queue --trouble`.");
+        }
+    }
+
+    fn stops(&self) -> bool {
+        matches!(self.action, Action::Hold | Action::Cancel)
+    }
+
+    /// A message that is HELD for another reason gets the operator's hold too.
+    fn plan_hold(&self, record: &Record) -> Result<Move, String> {
+        let fits = match record.status {
+            Status::Pending => true,
+            Status::Held => {
+                !record.holds().has(ReasonCode::Hold) || record.reason.as_deref() == Some(legacy::FETCHED)
+            }
+            _ => false,
+        };
+        if !fits {
+            return Err(unfitting(self.action, record));
+        }
+        let own = ReasonCode::Hold.with(self.note.as_deref().unwrap_or(legacy::NO_NOTE));
+        Ok(with_holds(record, &record.holds().with(&Holds::parse(Some(&own)))))
+    }
+
+    fn plan_release(
+        &self,
+        record: &Record,
+        lift: Lift,
+        operator: &Operator,
+        vendors: &VendorCheck<'_>,
+        edits: &EditCheck,
+    ) -> Result<Move, String> {
+        if !self.action.states().contains(&record.status) {
+            return Err(unfitting(self.action, record));
+        }
+        if record.status == Status::Pending && record.due_ms <= clock::wall_ms() {
+            return Err("it is already due".into());
+        }
+        let change = with_holds(record, &lift.leaves(record.holds()));
+        if change.to != Status::Pending {
+            return Ok(change);
+        }
+        edits.allows(record, &operator.settings)?;
+        if record.has_incomplete_history() && !self.dry_run {
+            vendors.allows_sending(record)?;
+        }
+        Ok(Move {
+            at_once: self.action == Action::ReleaseNow,
+            destination: can_go(record, operator)?,
+            ..change
+        })
+    }
+}
+
+/// The change that leaves a waiting message with exactly these holds.
+fn with_holds(record: &Record, holds: &Holds<'_>) -> Move {
+    Move {
+        id: record.id,
+        message_id: record.message.message_id.clone(),
+        from: record.status,
+        to: holds.status(),
+        reason: (!holds.is_empty()).then(|| holds.to_string()),
+        at_once: false,
+        destination: None,
+    }
+}
+
+/// Whether a message could be sent as it is: the settings may have changed since it was PARKED. Names its destination if
+/// that is a new one.
+pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
+    if record.wiped {
+        return Err("its number and text were deleted, so it cannot be sent".into());
+    }
+    if let Some(problem) = record.reason.as_deref().and_then(damage::invalid_column) {
+        return Err(format!("its {problem}. Cancel it and insert a corrected one under a new key"));
+    }
+    let (settings, mut message) = (&operator.settings, record.message.clone());
+    let is_known = |name: &str| settings.destination(name).is_some();
+    let mut new = None;
+    if !is_known(message.destination.as_str()) {
+        route::reassign(&mut message, &settings.routes);
+        if !is_known(message.destination.as_str()) {
+            return Err(format!("no route in the settings matches its kind {}", message.kind));
+        }
+        new = Some(message.destination.to_string());
+    }
+    check_content(record, &message, settings).map(|()| new).map_err(|unfit| advice(record, &unfit))
+}
+
+/// Checks what would be sent. `input` has the destination that the message would go to.
+fn check_content(record: &Record, input: &Message, settings: &Settings) -> Result<(), Unfit> {
+    if record.status == Status::Pending && record.rendered.is_some() {
+        return fitness::check(settings, &record.outgoing()).map(drop);
+    }
+    let is_rerouted_template = record.rendered.is_none()
+        && input.destination != record.message.destination
+        && Template::named_in(&input.payload, &settings.templates).is_some();
+    if is_rerouted_template || render::was_neutral(input, record.message_type()) {
+        render::require_neutral(settings, input)?;
+    }
+    render::checked(settings, input).map(drop)
+}
+
+fn advice(record: &Record, unfit: &Unfit) -> String {
+    const REPLACE: &str = "it and insert a corrected message with a new key";
+    let Reason { code, detail } = Reason::parse(&unfit.reason);
+    match code {
+        ReasonCode::InvalidRecipient => {
+            format!("the number {}. Cancel {REPLACE}", number::without_label(detail))
+        }
+        _ if crate::model::content::is_neutral(&record.message.payload) => {
+            format!("{detail}. Correct the settings and restart the agent, or cancel {REPLACE}")
+        }
+        _ => format!("{detail}. Cancel {REPLACE}"),
+    }
+}
+
+impl Action {
+    /// In the audit trail.
+    fn name(self) -> &'static str {
+        match self {
+            Self::Hold => "HOLD",
+            Self::Release | Self::ReleaseNow => "RELEASE",
+            Self::Cancel => "CANCEL",
+        }
+    }
+
+    /// The states that it fits.
+    pub fn states(self) -> &'static [Status] {
+        match self {
+            Self::Hold => &[Status::Pending],
+            Self::Release => &[Status::Held, Status::Parked],
+            Self::ReleaseNow | Self::Cancel => &[Status::Pending, Status::Held, Status::Parked],
+        }
+    }
+}
+
+/// Why an action does not fit a state, and what does.
+pub(super) fn unfitting(action: Action, record: &Record) -> String {
+    match record.status {
+        Status::Cancelled if record.doubt.is_some() => CANCELLED_IN_DOUBT,
+        Status::Sending if action == Action::Cancel => "its request is in flight, so it is too late to cancel. It will not be retried",
+        Status::Sent if action == Action::Cancel => "the vendor has already accepted it. It will not be resent",
+        Status::Failed if action == Action::Cancel => "the vendor has rejected it. It will not be resent",
+        Status::Error if action == Action::Cancel => {
+            "it may have been sent already, and will not be sent again. Ask the vendor, then use `onceward settle` with --sent or --failed"
+        }
+        Status::Pending => "it is already queued. Use `--now` to send it as soon as possible",
+        Status::Sending => "its request is in flight",
+        Status::Sent => "the vendor has already accepted it",
+        Status::Error => "it may have been sent already. Ask the vendor, then use `onceward settle`",
+        Status::Failed => "the vendor has rejected it. Insert a corrected message with a new dedup_key",
+        Status::Held => "it is already on hold",
+        Status::Parked => "it is already PARKED. Use `onceward release` or `onceward cancel`",
+        Status::Cancelled if action == Action::Cancel => "it is already cancelled",
+        Status::Skipped | Status::Expired | Status::Cancelled => {
+            "it ended without being sent. To send it, insert it again with a new dedup_key"
+        }
+    }
+    .into()
+}

@@ -1,0 +1,35 @@
+//! A message that is queued again is rendered with the running agent's settings, which may be older than the settings file.
+
+use std::cell::OnceCell;
+
+use crate::config::Settings;
+use crate::ingest::render;
+use crate::model::content::Template;
+use crate::model::lifecycle::Status;
+use crate::store::inbox::Record;
+
+/// Reads the settings file at most once per command.
+#[derive(Default)]
+pub(super) struct EditCheck {
+    /// `None` inside if the file cannot be loaded.
+    on_disk: OnceCell<Option<Settings>>,
+}
+
+impl EditCheck {
+    /// Fails if the message would get another text after a restart.
+    pub(super) fn allows(&self, record: &Record, running: &Settings) -> Result<(), String> {
+        let input = &record.message;
+        if record.status == Status::Pending || !render::is_neutral(running, input) {
+            return Ok(());
+        }
+        match self.on_disk.get_or_init(|| Settings::load(&running.file_as_named).ok()) {
+            Some(edited) if render::render(edited, input).ok() != render::render(running, input).ok() => {
+                Err("the settings file has changed, and the running agent would still send the old text. Restart the agent first".into())
+            }
+            None if Template::named_in(&input.payload, &running.templates).is_some() => {
+                Err("the settings file no longer loads, so its template may be out of date. See `onceward check`".into())
+            }
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! `enqueue`: puts messages into `outbox.db`, and says at once what could never be sent.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::{clock, disk};
+use crate::config::Settings;
+use crate::ingest::new_message::Accepted;
+pub use crate::ingest::new_message::NewMessage;
+use crate::ingest::render;
+use crate::ingest::validate::FieldError;
+use crate::model::content::FinalText;
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::operations::{Operator, Refusal, Request};
+use crate::store::db::migrate::{INBOX, OUTBOX};
+use crate::store::db::{DbError, Use};
+use crate::store::outbox::sqlite;
+use crate::store::outbox::sqlite::put;
+use crate::store::{db, inbox};
+
+/// Messages to put, in one transaction. A bad one keeps no other back.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Enqueue {
+    /// A few hundred at most; a file is sent in batches.
+    pub messages: Vec<NewMessage>,
+}
+
+/// What became of each message, in their order.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Enqueued {
+    /// One for each message.
+    pub messages: Vec<Put>,
+    /// The status of each [`Put::Same`], by message id.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub known: BTreeMap<String, Status>,
+    /// In a dry run, one for each message. `None` if the message is invalid.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) previews: Vec<Option<Preview>>,
+}
+
+/// What would be sent for a message.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Preview {
+    pub destination: String,
+    pub class: String,
+    pub is_neutral: bool,
+    pub texts: Vec<FinalText>,
+}
+
+impl Preview {
+    pub(crate) fn of(outgoing: &Message, settings: &Settings) -> Self {
+        Self {
+            destination: outgoing.destination.to_string(),
+            class: outgoing.class.as_str().to_owned(),
+            is_neutral: render::is_neutral(settings, outgoing),
+            texts: render::final_texts(settings, outgoing),
+        }
+    }
+}
+
+/// What became of one message.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case", tag = "result")]
+pub enum Put {
+    /// It is in the outbox.
+    New {
+        /// Its id.
+        message_id: String,
+        /// What its writer may want to know.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        remarks: Vec<String>,
+    },
+    /// The same event again: nothing was added.
+    Same {
+        /// The id of the first.
+        message_id: String,
+    },
+    /// Its key stands for other content. The first one stands; this one is HELD, and a person decides.
+    OtherContent {
+        /// The id of the first.
+        message_id: String,
+    },
+    /// It could never be sent, and was not added.
+    Bad {
+        /// The field that is wrong.
+        field: String,
+        /// What is wrong.
+        why: String,
+    },
+}
+
+impl From<FieldError> for Put {
+    fn from(error: FieldError) -> Self {
+        Self::Bad { field: error.field, why: error.problem }
+    }
+}
+
+/// A dry run of [`Enqueue`]. The ids of new messages are never used.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct PreviewEnqueue(pub(crate) Enqueue);
+
+impl Request for PreviewEnqueue {
+    const NAME: &'static str = "preview_enqueue";
+    type Answer = Enqueued;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Enqueued, Refusal> {
+        self.0.run(operator, true)
+    }
+}
+
+impl Request for Enqueue {
+    const NAME: &'static str = "enqueue";
+    type Answer = Enqueued;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Enqueued, Refusal> {
+        self.run(operator, false)
+    }
+}
+
+impl Enqueue {
+    fn run(&self, operator: &Operator, dry_run: bool) -> Result<Enqueued, Refusal> {
+        let settings = &operator.settings;
+        if disk::is_low(&settings.agent.state_dir) {
+            return Err(Refusal::try_again(
+                "the disk is nearly full, and nothing is taken until there is room",
+            ));
+        }
+        // No agent of this release would send the messages if the inbox is too new. Producers may be unable to open it at all.
+        let inbox = inbox::path(&settings.agent.state_dir);
+        if operator.dispatcher.is_none()
+            && let Ok(reader) = db::open(&inbox, Use::Reading)
+        {
+            INBOX.check(&reader, &inbox)?;
+        }
+        let now_ms = clock::wall_ms();
+        let checked: Vec<_> = self.messages.iter().map(|one| one.accept(settings, now_ms)).collect();
+        let good: Vec<Message> = checked.iter().flatten().map(|accepted| accepted.message.clone()).collect();
+        let path = sqlite::own_path(&settings.agent.state_dir);
+        let mut outbox = OUTBOX.open(&path, Use::Own)?;
+        let insert = if dry_run { put::preview } else { put::put };
+        let mut done = insert(&mut outbox, &good).map_err(|error| DbError::new(&path, error))?;
+        super::known::correct_by_inbox(operator, &good, &mut done);
+        let mut done = done.into_iter();
+        let told = |checked: Result<Accepted, FieldError>| match checked {
+            Err(error) => error.into(),
+            Ok(Accepted { remarks, .. }) => match done.next().expect("one for each good message") {
+                put::Inserted::New(message_id) => Put::New { message_id, remarks },
+                put::Inserted::Same(message_id) => Put::Same { message_id },
+                put::Inserted::OtherContent(message_id) => Put::OtherContent { message_id },
+                put::Inserted::Refused(text) => {
+                    let (field, why) = text.split_once(' ').unwrap_or_default();
+                    Put::Bad { field: field.to_owned(), why: why.to_owned() }
+                }
+            },
+        };
+        let previews = (checked.iter().filter(|_| dry_run))
+            .map(|checked| Some(Preview::of(&checked.as_ref().ok()?.outgoing, settings)))
+            .collect();
+        let messages: Vec<Put> = checked.into_iter().map(told).collect();
+        let known = super::known::statuses(operator, &outbox, &self.messages, &messages);
+        Ok(Enqueued { previews, messages, known })
+    }
+}

@@ -1,0 +1,223 @@
+//! `queue --csv`: every message that a filter matches. A file has no room for remarks, so an incomplete list is an error.
+
+use std::collections::BTreeSet;
+
+use ring::digest::{SHA256, digest};
+use rusqlite::Connection;
+use serde::{Deserialize, Serialize};
+
+use super::queue::Summary;
+use crate::model::lifecycle::Status;
+use crate::operations::text::words;
+use crate::operations::{Filter, Operator, Refusal, Request};
+use crate::store::inbox;
+use crate::store::inbox::{By, Record, SourceState};
+use crate::store::outbox::shared::{Among, SearchPage};
+use crate::store::outbox::sqlite::waiting;
+
+const PAGE_ROWS: u32 = 5_000;
+/// Fewer, because they are read together with their payloads.
+const OUTBOX_PAGE_ROWS: u32 = 1_000;
+
+/// Where a page begins. Outboxes come first, by name: a row that is ingested meanwhile is then found in the inbox.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(untagged)]
+pub(crate) enum Position {
+    Outbox { source: String, before: i64 },
+    Inbox(i64),
+}
+
+/// Digests of the rows that came from outboxes. Such a row comes again if it is ingested during the export.
+#[derive(Default)]
+pub(crate) struct Exported(BTreeSet<[u8; 16]>);
+
+impl Exported {
+    pub(crate) fn drop_repeats(&mut self, page: &mut ExportPage) {
+        page.rows.retain(|ExportRow { message, .. }| {
+            let name = digest(&SHA256, format!("{}\0{}", message.source, message.dedup_key).as_bytes());
+            let name = *name.as_ref().first_chunk().expect("SHA-256 has 32 bytes");
+            if page.is_from_outbox {
+                self.0.insert(name);
+            }
+            page.is_from_outbox || !self.0.contains(&name)
+        });
+    }
+}
+
+/// One page of an export with masked numbers, newest first.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ExportMessages {
+    pub filter: Filter,
+    /// `next` of the previous page.
+    pub after: Option<Position>,
+}
+
+/// The same with full numbers. It is an action, so that it is audited even while the agent is stopped.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct ExportNumbers(pub ExportMessages);
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ExportPage {
+    pub rows: Vec<ExportRow>,
+    pub next: Option<Position>,
+    #[serde(default)]
+    is_from_outbox: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ExportRow {
+    pub message: Summary,
+    pub message_type: Option<String>,
+    pub vendor_code: Option<String>,
+    pub vendor_ref: Option<String>,
+}
+
+impl From<Record> for ExportRow {
+    fn from(record: Record) -> Self {
+        Self {
+            message: Summary { recipient: record.message.recipient.clone(), ..Summary::from(&record) },
+            message_type: record.message_type().map(|known| known.as_str().to_owned()),
+            vendor_code: record.vendor_code,
+            vendor_ref: record.vendor_ref,
+        }
+    }
+}
+
+impl ExportRow {
+    /// The code of an undelivered message only says that it was accepted. The cause is in its report.
+    fn with_report(mut record: Record, inbox: &Connection) -> rusqlite::Result<Self> {
+        if record.delivery.as_deref() == Some("UNDELIVERED") {
+            let reports = inbox::reports(inbox, &record.message.message_id)?;
+            if let Some(report) = reports.into_iter().rfind(|report| report.delivery == record.delivery) {
+                record.reason = report.reason_code.zip(report.text).map(|(code, text)| code.with(text));
+                record.vendor_code = report.code;
+            }
+        }
+        Ok(record.into())
+    }
+}
+
+impl Request for ExportMessages {
+    const NAME: &'static str = "export";
+    type Answer = ExportPage;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<ExportPage, Refusal> {
+        let mut page = self.unmasked(operator)?;
+        for row in &mut page.rows {
+            row.message.recipient = words::masked(&row.message.recipient);
+        }
+        Ok(page)
+    }
+}
+
+impl Request for ExportNumbers {
+    const NAME: &'static str = "export_numbers";
+    const ACTS: bool = true;
+    type Answer = ExportPage;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<ExportPage, Refusal> {
+        let page = self.0.unmasked(operator)?;
+        if let (Some(newest), Some(oldest)) = (page.rows.first(), page.rows.last()) {
+            let note = format!("from {} to {}", oldest.message.message_id, newest.message.message_id);
+            let by = By { who: who.to_owned(), did: "EXPORT", note: Some(note) };
+            let target = words::count(page.rows.len() as u32, "message", "messages");
+            operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+        }
+        Ok(page)
+    }
+}
+
+impl ExportMessages {
+    fn unmasked(&self, operator: &Operator) -> Result<ExportPage, Refusal> {
+        let (first, before) = match &self.after {
+            None => ("", i64::MAX),
+            Some(Position::Outbox { source, before }) => (source.as_str(), *before),
+            Some(Position::Inbox(before)) => return self.inbox_page(operator, *before),
+        };
+        let files = self.files(operator)?;
+        let shared = operator.shared_named(self.filter.source.as_deref()).map(|shared| shared.name.as_str());
+        let names: BTreeSet<&str> = files.iter().map(|file| file.name.as_str()).chain(shared).collect();
+        for name in names.into_iter().filter(|name| *name >= first) {
+            let before = if name == first { before } else { i64::MAX };
+            let found = match files.iter().find(|file| file.name == name) {
+                Some(file) => self.file_rows(operator, file, before)?,
+                None => self.shared_rows(operator, name, before)?,
+            };
+            if !found.is_empty() {
+                return outbox_page(operator, name, found);
+            }
+        }
+        self.inbox_page(operator, i64::MAX)
+    }
+
+    fn inbox_page(&self, operator: &Operator, before: i64) -> Result<ExportPage, Refusal> {
+        let reader = operator.read()?;
+        let snapshot = reader.unchecked_transaction()?;
+        let found = self.filter.find_in(operator.settings.agent.region, &snapshot, before, PAGE_ROWS)?;
+        let mut rows = Vec::new();
+        // Records include their payloads, so only a few are in memory at a time.
+        for ids in found.ids.chunks(100) {
+            for record in inbox::records(&snapshot, ids)? {
+                rows.push(ExportRow::with_report(record, &snapshot)?);
+            }
+        }
+        Ok(ExportPage { rows, next: found.next.map(Position::Inbox), is_from_outbox: false })
+    }
+
+    /// The SQLite outboxes that can have matching rows.
+    fn files(&self, operator: &Operator) -> Result<Vec<SourceState>, Refusal> {
+        let filter = &self.filter;
+        let may_wait =
+            filter.states().is_none_or(|states| states.contains(&Status::Pending)) && !filter.undelivered;
+        let mut sources = operator.sources(&*operator.read()?)?;
+        sources.retain(|source| may_wait && filter.source.as_ref().is_none_or(|name| *name == source.name));
+        Ok(sources)
+    }
+
+    fn file_rows(
+        &self,
+        operator: &Operator,
+        file: &SourceState,
+        before: i64,
+    ) -> Result<RowsWithIds, Refusal> {
+        let region = operator.settings.agent.region;
+        let found = waiting::list_before(region, file.path.as_ref(), &self.filter, before, OUTBOX_PAGE_ROWS)?;
+        let rows = found.into_iter().map(|row| {
+            let summary = Summary::in_outbox(&row.message, &file.name);
+            let message = Summary { recipient: row.message.recipient, ..summary };
+            (row.place.id(), ExportRow { message, message_type: None, vendor_code: None, vendor_ref: None })
+        });
+        Ok(rows.collect())
+    }
+
+    /// As in `queue`, other agents' messages are included in a search for a recipient or key.
+    fn shared_rows(&self, operator: &Operator, source: &str, before: i64) -> Result<RowsWithIds, Refusal> {
+        let filter = &self.filter;
+        let among = if filter.to.is_some() || filter.key.is_some() { Among::All } else { Among::Waiting };
+        let (mut server, this) = operator.connect(source)?;
+        let page = SearchPage { among, before, limit: OUTBOX_PAGE_ROWS };
+        let found = server.search_page(filter, &operator.settings.routes, &this, page)?;
+        let rows = found.into_iter().map(|(id, found)| {
+            let found = operator.routed(found);
+            let mut row = ExportRow::from(found.record);
+            row.message.agent = found.agent;
+            (id, row)
+        });
+        Ok(rows.collect())
+    }
+}
+
+type RowsWithIds = Vec<(i64, ExportRow)>;
+
+/// Leaves out the rows that the inbox already has.
+fn outbox_page(operator: &Operator, source: &str, found: RowsWithIds) -> Result<ExportPage, Refusal> {
+    let next = found.last().map(|(id, _)| Position::Outbox { source: source.to_owned(), before: *id });
+    let (reader, mut rows) = (operator.read()?, Vec::new());
+    for (_, row) in found {
+        if !inbox::has_key(&reader, source, &row.message.dedup_key)? {
+            rows.push(row);
+        }
+    }
+    Ok(ExportPage { rows, next, is_from_outbox: true })
+}

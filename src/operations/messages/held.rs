@@ -1,0 +1,136 @@
+//! Acts on all messages that have one kind of hold: that of a limit, or that of a restore. A release lifts only that hold.
+
+use serde::{Deserialize, Serialize};
+
+use super::batch::Changed;
+use super::change::{Action, Change, Lift, Run};
+use crate::base::clock;
+use crate::model::reason::ReasonCode;
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::inbox;
+use crate::store::inbox::Record;
+
+/// A key of `[limits]`.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, clap::ValueEnum, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[value(rename_all = "snake_case")]
+pub(crate) enum Limit {
+    SameText,
+    PerRecipient,
+    Total,
+}
+
+impl Limit {
+    pub(crate) fn parse(name: &str) -> Result<Self, Refusal> {
+        clap::ValueEnum::from_str(name, false).map_err(|_| {
+            Refusal::not_found(format!("unknown limit {name:?}. Choose same_text, per_recipient or total"))
+        })
+    }
+
+    fn reason_code(self) -> ReasonCode {
+        match self {
+            Self::SameText => ReasonCode::LimitSameText,
+            Self::PerRecipient => ReasonCode::LimitPerRecipient,
+            Self::Total => ReasonCode::LimitTotal,
+        }
+    }
+}
+
+/// A [`Change`] of every message that a limit holds now. Those that a runaway job adds meanwhile stay on hold.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ChangeOverLimit {
+    pub(crate) limit: Limit,
+    pub(crate) action: Action,
+    #[serde(default)]
+    pub(crate) dry_run: bool,
+    pub(crate) note: Option<String>,
+}
+
+impl Request for ChangeOverLimit {
+    const NAME: &'static str = "change_over_limit";
+    const ACTS: bool = true;
+    type Answer = Changed;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        let change = Change {
+            action: self.action,
+            dry_run: self.dry_run,
+            note: self.note.clone(),
+            ..Change::default()
+        };
+        change_held(&change, self.limit.reason_code(), |_| true, operator, who)
+    }
+}
+
+/// Lifts the hold that `adopt` has put on waiting messages.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ReleaseRestored {
+    /// Only those that are not yet due.
+    pub(crate) scheduled: bool,
+    pub(crate) dry_run: bool,
+    pub(crate) note: Option<String>,
+}
+
+impl Request for ReleaseRestored {
+    const NAME: &'static str = "release_restored";
+    const ACTS: bool = true;
+    type Answer = Changed;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
+            return Err(Refusal::new(Kind::Conflict, format!("{why}. Run `onceward adopt` first")));
+        }
+        let now = clock::now();
+        if self.scheduled && !now.trusted {
+            return Err(Refusal::try_again(
+                "the clock is not synchronised, so it cannot show which messages are not yet due. Try again when it has been stable for \
+                 ten minutes",
+            ));
+        }
+        let change = Change {
+            action: Action::Release,
+            dry_run: self.dry_run,
+            note: self.note.clone(),
+            ..Change::default()
+        };
+        change_held(
+            &change,
+            ReasonCode::Adopted,
+            |record| !self.scheduled || is_scheduled(record, now.ms),
+            operator,
+            who,
+        )
+    }
+}
+
+/// Whether the application has asked for a later time, and no operator has brought that forward.
+pub(crate) fn is_scheduled(record: &Record, now_ms: i64) -> bool {
+    record.message.not_before_ms > now_ms.max(record.message.created_at_ms) && record.due_ms > now_ms
+}
+
+/// Messages that get the hold meanwhile keep it.
+fn change_held(
+    change: &Change,
+    code: ReasonCode,
+    is_meant: impl Fn(&Record) -> bool,
+    operator: &Operator,
+    who: &str,
+) -> Result<Changed, Refusal> {
+    let (mut ids, mut after) = (Vec::new(), 0);
+    let reader = operator.read()?;
+    let snapshot = reader.unchecked_transaction()?;
+    while let Some(records) = inbox::held_for(&snapshot, code, &mut after)? {
+        ids.extend(
+            records
+                .iter()
+                .filter(|record| is_meant(record))
+                .map(|record| record.message.message_id.to_string()),
+        );
+    }
+    drop(snapshot);
+    let mut run = Run::new(change, operator, who, Lift::Only(code));
+    run.named(&ids, None)?;
+    Ok(run.finish())
+}

@@ -1,0 +1,72 @@
+//! The status of messages that `enqueue` finds already known. Without it, a repeat of a cancelled message looks like a success.
+
+use std::collections::BTreeMap;
+
+use rusqlite::Connection;
+use serde::Serialize;
+
+use super::enqueue::{Enqueued, NewMessage, Put};
+use crate::model::fingerprint;
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::operations::Operator;
+use crate::store::inbox;
+use crate::store::outbox::OWN;
+use crate::store::outbox::sqlite::put;
+use crate::store::outbox::sqlite::put::Inserted;
+
+/// The result of submitting one message.
+#[derive(Serialize, schemars::JsonSchema)]
+#[schemars(rename = "EnqueueResult")]
+pub(crate) struct PutWithStatus<'a> {
+    #[serde(flatten)]
+    put: &'a Put,
+    /// With `same`: the status of the existing message.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    status: Option<Status>,
+}
+
+impl Enqueued {
+    pub(crate) fn with_status<'a>(&self, put: &'a Put) -> PutWithStatus<'a> {
+        let status =
+            if let Put::Same { message_id } = put { self.known.get(message_id).copied() } else { None };
+        PutWithStatus { put, status }
+    }
+}
+
+/// The inbox still knows a key whose outbox row was deleted, and will not send the new row. A producer that cannot read the inbox keeps
+/// the outbox's answer.
+pub(super) fn correct_by_inbox(operator: &Operator, messages: &[Message], results: &mut [Inserted]) {
+    let Ok(reader) = operator.read() else { return };
+    for (message, result) in messages.iter().zip(results) {
+        if let Inserted::New(id) | Inserted::Same(id) = &*result
+            && let Ok(Some(first)) = inbox::known_key(&reader, OWN, &message.dedup_key)
+            && first.message_id.as_str() != id.as_str()
+        {
+            *result = match fingerprint::tells_apart(&first.fingerprint, &fingerprint::of(message)) {
+                true => Inserted::OtherContent(first.message_id.to_string()),
+                false => Inserted::Same(first.message_id.to_string()),
+            };
+        }
+    }
+}
+
+/// By message id. The outbox's status is used for a message that is not ingested, and for a producer that cannot read the inbox.
+pub(super) fn statuses(
+    operator: &Operator,
+    outbox: &Connection,
+    messages: &[NewMessage],
+    results: &[Put],
+) -> BTreeMap<String, Status> {
+    let in_inbox = |message_id: &str| {
+        let reader = operator.read().ok()?;
+        let ids = inbox::named(&reader, message_id, None).ok()?;
+        Some(inbox::records(&reader, &ids).ok()?.first()?.status)
+    };
+    let status = |(message, result): (&NewMessage, &Put)| {
+        let Put::Same { message_id } = result else { return None };
+        let status = in_inbox(message_id).or_else(|| put::status(outbox, &message.dedup_key).ok())?;
+        Some((message_id.clone(), status))
+    };
+    messages.iter().zip(results).filter_map(status).collect()
+}

@@ -1,0 +1,133 @@
+//! Finds the message that a person names by its id or key, wherever it is.
+
+use rusqlite::Connection;
+
+use crate::base::kill;
+use crate::model::message::Message;
+use crate::operations::text::words;
+use crate::operations::{Kind, Operator, Refusal};
+use crate::store::inbox;
+use crate::store::inbox::Record;
+use crate::store::outbox::shared::SharedRow;
+use crate::store::outbox::sqlite::waiting;
+
+/// What is said of a copied inbox that does not have a message.
+pub const MAY_MISS: &str = "Messages created after this copy was made are missing from it";
+
+/// Where a message was found.
+pub enum Found {
+    /// The agent has it.
+    Taken(Record),
+    /// It still waits in this outbox, and perhaps the agent cannot use that: why.
+    InOutbox(Message, String, Option<String>),
+    /// Another agent has it, which shares an outbox with this one. What its row there says.
+    Elsewhere(Record, String),
+}
+
+impl Operator {
+    /// Finds it. `source` is needed where two outboxes have the same key.
+    pub fn find(&self, reader: &Connection, name: &str, source: Option<&str>) -> Result<Found, Refusal> {
+        let in_inbox = || {
+            let mut records = inbox::records(reader, &inbox::named(reader, name, source)?)?;
+            if records.len() > 1 {
+                let sources: Vec<&str> = records.iter().map(|record| record.source.as_str()).collect();
+                let text = format!(
+                    "the key {name:?} is in several outboxes: {}. Specify the source, or use the message ID",
+                    sources.join(", ")
+                );
+                return Err(Refusal::new(Kind::Conflict, text));
+            }
+            Ok(records.pop())
+        };
+        if let Some(record) = in_inbox()? {
+            return Ok(Found::Taken(record));
+        }
+        let _ = kill::point("find-between-looks");
+        let mut text = format!("no message has the ID or key {name:?}");
+        for one in self.sources(reader)? {
+            if source.is_some_and(|wanted| wanted != one.name) {
+                continue;
+            }
+            match waiting::named(one.path.as_ref(), name) {
+                Ok(Some(row)) => return Ok(Found::InOutbox(row.message, one.name, one.reason)),
+                Ok(None) => {}
+                Err(error) => text += &format!(". Cannot search {}: {error}", words::outbox(&one.name)),
+            }
+        }
+        for shared in self.shared_named(source) {
+            match self.ask_shared(shared, |server, this| server.find(name, this)) {
+                Ok(Some(row)) => {
+                    let SharedRow { record, agent } = self.routed(row);
+                    let state = inbox::sources(reader)?.into_iter().find(|one| one.name == shared.name);
+                    return Ok(match agent {
+                        Some(agent) => Found::Elsewhere(record, agent),
+                        None => {
+                            let why = state.and_then(|state| state.reason);
+                            Found::InOutbox(record.message, record.source, why)
+                        }
+                    });
+                }
+                Ok(None) => {}
+                Err(why) => text += &format!(". Cannot search {}: {why}", words::outbox(&shared.name)),
+            }
+        }
+        // The agent may have taken it over between the two looks.
+        if let Some(record) = in_inbox()? {
+            return Ok(Found::Taken(record));
+        }
+        if let Some(why) = inbox::needs_adopt(reader)? {
+            text += &format!(". {why}. {MAY_MISS}");
+        }
+        Err(Refusal::not_found(text))
+    }
+
+    /// Finds one that the agent has, for an action. A key has to be clear, too, about its content.
+    pub fn find_taken(
+        &self,
+        reader: &Connection,
+        name: &str,
+        source: Option<&str>,
+    ) -> Result<Record, Refusal> {
+        let record = self.find_event(reader, name, source)?;
+        match inbox::other_content(reader, &record)? {
+            Some(other) if record.message.message_id.as_str() != name => {
+                let (first, status) = (&record.message.message_id, record.status);
+                let text = format!(
+                    "two messages have this key: {first}, which is {status}, and {other} with different content, which \
+                     is HELD. Specify a message ID"
+                );
+                Err(Refusal::new(Kind::Conflict, text))
+            }
+            _ => Ok(record),
+        }
+    }
+
+    /// The same for an action on a whole event, whose key is clear even if it has conflicts.
+    pub(super) fn find_event(
+        &self,
+        reader: &Connection,
+        name: &str,
+        source: Option<&str>,
+    ) -> Result<Record, Refusal> {
+        match self.find(reader, name, source)? {
+            Found::Taken(record) => Ok(record),
+            Found::InOutbox(_, source, why) => {
+                let why = why.map(|why| format!(" ({why})")).unwrap_or_default();
+                let outbox = words::outbox(&source);
+                let then = if self.settings.sources.iter().any(|shared| shared.name == source) {
+                    "Any server may send it. `onceward hold` or `cancel` moves it to this agent"
+                } else {
+                    "Try again when the agent has ingested it"
+                };
+                Err(Refusal::try_again(format!("it is still queued in {outbox}{why}. {then}")))
+            }
+            Found::Elsewhere(record, agent) => {
+                let text = format!(
+                    "it is {} and belongs to the agent {agent}. Run this command on that agent's server",
+                    record.status
+                );
+                Err(Refusal::new(Kind::Conflict, text))
+            }
+        }
+    }
+}

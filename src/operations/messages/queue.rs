@@ -1,0 +1,340 @@
+//! `queue`: lists messages, newest first, those that still wait in an outbox included. Whoever looks for a customer or a key also
+//! gets what other agents have, as far as they share an outbox.
+
+use std::cmp::Reverse;
+use std::collections::HashSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::named::MAY_MISS;
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::model::reason;
+use crate::model::reason::ReasonCode;
+use crate::operations::opt_outs::verdict;
+use crate::operations::text::words;
+use crate::operations::{Filter, Operator, Refusal, Request};
+use crate::policy::{consent, number};
+use crate::store::inbox;
+use crate::store::inbox::{Record, SourceState};
+use crate::store::outbox::shared::{Among, SharedRow};
+use crate::store::outbox::sqlite::waiting;
+
+/// The longest page.
+const LIMIT_MAX: u32 = 1_000;
+
+/// A page of the messages that the filter leaves.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Queue {
+    /// Which.
+    pub filter: Filter,
+    /// `next` of the page before.
+    pub after: Option<i64>,
+    /// At most so many; 0 is 50.
+    pub limit: u32,
+}
+
+/// The answer to [`Queue`].
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "MessagePage")]
+pub struct Page {
+    /// What should be said beside the list: that nothing matches, or what waits in an outbox and why.
+    pub remarks: Vec<String>,
+    /// The messages.
+    pub messages: Vec<Summary>,
+    /// Number of distinct recipients, however their numbers are written.
+    pub recipients: u32,
+    /// Outboxes that could not be asked: what waits there may be missing, and what other agents have sent from there.
+    pub unread: Vec<String>,
+    /// There may be more: ask again with this in `after`. Looking for a kind, a destination or a source among all that was sent
+    /// takes several such questions, and some may bring nothing.
+    pub next: Option<i64>,
+}
+
+/// A message in a list. Names are those of the table `inbox`.
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "MessageSummary")]
+pub struct Summary {
+    /// Our reference at the vendor.
+    pub message_id: String,
+    /// `outbox`, or an application's name.
+    pub source: String,
+    /// The event's key.
+    pub dedup_key: String,
+    /// The kind, which selects the route.
+    pub kind: String,
+    /// TRANSACTIONAL or ADVERTISING.
+    pub class: String,
+    /// The destination's name.
+    pub destination: String,
+    /// The masked recipient.
+    pub recipient: String,
+    /// The current status.
+    pub status: Status,
+    /// It still waits in its outbox; the agent has not taken it over.
+    pub in_outbox: bool,
+    /// Another agent has it, which shares the outbox, and knows more.
+    pub agent: Option<String>,
+    /// A code and words, like `WINDOW: advertising goes out from 08:00 to 20:50`.
+    pub reason: Option<String>,
+    /// The code of the reason, for programs.
+    pub reason_code: Option<ReasonCode>,
+    /// DELIVERED or UNDELIVERED, if the vendor has reported it.
+    pub delivery: Option<String>,
+    /// Number of attempts.
+    pub attempts: u32,
+    /// When the program inserted it, UTC milliseconds.
+    pub created_at_ms: i64,
+    /// When it is tried next, while it waits, UTC milliseconds.
+    pub due_ms: Option<i64>,
+    /// When the last request for it began, UTC milliseconds.
+    pub asked_at_ms: Option<i64>,
+    /// Time of the last change, UTC milliseconds.
+    pub updated_at_ms: i64,
+    /// The message is unfinished, and an opt-out will stop it.
+    #[serde(default)]
+    pub opted_out: bool,
+    /// The customer may have it although its status does not say so, for example after a restore.
+    #[serde(default)]
+    pub in_doubt: bool,
+}
+
+impl Request for Queue {
+    const NAME: &'static str = "queue";
+    type Answer = Page;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Page, Refusal> {
+        let limit = if self.limit == 0 { 50 } else { self.limit.min(LIMIT_MAX) };
+        let reader = operator.read()?;
+        let mut page =
+            Page { remarks: Vec::new(), messages: Vec::new(), recipients: 0, unread: Vec::new(), next: None };
+        let mut recipients = HashSet::new();
+        // Outboxes first: what is taken over meanwhile is found in the inbox then.
+        let states = self.filter.states();
+        let may_wait =
+            states.is_none_or(|states| states.contains(&Status::Pending)) && !self.filter.undelivered;
+        if self.after.is_none() && may_wait {
+            for source in operator.sources(&reader)? {
+                self.look_into_outbox(operator, &source, limit, &mut page, &mut recipients);
+            }
+        }
+        // What other servers have is searched only for a customer or an event.
+        let among = match self.filter.to.is_some() || self.filter.key.is_some() {
+            true => Among::All,
+            false => Among::Waiting,
+        };
+        if self.after.is_none() && (may_wait || among == Among::All) {
+            self.look_into_shared(operator, among, limit, &mut page, &mut recipients);
+        }
+        let snapshot = reader.unchecked_transaction()?;
+        let mut not_here = Vec::new();
+        for message in std::mem::take(&mut page.messages) {
+            if !inbox::has_key(&snapshot, &message.source, &message.dedup_key)? {
+                not_here.push(message);
+            }
+        }
+        let others: Vec<String> = not_here
+            .iter()
+            .filter(|one| one.agent.is_some())
+            .map(|one| format!("{}#", one.message_id))
+            .collect();
+        let found = self.filter.find_in(
+            operator.settings.agent.region,
+            &snapshot,
+            self.after.unwrap_or(i64::MAX),
+            limit,
+        )?;
+        page.next = found.next;
+        page.messages = not_here;
+        let mut records = inbox::records(&snapshot, &found.ids)?;
+        // What was given to another agent has left its name here.
+        records.retain(|record| !others.iter().any(|id| record.message.message_id.as_str().starts_with(id)));
+        let outgoing: Vec<Message> = records.iter().map(Record::outgoing).collect();
+        page.messages.extend(with_opt_outs(operator, records.iter().map(Summary::from).zip(&outgoing)));
+        if !others.is_empty() {
+            page.messages.sort_by_key(|message| Reverse(message.created_at_ms));
+        }
+        recipients.extend(records.iter().map(|record| recipient_key(operator, &record.message)));
+        page.recipients = recipients.len() as u32;
+        if page.messages.is_empty() && page.next.is_none() && self.after.is_none() {
+            page.remarks.push(nothing_matches(&self.filter, &[]));
+            page.remarks.extend(inbox::needs_adopt(&snapshot)?.map(|why| format!("{}. {MAY_MISS}.", why)));
+        }
+        let omits_others = !operator.settings.sources.is_empty() && among == Among::Waiting;
+        if omits_others && self.after.is_none() && (!may_wait || page.messages.is_empty()) {
+            page.remarks.push(Self::OMITS_OTHER_SERVERS.into());
+        }
+        Ok(page)
+    }
+}
+
+impl Queue {
+    /// A remark for the command line.
+    pub(crate) const OMITS_OTHER_SERVERS: &str = "Messages that other servers have queued, held or sent are not listed. Run this command there, or search with --to or --key.";
+
+    /// What the agent has not taken over is the newest.
+    fn look_into_outbox(
+        &self,
+        operator: &Operator,
+        source: &SourceState,
+        limit: u32,
+        page: &mut Page,
+        recipients: &mut HashSet<String>,
+    ) {
+        if self.filter.source.as_ref().is_some_and(|wanted| *wanted != source.name) {
+            return;
+        }
+        let outbox = words::outbox(&source.name);
+        match waiting::list_in(operator.settings.agent.region, source.path.as_ref(), &self.filter, limit) {
+            Ok(rows) => {
+                if rows.len() == limit as usize {
+                    page.remarks.push(format!("More messages are queued in {outbox}."));
+                }
+                let summaries =
+                    rows.iter().map(|row| (Summary::in_outbox(&row.message, &source.name), &row.message));
+                page.messages.extend(with_opt_outs(operator, summaries));
+                recipients.extend(rows.iter().map(|row| recipient_key(operator, &row.message)));
+            }
+            Err(error) => {
+                page.remarks.push(format!("Cannot list the messages queued in {outbox}: {error}."));
+                page.unread.push(source.name.clone());
+            }
+        }
+    }
+
+    /// What other agents have, and what waits for any of them.
+    fn look_into_shared(
+        &self,
+        operator: &Operator,
+        among: Among,
+        limit: u32,
+        page: &mut Page,
+        recipients: &mut HashSet<String>,
+    ) {
+        for shared in operator.shared_named(self.filter.source.as_deref()) {
+            let outbox = words::outbox(&shared.name);
+            let found = operator.ask_shared(shared, |server, this| {
+                server.search(&self.filter, &operator.settings.routes, this, limit, among)
+            });
+            let rows = found.unwrap_or_else(|why| {
+                page.remarks.push(format!(
+                    "Cannot list the messages in {outbox}, including those that other servers have sent: {why}."
+                ));
+                page.unread.push(shared.name.clone());
+                Vec::new()
+            });
+            if rows.len() == limit as usize {
+                page.remarks.push(format!("There are more messages in {outbox}."));
+            }
+            let rows: Vec<SharedRow> = rows.into_iter().map(|row| operator.routed(row)).collect();
+            let mut summaries = Vec::new();
+            for SharedRow { record, agent } in &rows {
+                recipients.insert(recipient_key(operator, &record.message));
+                let summary =
+                    Summary { in_outbox: agent.is_none(), agent: agent.clone(), ..Summary::from(record) };
+                summaries.push((summary, &record.message));
+            }
+            page.messages.extend(with_opt_outs(operator, summaries));
+        }
+    }
+}
+
+/// The same for all spellings of a recipient.
+fn recipient_key(operator: &Operator, message: &Message) -> String {
+    consent::keys(message, operator.settings.agent.region).swap_remove(0)
+}
+
+impl From<&Record> for Summary {
+    fn from(record: &Record) -> Self {
+        Self {
+            status: record.status,
+            in_outbox: false,
+            reason: record.reason.clone(),
+            reason_code: reason::code(record.reason.as_deref()),
+            delivery: record.delivery.clone(),
+            attempts: record.attempts,
+            due_ms: (record.status == Status::Pending).then_some(record.due_ms),
+            asked_at_ms: record.asked_at_ms,
+            in_doubt: record.doubt.is_some(),
+            updated_at_ms: record.updated_at_ms,
+            ..Self::in_outbox(&record.outgoing(), &record.source)
+        }
+    }
+}
+
+/// Sets [`Summary::opted_out`], with one search for all messages.
+pub(super) fn with_opt_outs<'a>(
+    operator: &Operator,
+    all: impl IntoIterator<Item = (Summary, &'a Message)>,
+) -> Vec<Summary> {
+    let mut all = Vec::from_iter(all);
+    let unsent = all.iter_mut().filter(|(summary, _)| {
+        matches!(summary.status, Status::Pending | Status::Held | Status::Parked | Status::Error)
+    });
+    let (summaries, messages): (Vec<_>, Vec<_>) =
+        unsent.map(|(summary, message)| (summary, *message)).unzip();
+    for (summary, opted_out) in summaries.into_iter().zip(verdict::opted_out(operator, &messages)) {
+        summary.opted_out = opted_out;
+    }
+    all.into_iter().map(|(summary, _)| summary).collect()
+}
+
+impl Summary {
+    /// A message that the agent has not taken over yet.
+    pub fn in_outbox(message: &Message, source: &str) -> Self {
+        Self {
+            message_id: message.message_id.to_string(),
+            source: source.to_owned(),
+            dedup_key: message.dedup_key.clone(),
+            kind: message.kind.clone(),
+            class: message.class.as_str().into(),
+            destination: message.destination.to_string(),
+            recipient: words::masked(&message.recipient),
+            status: Status::Pending,
+            in_outbox: true,
+            agent: None,
+            reason: None,
+            reason_code: None,
+            delivery: None,
+            attempts: 0,
+            created_at_ms: message.created_at_ms,
+            due_ms: Some(message.not_before_ms),
+            asked_at_ms: None,
+            updated_at_ms: message.created_at_ms,
+            opted_out: false,
+            in_doubt: false,
+        }
+    }
+}
+
+/// Says that nothing matches, and what narrowed the search.
+pub fn nothing_matches(filter: &Filter, fitting: &[Status]) -> String {
+    if fitting.is_empty() && *filter == (Filter { trouble: true, ..Filter::default() }) {
+        return "Nothing needs attention.".into();
+    }
+    let mut narrowed = Vec::new();
+    let given = [
+        ("source", &filter.source),
+        ("key", &filter.key),
+        ("kind", &filter.kind),
+        ("destination", &filter.destination),
+    ];
+    narrowed.extend(given.iter().filter_map(|(name, value)| Some(format!("{name} {}", value.as_ref()?))));
+    narrowed.extend(filter.to.as_ref().map(|_| "this recipient".to_owned()));
+    narrowed.extend(filter.since_ms.map(|_| "the given time".to_owned()));
+    narrowed.extend(filter.undelivered.then(|| "UNDELIVERED".to_owned()));
+    narrowed.extend(filter.states().map(|wanted| format!("state {}", words::any_of(&wanted))));
+    let mut text = match (narrowed.as_slice(), fitting) {
+        ([], []) => return "No messages yet.".into(),
+        ([], fitting) => return format!("No message is {}.", words::any_of(fitting)),
+        (narrowed, _) => format!("No message matches {}.", narrowed.join(" and ")),
+    };
+    if !fitting.is_empty() {
+        text.push_str(&format!(" This command applies to messages that are {}.", words::any_of(fitting)));
+    }
+    if filter.to.as_ref().is_some_and(|to| to.chars().count() != 4 && number::check(to).is_err()) {
+        text.push_str(" Enter the full number or its last four digits.");
+    }
+    text
+}

@@ -1,0 +1,226 @@
+//! `resend`: queues one copy of each message that provably never reached the customer.
+
+use rusqlite::Connection;
+use serde::{Deserialize, Serialize};
+
+use super::batch::{BATCH, Changed};
+use super::change::can_go;
+use super::edit_check::EditCheck;
+use super::vendor_check::VendorCheck;
+use crate::base::clock;
+use crate::model::lifecycle::Status;
+use crate::operations::text::words;
+use crate::operations::{Filter, Kind, Operator, Refusal, Request};
+use crate::store::inbox;
+use crate::store::inbox::actions::event_group::is_superseded;
+use crate::store::inbox::actions::requests::was_cancelled;
+use crate::store::inbox::actions::resend::{Eligibility, eligibility};
+use crate::store::inbox::doubt::Objection;
+use crate::store::inbox::{By, Record};
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Resend {
+    /// Ids or keys.
+    pub(crate) messages: Vec<String>,
+    /// Instead of `messages`: the failed and undelivered messages that match, except copies.
+    pub(crate) all: Option<Filter>,
+    pub(crate) source: Option<String>,
+    pub(crate) dry_run: bool,
+    pub(crate) note: Option<String>,
+}
+
+impl Request for Resend {
+    const NAME: &'static str = "resend";
+    const ACTS: bool = true;
+    type Answer = Changed;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        let mut run = Run {
+            operator,
+            reports: VendorCheck::new(operator),
+            edits: EditCheck::default(),
+            by: By { who: who.to_owned(), did: "RESEND", note: self.note.clone() },
+            dry_run: self.dry_run,
+            changed: Changed::default(),
+            already_copied: 0,
+            outdated: 0,
+        };
+        match (&self.all, self.messages.as_slice()) {
+            (Some(filter), []) => run.matching(filter)?,
+            (None, [_, ..]) => run.named(&self.messages, self.source.as_deref())?,
+            _ => {
+                return Err(Refusal::new(
+                    Kind::Usage,
+                    "specify either message IDs or keys, or a filter, but not both",
+                ));
+            }
+        }
+        Ok(run.summary())
+    }
+}
+
+/// Whether to offer `resend`, judging by what is stored. Asks no vendor.
+pub(super) fn is_possible(record: &Record, operator: &Operator, inbox: &Connection) -> bool {
+    // A file that has not been migrated has no proof to read.
+    eligibility(inbox, record).is_ok_and(|found| found.allows_copy()) && copy_can_go(record, operator).is_ok()
+}
+
+fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
+    if record.message.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= clock::wall_ms()) {
+        return Err("its deadline has passed".into());
+    }
+    can_go(record, operator)
+}
+
+struct Run<'a> {
+    operator: &'a Operator,
+    reports: VendorCheck<'a>,
+    edits: EditCheck,
+    by: By,
+    dry_run: bool,
+    changed: Changed,
+    already_copied: u32,
+    /// Matches of a filter that were superseded or withdrawn.
+    outdated: u32,
+}
+
+impl Run<'_> {
+    fn named(&mut self, names: &[String], source: Option<&str>) -> Result<(), Refusal> {
+        for names in names.chunks(BATCH) {
+            let mut records = Vec::new();
+            for name in names {
+                match self.operator.find_taken(&*self.operator.read()?, name, source) {
+                    Ok(record) => records.push(record),
+                    Err(refusal) => self.changed.refuse(name, refusal.kind == Kind::NotFound, refusal.text),
+                }
+            }
+            self.copy(records)?;
+        }
+        Ok(())
+    }
+
+    /// Copies are made oldest first, so that those with the same `ordering_key` keep their order.
+    fn matching(&mut self, filter: &Filter) -> Result<(), Refusal> {
+        let mut ids = Vec::new();
+        for status in [Status::Failed, Status::Sent] {
+            let narrower = Filter {
+                states: vec![status],
+                undelivered: filter.undelivered || status == Status::Sent,
+                ..filter.clone()
+            };
+            let mut before =
+                filter.states().is_none_or(|states| states.contains(&status)).then_some(i64::MAX);
+            while let Some(last) = before {
+                let found = narrower.find_in(
+                    self.operator.settings.agent.region,
+                    &*self.operator.read()?,
+                    last,
+                    u32::MAX,
+                )?;
+                ids.extend(found.ids);
+                before = found.next;
+            }
+        }
+        ids.sort_unstable();
+        for ids in ids.chunks(BATCH) {
+            let mut records = inbox::records(&*self.operator.read()?, ids)?;
+            // Otherwise repeating the command would copy the copies that have failed again.
+            records.retain(|record| !record.is_copy());
+            let mut current = Vec::new();
+            for record in records {
+                let reader = self.operator.read()?;
+                if was_cancelled(&reader, record.id)? || is_superseded(&reader, &record)? {
+                    self.outdated += 1;
+                } else {
+                    current.push(record);
+                }
+            }
+            self.copy(current)?;
+        }
+        Ok(())
+    }
+
+    fn copy(&mut self, records: Vec<Record>) -> Result<(), Refusal> {
+        let mut planned = Vec::new();
+        for record in records {
+            let (operator, id) = (self.operator, record.message.message_id.as_str());
+            let before = eligibility(&*operator.read()?, &record)?;
+            match before.allows_copy().then(|| self.prepare(&record)) {
+                None => self.count(id, &before),
+                Some(Err(why)) => self.changed.refuse(id, false, why),
+                Some(Ok(_)) if self.dry_run => self.count(id, &eligibility(&*operator.read()?, &record)?),
+                Some(Ok(destination)) => planned.push((record, destination)),
+            }
+        }
+        if planned.is_empty() {
+            return Ok(());
+        }
+        let by = self.by.clone();
+        let results: Vec<_> = self.operator.write(move |turn| {
+            let resend = |(record, destination): &(Record, Option<String>)| {
+                Ok((record.message.message_id.clone(), turn.resend(record.id, destination.as_deref(), &by)?))
+            };
+            planned.iter().map(resend).collect()
+        })?;
+        results.iter().for_each(|(id, eligibility)| self.count(id.as_str(), eligibility));
+        Ok(())
+    }
+
+    /// Checks that a copy could be sent. Returns its destination if the original's is no longer in the settings.
+    fn prepare(&self, record: &Record) -> Result<Option<String>, String> {
+        let destination = copy_can_go(record, self.operator)?;
+        self.edits.allows(record, &self.operator.settings)?;
+        if record.delivery.is_some() {
+            // A late "delivered" may be waiting. A dry run asks too, so that it predicts the real run.
+            self.reports.fetch_reports(record.message.destination.as_str(), record)?;
+        }
+        Ok(destination)
+    }
+
+    fn count(&mut self, id: &str, eligibility: &Eligibility) {
+        match eligibility {
+            Eligibility::Copy => self.changed.changed += 1,
+            Eligibility::CopyOnHold => {
+                self.changed.changed += 1;
+                self.changed.may_repeat += 1;
+            }
+            Eligibility::Refused(Objection::Copied) => self.already_copied += 1,
+            Eligibility::Refused(objection) => self.changed.refuse(id, false, objection.to_string()),
+            Eligibility::KeyTaken => {
+                self.changed.refuse(
+                    id,
+                    false,
+                    "another message already has its key followed by #resend".into(),
+                );
+            }
+        }
+    }
+
+    fn summary(self) -> Changed {
+        let Self { mut changed, already_copied, outdated, dry_run, .. } = self;
+        if outdated > 0 {
+            let skipped = words::count(outdated, "message was", "messages were");
+            changed.text +=
+                &format!(" {skipped} skipped, because of a cancellation or a released correction.");
+        }
+        if already_copied > 0 {
+            changed.text +=
+                &format!(" {} already resent.", words::count(already_copied, "message was", "messages were"));
+        } else if changed.changed + changed.left + outdated == 0 {
+            changed.text += " No failed or undelivered message matches.";
+        }
+        if changed.may_repeat > 0 {
+            let held = words::count(changed.may_repeat, "copy starts", "copies start");
+            changed.text += &format!(
+                " {held} on hold, because a restore may have lost the record of an earlier resend: see `onceward release --restored`."
+            );
+        }
+        if dry_run {
+            changed.say("would be resent", "would be resent");
+        } else {
+            changed.say("is queued again, as a copy", "are queued again, as copies");
+        }
+        changed
+    }
+}

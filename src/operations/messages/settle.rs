@@ -1,0 +1,119 @@
+//! `settle`: what became of a message with an unknown outcome, by somebody who has asked the vendor.
+
+use serde::{Deserialize, Serialize};
+
+use super::batch::{Changed, Changes};
+use super::change::can_go;
+use super::edit_check::EditCheck;
+use super::vendor_check::VendorCheck;
+use crate::model::lifecycle::Status;
+use crate::model::reason::{ReasonCode, legacy};
+use crate::operations::text::words;
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::inbox::{By, Move, Record};
+
+/// Settles messages whose outcome is unknown.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Settle {
+    /// Ids or keys.
+    pub messages: Vec<String>,
+    /// Where two outboxes have the same key: which one.
+    #[serde(default)]
+    pub source: Option<String>,
+    /// What the vendor says.
+    pub fate: Fate,
+    /// How you know. Needed for `not_sent`, since the message goes again.
+    #[serde(default)]
+    pub note: Option<String>,
+}
+
+/// What became of it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Fate {
+    /// The vendor has sent it.
+    Sent,
+    /// It did not arrive and never will. It is not sent again.
+    Failed,
+    /// The vendor never got it. It is sent again.
+    NotSent,
+}
+
+impl Request for Settle {
+    const NAME: &'static str = "settle";
+    const ACTS: bool = true;
+    type Answer = Changed;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        if self.fate == Fate::NotSent && self.note.as_ref().is_none_or(|note| note.trim().is_empty()) {
+            let text = "use --note TEXT to record how you know that the vendor never received the message. It will be sent again, so \
+             a mistake causes a duplicate";
+            return Err(Refusal::new(Kind::Usage, text));
+        }
+        let reports = VendorCheck::new(operator);
+        let edits = EditCheck::default();
+        let changes = Changes {
+            operator,
+            by: By { who: who.to_owned(), did: "SETTLE", note: self.note.clone() },
+            dry_run: false,
+            plan: &|record| self.plan(record, operator, &reports, &edits),
+        };
+        let mut changed = Changed::default();
+        changes.named(&self.messages, self.source.as_deref(), &mut changed)?;
+        match self.fate {
+            Fate::Sent => changed.say("is SENT", "are SENT"),
+            Fate::Failed => changed.say("is FAILED", "are FAILED"),
+            Fate::NotSent => changed.say("will be sent again", "will be sent again"),
+        }
+        if changed.still_held > 0 {
+            changed.text += &format!(
+                " {} on hold again, as before the reassignment: see `onceward queue --state HELD`.",
+                words::count(changed.still_held, "message is", "messages are")
+            );
+        }
+        Ok(changed)
+    }
+}
+
+impl Settle {
+    fn plan(
+        &self,
+        record: &Record,
+        operator: &Operator,
+        reports: &VendorCheck<'_>,
+        edits: &EditCheck,
+    ) -> Result<Move, String> {
+        let can_get_result = record.has_incomplete_history()
+            && matches!(record.status, Status::Held | Status::Parked | Status::Cancelled);
+        if can_get_result && record.status.is_waiting() && self.fate == Fate::NotSent {
+            return Err(format!("it is {}. To send it, use `onceward release`", record.status));
+        }
+        if record.status != Status::Error && !can_get_result {
+            return Err(format!(
+                "only messages in ERROR or in doubt can be settled, and this one is {}",
+                record.status
+            ));
+        }
+        let (to, fate) = match self.fate {
+            Fate::Sent => (Status::Sent, legacy::SETTLED_SENT),
+            Fate::Failed => (Status::Failed, legacy::SETTLED_FAILED),
+            Fate::NotSent => (Status::Pending, legacy::SETTLED_NOT_SENT),
+        };
+        let goes = to == Status::Pending;
+        if goes {
+            edits.allows(record, &operator.settings)?;
+            reports.allows_sending(record)?;
+        }
+        let how = self.note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
+        Ok(Move {
+            id: record.id,
+            message_id: record.message.message_id.clone(),
+            from: record.status,
+            to,
+            reason: Some(ReasonCode::Settle.with(format_args!("{fate}{how}"))),
+            at_once: true,
+            destination: if goes { can_go(record, operator)? } else { None },
+        })
+    }
+}

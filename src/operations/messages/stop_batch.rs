@@ -1,0 +1,96 @@
+//! Holds or cancels the rows of a batch that are still in `outbox.db`. Each is ingested and stopped in one turn, so it is never
+//! claimed. The relay later finds it to be a duplicate, and writes its status back.
+
+use std::sync::PoisonError;
+
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::model::reason::{ReasonCode, legacy};
+use crate::operations::lists::{OwnOutbox, UPLOAD};
+use crate::operations::{Action, Change, Filter, Operator, Refusal};
+use crate::store::inbox;
+use crate::store::inbox::admin::batches::PREFIX;
+use crate::store::inbox::{Arrival, By, InitialStatus, Move, Turn};
+use crate::store::outbox::OWN;
+use crate::store::outbox::sqlite::batches;
+
+/// Rows per turn.
+const CHUNK: usize = 256;
+
+/// Returns the number of stopped rows, or `None` if the change does not stop queued messages of a batch.
+pub(super) fn stop_in_outbox(
+    operator: &Operator,
+    change: &Change,
+    filter: &Filter,
+    by: &By,
+) -> Result<Option<u32>, Refusal> {
+    let is_batch = filter.key.as_ref().is_some_and(|key| key.starts_with(PREFIX));
+    let covers_outbox = filter.states.contains(&Status::Pending)
+        && !filter.undelivered
+        && filter.source.as_ref().is_none_or(|source| source == OWN);
+    let (to, code) = match change.action {
+        Action::Hold if is_batch && covers_outbox => (Status::Held, ReasonCode::Hold),
+        Action::Cancel if is_batch && covers_outbox => (Status::Cancelled, ReasonCode::Cancel),
+        _ => return Ok(None),
+    };
+    // An upload in progress would add rows afterwards.
+    let _no_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
+    let stop = Stop {
+        to,
+        reason: code.with(by.note.as_deref().unwrap_or(legacy::NO_NOTE)),
+        by: by.clone(),
+        dry_run: change.dry_run,
+    };
+    let (mut outbox, mut stopped) = (OwnOutbox::open(operator)?, 0);
+    for ids in outbox
+        .run(|outbox| batches::waiting_ids(outbox, filter, operator.settings.agent.region))?
+        .chunks(CHUNK)
+    {
+        let (mut rows, stop) = (outbox.run(|outbox| batches::rows(outbox, ids))?, stop.clone());
+        // The relay parks a damaged row.
+        rows.retain(|row| row.initial.is_none());
+        stopped += operator.write(move |turn| {
+            rows.iter()
+                .map(|row| stop.apply(turn, &row.message).map(u32::from))
+                .sum::<rusqlite::Result<u32>>()
+        })?;
+    }
+    Ok(Some(stopped))
+}
+
+#[derive(Clone)]
+struct Stop {
+    to: Status,
+    reason: String,
+    by: By,
+    dry_run: bool,
+}
+
+impl Stop {
+    /// False if the inbox has the message already. The caller finds it there.
+    fn apply(&self, turn: &Turn<'_>, message: &Message) -> rusqlite::Result<bool> {
+        let is_new = !inbox::has_key(turn, OWN, &message.dedup_key)?;
+        if !is_new || self.dry_run {
+            return Ok(is_new);
+        }
+        let message_id =
+            turn.take_over(OWN, &Arrival { message: message.clone(), initial: InitialStatus::Wait })?;
+        let id = inbox::named(turn, message_id.as_str(), None)?
+            .pop()
+            .ok_or(rusqlite::Error::QueryReturnedNoRows)?;
+        turn.doubt_if_restored(id)?;
+        let reason = Some(self.reason.clone());
+        turn.change(
+            &Move {
+                id,
+                message_id,
+                from: Status::Pending,
+                to: self.to,
+                reason,
+                at_once: false,
+                destination: None,
+            },
+            &self.by,
+        )
+    }
+}

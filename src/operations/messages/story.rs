@@ -1,0 +1,300 @@
+//! The sentences of `show`: what happened to a message, what happens next, and what you can do.
+
+use rusqlite::Connection;
+use serde::{Deserialize, Serialize};
+
+use super::change::can_go;
+use crate::base::clock;
+use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
+use crate::model::reason::{Reason, ReasonCode};
+use crate::operations::destinations::obstacle::Obstacles;
+use crate::operations::text::words;
+use crate::operations::{Operator, Refusal};
+use crate::policy::{Policy, Stage, Verdict};
+use crate::store::inbox;
+use crate::store::inbox::Record;
+use crate::store::inbox::doubt::{Cause, Grounds, objection};
+
+/// Something that you can do with a message.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "AvailableAction")]
+pub struct Choice {
+    /// What it does: "Send it after all."
+    pub text: String,
+    /// The command, like `onceward release ow-1`.
+    pub command: String,
+    /// The last part of the API's path, like `release`.
+    pub action: String,
+}
+
+impl Choice {
+    /// For this message.
+    pub fn new(id: &MessageId, text: &str, action: &str, flags: &str) -> Self {
+        Self { text: text.into(), command: format!("onceward {action} {id}{flags}"), action: action.into() }
+    }
+
+    /// What stops or moves one that waits.
+    pub fn to_stop(id: &MessageId) -> Vec<Self> {
+        vec![
+            Self::new(id, "To put it on hold:", "hold", ""),
+            Self::new(id, "To cancel it:", "cancel", ""),
+            Self::new(id, "To change its time:", "reschedule", " --at TIME"),
+        ]
+    }
+}
+
+/// A message, and what is needed to explain it.
+pub struct Telling<'a> {
+    /// For the rules.
+    pub operator: &'a Operator,
+    /// How destinations are.
+    pub obstacles: &'a Obstacles<'a>,
+    /// For the messages around it.
+    pub reader: &'a Connection,
+    /// The message.
+    pub record: &'a Record,
+}
+
+impl Telling<'_> {
+    /// What happened, and what happens next.
+    pub fn sentences(&self) -> Result<(String, String), Refusal> {
+        let record = self.record;
+        let at = self.obstacles.time(record.updated_at_ms);
+        let holds: Vec<&str> = record.holds().iter().map(|hold| hold.detail.trim_end_matches('.')).collect();
+        let why = match holds.len() {
+            0 | 1 => words::reason(record.reason.as_deref().unwrap_or("no reason given")).to_owned(),
+            _ => holds.join("; also: "),
+        };
+        let doubt = match record.doubt {
+            None => "",
+            Some(Cause::Retry) => "It may have been sent: an earlier request had an unknown outcome.",
+            Some(Cause::Restore | Cause::Unrecorded) => {
+                "It may have been sent: part of its history may be missing here."
+            }
+        };
+        Ok(match record.status {
+            Status::Pending if record.has_incomplete_history() => (doubt.into(), self.waits_for()?),
+ Status::Pending if record.doubt.is_some() => (
+                format!("{doubt} It is retried with the same idempotency key, and becomes ERROR unless a retry is accepted in time."),
+                self.waits_for()?,
+            ),
+            Status::Held | Status::Parked if record.doubt.is_some() => {
+                (format!("{doubt} It has been on hold since {at}: {why}."), self.waits_for_you())
+            }
+            status if record.doubt.is_some() && !matches!(status, Status::Sending | Status::Sent | Status::Error) => {
+                (format!("{doubt} It became {status} at {at}: {why}."), String::new())
+            }
+            Status::Pending => (self.tried(), self.waits_for()?),
+            Status::Sending if self.operator.dispatcher.is_none() => (
+                "The request was in flight when the agent stopped.".into(),
+                "The outcome is unknown. When the agent starts, the message becomes ERROR and is not retried automatically."
+                    .into(),
+            ),
+            Status::Sending => (format!("The request started at {at}."), "The vendor has not responded yet.".into()),
+            Status::Sent if record.reason.is_some() => (format!("It was marked SENT at {at}: {why}.{}", self.delivery()), String::new()),
+            Status::Sent => (format!("The vendor accepted it at {at}.{}", self.delivery()), String::new()),
+            Status::Failed => (format!("It failed at {at}: {why}."), "It will not be retried.".into()),
+            // Another agent may have sent it, some time before this one got it.
+            Status::Error if record.attempts == 0 => {
+                (format!("The outcome is unknown: {why}."), "It will not be retried automatically.".into())
+            }
+            Status::Error => (
+                format!("The outcome of the request at {at} is unknown: {why}."),
+                self.who_settles_it().into(),
+            ),
+            Status::Held => (format!("It has been on hold since {at}: {why}."), self.waits_for_you()),
+            Status::Parked => match self.can_go() {
+                Ok(()) => (format!("Not sent: {why}."), self.waits_for_you()),
+                Err(why) => (format!("Not sent: {why}."), self.keeps_others()),
+            },
+            Status::Skipped | Status::Expired => (format!("Not sent: {why}."), String::new()),
+            Status::Cancelled => (format!("It was cancelled at {at}: {why}."), String::new()),
+        })
+    }
+
+    /// What lookups have found, as long as a person has to decide.
+    pub(super) fn lookup_findings(&self) -> rusqlite::Result<inbox::LookupFindings> {
+        match self.record.status.needs_a_person() {
+            true => inbox::LookupFindings::read(self.reader, self.record.id),
+            false => Ok(inbox::LookupFindings::default()),
+        }
+    }
+
+    pub(super) fn explain_findings(&self, findings: &inbox::LookupFindings) -> String {
+        let similar = findings.resemblances.iter().map(|one| {
+            let at = one.at_ms.map(|ms| format!(" from {}", self.obstacles.time(ms))).unwrap_or_default();
+            format!(
+                " The vendor has a similar message{at}, which may be this one: {} ({}).",
+                one.vendor_ref, one.status
+            )
+        });
+        let failed =
+            findings.error.iter().map(|why| format!(" The last lookup failed: {}.", words::reason(why)));
+        similar.chain(failed).collect()
+    }
+
+    /// What may become of an ERROR without a person: that depends on what the vendor can tell.
+    fn who_settles_it(&self) -> &'static str {
+        let destination = self.operator.settings.destination(self.record.message.destination.as_str());
+        match destination.map(|known| known.capabilities()) {
+            Some(can) if can.lookup => "The agent repeats a lookup at the vendor until the outcome is known.",
+            Some(can) if can.has_reports() => {
+                "It will not be retried automatically. A delivery report may still settle it."
+            }
+            _ => "It will not be retried automatically.",
+        }
+    }
+
+    /// What fits its state. Nothing here ever sends a message with an unknown outcome again unasked.
+    pub fn choices(&self) -> Vec<Choice> {
+        let id = &self.record.message.message_id;
+        let choice = |text: &str, action: &str, flags: &str| Choice::new(id, text, action, flags);
+        match self.record.status {
+            Status::Pending => {
+                let mut all = Choice::to_stop(id);
+                if self.record.due_ms > clock::wall_ms() {
+                    all.insert(0, choice("To send it ahead of schedule:", "release", " --now"));
+                }
+                all
+            }
+            Status::Held | Status::Parked => {
+                let mut all = vec![choice("To cancel it:", "cancel", "")];
+                if self.can_go().is_ok() {
+                    let send = if self.record.doubt.is_some() {
+                        "To send it (a duplicate, if it was already sent):"
+                    } else if self.record.is_held_conflict() {
+                        "To send it as a second message for the same key:"
+                    } else {
+                        "To send it:"
+                    };
+                    all.insert(0, choice(send, "release", ""));
+                }
+                all
+            }
+            Status::Error => {
+                let mut all = vec![
+                    choice("Ask the vendor. If it was sent:", "settle", " --sent"),
+                    choice("If it did not arrive and should not be sent again:", "settle", " --failed"),
+                ];
+                if !matches!(objection(self.reader, self.record.id, Grounds::Person), Ok(Some(_))) {
+                    all.push(choice(
+                        "If the vendor never received it and it should be sent again:",
+                        "settle",
+                        " --not-sent --note \"HOW YOU KNOW\"",
+                    ));
+                }
+                all
+            }
+            Status::Failed | Status::Sent
+                if super::resend::is_possible(self.record, self.operator, self.reader) =>
+            {
+                vec![choice("To send a new copy:", "resend", "")]
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn can_go(&self) -> Result<(), String> {
+        can_go(self.record, self.operator).map(drop)
+    }
+
+    fn tried(&self) -> String {
+        let record = self.record;
+        let at = |ms| self.obstacles.time(ms);
+        match (record.attempts, record.reason.as_deref().map(words::reason)) {
+            (1.., Some(why)) => {
+                format!(
+                    "It has not been sent yet. The last attempt was at {}: {why}.",
+                    at(record.updated_at_ms)
+                )
+            }
+            (0, Some(why)) if record.updated_at_ms > record.taken_at_ms => {
+                format!("Not sent yet: {why}. It will be retried.")
+            }
+            _ => format!("It was ingested at {} and has not been sent yet.", at(record.taken_at_ms)),
+        }
+    }
+
+    fn delivery(&self) -> &'static str {
+        match self.record.delivery.as_deref() {
+            Some("DELIVERED") => " It was delivered.",
+            Some("UNDELIVERED") => " It was not delivered: see the report.",
+            _ => "",
+        }
+    }
+
+    fn waits_for_you(&self) -> String {
+        let mut text = String::from("It needs attention.");
+        if let Err(why) = self.can_go() {
+            text.push_str(&format!(" {}", words::sentence(&why)));
+        }
+        format!("{text} {}", self.keeps_others()).trim_end().to_owned()
+    }
+
+    fn keeps_others(&self) -> String {
+        let is_first = self.record.message.ordering_key.is_some() && !self.record.behind;
+        if is_first { "It blocks later messages with the same ordering_key.".into() } else { String::new() }
+    }
+
+    /// What keeps a waiting message, the most lasting cause first.
+    fn waits_for(&self) -> Result<String, Refusal> {
+        let Self { operator, obstacles, reader, record } = self;
+        if let Some(why) = obstacles.stopped() {
+            return Ok(why);
+        }
+        if record.behind
+            && let Some((first, status)) = inbox::first_in_line(reader, record)?
+        {
+            return Ok(format!(
+                "It is blocked by {first}, an earlier message with the same ordering_key, which is {status}."
+            ));
+        }
+        if inbox::actions::requests::is_blocked(reader, record.id)? {
+            let outbox = words::outbox(&record.source);
+            return Ok(format!(
+                "It is due, but waits until {outbox} can be checked for requests to cancel or reschedule it. See `onceward status`."
+            ));
+        }
+        let state = obstacles.of(record.message.destination.as_str());
+        if let (false, Some(why)) = (state.sends(), state.text) {
+            return Ok(why);
+        }
+        let mut now = clock::now();
+        // It is not the clock that it waits for, as long as it is not due.
+        now.trusted |= record.message.not_before_ms > now.ms;
+        let verdict = Policy::new(&operator.settings).judge(&record.outgoing(), Stage::Claim, now);
+        Ok(match verdict {
+            Verdict::Wait { until_ms, reason, .. } => {
+                let until = obstacles.time(until_ms.max(record.due_ms));
+                let latest =
+                    if Reason::parse(&reason).code == ReasonCode::Clock { " at the latest" } else { "" };
+                format!("It is deferred until {until}{latest}: {}.", words::reason(&reason))
+            }
+            Verdict::Skip(reason) => format!("It will be SKIPPED: {}.", words::reason(&reason)),
+            Verdict::Expire(reason) => format!("It will be EXPIRED: {}.", words::reason(&reason)),
+            Verdict::Go(_) if record.due_ms > now.ms => match &record.reason {
+                Some(why) if record.attempts == 0 => {
+                    format!("It is due at {}: {}.", obstacles.time(record.due_ms), words::reason(why))
+                }
+                _ => format!("It is due at {}.", obstacles.time(record.due_ms)),
+            },
+            Verdict::Go(_) => self.waits_for_others(now.ms)?,
+        })
+    }
+
+    fn waits_for_others(&self, now_ms: i64) -> Result<String, Refusal> {
+        let ahead = inbox::ahead(self.reader, self.record, now_ms)?;
+        if ahead == 0 {
+            return Ok("It is next in the queue.".into());
+        }
+        let name = self.record.message.destination.as_str();
+        let rate = self.operator.settings.destination(name).and_then(|known| known.rate);
+        let about = rate.map(|rate| words::span(clock::ms(rate.gap() * ahead)));
+        let first = words::count(ahead, "message is", "messages are");
+        Ok(match about {
+            Some(about) => format!("{first} ahead of it (about {about} at the configured rate limit)."),
+            None => format!("{first} ahead of it."),
+        })
+    }
+}

@@ -1,0 +1,233 @@
+//! Before a person sends a message that may have been sent already: the vendor may have a report or a record of it.
+
+use std::cell::{OnceCell, RefCell};
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+
+use crate::adapters;
+use crate::adapters::contract::Queries;
+use crate::config::DestinationSettings;
+use crate::engine::worker::Fetcher;
+use crate::model::reason;
+use crate::operations::{Operator, Refusal};
+use crate::policy::route;
+use crate::store::inbox::actions::event_group::{Lineage, later_versions};
+use crate::store::inbox::doubt::{Grounds, objection, trace};
+use crate::store::inbox::queue::failover::may_have_moved_unrecorded;
+use crate::store::inbox::{LookupFindings, Record};
+use crate::store::outbox::shared::ReportExchange;
+
+/// A vendor that never stops offering more must not keep the command running forever.
+const PAGES_MAX: u32 = 200;
+
+/// Fetches the reports of each account at most once per command.
+pub(super) struct VendorCheck<'a> {
+    operator: &'a Operator,
+    fetched: RefCell<HashMap<String, Result<(), String>>>,
+    /// By destination. After a lookup has failed, the command tries no further ones.
+    lookups: RefCell<HashMap<String, Result<Client, String>>>,
+    exchange: OnceCell<Arc<ReportExchange>>,
+    /// After a shared outbox has failed, the command does not wait for it again.
+    exchange_failure: OnceCell<String>,
+}
+
+struct Client {
+    queries: Arc<dyn Queries>,
+    fetcher: Fetcher,
+}
+
+/// Whether every vendor that may have a message in doubt can be asked for it. Reports alone do not suffice: the lost history may have
+/// consumed them.
+pub(crate) fn can_be_verified(operator: &Operator, record: &Record) -> bool {
+    let settings = &operator.settings;
+    let has_lookups = |name| settings.destination(name).is_some_and(|one| one.capabilities().lookup);
+    route::possible_destinations(settings, &record.message).into_iter().all(has_lookups)
+        && operator.read().is_ok_and(|reader| matches!(trace::is_traceable(&reader, record.id), Ok(true)))
+}
+
+impl<'a> VendorCheck<'a> {
+    pub(super) fn new(operator: &'a Operator) -> Self {
+        Self {
+            operator,
+            fetched: RefCell::default(),
+            lookups: RefCell::default(),
+            exchange: OnceCell::new(),
+            exchange_failure: OnceCell::new(),
+        }
+    }
+
+    /// Asks every vendor that may have the message, and fails if it must not go. A vendor that fails to answer has not said "no".
+    pub(super) fn allows_sending(&self, record: &Record) -> Result<(), String> {
+        self.has_no_objection(record)?;
+        self.ask_for_corrections(record)?;
+        let known = self.resemblances(record).map_err(|refusal| refusal.text)?;
+        let destinations = self.possible_destinations(record).map_err(|refusal| refusal.text)?;
+        destinations.iter().try_for_each(|name| self.check_at(name, record, known))?;
+        // The routes may have been different in the history that is lost. These vendors are not known to have been involved, so their
+        // outages do not block the release.
+        for other in self.alternatives(record).filter(|other| !destinations.contains(other.name.as_str())) {
+            let _ = self.look_up_at(&other.name, record);
+        }
+        self.has_no_objection(record)
+    }
+
+    /// The destinations that could have sent a message whose history is incomplete.
+    fn alternatives(&self, record: &Record) -> impl Iterator<Item = &DestinationSettings> {
+        let settings = &self.operator.settings;
+        let own = settings
+            .destination(record.message.destination.as_str())
+            .filter(|_| record.has_incomplete_history());
+        let is_neutral = |one: &DestinationSettings| one.capabilities().neutral.is_some();
+        settings.destinations.iter().filter(move |other| {
+            own.is_some_and(|own| own.type_name == other.type_name || is_neutral(own) && is_neutral(other))
+        })
+    }
+
+    /// A held key conflict may have been released in the history that is lost.
+    fn ask_for_corrections(&self, record: &Record) -> Result<(), String> {
+        let read = || Ok(later_versions(&*self.operator.read()?, record)?);
+        let versions = read().map_err(|refusal: Refusal| refusal.text)?;
+        for version in versions
+            .iter()
+            .filter(|one| record.has_incomplete_history() && one.has_incomplete_history() && !one.wiped)
+        {
+            for name in route::possible_destinations(&self.operator.settings, &version.message) {
+                self.fetch_reports(name, version)?;
+                self.look_up_at(name, version)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn possible_destinations<'r>(&'r self, record: &'r Record) -> Result<BTreeSet<&'r str>, Refusal> {
+        let (settings, own) = (&self.operator.settings, record.message.destination.as_str());
+        let is_certain = record.doubt.is_none()
+            && settings.destination(own).is_some()
+            && !may_have_moved_unrecorded(&*self.operator.read()?, record.id)?;
+        Ok(if is_certain {
+            BTreeSet::from([own])
+        } else {
+            route::possible_destinations(settings, &record.message)
+        })
+    }
+
+    /// Stores the reports that are waiting at a destination's vendor, and those that other agents have received for this message.
+    pub(super) fn fetch_reports(&self, name: &str, record: &Record) -> Result<(), String> {
+        let settings = &self.operator.settings;
+        let destination = settings.destination(name);
+        // A destination that is no longer in the settings may have been renamed to any of the others.
+        let pollers = settings.destinations.iter().filter(|one| one.polls_for(destination.unwrap_or(one)));
+        for name in pollers.map(|poller| &poller.name) {
+            let fetch = || {
+                self.fetch_all(name).map_err(|why| format!(
+                "a delivery report for it may be waiting at {name}, and reports cannot be fetched: {why}. Try again later, or set \
+                 reports = \"off\" if this account has none"
+            ))
+            };
+            self.fetched.borrow_mut().entry(name.clone()).or_insert_with(fetch).clone()?;
+        }
+        if settings.sources.is_empty() || destination.is_some_and(|one| !one.capabilities().has_reports()) {
+            return Ok(());
+        }
+        // After the poll: a report that the vendor no longer offers is in the shared outbox by now.
+        if self.exchange_failure.get().is_none()
+            && let Err(refusal) = self.fetch_shared(record)
+        {
+            let _ = self.exchange_failure.set(refusal.text);
+        }
+        match self.exchange_failure.get() {
+            Some(why) => {
+                Err(format!("another agent may have a delivery report for it: {why}. Try again later"))
+            }
+            None => Ok(()),
+        }
+    }
+
+    fn fetch_shared(&self, record: &Record) -> Result<(), Refusal> {
+        let related = Lineage::of(&*self.operator.read()?, record)?.related_ids();
+        let mut ids: Vec<&str> =
+            related.iter().chain([&record.message.message_id]).map(|id| id.as_str()).collect();
+        ids.extend(record.vendor_ref.as_deref());
+        let reports = self.exchange()?.about(&ids).map_err(Refusal::unavailable)?;
+        if reports.is_empty() {
+            return Ok(());
+        }
+        self.operator.write(move |turn| turn.take_shared_reports(&reports))
+    }
+
+    fn exchange(&self) -> Result<Arc<ReportExchange>, Refusal> {
+        if let Some(exchange) = self.exchange.get() {
+            return Ok(exchange.clone());
+        }
+        let exchange = ReportExchange::new(&*self.operator.settings_with_secrets()?)?;
+        Ok(self.exchange.get_or_init(|| Arc::new(exchange)).clone())
+    }
+
+    /// `known` is the number of similar messages that the person has seen already.
+    fn check_at(&self, name: &str, record: &Record, known: usize) -> Result<(), String> {
+        self.fetch_reports(name, record)?;
+        self.has_no_objection(record)?;
+        self.look_up_at(name, record)?;
+        self.has_no_objection(record)?;
+        if self.resemblances(record).map_err(|refusal| refusal.text)? > known {
+            return Err("the vendor has a similar message. Check it with `onceward show`, and repeat this command if it is a different one".into());
+        }
+        Ok(())
+    }
+
+    /// Does nothing at a destination without lookups.
+    fn look_up_at(&self, name: &str, record: &Record) -> Result<(), String> {
+        let destination = self.operator.settings.destination(name).filter(|one| one.capabilities().lookup);
+        destination
+            .map_or(Ok(()), |destination| self.look_up(destination, record))
+            .map_err(|why| format!("{name} may have it, and the lookup failed: {why}. Try again later"))
+    }
+
+    fn has_no_objection(&self, record: &Record) -> Result<(), String> {
+        let reader = self.operator.read().map_err(|refusal| refusal.text)?;
+        let found = objection(&reader, record.id, Grounds::Person).map_err(|error| error.to_string())?;
+        found.map_or(Ok(()), |objection| Err(objection.to_string()))
+    }
+
+    fn resemblances(&self, record: &Record) -> Result<usize, Refusal> {
+        Ok(LookupFindings::read(&*self.operator.read()?, record.id)?.resemblances.len())
+    }
+
+    fn look_up(&self, destination: &DestinationSettings, record: &Record) -> Result<(), String> {
+        let (id, message_id) = (record.id, record.message.message_id.clone());
+        let (name, mut lookups) = (&destination.name, self.lookups.borrow_mut());
+        let client =
+            lookups.entry(name.clone()).or_insert_with(|| self.connect(name).map_err(|refusal| refusal.text));
+        let Client { queries, fetcher } = client.as_ref()?;
+        let dispatcher = self.operator.running().map_err(|refusal| refusal.text)?;
+        let result = match fetcher.look_up(queries.as_ref(), id, dispatcher) {
+            Ok(Some(verdict)) => dispatcher
+                .write(move |turn| turn.keep_lookup_verdict(id, &message_id, &verdict))
+                .map_err(|error| error.to_string()),
+            Ok(None) => Ok(()),
+            Err(error) => Err(reason::detail(&error.reason).to_owned()),
+        };
+        result.inspect_err(|why| *client = Err(why.clone()))
+    }
+
+    fn connect(&self, name: &str) -> Result<Client, Refusal> {
+        let settings = self.operator.settings_with_secrets()?;
+        let destination = settings.destination(name).ok_or_else(|| self.operator.no_destination(name))?;
+        let queries = adapters::build_with_queries(destination).map_err(Refusal::unavailable)?;
+        Ok(Client { fetcher: Fetcher::with_queries(destination, queries.clone(), self.exchange()?), queries })
+    }
+
+    fn fetch_all(&self, name: &str) -> Result<(), Refusal> {
+        let Client { queries, fetcher } = self.connect(name)?;
+        for _ in 0..PAGES_MAX {
+            let page = fetcher
+                .fetch_page(queries.as_ref(), self.operator.running()?)
+                .map_err(|refused| Refusal::unavailable(refused.reason))?;
+            // A short page does not prove that it was the last one.
+            if page.receipts.is_empty() && !page.more {
+                return Ok(());
+            }
+        }
+        Err(Refusal::try_again("too many reports are pending"))
+    }
+}

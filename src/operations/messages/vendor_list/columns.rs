@@ -1,0 +1,165 @@
+//! Interprets the cells of a vendor's list. Every vendor has its own layout, so columns are recognised by their headings.
+
+use jiff::ZonedDateTime;
+
+use crate::base::text::pattern::captures;
+use crate::base::text::time::Towards;
+use crate::base::text::{normalize, time};
+use crate::ingest::table::{Cell, Row, Sheet};
+
+/// The headings are within this many rows from the top.
+const TITLE_ROWS_MAX: usize = 20;
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Role {
+    Id,
+    Recipient,
+    Result,
+    /// A heading of our own export, which lists every ERROR and proves nothing.
+    Ours,
+}
+
+impl Role {
+    fn of(heading: &str) -> Option<Self> {
+        let text = comparable(heading.split(['(', '[']).next()?);
+        if text == "oncewardid" || text == "onceward참조번호" {
+            Some(Self::Ours)
+        } else if captures!(r"(결과|상태|result|status|state|rslt)(코드|값|내용|메시지|code|name|message)?$|성공여부$", &text).is_some() {
+            Some(Self::Result)
+        } else if captures!(r"^(c?msg|message|request|vendor|ref|메시지|요청|참조)(id|key|sid|ref|아이디|키|번호)$|^(sid|mid|ref|reference)$", &text).is_some() {
+            Some(Self::Id)
+        } else {
+            captures!(r"^(to|phone|mobile|recipient|receiver)(no|number)?$|^(수신자?|받는|전화|휴대폰)번호$|^수신자$", &text).map(|_| Self::Recipient)
+        }
+    }
+}
+
+/// What a row says. Of several rows for one message the greatest counts, because a fallback can succeed after a failure.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Verdict {
+    /// The vendor has the message, and reports nothing more.
+    Accepted,
+    Failed,
+    Unclear,
+    Succeeded,
+}
+
+impl Verdict {
+    pub(super) fn of_word(text: &str) -> Self {
+        let (word, remark) = text.split_once(['(', '[', ':']).unwrap_or((text, ""));
+        let remark = comparable(remark);
+        // A remark can reverse the word, as in "completed (failed)" or "failed (fallback succeeded)".
+        match Self::of_plain_word(word) {
+            Self::Accepted
+                if captures!(r"실패|미도착|결번|거부|fail|undelivered|notdelivered|rejected", &remark)
+                    .is_some() =>
+            {
+                Self::Unclear
+            }
+            Self::Failed if captures!(r"성공|succe", &remark).is_some() => Self::Unclear,
+            verdict => verdict,
+        }
+    }
+
+    fn of_plain_word(word: &str) -> Self {
+        let text = comparable(word);
+        if captures!(r"^((발송|전송|수신|전달)?성공|(수신|전달)완료|도착|delivered|success(ful)?|succeeded|read)$", &text).is_some() {
+            Self::Succeeded
+        } else if captures!(r"^((발송|전송|수신|전달|접수)?실패|미도착|결번|수신거부|fail(ed|ure)?|undelivered|notdelivered|rejected)$", &text).is_some() {
+            Self::Failed
+        } else if captures!(r"^((발송|전송|접수|처리)?완료|접수(성공)?|발송|sent|accepted|completed?|ok)$", &text).is_some() {
+            Self::Accepted
+        } else {
+            Self::Unclear
+        }
+    }
+
+    /// Combines the result cells of one row, such as a word and a code.
+    pub(super) fn of_row(cells: &[Self]) -> Self {
+        match (cells.contains(&Self::Succeeded), cells.contains(&Self::Failed)) {
+            (true, true) => Self::Unclear,
+            (true, false) => Self::Succeeded,
+            (false, true) => Self::Failed,
+            (false, false) => cells.iter().copied().max().unwrap_or(Self::Unclear),
+        }
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Columns {
+    /// Zero if the sheet has no headings.
+    pub heading_row: u32,
+    roles: Vec<(u32, Role)>,
+}
+
+impl Columns {
+    /// `result` is the heading of the result column, if the user has named it.
+    pub(super) fn of(sheet: &Sheet, result: Option<&str>) -> Self {
+        let role = |heading: &str| match result {
+            Some(name) if comparable(name) == comparable(heading) => Some(Role::Result),
+            _ => Role::of(heading).filter(|role| result.is_none() || *role != Role::Result),
+        };
+        let top = sheet
+            .rows()
+            .take(TITLE_ROWS_MAX)
+            .take_while(|row| !row.cells.iter().any(|cell| cell.text.starts_with("ow-")));
+        let candidates = top.map(|row| Self {
+            heading_row: row.number,
+            roles: row.cells.iter().filter_map(|cell| Some((cell.column, role(cell.text)?))).collect(),
+        });
+        candidates
+            .filter(|columns| !columns.roles.is_empty())
+            .max_by_key(|columns| columns.roles.len())
+            .unwrap_or_default()
+    }
+
+    pub(super) fn has(&self, role: Role) -> bool {
+        self.roles.iter().any(|(_, known)| *known == role)
+    }
+
+    pub(super) fn cells<'a>(&self, row: &Row<'a>, role: Role) -> Vec<&'a str> {
+        row.cells
+            .iter()
+            .filter(|cell| self.roles.contains(&(cell.column, role)))
+            .map(|cell| cell.text)
+            .collect()
+    }
+
+    /// Outside an id column, a short or numeric value could be a row number or an amount.
+    pub(super) fn ids<'a>(&self, row: &Row<'a>) -> Vec<&'a str> {
+        let is_id = |cell: &&Cell<'_>| {
+            let is_distinctive =
+                cell.text.len() >= 16 && cell.text.is_ascii() && cell.text.contains(char::is_alphabetic);
+            is_distinctive || cell.text.starts_with("ow-") || self.roles.contains(&(cell.column, Role::Id))
+        };
+        row.cells
+            .iter()
+            .filter(is_id)
+            .map(|cell| cell.text.trim_start_matches(['=', '"', '\'']).trim_end_matches(['"', '\0']))
+            .collect()
+    }
+}
+
+/// Excel keeps 15 digits of a number, and saves a long one in scientific notation. The result may be another message's id.
+pub(super) fn is_mangled(id: &str) -> bool {
+    id.starts_with(|first: char| first.is_ascii_digit())
+        && captures!(r"^(\d([.,]\d+)?[Ee]\+\d+|\d{15}0+)$", id).is_some()
+}
+
+/// The times in a row. A date and a time of day may be in adjacent cells.
+pub(super) fn times_ms(row: &Row<'_>, now: &ZonedDateTime) -> Vec<i64> {
+    let whole = row.cells.iter().map(|cell| match captures!(r"^(20\d{6})(\d{6})$", cell.text) {
+        Some(parts) => format!("{}T{}", &parts[1], &parts[2]),
+        None => cell.text.to_owned(),
+    });
+    let split = row.cells.windows(2).map(|pair| format!("{} {}", pair[0].text, pair[1].text));
+    let dated = whole.chain(split).filter(|text| captures!(r"20\d\d.*(\d:\d\d|T\d{6})", text).is_some());
+    dated
+        .filter_map(|text| time::parse(&text, Towards::Past, now).ok())
+        .map(|time| time.as_millisecond())
+        .collect()
+}
+
+fn comparable(text: &str) -> String {
+    normalize::for_parsing(text).to_lowercase().chars().filter(|letter| letter.is_alphanumeric()).collect()
+}

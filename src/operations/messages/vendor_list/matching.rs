@@ -1,0 +1,187 @@
+//! Matches the rows of a list to unsettled messages.
+
+use std::collections::{BTreeMap, HashMap};
+
+use rusqlite::Connection;
+
+use super::SettleFromList;
+use super::columns::{Columns, Role, Verdict, is_mangled, times_ms};
+use crate::base::clock;
+use crate::config::Settings;
+use crate::ingest::table::{Row, Sheet};
+use crate::model::recipient;
+use crate::model::reports::Delivery;
+use crate::store::inbox::results::vendor_list;
+use crate::store::inbox::results::vendor_list::Unsettled;
+
+/// Allows for the vendor's queue and clock.
+const TOLERANCE_MS: i64 = 10 * 60_000;
+
+/// A row that concerns a message.
+pub(super) struct Evidence {
+    pub by_id: bool,
+    pub verdict: Verdict,
+    /// Such as `7` or `December!7`.
+    pub row: String,
+    pub result: String,
+}
+
+pub(super) struct Matcher<'a> {
+    request: &'a SettleFromList,
+    settings: &'a Settings,
+    inbox: &'a Connection,
+    messages: &'a [Unsettled],
+    by_id: HashMap<&'a str, usize>,
+    by_recipient: HashMap<String, Vec<usize>>,
+    /// The strongest evidence, by index into `messages`.
+    pub found: BTreeMap<usize, Evidence>,
+    pub rows: u32,
+    pub mangled_ids: u32,
+}
+
+impl<'a> Matcher<'a> {
+    pub(super) fn new(
+        request: &'a SettleFromList,
+        settings: &'a Settings,
+        inbox: &'a Connection,
+        messages: &'a [Unsettled],
+    ) -> Self {
+        let (mut by_id, mut by_recipient) = (HashMap::new(), HashMap::<_, Vec<_>>::new());
+        for (index, message) in messages.iter().enumerate() {
+            by_id.insert(message.message_id.as_str(), index);
+            by_id.extend(message.vendor_ref.as_deref().map(|id| (id, index)));
+            for key in
+                recipient::keys_with_payload(&message.recipient, &message.payload, settings.agent.region)
+            {
+                by_recipient.entry(key).or_default().push(index);
+            }
+        }
+        Self {
+            request,
+            settings,
+            inbox,
+            messages,
+            by_id,
+            by_recipient,
+            found: BTreeMap::new(),
+            rows: 0,
+            mangled_ids: 0,
+        }
+    }
+
+    pub(super) fn read(&mut self, sheet: &Sheet, columns: &Columns) -> rusqlite::Result<()> {
+        for row in sheet.rows().filter(|row| row.number > columns.heading_row) {
+            let (mangled, ids): (Vec<&str>, Vec<&str>) =
+                columns.ids(&row).into_iter().partition(|id| is_mangled(id));
+            self.rows += 1;
+            self.mangled_ids += u32::from(!mangled.is_empty());
+            let identified = self.identified(&row, columns, &ids)?;
+            let by_id = !identified.is_empty();
+            for index in if by_id { identified } else { self.resembling(&row, columns, &ids)? } {
+                let verdict = self.verdict(&row, columns, &self.messages[index]);
+                if self.found.get(&index).is_none_or(|known| (known.by_id, known.verdict) < (by_id, verdict))
+                {
+                    let result = columns.cells(&row, Role::Result).join(" ").chars().take(40).collect();
+                    let row = format!("{}!{}", sheet.name, row.number).trim_start_matches('!').to_owned();
+                    self.found.insert(index, Evidence { by_id, verdict, row, result });
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn identified(&self, row: &Row<'_>, columns: &Columns, ids: &[&str]) -> rusqlite::Result<Vec<usize>> {
+        let mut identified = Vec::new();
+        for id in ids {
+            let Some(&index) = self.by_id.get(id) else { continue };
+            // A number can equal an id by accident, for example after losing its leading zeros.
+            let is_accident =
+                id.bytes().all(|byte| byte.is_ascii_digit()) && self.is_for_another(row, columns, index);
+            if !is_accident && vendor_list::owners(self.inbox, id)? == 1 {
+                identified.push(index);
+            }
+        }
+        Ok(identified)
+    }
+
+    fn is_for_another(&self, row: &Row<'_>, columns: &Columns, index: usize) -> bool {
+        let cells = columns.cells(row, Role::Recipient);
+        !self.messages[index].recipient.is_empty()
+            && cells.iter().any(|text| recipient::for_sending(text, self.settings.agent.region).is_some())
+            && !self.addressed(&cells).contains(&index)
+    }
+
+    fn addressed(&self, cells: &[&str]) -> Vec<usize> {
+        let keys = cells.iter().flat_map(|text| recipient::keys(text, self.settings.agent.region));
+        keys.filter_map(|key| self.by_recipient.get(&key)).flatten().copied().collect()
+    }
+
+    /// The messages with the row's number and time, unless the row is known to be another message.
+    fn resembling(&self, row: &Row<'_>, columns: &Columns, ids: &[&str]) -> rusqlite::Result<Vec<usize>> {
+        let mut candidates = match columns.has(Role::Recipient) {
+            true => self.addressed(&columns.cells(row, Role::Recipient)),
+            false => self.addressed(&Vec::from_iter(
+                row.cells.iter().map(|cell| cell.text).filter(|text| (9..20).contains(&text.len())),
+            )),
+        };
+        if candidates.is_empty() {
+            return Ok(candidates);
+        }
+        for id in ids {
+            if vendor_list::owners(self.inbox, id)? == 1 {
+                return Ok(Vec::new());
+            }
+        }
+        let times = times_ms(row, &clock::local(clock::wall_ms(), &self.settings.agent.timezone));
+        // "Not in the list" would invite a resend, so a time that cannot be read rules nothing out.
+        if times.is_empty() {
+            return Ok(candidates);
+        }
+        candidates.retain(|index| {
+            let message = &self.messages[*index];
+            times
+                .iter()
+                .any(|ms| ms + TOLERANCE_MS >= message.earliest_ms && ms - TOLERANCE_MS <= message.latest_ms)
+        });
+        Ok(candidates)
+    }
+
+    fn verdict(&self, row: &Row<'_>, columns: &Columns, message: &Unsettled) -> Verdict {
+        if columns.has(Role::Result) {
+            let of_cell = |text| {
+                self.as_named(text)
+                    .or_else(|| self.as_code(text, message))
+                    .unwrap_or_else(|| Verdict::of_word(text))
+            };
+            return Verdict::of_row(&Vec::from_iter(
+                columns.cells(row, Role::Result).into_iter().map(of_cell),
+            ));
+        }
+        // Any cell may describe a failure in unknown words, so only the user can say what a row means.
+        let mut verdicts = Vec::from_iter(row.cells.iter().filter_map(|cell| self.as_named(cell.text)));
+        if verdicts.is_empty() && self.request.assume_sent {
+            let words = row.cells.iter().map(|cell| Verdict::of_word(cell.text));
+            verdicts.extend(words.filter(|verdict| *verdict != Verdict::Unclear).chain([Verdict::Accepted]));
+        }
+        Verdict::of_row(&verdicts)
+    }
+
+    /// The meaning that the user has given to a value.
+    fn as_named(&self, text: &str) -> Option<Verdict> {
+        let is_among = |values: &[String]| values.iter().any(|value| value.trim().eq_ignore_ascii_case(text));
+        match (is_among(&self.request.sent_values), is_among(&self.request.failed_values)) {
+            (true, true) => Some(Verdict::Unclear),
+            (true, false) => Some(Verdict::Succeeded),
+            (false, true) => Some(Verdict::Failed),
+            (false, false) => None,
+        }
+    }
+
+    /// The meaning of a result code at the message's vendor.
+    fn as_code(&self, text: &str, message: &Unsettled) -> Option<Verdict> {
+        Some(match self.settings.destination(&message.destination)?.adapter().delivery_of_code(text)? {
+            Delivery::Delivered => Verdict::Succeeded,
+            Delivery::Undelivered => Verdict::Failed,
+        })
+    }
+}

@@ -1,0 +1,199 @@
+//! `settle --from`: settles unknown outcomes from a list downloaded from the vendor. It never causes a message to be sent.
+
+mod columns;
+mod matching;
+
+use serde::{Deserialize, Serialize};
+
+use self::columns::{Columns, Role, Verdict};
+use self::matching::{Evidence, Matcher};
+use crate::ingest::table::Sheet;
+use crate::model::lifecycle::Status;
+use crate::operations::text::file::FileBytes;
+use crate::operations::text::words;
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::inbox::By;
+use crate::store::inbox::results::vendor_list;
+use crate::store::inbox::results::vendor_list::Unsettled;
+
+/// Messages per turn of the dispatcher.
+const BATCH: usize = 256;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct SettleFromList {
+    /// The CSV file or workbook, in base64.
+    #[schemars(with = "String")]
+    pub file: FileBytes,
+    pub dry_run: bool,
+    /// The heading of the column with the results, if it is not recognised.
+    pub result_column: Option<String>,
+    /// The vendor's own words or codes for success and failure.
+    pub sent_values: Vec<String>,
+    pub failed_values: Vec<String>,
+    /// Without a result column, a listed message counts as sent unless its row says otherwise.
+    pub assume_sent: bool,
+    pub note: Option<String>,
+}
+
+#[derive(Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct Settlements {
+    pub dry_run: bool,
+    pub rows: u32,
+    /// Rows with an id that a spreadsheet has rounded.
+    pub mangled_ids: u32,
+    /// Without one, results are unclear unless `assume_sent` is set.
+    pub has_result_column: bool,
+    pub matches: Vec<ListMatch>,
+    /// Unsettled messages that are not in the list.
+    pub absent: u32,
+}
+
+#[derive(Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct ListMatch {
+    pub message_id: String,
+    /// Masked.
+    pub recipient: String,
+    pub finding: Finding,
+    pub row: String,
+    /// The row's result cells.
+    pub result: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "ListFinding")]
+pub(crate) enum Finding {
+    Sent,
+    Failed,
+    /// The id is listed with a result that is not understood.
+    Unclear,
+    /// Only the number and the time match.
+    Proposed,
+}
+
+impl Finding {
+    fn of(evidence: &Evidence) -> Self {
+        match evidence.verdict {
+            _ if !evidence.by_id => Self::Proposed,
+            Verdict::Accepted | Verdict::Succeeded => Self::Sent,
+            Verdict::Failed => Self::Failed,
+            Verdict::Unclear => Self::Unclear,
+        }
+    }
+
+    fn status(self) -> Option<Status> {
+        match self {
+            Self::Sent => Some(Status::Sent),
+            Self::Failed => Some(Status::Failed),
+            Self::Unclear => Some(Status::Error),
+            Self::Proposed => None,
+        }
+    }
+}
+
+impl Settlements {
+    pub(crate) fn count(&self, finding: Finding) -> usize {
+        self.matches.iter().filter(|one| one.finding == finding).count()
+    }
+}
+
+impl Request for SettleFromList {
+    const NAME: &'static str = "settle_from_list";
+    const ACTS: bool = true;
+    type Answer = Settlements;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Settlements, Refusal> {
+        let sheets = self.file.sheets()?;
+        let layouts: Vec<_> =
+            sheets.iter().map(|sheet| Columns::of(sheet, self.result_column.as_deref())).collect();
+        self.check(&sheets, &layouts)?;
+        let reader = operator.read()?;
+        let messages = vendor_list::unsettled(&reader)?;
+        let mut matcher = Matcher::new(self, &operator.settings, &reader, &messages);
+        for (sheet, columns) in sheets.iter().zip(&layouts) {
+            matcher.read(sheet, columns)?;
+        }
+        let Matcher { found, rows, mangled_ids, .. } = matcher;
+        let mut findings: Vec<_> =
+            found.iter().map(|(index, evidence)| (messages[*index].clone(), Finding::of(evidence))).collect();
+        if !self.dry_run {
+            findings.chunks_mut(BATCH).try_for_each(|batch| self.apply(batch, operator, who))?;
+        }
+        let absent = (messages.len() - found.len()) as u32;
+        let matches = findings.into_iter().zip(found.into_values()).map(
+            |((message, finding), Evidence { row, result, .. })| ListMatch {
+                message_id: message.message_id.to_string(),
+                recipient: words::masked(&message.recipient),
+                finding,
+                row,
+                result,
+            },
+        );
+        let has_result_column = layouts.iter().any(|columns| columns.has(Role::Result));
+        Ok(Settlements {
+            dry_run: self.dry_run,
+            rows,
+            mangled_ids,
+            has_result_column,
+            matches: matches.collect(),
+            absent,
+        })
+    }
+}
+
+impl SettleFromList {
+    /// Refuses a file that would give a misleading "not in the list" or "sent".
+    fn check(&self, sheets: &[Sheet], layouts: &[Columns]) -> Result<(), Refusal> {
+        let has = |role| layouts.iter().any(|columns| columns.has(role));
+        let has_data = |(sheet, columns): (&Sheet, &Columns)| {
+            let mut rows = sheet.rows().filter(|row| row.number > columns.heading_row);
+            rows.any(|row| {
+                !columns.ids(&row).is_empty()
+                    || row.cells.iter().any(|cell| cell.text.matches(char::is_numeric).count() >= 9)
+            })
+        };
+        let text = if has(Role::Ours) {
+            "this file is an export from Onceward. Download the list from the vendor".to_owned()
+        } else if let Some(row) = sheets.iter().find_map(|sheet| sheet.overlong_rows.first()) {
+            format!("row {row} is too long to read")
+        } else if let Some(row) = sheets.iter().find_map(|sheet| sheet.joined_rows.first()) {
+            format!("row {row} has a quotation mark that joins the following rows. Remove it")
+        } else if let Some(name) = self.result_column.as_ref().filter(|_| !has(Role::Result)) {
+            format!("no column has the heading {name:?}")
+        } else if !sheets.iter().zip(layouts).any(has_data) {
+            "the file has no rows with message ids or phone numbers".to_owned()
+        } else {
+            return Ok(());
+        };
+        Err(Refusal::new(Kind::BadData, text))
+    }
+
+    /// Corrects the finding of a message that something else has settled meanwhile.
+    fn apply(
+        &self,
+        batch: &mut [(Unsettled, Finding)],
+        operator: &Operator,
+        who: &str,
+    ) -> Result<(), Refusal> {
+        let (planned, by) =
+            (batch.to_vec(), By { who: who.to_owned(), did: "SETTLE", note: self.note.clone() });
+        let statuses: Vec<_> = operator.write(move |turn| {
+            planned
+                .iter()
+                .map(|(message, finding)| {
+                    finding.status().map_or(Ok(None), |to| turn.settle_listed(message, to, &by))
+                })
+                .collect()
+        })?;
+        for ((_, finding), status) in batch.iter_mut().zip(statuses) {
+            *finding = match status {
+                Some(Status::Sent) => Finding::Sent,
+                Some(Status::Failed) => Finding::Failed,
+                Some(_) => Finding::Unclear,
+                None => *finding,
+            };
+        }
+        Ok(())
+    }
+}

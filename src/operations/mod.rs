@@ -1,0 +1,223 @@
+//! Everything that a person can ask or do. Each question and each action is one typed [`Request`] with one typed answer or
+//! a [`Refusal`]. Command line, API and page are thin layers over this, and so say the same things.
+//!
+//! Questions read `inbox.db`. Actions go through the dispatcher. While the agent is down, the command runs the relays and
+//! the dispatcher itself, without workers.
+
+pub(crate) mod access;
+pub(crate) mod destinations;
+pub(crate) mod health;
+pub(crate) mod lists;
+pub(crate) mod maintenance;
+pub(crate) mod messages;
+pub mod opt_outs;
+pub mod refusal;
+pub mod sources;
+#[cfg(test)]
+mod tests;
+pub(crate) mod text;
+
+use std::collections::HashMap;
+use std::path::Path;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
+
+use rusqlite::Connection;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+pub(crate) use self::access::logins::{ListLogins, RevokeLogins};
+pub use self::access::page::{CreateLogin, OpenPage};
+pub(crate) use self::destinations::all_servers::SwitchAllServers;
+pub use self::destinations::flow::{Pause, Probe, Resume};
+pub use self::health::alerts::TryAlerts;
+pub use self::health::check::Check;
+use self::health::count::LastCount;
+pub use self::health::ledger::Ledger;
+pub use self::health::metrics::Metrics;
+pub use self::health::status::GetStatus;
+use self::lists::{ListBatches, PreviewList, SendList, ShowBatch};
+pub(crate) use self::maintenance::erase::Erase;
+pub(crate) use self::maintenance::migrate::{Migrate, MigrationScript};
+pub use self::maintenance::purge::{Purge, Purged};
+pub use self::messages::change::{Action, Change};
+pub use self::messages::enqueue::Enqueue;
+use self::messages::enqueue::PreviewEnqueue;
+pub(crate) use self::messages::events::ReadEvents;
+pub(crate) use self::messages::export::{ExportMessages, ExportNumbers};
+pub(crate) use self::messages::held::{ChangeOverLimit, Limit, ReleaseRestored};
+pub use self::messages::queue::Queue;
+pub(crate) use self::messages::reschedule::Reschedule;
+pub(crate) use self::messages::resend::Resend;
+pub use self::messages::settle::{Fate, Settle};
+pub use self::messages::show::Show;
+pub(crate) use self::messages::usage::MonthlyReport;
+pub(crate) use self::messages::vendor_list::SettleFromList;
+pub(crate) use self::opt_outs::ImportOptOuts;
+pub use self::opt_outs::{AddOptOuts, ListOptOuts, RemoveOptOuts};
+pub use self::refusal::{Kind, Refusal};
+pub(crate) use self::sources::AddSourceTable;
+pub(crate) use self::sources::adopt::AdoptMoved;
+pub use self::sources::adopt::{Adopt, Adopted};
+pub(crate) use self::sources::import_keys::ImportKeys;
+pub use self::sources::sharing::Reassign;
+pub use self::sources::{AddSource, ListSources, RemoveSource};
+use crate::base::health::Health;
+use crate::config::{DEFAULT_PATH, Settings};
+use crate::engine::dispatcher::{ToDispatcher, WriteError};
+use crate::store::db::migrate::INBOX;
+use crate::store::db::pool::{Pool, Reader};
+pub use crate::store::inbox::Filter;
+use crate::store::inbox::recovery::moving::Retirement;
+use crate::store::inbox::{SourceState, Turn};
+use crate::store::outbox::shared::ReportExchange;
+use crate::store::{inbox, outbox};
+
+/// A question or an action.
+pub trait Request: Serialize + DeserializeOwned + Send {
+    /// Its name in the local API, like `status`.
+    const NAME: &'static str;
+    /// Whether it changes something. While the agent is down, such a request runs with the relays and the dispatcher, which
+    /// have first taken over what waits in the outboxes; any other just reads the databases.
+    const ACTS: bool = false;
+    /// What it brings.
+    type Answer: Serialize + DeserializeOwned;
+    /// Answers it. `who` is for the audit trail.
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Self::Answer, Refusal>;
+}
+
+/// What requests are answered with.
+pub struct Operator {
+    /// The settings.
+    pub settings: Arc<Settings>,
+    /// The way to the dispatcher; none where a command only asks and the agent is down.
+    pub dispatcher: Option<ToDispatcher>,
+    /// The agent was told to stop, and finishes what is under way.
+    pub is_stopping: AtomicBool,
+    inbox: Pool,
+    last_count: LastCount,
+    /// For reports that arrive by webhook.
+    report_exchange: ReportExchange,
+    /// Shared outboxes that have not answered in time: until when nobody waits for them again, and what is said of them.
+    silent: Mutex<HashMap<String, (Instant, String)>>,
+}
+
+/// Each request has a line here, so that it can be asked for by its name.
+macro_rules! requests {
+    ($($request:ident)*) => {
+        /// The names of all requests.
+        pub const REQUESTS: &[&str] = &[$($request::NAME),*];
+
+        impl Operator {
+            /// Answers a request of the local API: its name and its JSON.
+            pub fn answer(&self, name: &str, request: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {
+                match name {
+                    $($request::NAME => self.answer_json::<$request>(request, who),)*
+                    _ => Err(Refusal::not_found(format!("unknown request {name:?}"))),
+                }
+            }
+        }
+    };
+}
+requests! {
+    GetStatus Queue Show Change Reschedule Settle Resend Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
+    Enqueue ListSources AddSourceTable RemoveSource Adopt AdoptMoved ReleaseRestored Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
+    Migrate MigrationScript PreviewEnqueue ImportOptOuts
+    ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
+    Reassign ImportKeys SwitchAllServers
+    ListLogins RevokeLogins
+    PreviewList SendList ListBatches ShowBatch
+}
+
+impl Operator {
+    /// For a running agent, or, without a dispatcher, for questions while there is none.
+    pub fn new(settings: Arc<Settings>, dispatcher: Option<ToDispatcher>) -> Self {
+        let inbox = Pool::new(&inbox::path(&settings.agent.state_dir));
+        // An agent does not start if this fails, so no webhook arrives.
+        let report_exchange = ReportExchange::new(&settings).unwrap_or_default();
+        let (last_count, silent) = Default::default();
+        Self { settings, dispatcher, is_stopping: false.into(), inbox, last_count, report_exchange, silent }
+    }
+
+    /// Why nothing is sent while no agent runs.
+    pub fn not_running(&self) -> Option<String> {
+        if self.dispatcher.is_none()
+            && self.read().is_ok_and(|reader| Retirement::exists(&reader).unwrap_or(false))
+        {
+            return Some(Retirement::EXPLANATION.into());
+        }
+        let start = match self.settings.file.as_path() {
+            file if file == Path::new(DEFAULT_PATH) => "sudo systemctl start onceward".to_owned(),
+            file => format!("onceward --config {} run", file.display()),
+        };
+        self.dispatcher.is_none().then(|| format!("the agent is not running. Start it with `{start}`"))
+    }
+
+    /// Failures of the running agent's threads.
+    pub(crate) fn health(&self) -> Health {
+        self.dispatcher.as_ref().map(|dispatcher| dispatcher.health.clone()).unwrap_or_default()
+    }
+
+    fn answer_json<R: Request>(&self, request: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {
+        let request: R = crate::ingest::json::parse(request)
+            .map_err(|error| Refusal::new(Kind::Usage, format!("invalid request: {error}")))?;
+        let answer = request.answer(self, who)?;
+        serde_json::to_vec(&answer).map_err(|error| Refusal::new(Kind::Io, error.to_string()))
+    }
+
+    /// A reader of `inbox.db`.
+    pub fn read(&self) -> Result<Reader<'_>, Refusal> {
+        let reader = self.inbox.get()?;
+        INBOX.check(&reader, &inbox::path(&self.settings.agent.state_dir))?;
+        Ok(reader)
+    }
+
+    /// Every outbox in a file, with its whole path.
+    pub fn sources(&self, reader: &Connection) -> Result<Vec<SourceState>, Refusal> {
+        let mut sources = inbox::sources(reader)?;
+        sources.retain(|source| !outbox::is_shared(&source.path));
+        for source in &mut sources {
+            source.path = self.settings.agent.state_dir.join(&source.path).display().to_string();
+        }
+        Ok(sources)
+    }
+
+    /// The refusal of a destination that nobody knows.
+    pub fn no_destination(&self, name: &str) -> Refusal {
+        let known: Vec<&str> = self.settings.destinations.iter().map(|one| one.name.as_str()).collect();
+        Refusal::not_found(format!(
+            "unknown destination {name:?}. Available destinations: {}",
+            known.join(", ")
+        ))
+    }
+
+    /// The outboxes that other servers may send from, too, as `shop, school`. Mostly there are none.
+    pub fn shared(&self) -> String {
+        let names: Vec<&str> = self.settings.sources.iter().map(|one| one.name.as_str()).collect();
+        names.join(", ")
+    }
+
+    /// While the agent is stopped, a command has to read the secrets itself.
+    fn settings_with_secrets(&self) -> Result<Arc<Settings>, Refusal> {
+        if self.settings.with_secrets {
+            return Ok(self.settings.clone());
+        }
+        Ok(Arc::new(Settings::load_with_secrets(&self.settings.file)?))
+    }
+
+    fn running(&self) -> Result<&ToDispatcher, Refusal> {
+        self.dispatcher.as_ref().ok_or_else(|| Refusal::unavailable("the agent is not running"))
+    }
+
+    /// Has something written, and waits until it is on disk.
+    pub fn write<T: Send + 'static>(
+        &self,
+        work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
+    ) -> Result<T, Refusal> {
+        self.running()?.write(work).map_err(|error| match error {
+            WriteError::NotNow(why) => Refusal::try_again(format!("cannot write to inbox.db: {why}")),
+            WriteError::Refused(error) => Refusal::new(Kind::Io, error.to_string()),
+        })
+    }
+}

@@ -1,0 +1,178 @@
+//! `suppress add` and `suppress import`.
+
+use std::collections::HashSet;
+
+use rusqlite::TransactionBehavior;
+use serde::{Deserialize, Serialize};
+
+use super::{Covers, OptOutsChanged, find, in_outbox, record, replicate, scope, sync};
+use crate::base::clock;
+use crate::config::Settings;
+use crate::model::recipient;
+use crate::model::recipient::{Confidence, Phone, Recipient, RecipientError};
+use crate::operations::{Operator, Refusal, Request};
+use crate::policy::channel;
+use crate::policy::opt_out_validity::{RecipientKind, defect};
+use crate::store::db::Use;
+use crate::store::inbox::By;
+use crate::store::inbox::opt_outs::OptOutRow;
+use crate::store::outbox::suppress::{BATCH, rows};
+
+/// Adds opt-outs.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AddOptOuts {
+    /// Phone numbers in any format, or other recipients of an HTTP destination
+    #[arg(value_name = "NUMBERS", required = true)]
+    pub recipients: Vec<String>,
+    /// The scope of the opt-outs.
+    #[serde(default)]
+    #[command(flatten)]
+    pub covers: Covers,
+    /// Reason or origin of the opt-outs
+    #[serde(default)]
+    #[arg(long, value_name = "TEXT")]
+    pub note: Option<String>,
+}
+
+/// Like [`AddOptOuts`], with a dry run. The time taken depends on the request, not on the length of the list.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ImportOptOuts {
+    pub recipients: Vec<String>,
+    pub covers: Covers,
+    pub note: Option<String>,
+    /// Only counts. Needs no dispatcher.
+    pub dry_run: bool,
+}
+
+impl Request for AddOptOuts {
+    const NAME: &'static str = "add_opt_outs";
+    const ACTS: bool = true;
+    type Answer = OptOutsChanged;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutsChanged, Refusal> {
+        let Self { recipients, covers, note } = self.clone();
+        ImportOptOuts { recipients, covers, note, dry_run: false }.answer(operator, who)
+    }
+}
+
+impl Request for ImportOptOuts {
+    const NAME: &'static str = "import_opt_outs";
+    const ACTS: bool = true;
+    type Answer = OptOutsChanged;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutsChanged, Refusal> {
+        let scope = scope::normalize(&self.covers, operator)?;
+        scope::validate(&scope, operator)?;
+        let mut result = OptOutsChanged::default();
+        let valid = self.validate(&scope, &operator.settings, &mut result);
+        for batch in valid.chunks(5 * BATCH as usize) {
+            result.changed += self.add(batch, &scope, operator)?;
+        }
+        result.unchanged = valid.len() as u32 - result.changed;
+        if self.dry_run {
+            return Ok(result.summarize("would be added", "already there"));
+        }
+        let by = By { who: who.to_owned(), did: "OPT_OUT", note: self.note.clone() };
+        replicate::additions(operator, &valid, &scope, self.note.as_deref(), &mut result)?;
+        sync(operator, &mut result);
+        record(operator, by, &valid, &mut result);
+        Ok(result.summarize("added", "already there"))
+    }
+}
+
+impl ImportOptOuts {
+    /// Returns the valid recipients in their stored form, and records the others in `result`.
+    fn validate(&self, scope: &Covers, settings: &Settings, result: &mut OptOutsChanged) -> Vec<String> {
+        let region = settings.agent.region;
+        let (mut valid, mut has_doubtful, mut has_numeric_ids) = (Vec::new(), false, false);
+        for (at, text) in self.recipients.iter().enumerate() {
+            match recipient::strict::parse(text, region) {
+                Ok(Recipient::Phone(Phone { confidence, .. })) => {
+                    has_doubtful |= confidence == Confidence::Possible
+                }
+                parsed => {
+                    let error = parsed.err().unwrap_or(RecipientError::NotAPhoneNumber);
+                    let kind = RecipientKind::of(text.trim(), region);
+                    if error == RecipientError::SeveralNumbers
+                        || text.contains('\0')
+                        || defect(kind, scope, settings).is_some()
+                    {
+                        result.bad.push((at, error.to_string()));
+                        continue;
+                    }
+                    has_numeric_ids |= recipient::strict::is_numeric(text);
+                }
+            }
+            // The agent judges the stored form, so an accepted opt-out must not fail `check` later.
+            let stored = recipient::stored_form(text, region);
+            match (stored != *text)
+                .then(|| defect(RecipientKind::of(&stored, region), scope, settings))
+                .flatten()
+            {
+                Some(_) => result.bad.push((at, RecipientError::NotAPhoneNumber.to_string())),
+                None => valid.push(stored),
+            }
+        }
+        if has_doubtful {
+            result.warnings.push(format!(
+                "Some numbers are unassigned or not from region {region}: check them, and write foreign numbers with + and the country code."
+            ));
+        }
+        if has_numeric_ids {
+            result.warnings.push(
+                "Some entries are not complete phone numbers. They block only messages to exactly that id."
+                    .into(),
+            );
+        }
+        if let Some(group) = channel::group_of(&scope.channel) {
+            result.warnings.push(format!(
+                "This channel is only one of the payload types {}. To block them all, use the channel {group}.",
+                channel::members(group).join(", ")
+            ));
+        }
+        if !channel::is_built_in(&scope.channel) {
+            result.warnings.push(format!(
+                "This channel covers only payloads whose \"type\" is {:?} or absent.",
+                scope.channel
+            ));
+        }
+        valid
+    }
+
+    /// Writes one transaction. Returns the number of recipients that had no such opt-out in any spelling.
+    fn add(&self, recipients: &[String], scope: &Covers, operator: &Operator) -> Result<u32, Refusal> {
+        let (at_ms, region) = (clock::wall_ms(), operator.settings.agent.region);
+        let known = find(operator, recipients)?;
+        let (mut new, mut spellings) = (HashSet::new(), recipients.to_vec());
+        for text in recipients {
+            let keys = recipient::keys(text, region);
+            if known.exact(text, scope).is_empty() {
+                new.insert(keys[0].clone());
+            } else if !known.scopes(&keys[..1]).iter().any(|known| known.is_same(scope)) {
+                // The same text was stored under another region, and keeps that meaning.
+                new.insert(keys[0].clone());
+                spellings.push(keys[0].clone());
+            }
+        }
+        if !self.dry_run {
+            let is_replicated = !operator.settings.sources.is_empty();
+            in_outbox(operator, Use::Own, |outbox| {
+                let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+                // Known recipients too: the program that wrote another spelling may delete its row.
+                for text in &spellings {
+                    let row = OptOutRow::new(text, scope, self.note.as_deref(), at_ms);
+                    if !rows::insert(&tx, &row)? && is_replicated {
+                        // An earlier removal on another server may not have arrived yet.
+                        rows::set_time(&tx, &row.identity, at_ms)?;
+                    }
+                }
+                // A known row may come from a producer that did not sync its commit.
+                crate::store::outbox::sqlite::put::force_sync_on_commit(&tx)?;
+                tx.commit()
+            })?;
+        }
+        Ok(new.len() as u32)
+    }
+}

@@ -1,0 +1,68 @@
+//! `suppress list`.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Listed, find, in_outbox};
+use crate::operations::text::words;
+use crate::operations::{Operator, Refusal, Request};
+use crate::store::db::Use;
+use crate::store::inbox::By;
+use crate::store::outbox::suppress;
+
+/// Lists opt-outs, newest first.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
+#[serde(default, deny_unknown_fields)]
+pub struct ListOptOuts {
+    /// List only the opt-outs of this recipient
+    #[arg(value_name = "NUMBER")]
+    pub recipient: Option<String>,
+    /// Do not mask numbers
+    #[arg(long)]
+    pub reveal: bool,
+    /// `next` of the previous page.
+    #[arg(skip)]
+    pub after: Option<i64>,
+    /// Maximum number of opt-outs to list, newest first
+    #[arg(long, value_name = "N", default_value_t = 50)]
+    pub limit: u32, // 0 is 50
+}
+
+/// The response to [`ListOptOuts`].
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct OptOutPage {
+    /// The total, as a sentence.
+    pub text: String,
+    /// The opt-outs.
+    pub opt_outs: Vec<Listed>,
+    /// Pass this as `after` to get the next page.
+    pub next: Option<i64>,
+}
+
+impl Request for ListOptOuts {
+    const NAME: &'static str = "opt_outs";
+    type Answer = OptOutPage;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutPage, Refusal> {
+        let limit = if self.limit == 0 { 50 } else { self.limit };
+        let before = self.after.unwrap_or(i64::MAX);
+        let (text, mut rows) = match &self.recipient {
+            Some(recipient) => {
+                let rows = suppress::newest(&find(operator, &[recipient])?, before, limit);
+                (format!("This recipient has {}opted out.", if rows.is_empty() { "not " } else { "" }), rows)
+            }
+            None => in_outbox(operator, Use::Reading, |outbox| {
+                let total = words::count(suppress::count(outbox)?, "opt-out", "opt-outs");
+                Ok((format!("{total}."), suppress::list(outbox, None, before, limit)?))
+            })?,
+        };
+        let next = rows.last().map(|row| row.id).filter(|_| rows.len() == limit as usize);
+        if !self.reveal {
+            rows.iter_mut().for_each(|row| row.recipient = words::masked(&row.recipient));
+        } else if operator.dispatcher.is_some() && !rows.is_empty() {
+            let by = By { who: who.to_owned(), did: "EXPORT", note: None };
+            let target = words::count(rows.len() as u32, "opt-out", "opt-outs");
+            operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+        }
+        Ok(OptOutPage { text, opt_outs: rows, next })
+    }
+}

@@ -1,0 +1,92 @@
+//! The `suppress` commands. They write the table `suppress` in `outbox.db` as any program does, and then wait for the index.
+
+mod add;
+mod list;
+mod remove;
+mod replicate;
+mod scope;
+pub(crate) mod verdict;
+
+use rusqlite::Connection;
+use serde::{Deserialize, Serialize};
+
+pub use self::add::AddOptOuts;
+pub(crate) use self::add::ImportOptOuts;
+pub use self::list::{ListOptOuts, OptOutPage};
+pub use self::remove::RemoveOptOuts;
+use crate::operations::text::words;
+use crate::operations::{Operator, Refusal};
+pub use crate::policy::consent::OptOut as Covers;
+use crate::store::db::migrate::OUTBOX;
+use crate::store::db::{DbError, Use};
+use crate::store::inbox::By;
+use crate::store::outbox::sqlite;
+pub use crate::store::outbox::suppress::Listed;
+use crate::store::outbox::suppress::search::Matches;
+
+/// The response to [`AddOptOuts`] and [`RemoveOptOuts`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct OptOutsChanged {
+    /// A summary such as "3 opt-outs added, 1 was already there.", followed by the warnings.
+    pub text: String,
+    /// Number of opt-outs added or removed.
+    pub changed: u32,
+    /// Number of recipients that needed no change.
+    pub unchanged: u32,
+    /// Rejected recipients: the zero-based index in the request, and the reason.
+    pub bad: Vec<(usize, String)>,
+    /// Problems that did not prevent the change.
+    #[serde(default)]
+    pub warnings: Vec<String>,
+}
+
+impl OptOutsChanged {
+    fn summarize(mut self, changed: &str, unchanged: &str) -> Self {
+        self.text = format!("{} {changed}", words::count(self.changed, "opt-out", "opt-outs"));
+        for (count, what) in [(self.unchanged, unchanged), (self.bad.len() as u32, "rejected")] {
+            if count > 0 {
+                self.text += &format!(", {} {what}", words::count(count, "was", "were"));
+            }
+        }
+        self.text = format!("{}. {}", self.text, self.warnings.join(" ")).trim_end().to_owned();
+        self
+    }
+}
+
+fn find(operator: &Operator, recipients: &[impl AsRef<str>]) -> Result<Matches, Refusal> {
+    let inbox = operator.read().ok();
+    in_outbox(operator, Use::Reading, |outbox| {
+        Matches::of_recipients(outbox, inbox.as_deref(), operator.settings.agent.region, recipients)
+    })
+}
+
+/// Waits until the change is in both databases. It is in effect even if that fails.
+fn sync(operator: &Operator, result: &mut OptOutsChanged) {
+    if let Some(Err(error)) = operator.dispatcher.as_ref().map(|dispatcher| dispatcher.sync_opt_outs()) {
+        result
+            .warnings
+            .push(format!("The change is in effect, but only stored in outbox.db so far: {error}."));
+    }
+}
+
+/// Records a change in the audit log.
+fn record(operator: &Operator, by: By, recipients: &[String], result: &mut OptOutsChanged) {
+    let target = match recipients {
+        _ if result.changed == 0 => return,
+        [one] => words::masked(one),
+        many => format!("{} recipients", many.len()),
+    };
+    if let Err(error) = operator.write(move |turn| turn.audit(&by, &target, None, None)) {
+        result.warnings.push(format!("The change is missing from the audit log: {error}."));
+    }
+}
+
+fn in_outbox<T>(
+    operator: &Operator,
+    purpose: Use,
+    work: impl FnOnce(&mut Connection) -> rusqlite::Result<T>,
+) -> Result<T, Refusal> {
+    let path = sqlite::own_path(&operator.settings.agent.state_dir);
+    let mut outbox = OUTBOX.open(&path, purpose)?;
+    work(&mut outbox).map_err(|error| DbError::new(&path, error).into())
+}

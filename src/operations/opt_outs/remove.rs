@@ -1,0 +1,83 @@
+//! `suppress remove`.
+
+use rusqlite::TransactionBehavior;
+use serde::{Deserialize, Serialize};
+
+use super::{Covers, OptOutsChanged, find, in_outbox, record, replicate, scope, sync};
+use crate::model::recipient::{Recipient, RecipientError};
+use crate::operations::{Operator, Refusal, Request};
+use crate::store::db::Use;
+use crate::store::inbox::By;
+use crate::store::inbox::admin::names::Names;
+use crate::store::outbox::suppress::log;
+
+/// Removes the opt-outs that have exactly this scope.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RemoveOptOuts {
+    /// Phone numbers in any format, or other recipients of an HTTP destination
+    #[arg(value_name = "NUMBERS", required = true)]
+    pub recipients: Vec<String>,
+    /// The scope of the opt-outs.
+    #[serde(default)]
+    #[command(flatten)]
+    pub covers: Covers,
+}
+
+impl Request for RemoveOptOuts {
+    const NAME: &'static str = "remove_opt_outs";
+    const ACTS: bool = true;
+    type Answer = OptOutsChanged;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<OptOutsChanged, Refusal> {
+        let scope = scope::normalize(&self.covers, operator)?;
+        let (mut result, mut valid) = (OptOutsChanged::default(), Vec::new());
+        for (at, text) in self.recipients.iter().enumerate() {
+            match Recipient::parse(text, operator.settings.agent.region) {
+                Err(error @ (RecipientError::Empty | RecipientError::TooLong)) => {
+                    result.bad.push((at, error.to_string()))
+                }
+                _ => valid.push(text.trim().to_owned()),
+            }
+        }
+        if let Some(dispatcher) = &operator.dispatcher {
+            // A merge that is still pending would undo the removal.
+            dispatcher.sync_opt_outs().map_err(|error| Refusal::try_again(error.to_string()))?;
+        }
+        let mut matches = find(operator, &valid)?;
+        let is_listed = |scope: &Covers| valid.iter().any(|text| !matches.exact(text, scope).is_empty());
+        // An existing row can be removed even if its scope is invalid.
+        if !is_listed(&scope) {
+            scope::validate(&scope, operator)?;
+        }
+        // Rows keep the name that their destination had when they were added.
+        let mut scopes: Vec<Covers> = Names::read(&*operator.read()?)?
+            .aliases(&scope.destination)
+            .map(|name| Covers { destination: name.clone(), ..scope.clone() })
+            .filter(is_listed)
+            .collect();
+        scopes.push(scope);
+        let mut spellings = valid.clone();
+        in_outbox(operator, Use::Own, |outbox| {
+            let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+            for text in &valid {
+                let mut deleted = Vec::new();
+                for scope in &scopes {
+                    deleted.extend(matches.delete(&tx, text, scope, i64::MAX)?);
+                }
+                result.changed += u32::from(!deleted.is_empty());
+                spellings.extend(deleted.iter().map(|identity| identity.recipient.lossy().into_owned()));
+            }
+            log::mark_audited(&tx, spellings.len() - valid.len())?;
+            tx.commit()
+        })?;
+        result.unchanged = valid.len() as u32 - result.changed;
+        scopes.iter().for_each(|scope| replicate::removals(operator, &spellings, scope, &mut result));
+        sync(operator, &mut result);
+        if find(operator, &valid)?.rows().next().is_some() {
+            result.warnings.push("Other opt-outs still apply: see `onceward suppress list NUMBER`.".into());
+        }
+        record(operator, By { who: who.to_owned(), did: "OPT_IN", note: None }, &valid, &mut result);
+        Ok(result.summarize("removed", "not there"))
+    }
+}

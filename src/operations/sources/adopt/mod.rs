@@ -1,0 +1,204 @@
+//! `adopt`: goes on with a restored or copied inbox, and takes over outboxes that belong to another agent. Waiting messages are put on
+//! hold, and only `release` sends them.
+//!
+//! It can be interrupted at any point and repeated. Messages flow again only after its last step.
+
+mod moved;
+mod review;
+
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::moved::AdoptMoved;
+use self::review::Review;
+use crate::base::kill;
+use crate::engine::dispatcher::Event;
+use crate::ingest::route;
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::inbox;
+use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::doubt::trace;
+use crate::store::inbox::recovery::adopt::{AdoptedRow, Knowledge};
+use crate::store::inbox::{By, Witnessed};
+use crate::store::outbox::sqlite::{adopt, own_path};
+use crate::store::outbox::{OWN, Source};
+
+/// Rows of one turn.
+const BATCH: u32 = 256;
+
+/// Goes on with copies.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Adopt {}
+
+/// The answer to [`Adopt`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Adopted {
+    /// What was done and what comes next, in a few sentences.
+    pub text: String,
+    /// Outboxes that this agent has taken over.
+    pub sources: Vec<String>,
+    /// Outboxes that it could not take over, and why. Running `adopt` again tries them again.
+    pub left: Vec<(String, String)>,
+    /// Messages that are HELD now.
+    pub held: u32,
+}
+
+impl Request for Adopt {
+    const NAME: &'static str = "adopt";
+    const ACTS: bool = true;
+    type Answer = Adopted;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Adopted, Refusal> {
+        let is_copy = inbox::needs_adopt(&*operator.read()?)?.is_some();
+        let former_agent = inbox::agent_id(&*operator.read()?)?;
+        if is_copy {
+            check_restore_is_complete(operator)?;
+            // Whatever this is a copy of may live on. With another id, each outbox has to be taken over from it.
+            let id = inbox::new_agent_id(&operator.settings.agent.state_dir);
+            operator.write(move |turn| inbox::set_agent_id(turn, &id))?;
+        }
+        let by = By { who: who.to_owned(), did: "ADOPT", note: None };
+        let mut adopted = take_all(operator, &by)?;
+        if is_copy {
+            hold(operator, None, false)?;
+        }
+        let has_changed = is_copy || !adopted.sources.is_empty();
+        if has_changed {
+            operator.write(move |turn| {
+                turn.settle_by_stored_reports()?;
+                turn.clear_copy_mark()?;
+                turn.audit(&by, &inbox::agent_id(turn)?, None, None)
+            })?;
+            // Starts a round of lookups for the messages in doubt.
+            operator.running()?.send(Event::TryNow(None));
+        }
+        adopted.held = inbox::on_hold(&*operator.read()?)?;
+        adopted.text = match has_changed || !adopted.left.is_empty() {
+            true => {
+                adopted.in_words(operator, "New messages are sent as usual, unless sending is paused.")?
+            }
+            false => format!(
+                "Nothing to adopt: all databases already belong to this agent.{}",
+                Review::read(operator)?
+            ),
+        };
+        for source in operator.settings.sources.iter().filter(|_| is_copy) {
+            adopted.text += &format!(
+                "\nThe messages of the shared outbox {0} stay with the agent that was restored or copied. If that one no longer runs, wait a \
+  minute and take them over: `onceward source reassign {0} --from {former_agent}`",
+                source.name
+            );
+        }
+        Ok(adopted)
+    }
+}
+
+/// A restore replaces `inbox.db` first. Without its `outbox.db`, the rows that were not ingested yet would be lost.
+fn check_restore_is_complete(operator: &Operator) -> Result<(), Refusal> {
+    let Some(token) = inbox::restore_token(&*operator.read()?)? else { return Ok(()) };
+    if adopt::restore_token(&own_path(&operator.settings.agent.state_dir))? == Some(token) {
+        return Ok(());
+    }
+    let text = "the last restore was interrupted, and has not replaced outbox.db. Stop the agent and repeat `onceward restore`";
+    Err(Refusal::new(Kind::Conflict, text))
+}
+
+/// Takes over each outbox file that does not belong to this agent yet.
+fn take_all(operator: &Operator, by: &By) -> Result<Adopted, Refusal> {
+    let (agent, witnessed, sources) = {
+        let reader = operator.read()?;
+        (inbox::agent_id(&reader)?, Witnessed::read(&reader)?, operator.sources(&reader)?)
+    };
+    let mut adopted = Adopted::default();
+    for source in sources {
+        let source = Source { name: source.name, path: source.path.into() };
+        let taken = adopt::served_by(&source).map_err(Refusal::from).and_then(|owner| {
+            if owner.as_ref() == Some(&agent) {
+                return Ok(false);
+            }
+            let complete_after_ms = witnessed
+                .as_ref()
+                .filter(|one| owner.as_ref() == Some(&one.agent))
+                .map(|one| one.complete_after_ms);
+            // `restore` has compared the messages of `outbox.db` already.
+            let is_current = complete_after_ms.is_some() || witnessed.is_some() && source.name == OWN;
+            take(operator, &source, &agent, Knowledge { is_current, complete_after_ms }, by).map(|()| true)
+        });
+        match taken {
+            Ok(true) => adopted.sources.push(source.name),
+            Ok(false) => {}
+            Err(why) => adopted.left.push((source.name, why.text)),
+        }
+    }
+    Ok(adopted)
+}
+
+fn take(
+    operator: &Operator,
+    source: &Source,
+    agent: &str,
+    knowledge: Knowledge,
+    by: &By,
+) -> Result<(), Refusal> {
+    // From now on the other agent claims nothing more: it would send what we do not see any more.
+    adopt::take(source, &format!("{agent}, which has not taken all of it over yet"))?;
+    hold(operator, Some(&source.name), !knowledge.is_current)?;
+    let names = Names::read(&*operator.read()?)?;
+    let backup_rows = if source.name == OWN { trace::backup_rows(&*operator.read()?)? } else { 0 };
+    let mut after = 0;
+    loop {
+        let rows = adopt::states_after(&source.path, after, BATCH)?;
+        let Some((last, _)) = rows.last() else { break };
+        let times = adopt::send_times(&source.path, after, last.place.id())?;
+        after = last.place.id();
+        let rows: Vec<AdoptedRow> = rows
+            .into_iter()
+            .map(|(row, state)| {
+                let (is_from_backup, mut message) = (row.place.id() <= backup_rows, row.message);
+                names.update(&mut message);
+                route::assign(&mut message, &operator.settings.routes);
+                AdoptedRow { message, state, is_from_backup }
+            })
+            .collect();
+        let (name, by) = (source.name.clone(), By { did: "ERASE", ..by.clone() });
+        operator.write(move |turn| {
+            rows.iter().try_for_each(|row| turn.adopt_row(&name, row, knowledge, &by))?;
+            times.iter().try_for_each(|row| turn.adopt_send_time(&name, row))
+        })?;
+    }
+    replay_cancels(operator, source)?;
+    let _ = kill::point("adopt-before-last-step");
+    // Rows that were inserted since are new, and go their usual way.
+    Ok(adopt::take(source, agent)?)
+}
+
+fn replay_cancels(operator: &Operator, source: &Source) -> Result<(), Refusal> {
+    let mut after = 0;
+    loop {
+        let cancels = adopt::answered_cancels(&source.path, after, BATCH)?;
+        let Some(last) = cancels.last() else { return Ok(()) };
+        after = last.row;
+        let name = source.name.clone();
+        operator.write(move |turn| turn.replay_cancels(&name, &cancels))?;
+    }
+}
+
+/// Puts on hold what waits in the inbox, of one outbox or of all.
+fn hold(operator: &Operator, source: Option<&str>, adds_doubt: bool) -> Result<(), Refusal> {
+    let mut after = 0;
+    loop {
+        let ids = inbox::unfinished(&*operator.read()?, source, after, BATCH)?;
+        let Some(last) = ids.last() else { return Ok(()) };
+        after = *last;
+        operator.write(move |turn| ids.iter().try_for_each(|id| turn.hold_for_restore(*id, adds_doubt)))?;
+    }
+}
+
+impl Adopted {
+    fn in_words(&self, operator: &Operator, outcome: &str) -> Result<String, Refusal> {
+        let left = self.left.iter().map(|(name, why)| {
+            format!("The outbox {name} could not be adopted: {why}. Run `onceward adopt` again when that is fixed. ")
+        });
+        Ok(format!("{}{outcome}{}", left.collect::<String>(), Review::read(operator)?))
+    }
+}

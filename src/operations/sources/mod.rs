@@ -1,0 +1,229 @@
+//! `source`: outboxes in applications' own SQLite files. A running agent serves what is listed, from the next second on.
+
+pub(crate) mod adopt;
+pub(crate) mod import_keys;
+pub(crate) mod sharing;
+pub(crate) mod status;
+
+use std::path::{Path, PathBuf};
+
+use onceward_client::TableName;
+use serde::{Deserialize, Serialize};
+
+use self::status::SourceStatus;
+use super::{Kind, Operator, Refusal, Request};
+use crate::config::SourceSettings;
+use crate::store::db::DbError;
+use crate::store::inbox::By;
+use crate::store::outbox::OWN;
+use crate::store::outbox::sqlite::install::{Installed, install_as};
+use crate::store::{inbox, outbox};
+
+/// Makes the outbox tables in an application's file, and serves them.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AddSource {
+    /// Its name here. It belongs to the dedup_keys, and can never change.
+    pub name: String,
+    /// The application's file, with its whole path.
+    pub path: PathBuf,
+}
+
+/// [`AddSource`] with the optional name of the outbox table.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct AddSourceTable {
+    pub(crate) name: String,
+    pub(crate) path: PathBuf,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) table: Option<String>,
+}
+
+/// Serves an outbox no more. Its file stays as it is, and what was taken over from it is still sent.
+#[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
+#[serde(deny_unknown_fields)]
+pub struct RemoveSource {
+    /// Name of the source
+    pub name: String,
+}
+
+/// Lists the outboxes, and who shares them.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ListSources {}
+
+impl Request for AddSource {
+    const NAME: &'static str = "add_source";
+    const ACTS: bool = true;
+    /// What was done, in a few sentences.
+    type Answer = String;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
+        let Self { name, path } = self.clone();
+        AddSourceTable { name, path, table: None }.answer(operator, who)
+    }
+}
+
+impl Request for AddSourceTable {
+    const NAME: &'static str = AddSource::NAME;
+    const ACTS: bool = true;
+    type Answer = String;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
+        let name = &self.name;
+        check_name(name)?;
+        let table = self.table.as_deref().map(str::parse::<TableName>).transpose();
+        let table = table.map_err(|error| Refusal::new(Kind::Usage, error.to_string()))?;
+        let path = self.real_path(&operator.settings.agent.state_dir)?;
+        let reader = operator.read()?;
+        for other in inbox::sources(&reader)? {
+            if (other.name == *name) != (other.path == path) {
+                let text = format!(
+                    "the source {0} is already registered as {1}. To change its path, run `onceward source remove {0}` first",
+                    other.name, other.path
+                );
+                return Err(Refusal::new(Kind::Conflict, text));
+            }
+        }
+        let agent = inbox::agent_id(&reader)?;
+        let installed = install_as(Path::new(&path), name, &agent, table).map_err(with_advice)?;
+        // New tables in a registered file: the rows of its queued messages are gone.
+        let was_reset = installed.is_new && inbox::sources(&reader)?.iter().any(|known| known.name == *name);
+        let by = By { who: who.to_owned(), did: "ADD_SOURCE", note: None };
+        let (source, file, table) = (name.clone(), path.clone(), installed.table.to_string());
+        operator.write(move |turn| {
+            turn.add_source(&source, &file)?;
+            turn.remember_table(&source, &table)?;
+            if was_reset {
+                turn.suspend_source(&source)?;
+            }
+            turn.audit(&by, &source, None, Some(&file))
+        })?;
+        Ok(describe(&installed, name, &path, &agent))
+    }
+}
+
+fn describe(
+    Installed { owner, table, drift, .. }: &Installed,
+    name: &str,
+    path: &str,
+    agent: &str,
+) -> String {
+    if let Some(why) = drift.reason(name) {
+        format!("Added {path}, but {}.", crate::model::reason::detail(&why))
+    } else if owner.as_deref() == Some(agent) {
+        format!(
+            "Applications can now insert messages into the {table} table in {path}.\n\
+             The agent also writes to this file. Set a busy timeout and start transactions with BEGIN IMMEDIATE, or one that reads \
+             before it writes can fail with \"database is locked\"."
+        )
+    } else {
+        format!(
+            "{path} belongs to another agent ({}). Run `onceward adopt` to transfer it to this agent and put its unfinished \
+             messages on hold.",
+            owner.as_deref().unwrap_or("unknown")
+        )
+    }
+}
+
+impl AddSourceTable {
+    fn real_path(&self, state_dir: &Path) -> Result<String, Refusal> {
+        let shown = self.path.display();
+        let path = self.path.canonicalize().map_err(|error| match error.kind() {
+            std::io::ErrorKind::NotFound => Refusal::not_found(format!(
+                "{shown}: no such file. Start the application first, so that it creates its database"
+            )),
+            std::io::ErrorKind::PermissionDenied => with_advice(DbError::NotPermitted(self.path.clone())),
+            _ => Refusal::new(Kind::Io, format!("{shown}: {error}")),
+        })?;
+        if state_dir.canonicalize().is_ok_and(|own| path.starts_with(own)) {
+            return Err(Refusal::new(
+                Kind::Usage,
+                format!("{shown} is the agent's own database and does not need `source add`"),
+            ));
+        }
+        path.into_os_string()
+            .into_string()
+            .map_err(|_| Refusal::new(Kind::Usage, format!("{shown}: the path must be valid UTF-8")))
+    }
+}
+
+/// The usual hurdle: the service may write to no folder but its own.
+fn with_advice(error: DbError) -> Refusal {
+    let advice = match &error {
+        DbError::NotPermitted(path) => format!(
+            ". The agent's user needs write access to the file and its directory. Under systemd, also run `systemctl edit \
+             onceward` and add: [Service] ReadWritePaths={}",
+            path.parent().unwrap_or(path).display()
+        ),
+        _ => String::new(),
+    };
+    let refusal = Refusal::from(error);
+    Refusal { text: refusal.text + &advice, ..refusal }
+}
+
+fn check_name(name: &str) -> Result<(), Refusal> {
+    if !SourceSettings::can_be_called(name) {
+        let text = format!(
+            "invalid source name {name:?}: use up to 40 letters, digits, - and _. The name {OWN:?} is reserved"
+        );
+        return Err(Refusal::new(Kind::Usage, text));
+    }
+    Ok(())
+}
+
+impl Request for RemoveSource {
+    const NAME: &'static str = "remove_source";
+    const ACTS: bool = true;
+    /// What was done.
+    type Answer = String;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
+        let name = self.name.clone();
+        if name == OWN {
+            return Err(Refusal::new(Kind::Usage, "outbox.db is the built-in outbox and cannot be removed"));
+        }
+        let is_it = |source: &inbox::SourceState| source.name == name && outbox::is_shared(&source.path);
+        if inbox::sources(&*operator.read()?)?.iter().any(is_it) {
+            let text =
+                "this is a shared outbox. Remove its [[source]] from the settings, and restart the agent";
+            return Err(Refusal::new(Kind::Usage, text));
+        }
+        let by = By { who: who.to_owned(), did: "REMOVE_SOURCE", note: None };
+        let (removed, is_held) = operator.write(move |turn| {
+            let removed = turn.remove_source(&name)?;
+            if removed {
+                turn.audit(&by, &name, None, None)?;
+            }
+            Ok((removed, turn.hold_if_suspended(&name)?))
+        })?;
+        if !removed {
+            return Err(Refusal::not_found(format!(
+                "unknown source {:?}. See `onceward source list`",
+                self.name
+            )));
+        }
+        let fate = if is_held { "are on hold, because its schema had drifted" } else { "will still be sent" };
+        Ok(format!(
+            "Removed the source {}. Messages that were already ingested {fate}. Its file is unchanged.",
+            self.name
+        ))
+    }
+}
+
+impl Request for ListSources {
+    const NAME: &'static str = "sources";
+    type Answer = Vec<SourceStatus>;
+
+    fn answer(&self, operator: &Operator, _who: &str) -> Result<Vec<SourceStatus>, Refusal> {
+        #[allow(unused_mut, reason = "only PostgreSQL has more to tell")]
+        let mut sources = status::sources(operator, &*operator.read()?)?;
+        for shared in &operator.settings.sources {
+            if let Some(source) = sources.iter_mut().find(|source| source.name == shared.name) {
+                source.agents =
+                    operator.ask_shared(shared, |server, this| server.agents(this)).unwrap_or_default();
+            }
+        }
+        Ok(sources)
+    }
+}

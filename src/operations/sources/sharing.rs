@@ -1,0 +1,161 @@
+//! Outboxes in PostgreSQL, which several agents share: who they are, what each holds, and what becomes of it if one never comes back.
+
+use std::sync::PoisonError;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::clock;
+use crate::config::SourceSettings;
+use crate::ingest::route;
+use crate::operations::text::words;
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::db::DbError;
+use crate::store::inbox;
+use crate::store::inbox::By;
+use crate::store::outbox::shared;
+use crate::store::outbox::shared::{Reassigned, SharedRow, SharedStore, SharingAgent, name_there};
+
+/// People wait this long for an outbox.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// After that they do not wait for it again at once: a page asks every few seconds.
+const PAUSE: Duration = Duration::from_secs(10);
+/// A million messages change hands in a few minutes.
+pub(in crate::operations) const LONG: Duration = Duration::from_secs(540);
+/// Gives the messages of an agent that never comes back to this one.
+#[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
+#[serde(deny_unknown_fields)]
+pub struct Reassign {
+    /// Name of the PostgreSQL source
+    #[arg(value_name = "NAME")]
+    pub source: String,
+    /// Id of the lost agent, as shown by `source list`
+    #[arg(long)]
+    pub from: String,
+}
+
+impl Request for Reassign {
+    const NAME: &'static str = "reassign";
+    const ACTS: bool = true;
+    /// What was done.
+    type Answer = String;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
+        let (server, this) = operator.connect(&self.source)?;
+        let mut server = server.with_patience(LONG);
+        let host = format!("{}:", self.from);
+        let agents = server.agents(&this)?;
+        let is_meant = |one: &&SharingAgent| one.id == self.from || one.id.starts_with(&host);
+        let agent = match agents.iter().filter(is_meant).collect::<Vec<_>>()[..] {
+            [one] => one,
+            [] => {
+                return Err(Refusal::not_found(format!(
+                    "unknown agent {:?}. See `onceward source list`",
+                    self.from
+                )));
+            }
+            _ => {
+                return Err(Refusal::new(
+                    Kind::Usage,
+                    "several agents run on that host. Specify the full agent ID",
+                ));
+            }
+        };
+        if agent.is_this {
+            return Err(Refusal::new(Kind::Usage, "cannot reassign from this agent to itself"));
+        }
+        let settings = &operator.settings;
+        let longest = settings.destinations.iter().map(|one| one.timeout).max().unwrap_or_default();
+        let (from, last_seen) = (&agent.id, agent.seen_at_ms.unwrap_or_default());
+        let last_seen =
+            clock::local(last_seen, &settings.agent.timezone).strftime("%Y-%m-%d %H:%M").to_string();
+        let (doubtful, held, free) = match server.reassign(from, &this, &last_seen, longest)? {
+            Reassigned::Done { doubtful, held, free } => (doubtful as u32, held as u32, free as u32),
+            Reassigned::TooEarly(seen_s, silent_s) => {
+                let seen = words::span(seen_s * 1_000);
+                return Err(Refusal::new(
+                    Kind::TryAgain,
+                    format!(
+                        "{from} was last seen {seen} ago, and may still be sending. Stop it, and try again {silent_s} s later"
+                    ),
+                ));
+            }
+        };
+        let (by, target) =
+            (By { who: who.to_owned(), did: "REASSIGN", note: Some(from.clone()) }, self.source.clone());
+        operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+        let free = words::count(free, "message was", "messages were");
+        let mut text = format!(
+            "{from} is unregistered. {free} definitely not sent, and can now be claimed by other agents."
+        );
+        if doubtful > 0 {
+            text += &format!(
+                " {} ERROR on this agent, even if previously on hold, because the other agent's last actions are unknown. \
+                 Ask the vendor, then use `onceward settle`.",
+                words::count(doubtful, "may have been sent, and becomes", "may have been sent, and become")
+            );
+        }
+        if held > 0 {
+            text += &format!(
+                " The database has failed over since that agent was last seen, so all queued messages ({held}) may have \
+                 been sent, too. They are HELD on this agent. See `onceward queue --state held`, then `release` or `cancel`."
+            );
+        }
+        Ok(text)
+    }
+}
+
+impl Operator {
+    /// Asks a shared outbox something. `ask` gets the name that this agent has there. If there is no answer, says why.
+    pub(in crate::operations) fn ask_shared<T>(
+        &self,
+        source: &SourceSettings,
+        ask: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,
+    ) -> Result<T, String> {
+        let (name, begun) = (&source.name, clock::mono());
+        let silent = || self.silent.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, why)) = silent().get(name).filter(|(until, _)| begun < *until) {
+            return Err(why.clone());
+        }
+        let ask = || {
+            let (server, this) = self.connect(name)?;
+            Ok(ask(server.with_patience(PATIENCE).as_mut(), &this)?)
+        };
+        ask().map_err(|refusal: Refusal| {
+            let now = clock::mono();
+            if now.saturating_duration_since(begun) >= PATIENCE {
+                silent().insert(name.clone(), (now + PAUSE, refusal.text.clone()));
+            }
+            refusal.text
+        })
+    }
+
+    /// The shared outboxes; with a name, only that one.
+    pub(in crate::operations) fn shared_named(
+        &self,
+        name: Option<&str>,
+    ) -> impl Iterator<Item = &SourceSettings> {
+        self.settings.sources.iter().filter(move |one| name.is_none_or(|name| name == one.name))
+    }
+
+    /// A connection to a shared outbox, with passwords, and the name that this agent has there.
+    pub(in crate::operations) fn connect(
+        &self,
+        name: &str,
+    ) -> Result<(Box<dyn SharedStore>, String), Refusal> {
+        let settings = self.settings_with_secrets()?;
+        let source = settings.sources.iter().find(|source| source.name == name);
+        let source =
+            source.ok_or_else(|| Refusal::not_found(format!("the settings have no [[source]] {name:?}")))?;
+        Ok((
+            shared::connect(source)?.in_region(settings.agent.region),
+            name_there(&inbox::agent_id(&*self.read()?)?, name),
+        ))
+    }
+
+    /// Finds out where a message goes that another agent has, or none: all have the same routes.
+    pub(in crate::operations) fn routed(&self, mut row: SharedRow) -> SharedRow {
+        route::assign(&mut row.record.message, &self.settings.routes);
+        row
+    }
+}

@@ -1,0 +1,37 @@
+//! Times as people write them.
+
+use jiff::tz::TimeZone;
+
+use crate::base::clock;
+use crate::base::text::time;
+pub use crate::base::text::time::Towards;
+use crate::config::Settings;
+use crate::model::message::Class;
+use crate::operations::{Kind, Refusal};
+use crate::policy::Policy;
+
+/// A time as people write it, in UTC milliseconds.
+pub fn moment(text: &str, towards: Towards, zone: &TimeZone) -> Result<i64, Refusal> {
+    let moment = time::parse(text, towards, &clock::local(clock::wall_ms(), zone));
+    Ok(moment.map_err(|error| Refusal::new(Kind::Usage, format!("{text:?} {error}")))?.as_millisecond())
+}
+
+/// A time that is still to come.
+pub fn future(text: &str, zone: &TimeZone) -> Result<i64, Refusal> {
+    let begun_ms = clock::wall_ms();
+    let ms = moment(text, Towards::Future, zone)?;
+    if ms < begun_ms {
+        return Err(Refusal::new(
+            Kind::Usage,
+            format!("{text:?} is in the past. Check the date and the year"),
+        ));
+    }
+    Ok(ms)
+}
+
+/// When a message will be sent, with the zone: it may not be that of whoever reads this.
+pub(crate) fn send_time(settings: &Settings, class: Class, ms: i64) -> String {
+    let waits = class == Class::Advertising && !Policy::new(settings).advertises(clock::Now::sure(ms));
+    let caveat = if waits { ", or when the advertising hours next begin" } else { "" };
+    format!("{}{caveat}", clock::local(ms, &settings.agent.timezone).strftime("%Y-%m-%d %H:%M (%Q)"))
+}

@@ -1,0 +1,153 @@
+//! Keeps a relay running for each outbox in the table `source`, and none at all until `adopt` if this is a copy. So whatever a
+//! command writes there takes effect by itself.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use crossbeam_channel::{Receiver, RecvTimeoutError};
+use rusqlite::Connection;
+
+use super::{StartError, spawn};
+use crate::base::health::{CRASHED, Thread};
+use crate::config::Settings;
+use crate::engine::dispatcher::ToDispatcher;
+use crate::engine::relay::{Relay, RelayContext};
+use crate::model::reason::ReasonCode;
+use crate::store::inbox::Inbox;
+use crate::store::outbox::sqlite::SqliteOutbox;
+use crate::store::outbox::waker::{Waker, Wakers};
+use crate::store::outbox::{Outbox, Source};
+use crate::store::{inbox, outbox};
+
+/// How often the table is looked at.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+
+pub(super) struct Relays {
+    state_dir: PathBuf,
+    inbox: Connection,
+    settings: Settings,
+    context: Arc<RelayContext>,
+    wakers: Wakers,
+    running: Vec<Running>,
+}
+
+struct Running {
+    source: Source,
+    waker: Waker,
+    thread: JoinHandle<()>,
+}
+
+impl Relays {
+    pub(super) fn new(
+        settings: &Settings,
+        context: RelayContext,
+        wakers: Wakers,
+    ) -> Result<Self, StartError> {
+        let state_dir = settings.agent.state_dir.clone();
+        let inbox = Inbox::open_reader(&inbox::path(&state_dir))?;
+        let (settings, context) = (settings.clone(), Arc::new(context));
+        Ok(Self { state_dir, inbox, settings, context, wakers, running: Vec::new() })
+    }
+
+    /// Runs until the other end of the channel is gone. Then each relay tells its outbox the last changes.
+    pub(super) fn run(mut self, stop: &Receiver<()>) {
+        let health = self.context.dispatcher.health.clone();
+        loop {
+            if let Some(Err(error)) = health.guard(Thread::Relay, || self.follow()) {
+                health.report(Thread::Relay, format!("cannot start or stop relays: {error}"));
+            }
+            if stop.recv_timeout(LOOK_EVERY) != Err(RecvTimeoutError::Timeout) {
+                return end(self.running);
+            }
+        }
+    }
+
+    /// The names of the outbox files to serve. If the table cannot be read, [`Self::run`] reports that.
+    pub(super) fn files(&self) -> Vec<String> {
+        let (sources, _) = self.read().unwrap_or_default();
+        let files = sources.into_iter().filter(|source| !outbox::is_shared(&source.path.to_string_lossy()));
+        files.map(|source| source.name).collect()
+    }
+
+    /// Starts and stops relays, until they are those of the table.
+    fn follow(&mut self) -> Result<(), StartError> {
+        let (listed, agent) = self.read().map_err(|error| {
+            StartError::Db(crate::store::db::DbError::new(&inbox::path(&self.state_dir), error))
+        })?;
+        let (stay, go) = std::mem::take(&mut self.running)
+            .into_iter()
+            .partition(|relay| listed.contains(&relay.source) && !relay.thread.is_finished());
+        self.running = stay;
+        end(go);
+        for source in listed {
+            if self.running.iter().all(|relay| relay.source != source) {
+                match self.start(source.clone(), &agent) {
+                    Ok(relay) => self.running.push(relay),
+                    Err(error) => {
+                        let dispatcher = &self.context.dispatcher;
+                        dispatcher.health.report(
+                            Thread::Relay,
+                            format!("cannot start for source {}: {error}", source.name),
+                        );
+                        show_failure(dispatcher, source.name, &error.to_string());
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The outboxes to serve, and this agent's id.
+    fn read(&self) -> rusqlite::Result<(Vec<Source>, String)> {
+        let agent = inbox::agent_id(&self.inbox)?;
+        if inbox::needs_adopt(&self.inbox)?.is_some() {
+            return Ok((Vec::new(), agent));
+        }
+        let rows = inbox::sources(&self.inbox)?;
+        let source = |row: inbox::SourceState| match outbox::is_shared(&row.path) {
+            true => Source { path: row.path.into(), name: row.name },
+            false => Source { path: self.state_dir.join(row.path), name: row.name },
+        };
+        Ok((rows.into_iter().map(source).filter(|source| self.can_serve(source)).collect(), agent))
+    }
+
+    /// A command has no passwords, so it takes nothing over from shared outboxes.
+    fn can_serve(&self, source: &Source) -> bool {
+        let is_listed = self.settings.sources.iter().any(|listed| listed.name == source.name);
+        !outbox::is_shared(&source.path.to_string_lossy()) || self.settings.with_secrets && is_listed
+    }
+
+    fn open(&self, source: &Source, agent: &str, waker: &Waker) -> Result<Box<dyn Outbox>, StartError> {
+        if let Some(shared) = self.settings.sources.iter().find(|shared| shared.name == source.name) {
+            return Ok(outbox::shared::connect(shared)?.into_outbox(agent, &self.settings, waker.clone()));
+        }
+        Ok(Box::new(SqliteOutbox::new(source.clone(), agent, waker.clone())))
+    }
+
+    fn start(&self, source: Source, agent: &str) -> Result<Running, StartError> {
+        let waker = self.wakers.add()?;
+        let outbox = self.open(&source, agent, &waker)?;
+        let inbox = Inbox::open_reader(&inbox::path(&self.state_dir))?;
+        let relay = Relay::new(source.clone(), outbox, waker.clone(), inbox, self.context.clone());
+        let (dispatcher, name) = (self.context.dispatcher.clone(), source.name.clone());
+        let thread = spawn("relay", move || {
+            if dispatcher.health.guard(Thread::Relay, || relay.run()).is_none() {
+                show_failure(&dispatcher, name, CRASHED);
+            }
+        })?;
+        Ok(Running { source, waker, thread })
+    }
+}
+
+/// Marks a source as TROUBLE until a new relay has completed a round.
+fn show_failure(dispatcher: &ToDispatcher, source: String, cause: &str) {
+    let reason = ReasonCode::Internal.with(format_args!("its relay failed: {cause}"));
+    let _ = dispatcher.write(move |turn| turn.show_source(&source, "TROUBLE", Some(&reason)));
+}
+
+fn end(relays: Vec<Running>) {
+    relays.iter().for_each(|relay| relay.waker.stop());
+    relays.into_iter().for_each(|relay| drop(relay.thread.join()));
+}

@@ -1,0 +1,195 @@
+//! Ways to a person: the log, a Slack-compatible webhook, a program.
+
+use std::io::Write;
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use crossbeam_channel::{Receiver, RecvTimeoutError};
+use rustix::process::{Pid, Signal, kill_process_group};
+
+use crate::base::clock;
+use crate::config::{Secret, Settings};
+use crate::model::reason;
+use crate::net::client::{Answer, Client, ClientSettings, Exchange};
+use crate::net::pace;
+
+const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(10);
+/// How often a running program is looked at.
+const LOOK_EVERY: Duration = Duration::from_millis(50);
+/// When the agent stops, a running program gets so long to end. What was told and not noted would be told again.
+const AT_STOP: Duration = Duration::from_secs(1);
+/// The program gets nothing else of the agent's environment, which may hold secrets.
+const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+/// The only response bodies that are quoted. Any other could echo the webhook's secret URL.
+const SLACK_ERRORS: [&str; 7] = [
+    "action_prohibited",
+    "channel_is_archived",
+    "channel_not_found",
+    "invalid_payload",
+    "invalid_token",
+    "no_service",
+    "user_not_found",
+];
+
+/// Why a hook did not accept an alert.
+#[derive(Debug)]
+pub struct DeliveryError {
+    /// For the log; contains no secret.
+    pub reason: String,
+    /// Repeating the request cannot succeed.
+    pub is_permanent: bool,
+    /// The delay that the receiver asks for before the next request.
+    pub retry_after: Option<Duration>,
+}
+
+impl DeliveryError {
+    fn transient(reason: impl Into<String>) -> Self {
+        Self { reason: reason.into(), is_permanent: false, retry_after: None }
+    }
+
+    fn from_response(response: &Answer) -> Self {
+        let status = response.status;
+        let code = SLACK_ERRORS.iter().find(|code| code.as_bytes() == response.body.trim_ascii());
+        let code = code.map(|code| format!(" ({code})")).unwrap_or_default();
+        Self {
+            reason: format!("the webhook returned status {status}{code}"),
+            is_permanent: is_permanent(status),
+            retry_after: pace::pause(response),
+        }
+    }
+}
+
+/// Client errors other than timeouts and rate limits, and redirects, which are never followed.
+fn is_permanent(status: u16) -> bool {
+    (300..500).contains(&status) && !matches!(status, 408 | 425 | 429)
+}
+
+/// One way.
+pub enum Hook {
+    /// The log.
+    Log,
+    /// A URL that takes what Slack takes.
+    Webhook(Box<Client>, Secret),
+    /// A program with its arguments, and how long it may run. It reads the lines from its standard input, like `mail`.
+    Command(Vec<String>, Duration),
+}
+
+impl Hook {
+    /// The log, and what the settings name.
+    pub fn all(settings: &Settings) -> Result<Vec<Self>, String> {
+        let alert = &settings.alert;
+        let mut all = vec![Self::Log];
+        if let Some(url) = &alert.webhook {
+            let client = Client::new(&ClientSettings {
+                timeout: WEBHOOK_TIMEOUT,
+                connect_timeout: WEBHOOK_TIMEOUT / 2,
+                keep_alive: Duration::ZERO,
+                idle_max: 0,
+                ca_file: alert.ca_file.clone(),
+                proxy: alert.proxy.clone(),
+            })?;
+            all.push(Self::Webhook(Box::new(client), url.clone()));
+        }
+        if !alert.command.is_empty() {
+            all.push(Self::Command(alert.command.clone(), alert.command_timeout));
+        }
+        Ok(all)
+    }
+
+    /// The names of the configured hooks, without the log.
+    pub fn configured(settings: &Settings) -> impl Iterator<Item = &'static str> {
+        let webhook = settings.alert.webhook.is_some().then_some("webhook");
+        webhook.into_iter().chain((!settings.alert.command.is_empty()).then_some("command"))
+    }
+
+    /// As the settings call it.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Log => "log",
+            Self::Webhook(..) => "webhook",
+            Self::Command(..) => "command",
+        }
+    }
+
+    /// Tells lines. `stop` ends a program that runs for long.
+    pub fn tell(&self, lines: &[&str], stop: &Receiver<()>) -> Result<(), DeliveryError> {
+        if let Self::Log = self {
+            lines.iter().for_each(|line| log::error!("alert: {line}"));
+            return Ok(());
+        }
+        let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+        let text =
+            format!("Onceward on {host}:\n{}\nRun `onceward status` on that host.\n", lines.join("\n"));
+        match self {
+            Self::Log => Ok(()),
+            Self::Webhook(client, url) => post(client, url.reveal(), &text),
+            Self::Command(words, longest) => {
+                run(words, *longest, &text, stop).map_err(DeliveryError::transient)
+            }
+        }
+    }
+}
+
+fn post(client: &Client, url: &str, text: &str) -> Result<(), DeliveryError> {
+    if url.is_empty() {
+        return Err(DeliveryError::transient(
+            "the webhook's URL is a secret that only a running agent can read. Start the agent",
+        ));
+    }
+    // The only characters that Slack takes for its own.
+    let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
+    let body = serde_json::json!({ "text": text }).to_string();
+    match client.post_once(url, &[("Content-Type", "application/json")], body.as_bytes()).0 {
+        Exchange::Answered(answer) if (200..300).contains(&answer.status) => Ok(()),
+        Exchange::Answered(answer) => Err(DeliveryError::from_response(&answer)),
+        // The status decides, even if the body is cut off or too long.
+        Exchange::Unknown { status: Some(200..300), .. } => Ok(()),
+        Exchange::Unknown { status, reason } => {
+            let reason = reason::detail(&reason).to_owned();
+            Err(DeliveryError { reason, is_permanent: status.is_some_and(is_permanent), retry_after: None })
+        }
+        Exchange::NotSent { reason, .. } => Err(DeliveryError::transient(reason::detail(&reason))),
+    }
+}
+
+fn run(words: &[String], longest: Duration, text: &str, stop: &Receiver<()>) -> Result<(), String> {
+    let mut child = Command::new(&words[0])
+        .args(&words[1..])
+        .current_dir("/")
+        .env_clear()
+        .env("PATH", PATH)
+        .process_group(0)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .map_err(|error| format!("cannot start {}: {error}", words[0]))?;
+    if let Some(mut stdin) = child.stdin.take() {
+        let _ = stdin.write_all(text.as_bytes()); // it may not care to read
+    }
+    let mut end = clock::mono() + longest;
+    loop {
+        match child.try_wait() {
+            Ok(Some(status)) if status.success() => return Ok(()),
+            Ok(Some(status)) => return Err(format!("{} failed with {status}", words[0])),
+            Ok(None) => {}
+            Err(error) => return Err(error.to_string()),
+        }
+        if clock::mono() >= end {
+            kill(&mut child);
+            return Err(format!("{} did not exit in time and was killed", words[0]));
+        }
+        if stop.recv_timeout(LOOK_EVERY) != Err(RecvTimeoutError::Timeout) {
+            end = end.min(clock::mono() + AT_STOP);
+            std::thread::sleep(LOOK_EVERY);
+        }
+    }
+}
+
+/// Ends a program with all that it has started.
+fn kill(child: &mut Child) {
+    let _ = kill_process_group(Pid::from_child(child), Signal::KILL);
+    let _ = child.wait();
+}

@@ -1,0 +1,173 @@
+//! What a hook has heard, and so what is news for it. It hears of a trouble at once, and then at most once in each interval;
+//! of the end of what lasted, once. What it could not be told stays news.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::clock::ms;
+
+/// What is over may come back right after a restart, so its end is told only after this.
+const SURELY_OVER: Duration = Duration::from_secs(60);
+
+/// Something that is wrong and lasts.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Lasting {
+    /// What. Always the same words for the same thing.
+    pub what: String,
+    /// Why, and what follows from it.
+    pub why: String,
+    /// It is told if it lasts for so long.
+    pub after: Duration,
+}
+
+/// The memory of one hook, as it is kept in `inbox.db`.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Memory {
+    /// The last change of a message that was looked at.
+    pub seen: i64,
+    /// Why the last delivery failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
+    /// Number of alerts that were rejected permanently since the last successful delivery.
+    #[serde(default)]
+    pub rejected: usize,
+    known: BTreeMap<String, Known>,
+    /// What is not as the hook knows it, and since when.
+    #[serde(skip)]
+    differs: BTreeMap<String, Instant>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Known {
+    /// When the hook heard of it, UTC milliseconds.
+    told_ms: Option<i64>,
+    /// Messages that it has not heard of.
+    untold: u32,
+    /// It knows that this lasts.
+    lasts: bool,
+}
+
+/// One line for the hook.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct News {
+    what: String,
+    /// For people.
+    pub line: String,
+    lasts: bool,
+}
+
+impl Memory {
+    /// Messages got into trouble.
+    pub fn add(&mut self, what: String, messages: u32) {
+        self.known.entry(what).or_default().untold += messages;
+    }
+
+    /// What the hook should hear now. `lasting` is all that is wrong.
+    pub fn news(&mut self, lasting: &[Lasting], interval: Duration, now: Instant, now_ms: i64) -> Vec<News> {
+        let mut news = Vec::new();
+        let is_quiet = |known: Option<&Known>| {
+            let told_ms = known.and_then(|known| known.told_ms);
+            told_ms.is_none_or(|told_ms| (now_ms - told_ms).abs() >= ms(interval))
+        };
+        for (what, known) in self.known.iter().filter(|(_, known)| known.untold > 0 && is_quiet(Some(known)))
+        {
+            let messages = if known.untold == 1 { "message" } else { "messages" };
+            news.push(News {
+                what: what.clone(),
+                line: format!("{what}: {} {messages}", known.untold),
+                lasts: false,
+            });
+        }
+        let known_to_last = self.known.iter().filter(|(_, known)| known.lasts).map(|(what, _)| what);
+        let all: BTreeSet<String> =
+            known_to_last.chain(lasting.iter().map(|one| &one.what)).cloned().collect();
+        self.differs.retain(|what, _| all.contains(what));
+        for what in all {
+            let (known, lasts) = (self.known.get(&what), lasting.iter().find(|one| one.what == what));
+            if known.is_some_and(|known| known.lasts) == lasts.is_some() {
+                self.differs.remove(&what);
+                continue;
+            }
+            let since = *self.differs.entry(what.clone()).or_insert(now);
+            let for_so_long = now.saturating_duration_since(since);
+            match lasts {
+                Some(one) if for_so_long >= one.after && is_quiet(known) => {
+                    news.push(News { line: format!("{what}: {}", one.why), what, lasts: true });
+                }
+                None if for_so_long >= SURELY_OVER => {
+                    news.push(News { line: format!("Resolved: {what}"), what, lasts: false });
+                }
+                _ => {}
+            }
+        }
+        news
+    }
+
+    /// The hook has heard this.
+    pub fn heard(&mut self, news: &[News], interval: Duration, now_ms: i64) {
+        for one in news {
+            let known = self.known.entry(one.what.clone()).or_default();
+            let is_over = known.lasts && !one.lasts;
+            *known = Known {
+                told_ms: if is_over { known.told_ms } else { Some(now_ms) },
+                untold: 0,
+                lasts: one.lasts,
+            };
+        }
+        self.known.retain(|_, known| {
+            let is_recent = known.told_ms.is_some_and(|told_ms| (now_ms - told_ms).abs() < ms(interval));
+            known.untold > 0 || known.lasts || is_recent
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hook_hears_at_once_and_then_once_in_an_interval_also_after_a_restart() {
+        let interval = Duration::from_secs(900);
+        let (begin, mut memory) = (Instant::now(), Memory::default());
+        let closed = [Lasting {
+            what: "gateway is closed".into(),
+            why: "no connection".into(),
+            after: Duration::from_secs(30),
+        }];
+        for (second, messages, lasts, works, lines) in [
+            (0, 3, false, true, &["ERROR: 3 messages"][..]),
+            (5, 1, false, true, &[]),
+            (900, 1, true, false, &["ERROR: 2 messages"]), // the hook fails
+            (910, 0, true, true, &["ERROR: 2 messages"]),
+            (925, 0, true, true, &[]), // not for long enough
+            (930, 0, true, false, &["gateway is closed: no connection"]),
+            (940, 0, true, true, &["gateway is closed: no connection"]),
+            (945, 0, true, true, &[]),
+            (950, 0, false, true, &[]),
+            (980, 0, true, true, &[]), // it comes and goes
+            (990, 0, false, true, &[]),
+            (1_050, 0, false, true, &["Resolved: gateway is closed"]),
+            (1_060, 0, true, true, &[]),
+            (1_100, 0, true, true, &[]), // it was told 160 s ago
+            (1_840, 1, true, true, &["ERROR: 1 message", "gateway is closed: no connection"]),
+        ] {
+            if messages > 0 {
+                memory.add("ERROR".into(), messages);
+            }
+            let now_ms = 1_000 * second;
+            let now = begin + Duration::from_secs(second as u64);
+            let news = memory.news(&closed[..usize::from(lasts)], interval, now, now_ms);
+            let said: Vec<&str> = news.iter().map(|news| news.line.as_str()).collect();
+            assert_eq!(said, lines, "after {second} s");
+            if works {
+                memory.heard(&news, interval, now_ms);
+            }
+            // As after a restart, but for what has not lasted long enough.
+            let differs = std::mem::take(&mut memory.differs);
+            let text = serde_json::to_string(&memory).expect("JSON");
+            memory = Memory { differs, ..serde_json::from_str(&text).expect("the same") };
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Pushes the event feed to `[events] webhook`, in order and at least once.
+//!
+//! The thread reads the feed like any other consumer, and nothing ever waits for it: a stopping agent stores the progress and abandons a
+//! request in flight, whose event is pushed again after the next start.
+
+mod endpoint;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use crossbeam_channel::{Receiver, Sender, TryRecvError, bounded};
+use rusqlite::Connection;
+
+pub(crate) use self::endpoint::Endpoint;
+use self::endpoint::PushError;
+use crate::base::health::{CRASHED, Thread};
+use crate::base::{clock, kill};
+use crate::engine::dispatcher::ToDispatcher;
+use crate::store::inbox;
+use crate::store::inbox::events;
+use crate::store::inbox::events::{Entry, Feed, Gap, Progress};
+
+const BATCH: u32 = 100;
+/// Storing the progress costs a commit. After a crash, the events since the last one are pushed again.
+const STORE_EVERY: Duration = Duration::from_secs(1);
+const BACKOFF_MIN: Duration = Duration::from_secs(1);
+const BACKOFF_MAX: Duration = Duration::from_secs(60);
+
+/// The running webhook.
+pub(crate) struct EventWebhook {
+    tracker: Arc<Tracker>,
+    /// Dropping it stops the thread.
+    running: Sender<()>,
+}
+
+impl EventWebhook {
+    /// `inbox` is a read-only connection.
+    pub(crate) fn start(
+        endpoint: Endpoint,
+        inbox: Connection,
+        dispatcher: ToDispatcher,
+    ) -> std::io::Result<Self> {
+        let progress = Progress::read(&inbox).map_err(std::io::Error::other)?.unwrap_or_default();
+        let state = State { current: progress.clone(), stored: progress, stored_at: Instant::now() };
+        let tracker = Arc::new(Tracker { state: Mutex::new(state), dispatcher });
+        let (running, stop) = bounded(0);
+        let pusher = Pusher { endpoint, inbox, tracker: tracker.clone(), stop, backoff: Duration::ZERO };
+        std::thread::Builder::new().name("events".into()).spawn(|| pusher.run())?;
+        Ok(Self { tracker, running })
+    }
+
+    /// Call this while the dispatcher still runs.
+    pub(crate) fn stop(self) {
+        drop(self.running);
+        self.tracker.store_after(Duration::ZERO);
+    }
+}
+
+/// The progress in memory, which is ahead of the stored one.
+struct Tracker {
+    state: Mutex<State>,
+    dispatcher: ToDispatcher,
+}
+
+struct State {
+    current: Progress,
+    stored: Progress,
+    stored_at: Instant,
+}
+
+impl Tracker {
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Reports and skips pending events that retention has deleted. Returns the sequence number after which delivery continues.
+    fn skip_expired(&self, last_expired: i64) -> i64 {
+        let progress = &mut self.lock().current;
+        let missed = last_expired - progress.acknowledged;
+        if missed > 0 {
+            let gap = Gap { events: missed, noticed_at_ms: clock::wall_ms() };
+            log::error!("[events] webhook: {}", gap.describe());
+            progress.gap = Some(gap);
+            progress.acknowledged = last_expired;
+        }
+        progress.acknowledged
+    }
+
+    fn acknowledge(&self, seq: i64) {
+        let progress = &mut self.lock().current;
+        progress.acknowledged = seq;
+        if progress.failure.take().is_some() {
+            log::info!("[events] webhook: delivery has resumed");
+        }
+    }
+
+    /// Stores the progress if it has changed and `interval` has passed. After a failure, the next call tries again.
+    fn store_after(&self, interval: Duration) {
+        let mut state = self.lock();
+        if state.current == state.stored || state.stored_at.elapsed() < interval {
+            return;
+        }
+        let progress = state.current.clone();
+        if self.dispatcher.write(move |turn| turn.store_webhook_progress(&progress)).is_ok() {
+            state.stored = state.current.clone();
+        }
+        state.stored_at = Instant::now();
+    }
+}
+
+struct Pusher {
+    endpoint: Endpoint,
+    inbox: Connection,
+    tracker: Arc<Tracker>,
+    stop: Receiver<()>,
+    backoff: Duration,
+}
+
+impl Pusher {
+    fn run(mut self) {
+        let health = self.tracker.dispatcher.health.clone();
+        while !self.is_stopped() {
+            match health.guard(Thread::Events, || self.round()) {
+                Some(Ok(())) => {}
+                Some(Err(error)) => self.back_off(error),
+                None => self.back_off(PushError::new(CRASHED)),
+            }
+        }
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.stop.try_recv() == Err(TryRecvError::Disconnected)
+    }
+
+    /// Pushes one batch, or waits for a commit.
+    fn round(&mut self) -> Result<(), PushError> {
+        let signal = &self.tracker.dispatcher.feed;
+        let version = signal.version();
+        let batch = self.next_batch().map_err(|error| PushError::new(format!("inbox.db: {error}")))?;
+        if batch.is_empty() {
+            self.tracker.lock().current.failure = None;
+            self.tracker.store_after(STORE_EVERY);
+            signal.wait(version, STORE_EVERY);
+        }
+        for entry in batch {
+            if self.is_stopped() {
+                break;
+            }
+            self.endpoint.post(&entry.event)?;
+            let _ = kill::point("event-after-push");
+            self.backoff = Duration::ZERO;
+            self.tracker.acknowledge(entry.position.seq);
+            self.tracker.store_after(STORE_EVERY);
+        }
+        Ok(())
+    }
+
+    fn next_batch(&self) -> rusqlite::Result<Vec<Entry>> {
+        // The original of a copy may still be running, and has the true results.
+        if inbox::needs_adopt(&self.inbox)?.is_some() {
+            return Ok(Vec::new());
+        }
+        let snapshot = self.inbox.unchecked_transaction()?;
+        let acknowledged = self.tracker.skip_expired(Feed::read(&snapshot)?.start.seq);
+        events::after(&snapshot, acknowledged, BATCH)
+    }
+
+    fn back_off(&mut self, error: PushError) {
+        if self.backoff.is_zero() {
+            log::warn!("[events] webhook: {}. Delivery will be retried", error.reason);
+        }
+        self.tracker.lock().current.failure = Some(error.reason);
+        self.tracker.store_after(Duration::ZERO);
+        self.backoff = (self.backoff * 2).clamp(BACKOFF_MIN, BACKOFF_MAX);
+        let _ = self.stop.recv_timeout(self.backoff.max(error.retry_after.unwrap_or_default()));
+    }
+}

@@ -1,0 +1,204 @@
+//! Housekeeping on the bytes of `inbox.db` and `outbox.db`: erases what is left of deleted text, and shrinks the WAL files.
+//!
+//! `secure_delete` overwrites a deleted row, but not the copies that page splits have left, nor old frames in the WAL. So after
+//! retention has wiped messages, both files are rebuilt with VACUUM, and their WALs are truncated once readers have left. Neither step
+//! changes a row, so the dispatcher remains the only writer of the inbox's content.
+
+mod opt_outs;
+
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use crossbeam_channel::{Receiver, RecvTimeoutError};
+
+use crate::base::health::Thread;
+use crate::base::{clock, disk, kill, systemd};
+use crate::engine::dispatcher::ToDispatcher;
+use crate::store::db::{DbError, FilePlace, Use};
+use crate::store::inbox::{Erasure, Inbox};
+use crate::store::outbox::{OWN, sqlite};
+use crate::store::{db, inbox};
+
+const ROUND_EVERY: Duration = Duration::from_secs(2);
+/// Backoff after a failed rebuild.
+const REBUILD_RETRY: Duration = Duration::from_secs(60);
+/// Twice the size at which our WALs are checkpointed. Only a long reader or a huge transaction leaves a larger one.
+const WAL_BYTES_MAX: u64 = 16 << 20;
+/// A rebuild blocks writers, so larger files are rebuilt only when a person asks for it with `purge`.
+const AUTOMATIC_REBUILD_BYTES_MAX: u64 = 64 << 20;
+
+/// Keeps `purge` and the maintenance thread from rebuilding at the same time.
+static REBUILDING: Mutex<()> = Mutex::new(());
+
+/// Our two databases.
+pub(crate) struct OwnFiles {
+    inbox: PathBuf,
+    outbox: PathBuf,
+}
+
+impl OwnFiles {
+    pub(crate) fn new(state_dir: &Path) -> Self {
+        Self { inbox: inbox::path(state_dir), outbox: sqlite::own_path(state_dir) }
+    }
+
+    pub(crate) fn both(&self) -> [&Path; 2] {
+        [&self.inbox, &self.outbox]
+    }
+
+    fn erasure(&self) -> Result<Erasure, DbError> {
+        Erasure::read(&Inbox::open_reader(&self.inbox)?).map_err(|error| DbError::new(&self.inbox, error))
+    }
+
+    /// At the start, before the dispatcher runs: erases what release 0.1.0 has left.
+    pub(crate) fn erase_inherited(&self, inbox: &mut Inbox) -> Result<(), DbError> {
+        if !self.erasure()?.is_inherited {
+            return Ok(());
+        }
+        systemd::extending_timeout("erasing deleted text", || self.both().into_iter().try_for_each(rebuild))?;
+        let marked = inbox
+            .begin(clock::wall_ms(), "")
+            .and_then(|turn| turn.mark_rebuilt(0).and_then(|()| turn.commit()));
+        marked.inspect_err(|_| inbox.distrust_wal()).map_err(|error| DbError::new(&self.inbox, error))
+    }
+
+    /// The first change that the relay still has to write to `outbox.db` before all wiped messages are wiped there, too.
+    pub(crate) fn awaited_change(&self, erasure: Erasure) -> Result<Option<i64>, DbError> {
+        let written = sqlite::waiting::page(&self.outbox, 0, 0)?.last_change;
+        let next = inbox::changes_after(&Inbox::open_reader(&self.inbox)?, OWN, written, 1)
+            .map_err(|error| DbError::new(&self.inbox, error))?;
+        Ok(next.first().map(|next| next.change).filter(|change| *change <= erasure.wiped))
+    }
+
+    /// Rebuilds each file of at most `bytes_max` if text was wiped since the last rebuild. No change of `erasure` may still be awaited.
+    pub(crate) fn rebuild(
+        &self,
+        erasure: Erasure,
+        bytes_max: u64,
+        dispatcher: &ToDispatcher,
+    ) -> Result<(), DbError> {
+        let _alone = REBUILDING.lock().unwrap_or_else(PoisonError::into_inner);
+        if !self.erasure()?.needs_rebuild() {
+            return Ok(());
+        }
+        let (small, large): (Vec<&Path>, Vec<&Path>) =
+            self.both().into_iter().partition(|path| size(path) <= bytes_max);
+        small.into_iter().try_for_each(rebuild)?;
+        if large.is_empty() {
+            // If the dispatcher is still backing off from our lock, the only cost is one more rebuild.
+            let _ = dispatcher.write(move |turn| turn.mark_rebuilt(erasure.wiped));
+        }
+        Ok(())
+    }
+
+    /// Returns the files in which a reader or writer kept the WAL from being truncated.
+    pub(crate) fn truncate_wals(&self) -> Result<Vec<PathBuf>, DbError> {
+        let mut blocked = Vec::new();
+        for path in self.both() {
+            if !truncate_wal(path)? {
+                blocked.push(path.to_owned());
+            }
+        }
+        Ok(blocked)
+    }
+}
+
+/// The maintenance thread.
+pub(crate) struct Maintenance {
+    files: OwnFiles,
+    places: [FilePlace; 2],
+    inbox: rusqlite::Connection,
+    dispatcher: ToDispatcher,
+    /// The state in which both WALs were last truncated.
+    truncated: Option<Erasure>,
+    /// The state in which the files that are small enough were last rebuilt.
+    rebuilt: Option<Erasure>,
+    next_rebuild: Instant,
+}
+
+impl Maintenance {
+    pub(crate) fn new(files: OwnFiles, dispatcher: ToDispatcher) -> Result<Self, DbError> {
+        let (places, inbox) = (files.both().map(FilePlace::of), Inbox::open_reader(&files.inbox)?);
+        Ok(Self {
+            files,
+            places,
+            inbox,
+            dispatcher,
+            truncated: None,
+            rebuilt: None,
+            next_rebuild: clock::mono(),
+        })
+    }
+
+    /// Runs until the other end of the channel is dropped.
+    pub(crate) fn run(mut self, stop: &Receiver<()>) {
+        let health = self.dispatcher.health.clone();
+        while stop.recv_timeout(ROUND_EVERY) == Err(RecvTimeoutError::Timeout) {
+            match health.guard(Thread::Maintenance, || self.round()) {
+                None | Some(Ok(()) | Err(DbError::Locked { .. })) => {}
+                Some(Err(error)) => health.report(Thread::Maintenance, error.to_string()),
+            }
+        }
+    }
+
+    fn round(&mut self) -> Result<(), DbError> {
+        let _ = kill::point("maintenance-before-round");
+        // A checkpoint into a file that was replaced would damage it. The dispatcher and the relay report these cases.
+        if self.dispatcher.trouble().is_some() || self.places.iter().any(|place| place.check().is_err()) {
+            return Ok(());
+        }
+        opt_outs::copy_reported(&self.files, &self.inbox, &self.dispatcher)?;
+        // Relays do not run before `adopt`. `check` reports a sync that fails.
+        if self.dispatcher.sync_opt_outs().is_ok() {
+            self.dispatcher.opt_outs.trim_log()?;
+        }
+        for path in self.files.both() {
+            if size(&db::beside(path, "-wal")) > WAL_BYTES_MAX {
+                truncate_wal(path)?;
+            }
+        }
+        let erasure = Erasure::read(&self.inbox).map_err(|error| DbError::new(&self.files.inbox, error))?;
+        let rebuilds =
+            erasure.needs_rebuild() && self.rebuilt != Some(erasure) && self.next_rebuild <= clock::mono();
+        if !rebuilds && self.truncated == Some(erasure) || self.files.awaited_change(erasure)?.is_some() {
+            return Ok(());
+        }
+        if rebuilds {
+            self.next_rebuild = clock::mono() + REBUILD_RETRY;
+            self.files.rebuild(erasure, AUTOMATIC_REBUILD_BYTES_MAX, &self.dispatcher)?;
+            self.rebuilt = Some(erasure);
+        }
+        self.truncated = self.files.truncate_wals()?.is_empty().then_some(erasure);
+        Ok(())
+    }
+}
+
+fn rebuild(path: &Path) -> Result<(), DbError> {
+    // One temporary copy, and another in the WAL.
+    let needed = 2 * size(path) + disk::FREE_MIN;
+    if disk::free_bytes(path).is_some_and(|free| free < needed) {
+        return Err(DbError::unusable(
+            path,
+            format!("erasing deleted text needs {} MiB of free disk space", needed >> 20),
+        ));
+    }
+    // In memory, the temporary copy would exceed the service's limit.
+    let rebuilt = db::open(path, Use::Own)?.execute_batch("PRAGMA temp_store = FILE; VACUUM");
+    let truncated = truncate_wal(path);
+    rebuilt.map_err(|error| DbError::new(path, error)).and(truncated.map(drop))
+}
+
+fn truncate_wal(path: &Path) -> Result<bool, DbError> {
+    let connection = db::open(path, Use::Own)?;
+    // The passive checkpoint copies most frames without blocking writers.
+    let copied = connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |_| Ok(()));
+    match copied.and_then(|()| db::try_truncate_wal(&connection)) {
+        Ok(()) => Ok(true),
+        Err(error) if db::is_busy(&error) => Ok(false),
+        Err(error) => Err(DbError::new(path, error)),
+    }
+}
+
+fn size(path: &Path) -> u64 {
+    std::fs::metadata(path).map_or(0, |file| file.len())
+}

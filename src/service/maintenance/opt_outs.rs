@@ -1,0 +1,35 @@
+//! Copies the opt-outs that vendors have reported from `inbox.db` to `suppress`. A copy is recorded after it is durable, and can be
+//! repeated.
+
+use rusqlite::{Connection, Transaction, TransactionBehavior};
+
+use super::OwnFiles;
+use crate::engine::dispatcher::ToDispatcher;
+use crate::store::db::migrate::OUTBOX;
+use crate::store::db::{DbError, Use};
+use crate::store::inbox::opt_outs::reported::ReportedOptOut;
+use crate::store::outbox::sqlite::put::force_sync_on_commit;
+use crate::store::outbox::suppress::{BATCH, rows};
+
+pub(super) fn copy_reported(
+    files: &OwnFiles,
+    inbox: &Connection,
+    dispatcher: &ToDispatcher,
+) -> Result<(), DbError> {
+    let batch = ReportedOptOut::pending(inbox, BATCH).map_err(|error| DbError::new(&files.inbox, error))?;
+    if batch.is_empty() {
+        return Ok(());
+    }
+    copy(&OUTBOX.open(&files.outbox, Use::Own)?, &batch)
+        .map_err(|error| DbError::new(&files.outbox, error))?;
+    // The dispatcher reports its own failure, and the next round repeats the copy.
+    let _ = dispatcher.write(move |turn| turn.mark_opt_outs_copied(&batch));
+    Ok(())
+}
+
+fn copy(outbox: &Connection, batch: &[ReportedOptOut]) -> rusqlite::Result<()> {
+    let tx = Transaction::new_unchecked(outbox, TransactionBehavior::Immediate)?;
+    batch.iter().try_for_each(|one| rows::insert(&tx, &one.row()).map(drop))?;
+    force_sync_on_commit(&tx)?;
+    tx.commit()
+}

@@ -1,0 +1,6 @@
+//! The running process: [`agent`] starts and stops the engine, and the other modules are its background threads.
+
+pub mod agent;
+pub mod alert;
+pub(crate) mod event_webhook;
+pub(crate) mod maintenance;

@@ -1,0 +1,154 @@
+//! `[[template]]`, and the keys of `[[destination]]` that apply to neutral payloads.
+
+use std::collections::BTreeMap;
+
+use toml::de::DeValue;
+
+use super::reader::{Section, wrong};
+use super::values::{list, text, unless_empty};
+use crate::base::text::pattern::captures;
+use crate::base::text::{euckr, normalize};
+use crate::model::content::advertising::Advertiser;
+use crate::model::content::{Alimtalk, Button, Neutral, Template, variables};
+use crate::model::message::Class;
+use crate::model::reason;
+
+/// Leaves room for `(광고)` within the 40 bytes that every vendor allows.
+const DEFAULT_SUBJECT_BYTES_MAX: usize = 34;
+const ADVERTISER_BYTES_MAX: usize = 60;
+
+/// How one destination completes neutral payloads.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub(crate) struct ContentSettings {
+    /// For an LMS that has no subject.
+    pub default_subject: Option<String>,
+    pub advertiser: Option<Advertiser>,
+    /// This vendor's codes for the Alimtalk templates that payloads name.
+    pub alimtalk_templates: BTreeMap<String, String>,
+}
+
+impl ContentSettings {
+    pub(crate) fn read(section: &Section<'_>, takes_neutral: bool) -> Self {
+        for key in ["default_subject", "advertising", "alimtalk_templates"] {
+            if section.has(key) && !takes_neutral {
+                section
+                    .problem(key, "applies only to neutral payloads; add payload = \"neutral\" or remove it");
+            }
+        }
+        let codes = section.table("alimtalk_templates");
+        let renaming = |(name, code): (&str, &DeValue<'_>)| {
+            Some((name.to_owned(), word(code).map_err(|what| codes.problem(name, what)).ok()?))
+        };
+        Self {
+            default_subject: section.get(
+                "default_subject",
+                "''",
+                unless_empty(korean_line(DEFAULT_SUBJECT_BYTES_MAX)),
+            ),
+            advertiser: section.has("advertising").then_some(advertiser(section)),
+            alimtalk_templates: codes.entries().into_iter().filter_map(renaming).collect(),
+        }
+    }
+}
+
+fn advertiser(destination: &Section<'_>) -> Advertiser {
+    let section = destination.table("advertising");
+    for key in ["name", "opt_out_number"] {
+        if destination.has("advertising") && !section.has(key) {
+            section.missing(key, r#"is missing; for example: advertising = { name = "Shop", opt_out_number = "080-123-4567" }"#);
+        }
+    }
+    let toll_free = text("a toll-free number such as \"080-123-4567\"", |number| {
+        captures!(r"^080-?\d{3,4}-?\d{4}$", number).map(|_| number.to_owned())
+    });
+    Advertiser {
+        name: section.optional("name", "", korean_line(ADVERTISER_BYTES_MAX)).unwrap_or_default(),
+        opt_out_number: section.optional("opt_out_number", "", toll_free).unwrap_or_default(),
+    }
+}
+
+pub(crate) fn templates(root: &Section<'_>) -> Vec<Template> {
+    let mut templates: Vec<Template> = Vec::new();
+    for section in root.tables("template") {
+        let template = template(&section);
+        if !template.name.is_empty() && templates.iter().any(|other| other.name == template.name) {
+            section.problem("name", format!("is {:?}, which another template already uses", template.name));
+        }
+        templates.push(template);
+    }
+    templates
+}
+
+fn template(section: &Section<'_>) -> Template {
+    if !section.has("text") && !section.has("alimtalk") {
+        section.missing("text", "is missing; for example: text = \"Order #{no} is ready.\"");
+    }
+    let body = section.optional("text", "", with_placeholders);
+    let alimtalk_section = section.table("alimtalk");
+    Template {
+        name: section.required("name", "\"order_ready\"", word),
+        class: section.get(
+            "class",
+            "'TRANSACTIONAL'",
+            text("\"TRANSACTIONAL\" or \"ADVERTISING\"", Class::parse),
+        ),
+        content: Neutral {
+            subject: section.get("subject", "''", unless_empty(with_placeholders)),
+            alimtalk: section.has("alimtalk").then(|| alimtalk(&alimtalk_section, body.as_deref())),
+            text: body,
+            region: None,
+        },
+    }
+}
+
+fn alimtalk(section: &Section<'_>, default_text: Option<&str>) -> Alimtalk {
+    if default_text.is_none() && !section.has("text") {
+        section.missing("text", "is missing; write the text that is registered with Kakao");
+    }
+    let own_text = section.optional("text", "the value of text", with_placeholders);
+    Alimtalk {
+        template: section.required("template", "\"order_1\"", word),
+        text: own_text.unwrap_or_else(|| default_text.unwrap_or_default().to_owned()),
+        buttons: section.get("buttons", "[]", list(button)),
+        ..Alimtalk::default()
+    }
+}
+
+fn button(value: &DeValue<'_>) -> Result<Button, String> {
+    let field = |key: &str| {
+        let field = value.as_table().filter(|table| table.len() == 2).and_then(|table| table.get(key));
+        let expected =
+            || wrong(value, r#"buttons such as { name = "Open", url = "https://shop.example/#{no}" }"#);
+        with_placeholders(field.ok_or_else(expected)?.get_ref())
+    };
+    Ok(Button { name: field("name")?, url: field("url")? })
+}
+
+fn with_placeholders(value: &DeValue<'_>) -> Result<String, String> {
+    let text = value.as_str().filter(|text| !text.trim().is_empty()).ok_or_else(|| wrong(value, "a text"))?;
+    variables::names(text).map_err(|error| format!("is invalid: {}", reason::detail(&error.reason)))?;
+    // The file's line endings are no part of the message, and Kakao compares texts exactly.
+    Ok(text.replace("\r\n", "\n"))
+}
+
+fn word(value: &DeValue<'_>) -> Result<String, String> {
+    let is_word =
+        |text: &&str| !text.is_empty() && !text.contains(|c: char| c.is_whitespace() || c.is_control());
+    value
+        .as_str()
+        .filter(is_word)
+        .map(normalize::for_unicode)
+        .ok_or_else(|| wrong(value, "a name without spaces"))
+}
+
+fn korean_line(bytes_max: usize) -> impl Fn(&DeValue<'_>) -> Result<String, String> {
+    move |value| {
+        let line = normalize::for_euc_kr(value.as_str().unwrap_or_default().trim());
+        let size = euckr::measure(&line);
+        let fits = (1..=bytes_max).contains(&size.bytes)
+            && size.unencodable.is_none()
+            && !line.contains(char::is_control);
+        fits.then_some(line)
+            .ok_or_else(|| wrong(value, &format!("one line of at most {bytes_max} bytes in EUC-KR")))
+    }
+}

@@ -1,0 +1,150 @@
+//! Secrets: no secret stands in the settings file, only the place where it is kept.
+
+use std::fmt;
+use std::io::ErrorKind;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use ring::digest::{SHA256, digest};
+use toml::de::DeValue;
+
+/// A secret. Prints as stars. Empty where the settings were loaded without secrets.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct Secret(String);
+
+impl Secret {
+    /// Wraps a value.
+    pub fn new(value: String) -> Self {
+        Self(value)
+    }
+    /// The secret that is kept in this place, like `file:PATH`.
+    pub fn read(place: &str) -> Result<Self, String> {
+        Secrets { read: true, beside: Path::new("") }.get(|_| Ok(()))(&DeValue::String(place.into()))
+    }
+    /// The value, for the request that needs it.
+    pub fn reveal(&self) -> &str {
+        &self.0
+    }
+    /// Whether somebody knows it. Compares digests, so that the time it takes tells nothing of the secret.
+    pub fn is(&self, given: &str) -> bool {
+        digest(&SHA256, given.as_bytes()).as_ref() == digest(&SHA256, self.0.as_bytes()).as_ref()
+    }
+}
+
+impl fmt::Debug for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("****")
+    }
+}
+
+/// How secrets are read while the settings are.
+#[derive(Clone, Copy)]
+pub(crate) struct Secrets<'a> {
+    /// If not, only the form of the references is checked, and every secret is empty.
+    pub(crate) read: bool,
+    /// The folder of the settings file: relative paths begin there.
+    pub(crate) beside: &'a Path,
+}
+
+const PLACES: &str =
+    "must be a reference to a secret: \"credential:NAME\" (systemd), \"file:PATH\" or \"env:NAME\"";
+
+impl Secrets<'_> {
+    /// A secret that `check` accepts. Errors never repeat what stands in the file, since that may be the secret itself.
+    pub(crate) fn get(
+        self,
+        check: impl Fn(&str) -> Result<(), String>,
+    ) -> impl Fn(&DeValue<'_>) -> Result<Secret, String> {
+        move |value| {
+            let place = value.as_str().and_then(place).ok_or(PLACES)?;
+            if !self.read {
+                return Ok(Secret::default());
+            }
+            let credentials = std::env::var_os("CREDENTIALS_DIRECTORY");
+            let text = self.fetch(place, credentials.as_deref().map(Path::new));
+            let text = text.and_then(|text| one_line(text).and_then(|line| check(&line).map(|()| line)));
+            text.map(Secret).map_err(|what| format!("({}:{}) {what}", place.0, place.1))
+        }
+    }
+
+    fn fetch(self, (kind, name): (&str, &str), credentials: Option<&Path>) -> Result<String, String> {
+        let read = |path: &Path| {
+            crate::base::text::lines::read_file(path).map_err(|error| match error.kind() {
+                ErrorKind::NotFound => format!("{} does not exist", path.display()),
+                _ => format!("{} cannot be read: {error}", path.display()),
+            })
+        };
+        match kind {
+            "credential" => read(&credentials.map(|folder| folder.join(name)).ok_or_else(|| {
+                format!(
+                    "can only be read by the service: systemd provides it if the unit has LoadCredential={name}:PATH"
+                )
+            })?),
+            "env" => std::env::var(name).map_err(|_| "is not set, or is not valid UTF-8".into()),
+            _ => {
+                let path = self.beside.join(name);
+                let mode = std::fs::metadata(&path).map_or(0, |file| file.permissions().mode());
+                if mode & 0o077 != 0 {
+                    return Err(format!("is accessible to other users; run: chmod 600 '{}'", path.display()));
+                }
+                read(&path)
+            }
+        }
+    }
+}
+
+/// Kind and name of a reference.
+pub(crate) fn place(text: &str) -> Option<(&str, &str)> {
+    text.split_once(':')
+        .filter(|(kind, name)| ["credential", "file", "env"].contains(kind) && !name.is_empty())
+}
+
+fn one_line(text: String) -> Result<String, String> {
+    let mut lines =
+        text.trim_start_matches('\u{feff}').split(['\n', '\r']).filter(|line| !line.trim().is_empty());
+    match (lines.next(), lines.next()) {
+        (Some(line), None) if !line.contains(char::is_control) => Ok(line.to_owned()),
+        _ => Err("is empty, has more than one line, or contains control characters".into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secret_is_one_line_in_a_file_of_its_owner() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let secrets = Secrets { read: true, beside: folder.path() };
+        let path = folder.path().join("gateway");
+        for (content, mode, expected) in [
+            ("hunter2\n", 0o600, Ok("hunter2")),
+            ("hunter2", 0o400, Ok("hunter2")),
+            ("hunter2\n", 0o640, Err("chmod 600")),
+            ("hunter2\nhunter2\n", 0o600, Err("more than one line")),
+            ("\n", 0o600, Err("is empty")),
+        ] {
+            let _ = std::fs::remove_file(&path);
+            std::fs::write(&path, content).expect("written");
+            std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode)).expect("changed");
+            let read = secrets.get(|_| Ok(()))(&DeValue::String("file:gateway".into()));
+            match (read, expected) {
+                (Ok(secret), Ok(expected)) => assert_eq!(secret.reveal(), expected),
+                (Err(what), Err(expected)) => {
+                    assert!(what.contains(expected) && !what.contains("hunter2"), "{what}")
+                }
+                (read, expected) => panic!("{read:?}, expected {expected:?}"),
+            }
+        }
+    }
+
+    #[test]
+    fn a_credential_is_read_in_the_service_only() {
+        let folder = tempfile::tempdir().expect("a folder");
+        std::fs::write(folder.path().join("gateway"), "hunter2").expect("written");
+        let secrets = Secrets { read: true, beside: Path::new("/") };
+        let place = ("credential", "gateway");
+        assert_eq!(secrets.fetch(place, Some(folder.path())).as_deref(), Ok("hunter2"));
+        assert!(secrets.fetch(place, None).expect_err("no service").contains("LoadCredential=gateway"));
+    }
+}

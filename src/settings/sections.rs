@@ -1,0 +1,337 @@
+//! The sections for the agent itself: each struct, and below it what its keys take and their defaults.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use jiff::civil::Time;
+use jiff::tz::TimeZone;
+use toml::de::DeValue;
+
+use super::postgres_url::{NOT_A_URL, PostgresUrl};
+use super::public_url::PublicUrl;
+use super::reader::Section;
+use super::secret::{Secret, Secrets};
+use super::values::{
+    duration, list, path, proxy, size, text, time_of_day, unless_empty, url, whole, yes_or_no, zone,
+};
+use crate::model::recipient::Region;
+
+/// `[agent]`
+#[derive(Clone, PartialEq, Debug)]
+pub struct AgentSettings {
+    /// Folder of both databases.
+    pub state_dir: PathBuf,
+    /// With any name but `production`, only `allowed_recipients` get anything.
+    pub environment: String,
+    /// The only recipients outside production.
+    pub allowed_recipients: Vec<String>,
+    /// For sending hours and for times shown to people.
+    pub timezone: TimeZone,
+    /// The region of phone numbers that have no country code.
+    pub region: Region,
+}
+
+impl AgentSettings {
+    pub(crate) fn read(section: Section<'_>, secrets: Secrets<'_>) -> Self {
+        const ZONE: &str = "'Asia/Seoul'";
+        let agent = Self {
+            state_dir: section.get("state_dir", "'/var/lib/onceward'", path(secrets.beside)),
+            environment: section.get("environment", "'production'", some_text),
+            // People's numbers: not repeated in errors.
+            allowed_recipients:
+                section.get("allowed_recipients", "[]", |value| {
+                    list(|entry| {
+                        entry.as_str().map(str::to_owned).ok_or_else(|| "is not a quoted string".into())
+                    })(value)
+                }),
+            timezone: section.optional("timezone", ZONE, zone).unwrap_or_else(|| {
+                TimeZone::get("Asia/Seoul").unwrap_or_else(|_| {
+                    section.problem(
+                        "timezone",
+                        "defaults to Asia/Seoul, which is not installed; install the tzdata package",
+                    );
+                    TimeZone::UTC
+                })
+            }),
+            region: section.get("region", "'KR'", |value| some_text(value)?.parse().map_err(str::to_owned)),
+        };
+        if section.are_sound(&["environment", "allowed_recipients"])
+            && agent.environment != "production"
+            && agent.allowed_recipients.is_empty()
+        {
+            section.problem(
+                "environment",
+                format!(
+                    "is {:?}, which is a test environment, but allowed_recipients is empty, so nothing would be sent. List the \
+                     test recipients, or use \"production\"",
+                    agent.environment
+                ),
+            );
+        }
+        agent
+    }
+}
+
+/// `[relay]`
+#[derive(Clone, PartialEq, Debug)]
+pub struct RelaySettings {
+    /// An outbox is looked at this often, even if nothing tells of a new message.
+    pub poll: Duration,
+}
+
+impl RelaySettings {
+    pub(crate) fn read(section: Section<'_>) -> Self {
+        Self { poll: section.get("poll", "'2s'", duration("100ms", "1m")) }
+    }
+}
+
+/// `[retry]`: for messages that were certainly not sent. After the last attempt they are PARKED.
+#[derive(Clone, PartialEq, Debug)]
+pub struct RetrySettings {
+    /// First these.
+    pub quick: Repeat,
+    /// Then these.
+    pub later: Repeat,
+}
+
+/// `{ times = 2, every = "1s" }`
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Repeat {
+    /// How often.
+    pub times: u32,
+    /// The pause before each.
+    pub every: Duration,
+}
+
+impl RetrySettings {
+    pub(crate) fn read(section: Section<'_>) -> Self {
+        let repeat = |key, times, every| {
+            let repeat = section.table(key);
+            Repeat {
+                times: repeat.get("times", times, whole(0, 1_000)),
+                every: repeat.get("every", every, duration("0s", "7d")),
+            }
+        };
+        Self { quick: repeat("quick", "2", "'1s'"), later: repeat("later", "3", "'10m'") }
+    }
+}
+
+/// `[[source]]`: an outbox in PostgreSQL, which several agents may share.
+#[derive(Clone, PartialEq, Debug)]
+pub struct SourceSettings {
+    /// Its name here. It belongs to the dedup_keys.
+    pub name: String,
+    /// `postgres://USER@HOST/DATABASE`, without a password.
+    pub url: String,
+    /// The password, if the server asks for one.
+    pub password: Option<Secret>,
+    /// Certificates that the server may have; otherwise the system's. Only where the address asks for TLS.
+    pub ca_file: Option<PathBuf>,
+}
+
+/// The databases that can hold a shared outbox.
+pub(crate) enum SharedDatabase {
+    Postgres,
+}
+
+impl SourceSettings {
+    /// Whether an outbox can have this name. The agent's own is called `outbox`.
+    pub fn can_be_called(name: &str) -> bool {
+        let fits = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
+        (1..=40).contains(&name.len()) && name.bytes().all(fits) && name != "outbox"
+    }
+
+    /// The kind of database that the URL names.
+    pub(crate) fn database(&self) -> Option<SharedDatabase> {
+        match self.url.split_once("://")?.0 {
+            "postgres" | "postgresql" => Some(SharedDatabase::Postgres),
+            _ => None,
+        }
+    }
+
+    fn validate_url(&self) -> Result<(), String> {
+        match self.database().ok_or(NOT_A_URL)? {
+            SharedDatabase::Postgres => PostgresUrl::validate_setting(&self.url, self.ca_file.as_deref()),
+        }
+    }
+
+    /// `above` are the sources before this one.
+    pub(crate) fn read(section: Section<'_>, secrets: Secrets<'_>, above: &[Self]) -> Self {
+        // Errors do not repeat it: it may hold a password.
+        let address = |value: &DeValue<'_>| {
+            value
+                .as_str()
+                .filter(|url| !url.is_empty())
+                .map(str::to_owned)
+                .ok_or_else(|| NOT_A_URL.to_owned())
+        };
+        let source = Self {
+            name: section.required(
+                "name",
+                "\"shop\"",
+                text("up to 40 letters, digits, - and _, and not \"outbox\"", |text| {
+                    Self::can_be_called(text).then(|| text.to_owned())
+                }),
+            ),
+            url: section.required("url", "\"postgres://onceward@db.example.com/shop\"", address),
+            password: section.get("password", "''", unless_empty(secrets.get(|_| Ok(())))),
+            ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
+        };
+        if section.are_sound(&["url", "ca_file"])
+            && !source.url.is_empty()
+            && let Err(problem) = source.validate_url()
+        {
+            section.problem("url", problem);
+        }
+        if above.iter().any(|other| other.name == source.name && !other.name.is_empty()) {
+            section.problem("name", format!("is {:?}, which another source already uses", source.name));
+        }
+        source
+    }
+}
+
+/// `[class.ADVERTISING]`: when advertising may be sent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WindowSettings {
+    /// Opening, local time.
+    pub opens: Time,
+    /// Closing, local time. If it is before `opens`, on the next day.
+    pub closes: Time,
+    /// From this time on no more advertising is begun, so that what is under way ends before the closing.
+    pub relay_until: Time,
+}
+
+impl WindowSettings {
+    pub(crate) fn read(section: Section<'_>) -> Self {
+        let (opens, closes) =
+            section.get("window", "['08:00', '20:50']", |value| match list(time_of_day)(value)?[..] {
+                [opens, closes] if opens != closes => Ok((opens, closes)),
+                _ => {
+                    Err("is not a time window, expected two different times like [\"08:00\", \"20:50\"]"
+                        .into())
+                }
+            });
+        let before_closing = closes.wrapping_sub(jiff::SignedDuration::from_mins(10));
+        let relay_until = section.optional("relay_until", "ten minutes before the end", time_of_day);
+        let relay_until = relay_until.unwrap_or(before_closing);
+        let after_opening = |time: Time| time.duration_until(opens).as_secs().rem_euclid(86_400);
+        let is_inside = relay_until != opens && after_opening(relay_until) >= after_opening(closes)
+            || relay_until == closes;
+        if section.are_sound(&["window", "relay_until"]) && !is_inside {
+            section.problem("relay_until", "is not inside the window");
+        }
+        Self { opens, closes, relay_until }
+    }
+}
+
+/// `[listen]`
+#[derive(Clone, PartialEq, Debug)]
+pub struct ListenSettings {
+    /// The local API.
+    pub socket: PathBuf,
+    /// Page, API and metrics; only this machine can reach them.
+    pub http: Option<SocketAddr>,
+    /// Lets programs use the API over `http`.
+    pub token: Option<Secret>,
+    /// The address of a TLS proxy that forwards to `http`.
+    pub public_url: Option<PublicUrl>,
+}
+
+impl ListenSettings {
+    pub(crate) fn read(section: Section<'_>, secrets: Secrets<'_>) -> Self {
+        let loopback = text("a loopback address like \"127.0.0.1:7780\"", |text| {
+            text.parse().ok().filter(|address: &SocketAddr| address.ip().is_loopback())
+        });
+        let long = |token: &str| match token.len() {
+            16.. => Ok(()),
+            _ => Err("is too short, expected at least 16 characters".into()),
+        };
+        let listen = Self {
+            socket: section.get("socket", "'/run/onceward/onceward.sock'", path(secrets.beside)),
+            http: section.get("http", "''", unless_empty(loopback)),
+            token: section.get("token", "''", unless_empty(secrets.get(long))),
+            public_url: section.get("public_url", "''", unless_empty(PublicUrl::read)),
+        };
+        if listen.public_url.is_some() && listen.http.is_none() && section.are_sound(&["http"]) {
+            section.problem(
+                "public_url",
+                "requires an address for the proxy to forward to. Set http = \"127.0.0.1:7780\"",
+            );
+        }
+        listen
+    }
+}
+
+/// `[alert]`
+#[derive(Clone, PartialEq, Debug)]
+pub struct AlertSettings {
+    /// An address that takes what Slack takes.
+    pub webhook: Option<Secret>,
+    /// Proxy for the webhook.
+    pub proxy: Option<String>,
+    /// Trusted certificates for the webhook, instead of the system's.
+    pub ca_file: Option<PathBuf>,
+    /// A program and its arguments.
+    pub command: Vec<String>,
+    /// Longest run of the program.
+    pub command_timeout: Duration,
+    /// Shortest time between two alerts of the same cause and destination.
+    pub interval: Duration,
+    /// Alerts when a vendor refuses a message for good.
+    pub failed: bool,
+    /// Alerts when the oldest message that could go waits for longer.
+    pub backlog_age: Duration,
+    /// Alerts when the disk of the state folder has less room, bytes; 0 = never.
+    pub disk_free: u64,
+}
+
+impl AlertSettings {
+    pub(crate) fn read(section: Section<'_>, secrets: Secrets<'_>) -> Self {
+        let command = |value: &DeValue<'_>| match list(some_text)(value)? {
+            // The service has another PATH than the shell in which it was tried.
+            words if words.first().is_some_and(|program| !program.starts_with('/')) => {
+                Err("must start with an absolute path, for example [\"/usr/local/bin/notify\"]".into())
+            }
+            words => Ok(words),
+        };
+        Self {
+            webhook: section.get("webhook", "''", unless_empty(secrets.get(|text| url(text).map(drop)))),
+            proxy: section.get("proxy", "''", unless_empty(proxy)),
+            ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
+            command: section.get("command", "[]", command),
+            command_timeout: section.get("command_timeout", "'30s'", duration("1s", "5m")),
+            interval: section.get("interval", "'15m'", duration("1s", "7d")),
+            failed: section.get("failed", "true", yes_or_no),
+            backlog_age: section.get("backlog_age", "'30m'", duration("1s", "30d")),
+            disk_free: section.get("disk_free", "'256MiB'", size),
+        }
+    }
+}
+
+/// `[retention]`
+#[derive(Clone, PartialEq, Debug)]
+pub struct RetentionSettings {
+    /// Texts and numbers are wiped after this.
+    pub bodies: Duration,
+    /// After this a message is forgotten, and its event could be sent again.
+    pub keys: Duration,
+}
+
+impl RetentionSettings {
+    pub(crate) fn read(section: Section<'_>) -> Self {
+        let retention = Self {
+            bodies: section.get("bodies", "'30d'", duration("1h", "3650d")),
+            keys: section.get("keys", "'400d'", duration("1d", "3650d")),
+        };
+        if section.are_sound(&["bodies", "keys"]) && retention.bodies > retention.keys {
+            section.problem("bodies", "must not be longer than [retention].keys");
+        }
+        retention
+    }
+}
+
+/// Any text that is not empty.
+pub(crate) fn some_text(value: &DeValue<'_>) -> Result<String, String> {
+    text("a non-empty quoted string", |text| (!text.is_empty()).then(|| text.to_owned()))(value)
+}

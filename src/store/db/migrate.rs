@@ -1,0 +1,196 @@
+//! Format versions, and the migrations between them: one append-only list per store.
+//!
+//! Version 1 is release 0.1.0, and each entry of a list leads to the next version. To change a schema, append a file to its list and
+//! make the same change in `schema.sql` or `schema.postgres.sql`. Never edit a released migration.
+
+use std::path::Path;
+
+use onceward_client::TableName;
+use rusqlite::{Connection, OptionalExtension, TransactionBehavior};
+
+use super::{DbError, Use};
+use crate::base::{kill, systemd};
+
+/// `inbox.db`.
+pub(crate) const INBOX: Store = Store {
+    meta_table: "meta",
+    unmarked_version: None,
+    migrations: Migrations(&[
+        include_str!("migrations/inbox/0002_doubt.sql"),
+        include_str!("migrations/inbox/0003_opt_outs.sql"),
+        include_str!("migrations/inbox/0004_events.sql"),
+        include_str!("migrations/inbox/0005_rendered.sql"),
+        include_str!("migrations/inbox/0006_limits.sql"),
+        include_str!("migrations/inbox/0007_requests.sql"),
+        include_str!("migrations/inbox/0008_vendor_reports.sql"),
+        include_str!("migrations/inbox/0009_logins.sql"),
+        include_str!("migrations/inbox/0010_wiped_opt_outs.sql"),
+        include_str!("migrations/inbox/0011_doubt_cause.sql"),
+    ]),
+};
+
+/// `outbox.db`, and the same tables in an application's file. The relay must keep working with every version.
+pub(crate) const OUTBOX: Store = Store {
+    meta_table: "outbox_meta",
+    // Frameworks recreate tables from a schema dump without their rows, and 0.1.0 served such files.
+    unmarked_version: Some(1),
+    migrations: Migrations(&[
+        include_str!("migrations/outbox/0002_conflict_index.sql"),
+        SUPPRESS_LOG,
+        include_str!("migrations/outbox/0004_requests.sql"),
+        include_str!("migrations/outbox/0005_column_types.sql"),
+        include_str!("migrations/outbox/0006_priority.sql"),
+    ]),
+};
+
+/// Version 1 of each kind of outbox, for drift detection.
+pub(crate) const OUTBOX_INITIAL: &str = include_str!("migrations/outbox/0001_initial.sql");
+pub(crate) const POSTGRES_INITIAL: &str = include_str!("migrations/postgres/0001_initial.sql");
+
+/// Applies only to `outbox.db`, because applications' files have no opt-outs. Running it again repairs the triggers.
+pub(crate) const SUPPRESS_LOG: &str = include_str!("migrations/outbox/0003_suppress_log.sql");
+
+/// A key in `outbox_meta`: the file had lost triggers before it was migrated from version 1, and is served as it was then until its repair.
+pub(crate) const INHERITED_DRIFT: &str = "inherited_drift";
+
+/// The shared outbox. The relay must keep working with every version. Agents since 0.2.0 stop at a version that they do not know, so
+/// each migration of a later release begins with `PERFORM onceward.require_agents('RELEASE')`.
+pub(crate) const POSTGRES: Migrations = Migrations(&[
+    include_str!("migrations/postgres/0002_schema_version.sql"),
+    include_str!("migrations/postgres/0003_requests.sql"),
+    include_str!("migrations/postgres/0004_orm_inserts.sql"),
+    include_str!("migrations/postgres/0005_pauses_and_reports.sql"),
+]);
+
+/// The SQL that leads to version 2, 3 and so on.
+pub(crate) struct Migrations(&'static [&'static str]);
+
+impl Migrations {
+    /// The version that this program writes.
+    pub(crate) fn latest(&self) -> u32 {
+        self.0.len() as u32 + 1
+    }
+
+    /// The migrations that follow `version`, each with the version that it leads to.
+    pub(crate) fn after(&self, version: u32) -> impl Iterator<Item = (u32, &'static str)> {
+        (2..).zip(self.0.iter().copied()).filter(move |(next, _)| *next > version)
+    }
+
+    /// Parses a stored version, and refuses one that this program does not know.
+    pub(crate) fn supported(&self, stored: Option<&str>) -> Result<u32, String> {
+        let latest = self.latest();
+        match stored.and_then(|text| text.parse().ok()) {
+            None | Some(0) => Err("its format version is missing or unreadable. Restore a backup".into()),
+            Some(version) if version > latest => Err(format!(
+                "has format version {version}, but this program supports versions up to {latest}. Install a newer Onceward"
+            )),
+            Some(version) => Ok(version),
+        }
+    }
+}
+
+/// A kind of SQLite database.
+pub(crate) struct Store {
+    /// Holds the version under the key `schema`. `PRAGMA user_version` belongs to the application.
+    meta_table: &'static str,
+    unmarked_version: Option<u32>,
+    pub(crate) migrations: Migrations,
+}
+
+impl Store {
+    /// Opens a file of any supported version. Any other file is refused before anything is written to it.
+    pub(crate) fn open(&self, path: &Path, purpose: Use) -> Result<Connection, DbError> {
+        let connection = super::open(path, if purpose == Use::Own { Use::Application } else { purpose })?;
+        self.check(&connection, path)?;
+        if purpose == Use::Own {
+            super::prepare_own(&connection).map_err(|error| DbError::new(path, error))?;
+        }
+        Ok(connection)
+    }
+
+    /// Like [`Self::version`], for a connection that is closed after an error.
+    pub(crate) fn check(&self, connection: &Connection, path: &Path) -> Result<u32, DbError> {
+        self.version(connection).map_err(|error| {
+            super::skip_checkpoint_on_close(connection);
+            DbError::new(path, error)
+        })
+    }
+
+    /// The database's format version. Fails if this program does not support it.
+    pub(crate) fn version(&self, connection: &Connection) -> rusqlite::Result<u32> {
+        self.version_of(connection, &TableName::default())
+    }
+
+    /// The same for an outbox that may have another name.
+    pub(crate) fn version_of(&self, connection: &Connection, table: &TableName) -> rusqlite::Result<u32> {
+        let sql =
+            format!("SELECT CAST(value AS TEXT) FROM {} WHERE key = 'schema'", table.rename(self.meta_table));
+        let stored: Option<Option<String>> =
+            connection.prepare_cached(&sql)?.query_row([], |row| row.get(0)).optional()?;
+        match (stored, self.unmarked_version) {
+            (None, Some(version)) => Ok(version),
+            (stored, _) => self.migrations.supported(stored.flatten().as_deref()).map_err(super::other),
+        }
+    }
+
+    /// For a salvaged file that has the tables of the latest format. A stored version stays.
+    pub(crate) fn assume_latest(&self, connection: &Connection) -> rusqlite::Result<()> {
+        let sql = format!("INSERT OR IGNORE INTO {} (key, value) VALUES ('schema', ?1)", self.meta_table);
+        connection.execute(&sql, [self.migrations.latest()]).map(drop)
+    }
+
+    /// The statements that lead from `version` to the latest one. Applied late, they never lower the stored version.
+    pub(crate) fn statements(&self, version: u32, has_opt_outs: bool) -> String {
+        let mut statements = self.statements_between(version, self.migrations.latest(), has_opt_outs);
+        // Only `outbox.db` has opt-outs, and it is migrated without a command and therefore without a repair.
+        if has_opt_outs && version == 1 {
+            statements += &format!(
+                "INSERT OR IGNORE INTO outbox_meta (key, value) SELECT '{INHERITED_DRIFT}', 1 WHERE 4 > (SELECT count(*) FROM sqlite_schema\n  \
+                 WHERE name IN ('outbox_same_key', 'outbox_insert', 'outbox_update', 'outbox_delete'));\n"
+            );
+        }
+        statements
+    }
+
+    pub(crate) fn statements_between(&self, version: u32, target: u32, has_opt_outs: bool) -> String {
+        let table = self.meta_table;
+        let step = |(next, sql)| {
+            let sql = if sql == SUPPRESS_LOG && !has_opt_outs { "" } else { sql };
+            format!(
+                "{sql}INSERT INTO {table} (key, value) VALUES ('schema', {next})\n  \
+                 ON CONFLICT (key) DO UPDATE SET value = {next} WHERE CAST(value AS INTEGER) < {next};\n"
+            )
+        };
+        self.migrations.after(version).take_while(|(next, _)| *next <= target).map(step).collect()
+    }
+
+    /// Applies all pending migrations in one transaction. Returns the previous version.
+    pub(crate) fn migrate(&self, connection: &mut Connection, path: &Path) -> Result<u32, DbError> {
+        let (version, latest) = (self.check(connection, path)?, self.migrations.latest());
+        if version == latest {
+            return Ok(version);
+        }
+        let activity = format!("migrating {} from format version {version} to {latest}", path.display());
+        log::info!("{activity}");
+        let migrated = systemd::extending_timeout(&activity, || {
+            let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+            // Another process may have migrated the file before we had the lock.
+            let version = self.version(&tx)?;
+            // An application may have a table of its own named `suppress`.
+            let has_opt_outs = tx
+                .prepare(&format!("SELECT 1 FROM {} WHERE key = 'opt_outs'", self.meta_table))?
+                .exists([])?;
+            tx.execute_batch(&self.statements(version, has_opt_outs))?;
+            kill::point("migrate-before-commit").map_err(|_| super::simulated_disk_full())?;
+            tx.commit()?;
+            kill::point("migrate-after-commit").map_err(|_| super::simulated_disk_full())
+        });
+        migrated.map(|()| version).map_err(|error| match DbError::new(path, error) {
+            DbError::Sqlite { source, .. } => DbError::unusable(
+                path,
+                format!("the migration to format version {latest} failed: {source}. No data is lost: fix the cause and try again"),
+            ),
+            other => other,
+        })
+    }
+}

@@ -1,0 +1,304 @@
+//! Opening SQLite files, and what their errors mean.
+//!
+//! Database files are never opened, read or copied by other means than SQLite: closing such a file would drop SQLite's
+//! locks on it, and two processes could write at once.
+
+pub mod holder;
+mod lossy;
+pub(crate) mod migrate;
+mod named_row;
+pub mod pool;
+mod raw_text;
+pub(crate) mod sql_text;
+pub(crate) mod wal;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rusqlite::config::DbConfig;
+use rusqlite::{Connection, ErrorCode, OpenFlags, TransactionBehavior};
+
+pub(crate) use self::lossy::Lossy;
+pub(crate) use self::named_row::NamedRow;
+pub(crate) use self::raw_text::RawText;
+use crate::model::reason::ReasonCode;
+
+/// Builds a struct from a row. Each field is read leniently from the column of the same name, unless a value is given.
+macro_rules! from_row {
+    ($row:ident => $name:ident { $($field:ident $(: $value:expr)?),+ }) => {
+        Ok($name { $($field: $crate::store::db::from_row!(@ $row $field $($value)?)),+ })
+    };
+    (@ $row:ident $field:ident) => { $row.lossy(stringify!($field))? };
+    (@ $row:ident $field:ident $value:expr) => { $value };
+}
+pub(crate) use from_row;
+
+/// How long to wait for somebody else's lock.
+pub const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// What is wrong with a database file, sorted by what a person does about it.
+#[derive(Debug, thiserror::Error)]
+pub enum DbError {
+    /// There is no such file.
+    #[error("{}: no such database", .0.display())]
+    Missing(PathBuf),
+    /// This user may not use it.
+    #[error("{}: permission denied", .0.display())]
+    NotPermitted(PathBuf),
+    /// Another process holds its lock.
+    #[error("{}: locked by another process{holder}", path.display())]
+    Locked {
+        /// The file.
+        path: PathBuf,
+        /// `; held by pid 12 [sqlite3]`, if known.
+        holder: String,
+    },
+    /// Damaged, from another version, or not ours.
+    #[error("{}: {reason}", path.display())]
+    Unusable {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong, and what to do.
+        reason: String,
+    },
+    /// Anything else that SQLite says.
+    #[error("{}: {source}", path.display())]
+    Sqlite {
+        /// The file.
+        path: PathBuf,
+        /// SQLite's error.
+        source: rusqlite::Error,
+    },
+}
+
+impl DbError {
+    /// SQLite's error, with the file's name and a meaning.
+    pub fn new(path: &Path, source: rusqlite::Error) -> Self {
+        let path = path.to_owned();
+        match source.sqlite_error_code() {
+            Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked) => {
+                Self::Locked { holder: holder::in_words(&path), path }
+            }
+            Some(ErrorCode::PermissionDenied | ErrorCode::ReadOnly | ErrorCode::CannotOpen)
+                if !may_write(&path) =>
+            {
+                Self::NotPermitted(path)
+            }
+            Some(ErrorCode::NotADatabase | ErrorCode::DatabaseCorrupt) => Self::Unusable {
+                path,
+                reason: "is damaged or is not a SQLite database. If it is damaged, keep a copy, then restore a backup".into(),
+            },
+            _ => Self::Sqlite { path, source },
+        }
+    }
+
+    /// This error as the reason why a source cannot be used.
+    pub(crate) fn source_reason(&self) -> String {
+        let code = match self {
+            Self::Missing(_) => ReasonCode::SourceMissing,
+            Self::NotPermitted(_) => ReasonCode::SourceDenied,
+            Self::Locked { .. } => ReasonCode::SourceLocked,
+            Self::Unusable { .. } | Self::Sqlite { .. } => ReasonCode::SourceUnusable,
+        };
+        code.with(self)
+    }
+
+    /// An error with our own words.
+    pub fn unusable(path: &Path, reason: impl Into<String>) -> Self {
+        Self::Unusable { path: path.to_owned(), reason: reason.into() }
+    }
+}
+
+/// Whether an error is about the database as a whole (locked, full, broken) and not about one row.
+pub fn is_about_the_file(error: &rusqlite::Error) -> bool {
+    use ErrorCode::*;
+    matches!(
+        error.sqlite_error_code(),
+        Some(
+            DatabaseBusy
+                | DatabaseLocked
+                | DiskFull
+                | SystemIoFailure
+                | DatabaseCorrupt
+                | NotADatabase
+                | OutOfMemory
+                | ReadOnly
+                | CannotOpen
+                | PermissionDenied
+                | FileLockingProtocolFailed
+                | OperationInterrupted
+        )
+    )
+}
+
+/// Whether this user may write the file and make the files that SQLite puts beside it.
+fn may_write(path: &Path) -> bool {
+    let allowed = |path: &Path| rustix::fs::access(path, rustix::fs::Access::WRITE_OK).is_ok();
+    allowed(path) && path.parent().is_none_or(allowed)
+}
+
+/// What a connection is for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Use {
+    /// Our own database: WAL mode, each commit synced.
+    Own,
+    /// An application's database, which keeps its journal mode.
+    Application,
+    /// Reading only.
+    Reading,
+}
+
+/// Finds out without SQLite whether there is a file that this user may use.
+pub fn check_file(path: &Path) -> Result<(), DbError> {
+    match std::fs::metadata(path) {
+        Ok(meta) if meta.len() == 0 => Err(DbError::unusable(path, "is empty. Restore a backup")),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Err(DbError::Missing(path.to_owned())),
+        Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => {
+            Err(DbError::NotPermitted(path.to_owned()))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Opens an existing file.
+pub fn open(path: &Path, purpose: Use) -> Result<Connection, DbError> {
+    check_file(path)?;
+    let flags = match purpose {
+        Use::Reading => OpenFlags::SQLITE_OPEN_READ_ONLY,
+        _ => OpenFlags::SQLITE_OPEN_READ_WRITE,
+    };
+    let connection = Connection::open_with_flags(path, flags | OpenFlags::SQLITE_OPEN_NO_MUTEX);
+    connection
+        .and_then(|connection| prepare(connection, purpose))
+        .map_err(|source| DbError::new(path, source))
+}
+
+/// Opens or creates a database of our own and runs `schema` in it if it is new.
+pub fn create(path: &Path, schema: &str) -> Result<Connection, DbError> {
+    let made = || {
+        let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE;
+        let mut connection = prepare(Connection::open_with_flags(path, flags)?, Use::Own)?;
+        let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        let tables: i64 = tx.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0))?;
+        if tables == 0 {
+            tx.execute_batch(schema)?;
+        }
+        tx.commit()?;
+        Ok(connection)
+    };
+    made().map_err(|source| DbError::new(path, source))
+}
+
+fn prepare(connection: Connection, purpose: Use) -> rusqlite::Result<Connection> {
+    connection.busy_timeout(BUSY_TIMEOUT)?;
+    connection.set_prepared_statement_cache_capacity(192);
+    // Plans do not depend on bound values; else SQLite plans some statements anew at each run.
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
+    connection
+        .execute_batch("PRAGMA temp_store = MEMORY; PRAGMA mmap_size = 0; PRAGMA cache_size = -2000; PRAGMA secure_delete = ON")?;
+    if purpose == Use::Own {
+        prepare_own(&connection)?;
+    }
+    Ok(connection)
+}
+
+fn prepare_own(connection: &Connection) -> rusqlite::Result<()> {
+    let journal: String = connection.query_row("PRAGMA journal_mode = WAL", [], |row| row.get(0))?;
+    if journal != "wal" {
+        return Err(other("cannot enable WAL mode. Check that the file is on a local file system"));
+    }
+    connection
+        .execute_batch("PRAGMA synchronous = FULL; PRAGMA cache_size = -4000; PRAGMA foreign_keys = OFF")?;
+    let _: i64 = connection.query_row("PRAGMA wal_autocheckpoint = 2000", [], |row| row.get(0))?;
+    let _: i64 = connection.query_row("PRAGMA journal_size_limit = 33554432", [], |row| row.get(0))?;
+    Ok(())
+}
+
+/// Copies the WAL into the database and truncates it. Fails as locked while a reader still uses the WAL.
+pub fn begin_new_log(connection: &Connection) -> rusqlite::Result<()> {
+    let is_busy = connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0))?;
+    if is_busy {
+        let busy = rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_BUSY);
+        return Err(rusqlite::Error::SqliteFailure(busy, None));
+    }
+    Ok(())
+}
+
+/// Like [`begin_new_log`], but fails at once instead of waiting for a reader or writer.
+pub(crate) fn try_truncate_wal(connection: &Connection) -> rusqlite::Result<()> {
+    connection.busy_timeout(Duration::ZERO)?;
+    let truncated = begin_new_log(connection);
+    connection.busy_timeout(BUSY_TIMEOUT)?;
+    truncated
+}
+
+/// Whether an error only means that another connection holds a lock.
+pub(crate) fn is_busy(error: &rusqlite::Error) -> bool {
+    matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked))
+}
+
+/// Leaves the file and its WAL untouched when this connection closes.
+pub(crate) fn skip_checkpoint_on_close(connection: &Connection) {
+    let _ = connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true);
+}
+
+/// One part of `schema.sql`.
+pub fn schema(part: &str) -> &'static str {
+    let all = include_str!("../../../schema.sql");
+    all.split("-- part: ").find_map(|text| text.strip_prefix(part)).unwrap_or_default()
+}
+
+/// Device and inode of a file. Looks at it without opening it.
+pub fn place(path: &Path) -> Option<(u64, u64)> {
+    use std::os::unix::fs::MetadataExt;
+    std::fs::metadata(path).ok().map(|meta| (meta.dev(), meta.ino()))
+}
+
+/// Where an open database lies. What is written to a file that has been moved, replaced or deleted is lost.
+#[derive(Debug)]
+pub struct FilePlace {
+    path: PathBuf,
+    id: Option<(u64, u64)>,
+}
+
+impl FilePlace {
+    /// The place of a file that was just opened.
+    pub fn of(path: &Path) -> Self {
+        Self { path: path.to_owned(), id: place(path) }
+    }
+
+    /// Fails if another file lies there now, or none.
+    pub fn check(&self) -> Result<(), String> {
+        match place(&self.path) {
+            id if id == self.id => Ok(()),
+            None => Err(
+                "the file was moved or deleted while the agent was running. Put it back, or restore a backup"
+                    .into(),
+            ),
+            Some(_) => Err(
+                "the file was replaced while the agent was running. Restart the agent to use the new file"
+                    .into(),
+            ),
+        }
+    }
+}
+
+/// `outbox.db` and `-wal`: `outbox.db-wal`.
+pub fn beside(path: &Path, suffix: &str) -> PathBuf {
+    let mut name = path.to_owned().into_os_string();
+    name.push(suffix);
+    name.into()
+}
+
+/// Our own words in SQLite's error type.
+pub fn other(text: impl Into<String>) -> rusqlite::Error {
+    rusqlite::Error::ToSqlConversionFailure(text.into().into())
+}
+
+/// The error of a [`crate::base::kill::point`] that a test makes fail.
+pub(crate) fn simulated_disk_full() -> rusqlite::Error {
+    rusqlite::Error::SqliteFailure(
+        rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_FULL),
+        Some("failure injected by a test".into()),
+    )
+}

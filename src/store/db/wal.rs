@@ -1,0 +1,190 @@
+//! Makes everything that a database shows durable, after a sync that may have failed. It does not wait for readers.
+//!
+//! When a sync fails, Linux keeps the data in its cache but marks it clean, so later syncs succeed without writing it. The WAL then
+//! has a hole on disk, and a power cut discards every commit behind the hole. Writing the same bytes again marks them dirty.
+//!
+//! SQLite then rebuilds the wal-index, which it does by itself after a crash only if no other process has the database open:
+//!
+//! - The next checkpoint copies every frame again. A checkpoint that stops at a reader's snapshot does not sync the database file, so
+//!   a later failed sync can lose pages that the index counts as copied.
+//! - A commit that was interrupted during its sync becomes visible instead of being overwritten. Litestream reads the WAL without the
+//!   index, so it may already have replicated that commit.
+
+use onceward_wal::LockedWal;
+use rusqlite::Connection;
+
+const HEADER_BYTES: usize = 32;
+const FRAME_HEADER_BYTES: usize = 24;
+
+/// Why the commits in a WAL are not known to be durable.
+#[derive(Debug)]
+pub(crate) enum RewriteError {
+    /// The WAL no longer has the frames that its index lists: the kernel has dropped data that never reached the disk.
+    Damaged,
+    /// A lock or I/O error. A later attempt may succeed.
+    Sqlite(rusqlite::Error),
+}
+
+impl From<rusqlite::Error> for RewriteError {
+    fn from(error: rusqlite::Error) -> Self {
+        Self::Sqlite(error)
+    }
+}
+
+impl From<RewriteError> for rusqlite::Error {
+    fn from(error: RewriteError) -> Self {
+        match error {
+            RewriteError::Damaged => {
+                super::other("its WAL has lost committed data. Check the disk, then restore a backup")
+            }
+            RewriteError::Sqlite(error) => error,
+        }
+    }
+}
+
+/// Verifies, rewrites and syncs all commits in the WAL. Fails as locked, without waiting, during a write.
+pub(crate) fn try_make_durable(connection: &mut Connection) -> Result<(), RewriteError> {
+    connection.busy_timeout(std::time::Duration::ZERO)?;
+    let result = make_durable(connection);
+    connection.busy_timeout(super::BUSY_TIMEOUT)?;
+    result
+}
+
+/// Like [`try_make_durable`], but waits for a writer.
+pub(crate) fn make_durable(connection: &mut Connection) -> Result<(), RewriteError> {
+    let result = rewrite(connection);
+    match result {
+        // Frees disk space if no reader objects. A failure loses nothing, because the WAL is durable.
+        Ok(()) => drop(super::try_truncate_wal(connection)),
+        // A checkpoint does not verify the frames that it copies.
+        Err(RewriteError::Damaged) => super::skip_checkpoint_on_close(connection),
+        Err(RewriteError::Sqlite(_)) => {}
+    }
+    result
+}
+
+fn rewrite(connection: &mut Connection) -> Result<(), RewriteError> {
+    let wal = LockedWal::new(connection)?;
+    let last_commit = wal.last_commit();
+    let mut has_last_commit = last_commit.frame == 0;
+    let Some(header) = Header::read(&wal)? else {
+        // The next commit writes and syncs a new header.
+        return if has_last_commit { Ok(()) } else { Err(RewriteError::Damaged) };
+    };
+    wal.write_at(&header.0, 0)?;
+    let mut frame = vec![0; FRAME_HEADER_BYTES + header.page_bytes()];
+    let (mut offset, mut checksum) = (HEADER_BYTES as i64, header.checksum());
+    for number in 1.. {
+        wal.read_at(&mut frame, offset)?;
+        let Some(next) = header.verify(&frame, checksum) else { break };
+        wal.write_at(&frame, offset)?;
+        (offset, checksum) = (offset + frame.len() as i64, next);
+        // The frames of an earlier WAL or of a failed commit are valid too, but have other checksums.
+        has_last_commit |= number == last_commit.frame && checksum == last_commit.checksum;
+    }
+    if !has_last_commit {
+        return Err(RewriteError::Damaged);
+    }
+    wal.sync()?;
+    wal.invalidate_index();
+    Ok(())
+}
+
+/// The valid header of a WAL. The format is described in SQLite's `wal.c`.
+struct Header([u8; HEADER_BYTES]);
+
+impl Header {
+    fn read(wal: &LockedWal<'_>) -> rusqlite::Result<Option<Self>> {
+        let mut header = Self([0; HEADER_BYTES]);
+        wal.read_at(&mut header.0, 0)?;
+        let is_valid = header.page_bytes().is_power_of_two()
+            && (512..=65_536).contains(&header.page_bytes())
+            && header.add_to_checksum([0, 0], &header.0[..24]) == header.checksum();
+        Ok(is_valid.then_some(header))
+    }
+
+    fn page_bytes(&self) -> usize {
+        word(&self.0, 8) as usize
+    }
+
+    fn checksum(&self) -> [u32; 2] {
+        checksum_at(&self.0, 24)
+    }
+
+    /// The frame's checksum, if the frame belongs to this WAL and continues from the checksum `previous`.
+    fn verify(&self, frame: &[u8], previous: [u32; 2]) -> Option<[u32; 2]> {
+        let checksum = self.add_to_checksum(previous, &frame[..8]);
+        let checksum = self.add_to_checksum(checksum, &frame[FRAME_HEADER_BYTES..]);
+        let has_salt = frame[8..16] == self.0[16..24];
+        (word(frame, 0) != 0 && has_salt && checksum_at(frame, 16) == checksum).then_some(checksum)
+    }
+
+    fn add_to_checksum(&self, [mut first, mut second]: [u32; 2], bytes: &[u8]) -> [u32; 2] {
+        // The lowest bit of the magic number selects the byte order.
+        let decode = if self.0[3] & 1 == 1 { u32::from_be_bytes } else { u32::from_le_bytes };
+        for &[a, b, c, d, e, f, g, h] in bytes.as_chunks().0 {
+            first = first.wrapping_add(decode([a, b, c, d])).wrapping_add(second);
+            second = second.wrapping_add(decode([e, f, g, h])).wrapping_add(first);
+        }
+        [first, second]
+    }
+}
+
+fn word(bytes: &[u8], at: usize) -> u32 {
+    u32::from_be_bytes([bytes[at], bytes[at + 1], bytes[at + 2], bytes[at + 3]])
+}
+
+fn checksum_at(bytes: &[u8], at: usize) -> [u32; 2] {
+    [word(bytes, at), word(bytes, at + 4)]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::db;
+    use crate::store::db::Use;
+
+    /// A writer with one commit, and a reader that keeps the WAL from being truncated.
+    fn database(path: &std::path::Path, page_bytes: u32) -> (Connection, Connection) {
+        let schema = format!("PRAGMA page_size = {page_bytes}; CREATE TABLE t (x)");
+        Connection::open(path).and_then(|new| new.execute_batch(&schema)).expect("created");
+        let [writer, reader] = [(); 2].map(|()| db::open(path, Use::Own).expect("opens"));
+        writer.execute_batch("INSERT INTO t VALUES (1)").expect("inserted");
+        reader.execute_batch("BEGIN; SELECT * FROM t").expect("reads");
+        (writer, reader)
+    }
+
+    #[test]
+    fn a_rewrite_keeps_every_snapshot_and_releases_its_locks() {
+        for page_bytes in [512, 4_096, 65_536] {
+            let folder = tempfile::tempdir().expect("a folder");
+            let (mut writer, reader) = database(&folder.path().join("db"), page_bytes);
+            let sum = || reader.query_row("SELECT sum(x) FROM t", [], |row| row.get::<_, i64>(0));
+            writer.execute_batch("PRAGMA wal_checkpoint; INSERT INTO t VALUES (2)").expect("inserted");
+            try_make_durable(&mut writer).expect("rewritten");
+            assert_eq!(sum(), Ok(1));
+            reader.execute_batch("COMMIT").expect("ended");
+            db::try_truncate_wal(&reader).expect("no lock is left");
+            assert_eq!(sum(), Ok(3));
+        }
+    }
+
+    #[test]
+    fn valid_frames_of_another_wal_are_damage() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let (mut writer, _reader) = database(&folder.path().join("db"), 4_096);
+        let _other = database(&folder.path().join("other"), 4_096);
+        let frames = std::fs::read(folder.path().join("other-wal")).expect("read");
+        std::fs::write(folder.path().join("db-wal"), frames).expect("written");
+        assert!(matches!(try_make_durable(&mut writer), Err(RewriteError::Damaged)));
+    }
+
+    #[test]
+    fn a_writer_postpones_the_rewrite() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let (writer, mut other) = database(&folder.path().join("db"), 4_096);
+        other.execute_batch("COMMIT").expect("ended");
+        writer.execute_batch("BEGIN IMMEDIATE").expect("locked");
+        assert!(db::is_busy(&try_make_durable(&mut other).expect_err("locked").into()));
+    }
+}

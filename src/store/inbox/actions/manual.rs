@@ -1,0 +1,115 @@
+//! What people do to messages and destinations. Each action writes its line into `audit` in the same turn.
+
+use rusqlite::params;
+
+use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
+use crate::store::inbox::doubt::{Grounds, objection};
+use crate::store::inbox::shared::pauses::LastPause;
+use crate::store::inbox::{Turn, records};
+
+/// A change of one message by a person.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Move {
+    /// Its row.
+    pub id: i64,
+    /// For the audit trail.
+    pub message_id: MessageId,
+    /// Its state, as the person saw it. If it has another one now, nothing is done.
+    pub from: Status,
+    /// Its new state; the same one only makes it due at once.
+    pub to: Status,
+    /// What its row says then.
+    pub reason: Option<String>,
+    /// If it is to go: at once, and not at its due time.
+    pub at_once: bool,
+    /// If it is to go: another destination.
+    pub destination: Option<String>,
+}
+
+/// Who does something, and why.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct By {
+    /// Who.
+    pub who: String,
+    /// HOLD, RELEASE, CANCEL, SETTLE, ...
+    pub did: &'static str,
+    /// Their words.
+    pub note: Option<String>,
+}
+
+impl Turn<'_> {
+    /// Changes a message. False if it is not in that state any more, or must not be sent.
+    pub fn change(&self, change: &Move, by: &By) -> rusqlite::Result<bool> {
+        let Move { id, from, to, .. } = change;
+        let before = records(self, &[*id])?.pop();
+        if *to == Status::Pending {
+            // The vendor had it, whatever the person believes.
+            if self.apply_reports(*id)? || objection(self, *id, Grounds::Person)?.is_some() {
+                return Ok(false);
+            }
+            // A message that goes again has all its tries before it, and its old place in the order.
+            let found = self
+                .prepare_cached(
+"UPDATE inbox SET destination = coalesce(?3, destination), attempts = 0 WHERE id = ?1 AND status = ?2",
+                )?
+                .execute(params![id, from, change.destination])?;
+            if found == 0 {
+                return Ok(false);
+            }
+            self.schedule_release(change, by)?;
+        }
+
+        if (from != to || change.reason.is_some())
+            && !self.move_on(*id, *from, *to, change.reason.as_deref())?
+        {
+            return Ok(false);
+        }
+        self.audit(by, change.message_id.as_str(), Some(from.as_str()), Some(to.as_str()))?;
+        if *to == Status::Pending && from != to {
+            self.overrule_doubt(*id, &change.message_id, by)?;
+            before.iter().try_for_each(|record| self.add_holds(*id, &record.dormant_holds()))?;
+            records(self, &[*id])?.iter().try_for_each(|record| self.cancel_superseded_copies(record, by))?;
+        }
+        Ok(true)
+    }
+
+    /// Pauses a destination; `ALL` is every one.
+    pub fn pause(&self, name: &str, by: &By) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "INSERT INTO destination (name, paused_at_ms, paused_note) VALUES (?1, ?2, ?3)
+             ON CONFLICT (name) DO UPDATE SET paused_at_ms = coalesce(paused_at_ms, ?2), paused_note = coalesce(?3, paused_note)",
+        )?
+        .execute(params![name, self.now_ms, by.note])?;
+        self.note_pause(name, LastPause::Local(self.now_ms))?;
+        self.audit(by, name, None, None)
+    }
+
+    /// Ends a pause. False if there was none.
+    pub fn resume(&self, name: &str, by: &By) -> rusqlite::Result<bool> {
+        let ended = self
+            .prepare_cached(
+                "UPDATE destination SET paused_at_ms = NULL, paused_note = NULL WHERE name = ?1 AND paused_at_ms IS NOT NULL",
+            )?
+            .execute([name])?;
+        if ended == 1 {
+            self.audit(by, name, None, None)?;
+        }
+        Ok(ended == 1)
+    }
+
+    /// Writes a line into the audit trail.
+    pub fn audit(
+        &self,
+        by: &By,
+        target: &str,
+        before: Option<&str>,
+        after: Option<&str>,
+    ) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "INSERT INTO audit (at_ms, who, did, target, before, after, note) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
+        )?
+        .execute(params![self.now_ms, by.who, by.did, target, before, after, by.note])?;
+        Ok(())
+    }
+}

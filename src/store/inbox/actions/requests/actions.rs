@@ -1,0 +1,137 @@
+//! What cancelling and rescheduling do to the messages of an event, in each state. Requests in an outbox, commands, the API and the page
+//! all end here.
+
+use super::Decision;
+use crate::model::lifecycle::Status;
+use crate::model::reason::ReasonCode;
+use crate::store::inbox::actions::event_group;
+use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::{By, Record, Turn};
+
+/// What a cancellation does to one message.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Cancellation {
+    Stops,
+    /// It becomes CANCELLED, but may have been sent before a restore or by another agent.
+    StopsInDoubt,
+    /// It was waiting for a retry after an unknown outcome, and becomes ERROR.
+    StopsRetries,
+    /// It was or may have been passed to the vendor. It is never retried or resent.
+    TooLate,
+    /// It has ended without a request.
+    Needless,
+}
+
+impl Cancellation {
+    pub(crate) fn of(record: &Record) -> Self {
+        match (record.status.is_waiting(), record.doubt) {
+            (true, None) => Self::Stops,
+            (true, Some(Cause::Retry)) => Self::StopsRetries,
+            (true, Some(Cause::Restore | Cause::Unrecorded)) => Self::StopsInDoubt,
+            (false, _) if why_too_late(record).is_some() => Self::TooLate,
+            (false, _) => Self::Needless,
+        }
+    }
+}
+
+impl Turn<'_> {
+    /// The messages that a row of `outbox_request` covers. PostgreSQL marks its conflicts with `#0:`, and gives each a request of its own.
+    pub(super) fn messages_of_key(&self, source: &str, key: &str) -> rusqlite::Result<Vec<Record>> {
+        let mut messages = event_group::members(self, source, key)?;
+        messages.retain(|record| !record.message.dedup_key[key.len()..].starts_with("#0:"));
+        Ok(messages)
+    }
+
+    /// Cancels a message, as read in this turn. An operator gives a `reason`, and an application does not.
+    pub(crate) fn cancel(
+        &self,
+        record: &Record,
+        reason: Option<&str>,
+        by: &By,
+    ) -> rusqlite::Result<Cancellation> {
+        let (effect, message_id) = (Cancellation::of(record), &record.message.message_id);
+        if record.status.is_waiting() {
+            let withdrawn = match effect {
+                Cancellation::Stops => ReasonCode::Withdrawn.with("the application cancelled it"),
+                _ => ReasonCode::MayBeSent
+                    .with("the application cancelled it, but it may have been sent before"),
+            };
+            let is_cancelled =
+                self.move_on(record.id, record.status, Status::Cancelled, reason.or(Some(&withdrawn)))?;
+            let after = if is_cancelled { Status::Cancelled } else { Status::Error };
+            self.audit(by, message_id.as_str(), Some(record.status.as_str()), Some(after.as_str()))?;
+        }
+        if matches!(effect, Cancellation::TooLate | Cancellation::StopsRetries) {
+            self.record_late_cancel(record, by)?;
+        }
+        Ok(effect)
+    }
+
+    /// An application's cancellation. It is in time only if none of the messages may have been sent.
+    pub(super) fn cancel_all(&self, messages: &[Record], by: &By) -> rusqlite::Result<Decision> {
+        for record in messages {
+            self.cancel(record, None, by)?;
+        }
+        Ok(messages.iter().find_map(why_too_late).map_or(Decision::Applied, Decision::TooLate))
+    }
+
+    /// Gives a new send time to the waiting messages of an event, the first of which is the one that was named. Held key conflicts
+    /// follow the others, but do not decide the result.
+    pub(crate) fn reschedule(
+        &self,
+        messages: &[Record],
+        not_before_ms: i64,
+        by: &By,
+    ) -> rusqlite::Result<Option<Decision>> {
+        let Some((named, derived)) = messages.split_first() else { return Ok(None) };
+        let (conflicts, others): (Vec<&Record>, Vec<&Record>) = derived
+            .iter()
+            .filter(|record| !record.status.is_finished())
+            .partition(|record| record.is_held_conflict());
+        let is_replaced = named.status.is_finished() && !others.is_empty();
+        let mut decision = Decision::Applied;
+        for record in std::iter::once(named).filter(|_| !is_replaced).chain(others) {
+            let own = self.reschedule_one(record, not_before_ms, by)?;
+            if decision == Decision::Applied {
+                decision = own;
+            }
+        }
+        for record in conflicts.into_iter().filter(|_| decision == Decision::Applied) {
+            self.reschedule_one(record, not_before_ms, by)?;
+        }
+        Ok(Some(decision))
+    }
+
+    /// Gives a message, as read in this turn, a new send time. A HELD or PARKED one stays so.
+    fn reschedule_one(&self, record: &Record, not_before_ms: i64, by: &By) -> rusqlite::Result<Decision> {
+        let Record { id, status, ref message, .. } = *record;
+        if let Some(reason) = why_too_late(record) {
+            return Ok(Decision::TooLate(reason));
+        }
+        if status.is_finished() {
+            let detail = format!("it is {status}. Insert a new message with a new dedup_key");
+            return Ok(Decision::Refused(ReasonCode::AlreadyEnded.with(detail)));
+        }
+        if message.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= not_before_ms.max(self.now_ms)) {
+            let detail = "it would expire first. Cancel it, and insert a new message with a new dedup_key";
+            return Ok(Decision::Refused(ReasonCode::PastDeadline.with(detail)));
+        }
+        self.set_requested_time(id, not_before_ms)?;
+        // As a numbered change, the new time reaches the outbox.
+        self.move_on(id, status, status, record.reason.as_deref().filter(|_| status != Status::Pending))?;
+        self.audit(by, message.message_id.as_str(), Some(status.as_str()), Some(status.as_str()))?;
+        Ok(Decision::Applied)
+    }
+}
+
+/// `None` if the message has certainly not reached the vendor.
+fn why_too_late(record: &Record) -> Option<String> {
+    let detail = match record.status {
+        Status::Sending => "its request is in flight",
+        Status::Sent => "the vendor has already accepted it",
+        Status::Failed => "it was passed to the vendor, and has failed",
+        status if status == Status::Error || record.doubt.is_some() => "it may have been sent already",
+        _ => return None,
+    };
+    Some(ReasonCode::AlreadyStarted.with(detail))
+}

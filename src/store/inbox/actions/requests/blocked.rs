@@ -1,0 +1,33 @@
+//! Due messages that wait until their source's requests have been read. `behind = 4` hides them from claims and keeps their order.
+//! Clearing it is always safe, because each claim checks again.
+
+use rusqlite::Connection;
+
+use crate::store::db::Lossy;
+use crate::store::inbox::Turn;
+
+pub(crate) fn is_blocked(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
+    inbox.prepare_cached("SELECT 1 FROM inbox WHERE id = ?1 AND behind = 4")?.exists([id])
+}
+
+impl Turn<'_> {
+    pub(crate) fn due_ms(&self, id: i64) -> rusqlite::Result<i64> {
+        self.prepare_cached("SELECT due_ms FROM inbox WHERE id = ?1")?.query_row([id], |row| row.lossy(0))
+    }
+
+    /// Returns false if the message's source was removed, so that nobody will read its requests.
+    pub(crate) fn block_for_requests(&self, id: i64) -> rusqlite::Result<bool> {
+        let sql = "UPDATE inbox SET behind = 4 WHERE id = ?1 AND source IN (SELECT name FROM source)";
+        Ok(self.prepare_cached(sql)?.execute([id])? == 1)
+    }
+
+    /// Unblocks the messages of one source, or of all.
+    pub(crate) fn unblock(&self, source: Option<&str>) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "UPDATE inbox INDEXED BY inbox_due SET behind = 0
+              WHERE status = 'PENDING' AND destination IN (SELECT name FROM destination) AND behind = 4 AND source = coalesce(?1, source)",
+        )?
+        .execute([source])
+        .map(drop)
+    }
+}

@@ -1,0 +1,47 @@
+//! A cancellation that is too late for one request still rules out every further one. Its row in `audit` records that.
+
+use rusqlite::{Connection, OptionalExtension};
+
+use crate::model::lifecycle::Status;
+use crate::model::reason::ReasonCode;
+use crate::store::db::Lossy;
+use crate::store::inbox::{By, Record, Turn};
+
+const LATE_CANCEL: &str = "LATE_CANCEL";
+/// Begins `who` in the audit log for a row of `outbox_request`.
+pub(super) const APPLICATION: &str = "application (";
+
+/// Who has cancelled a message, whatever has become of it since.
+fn canceller(inbox: &Connection, id: i64) -> rusqlite::Result<Option<String>> {
+    inbox
+        .prepare_cached(
+            "SELECT who FROM inbox CROSS JOIN audit ON target = message_id
+              WHERE inbox.id = ?1 AND (did = ?2 OR did = 'CANCEL' AND after = 'CANCELLED')",
+        )?
+        .query_row((id, LATE_CANCEL), |row| row.lossy(0))
+        .optional()
+}
+
+pub(crate) fn was_cancelled(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
+    Ok(canceller(inbox, id)?.is_some())
+}
+
+impl Turn<'_> {
+    pub(super) fn record_late_cancel(&self, record: &Record, by: &By) -> rusqlite::Result<()> {
+        if was_cancelled(self, record.id)? {
+            return Ok(());
+        }
+        self.audit(&By { did: LATE_CANCEL, ..by.clone() }, record.message.message_id.as_str(), None, None)
+    }
+
+    /// Ends a PENDING message that was cancelled before it returned to the queue. Returns whether it was cancelled.
+    pub(crate) fn apply_late_cancel(&self, id: i64) -> rusqlite::Result<bool> {
+        let Some(who) = canceller(self, id)? else { return Ok(false) };
+        let reason = match who.starts_with(APPLICATION) {
+            true => ReasonCode::Withdrawn.with("the application cancelled it before its retry"),
+            false => ReasonCode::Cancel.with("an operator cancelled it before its retry"),
+        };
+        self.move_on(id, Status::Pending, Status::Cancelled, Some(&reason))?;
+        Ok(true)
+    }
+}

@@ -1,0 +1,207 @@
+//! Applications' requests to cancel or reschedule a message. Each is applied once, in the commit that stores its answer.
+//! `tests/model/requests.rs` checks the protocol.
+
+mod actions;
+mod blocked;
+mod late_cancel;
+mod replay;
+mod revision;
+
+use std::ops::Range;
+
+use rusqlite::{OptionalExtension, params};
+
+pub(crate) use self::actions::Cancellation;
+pub(crate) use self::blocked::is_blocked;
+pub(crate) use self::late_cancel::was_cancelled;
+pub(crate) use self::replay::{AnsweredCancel, needs_replay};
+pub(crate) use self::revision::{Revision, revision};
+use crate::model::message::MessageId;
+use crate::model::reason::ReasonCode;
+use crate::store::inbox::{By, Record, Turn};
+
+/// The times that a message can be moved to: milliseconds with 13 digits.
+pub(crate) const VALID_TIMES: Range<i64> = 1_000_000_000_000..10_000_000_000_000;
+/// The action in the audit log.
+pub(crate) const RESCHEDULE: &str = "RESCHEDULE";
+
+/// An unanswered row of `outbox_request`.
+#[derive(Clone, Debug)]
+pub struct OutboxRequest {
+    pub(crate) row: i64,
+    pub(crate) request_id: String,
+    pub(crate) dedup_key: String,
+    /// `None` if the row is invalid.
+    pub(crate) action: Option<RequestedAction>,
+    /// The outbox has a row for this request that is not PUBLISHED yet.
+    pub(crate) awaits_ingestion: bool,
+    /// The last row of `outbox_conflict` that had this key when the request was made.
+    pub(crate) last_conflict_id: Option<i64>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum RequestedAction {
+    Cancel,
+    Reschedule { not_before_ms: i64 },
+}
+
+impl RequestedAction {
+    pub(crate) fn parse(action: &str, not_before_ms: Option<i64>) -> Option<Self> {
+        match (action, not_before_ms) {
+            ("cancel", _) => Some(Self::Cancel),
+            ("reschedule", Some(ms)) if VALID_TIMES.contains(&ms) => {
+                Some(Self::Reschedule { not_before_ms: ms })
+            }
+            _ => None,
+        }
+    }
+}
+
+/// The result of a request, with the reason unless it was applied.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Decision {
+    Applied,
+    /// The message was, or may have been, passed to the vendor.
+    TooLate(String),
+    Refused(String),
+    UnknownKey(String),
+}
+
+impl Decision {
+    pub(crate) fn from_columns(result: &str, reason: Option<String>) -> Self {
+        let reason = reason.unwrap_or_default();
+        match result {
+            "APPLIED" => Self::Applied,
+            "TOO_LATE" => Self::TooLate(reason),
+            "UNKNOWN_KEY" => Self::UnknownKey(reason),
+            _ => Self::Refused(reason),
+        }
+    }
+
+    pub(crate) fn result(&self) -> &'static str {
+        match self {
+            Self::Applied => "APPLIED",
+            Self::TooLate(_) => "TOO_LATE",
+            Self::Refused(_) => "REFUSED",
+            Self::UnknownKey(_) => "UNKNOWN_KEY",
+        }
+    }
+
+    pub(crate) fn reason(&self) -> Option<&str> {
+        match self {
+            Self::Applied => None,
+            Self::TooLate(reason) | Self::Refused(reason) | Self::UnknownKey(reason) => Some(reason),
+        }
+    }
+}
+
+/// A request with its stored decision.
+#[derive(Clone, Debug)]
+pub struct Answer {
+    pub(crate) request: OutboxRequest,
+    pub(crate) decision: Decision,
+}
+
+impl Turn<'_> {
+    /// Applies requests in order. One whose message is still in the outbox gets no answer yet.
+    pub(crate) fn apply_requests(
+        &self,
+        source: &str,
+        requests: &[OutboxRequest],
+    ) -> rusqlite::Result<Vec<Answer>> {
+        let mut answers = Vec::new();
+        for request in requests {
+            let decision = match self.stored_decision(source, &request.request_id)? {
+                None => self.decide(source, request, &self.messages_of_key(source, &request.dedup_key)?)?,
+                stored => stored,
+            };
+            answers.extend(decision.map(|decision| Answer { request: request.clone(), decision }));
+        }
+        Ok(answers)
+    }
+
+    /// Runs `ingest` and applies the requests for its rows, so that no claim comes between the two. For each ingested row,
+    /// `conflict_ids` has its id in `outbox_conflict`, if it came from there.
+    pub(crate) fn with_requests(
+        &self,
+        source: &str,
+        requests: &[OutboxRequest],
+        conflict_ids: &[Option<i64>],
+        ingest: impl FnOnce() -> rusqlite::Result<Vec<MessageId>>,
+    ) -> rusqlite::Result<Vec<MessageId>> {
+        if requests.is_empty() {
+            return ingest();
+        }
+        // A request that was made before its key was inserted must not reach the new message.
+        self.apply_requests(source, requests)?;
+        let last_old_row = self.last_row()?;
+        let ingested = ingest()?;
+        for request in requests.iter().filter(|request| request.awaits_ingestion) {
+            // New content after a cancellation is a replacement under the wrong key. It stays HELD, so that somebody notices.
+            let came_later = |message_id: &MessageId| {
+                ingested
+                    .iter()
+                    .zip(conflict_ids)
+                    .any(|(id, conflict)| id == message_id && *conflict > request.last_conflict_id)
+            };
+            let mut messages = self.messages_of_key(source, &request.dedup_key)?;
+            messages.retain(|Record { message, .. }| {
+                message.dedup_key == request.dedup_key || !came_later(&message.message_id)
+            });
+            if self.stored_decision(source, &request.request_id)?.is_none() {
+                self.decide(source, request, &messages)?;
+            } else if request.action == Some(RequestedAction::Cancel) {
+                // A conflict can arrive in a later batch than the first row of its key.
+                messages.retain(|record| record.id > last_old_row);
+                self.cancel_all(&messages, &by_application(source, "CANCEL"))?;
+            }
+        }
+        Ok(ingested)
+    }
+
+    fn stored_decision(&self, source: &str, request_id: &str) -> rusqlite::Result<Option<Decision>> {
+        self.prepare_cached("SELECT result, reason FROM request WHERE source = ?1 AND request_id = ?2")?
+            .query_row([source, request_id], |row| {
+                Ok(Decision::from_columns(&row.get::<_, String>("result")?, row.get("reason")?))
+            })
+            .optional()
+    }
+
+    fn decide(
+        &self,
+        source: &str,
+        request: &OutboxRequest,
+        messages: &[Record],
+    ) -> rusqlite::Result<Option<Decision>> {
+        let original = messages.iter().find(|record| record.message.dedup_key == request.dedup_key);
+        let decision = match (request.action, original) {
+            (None, _) => Decision::Refused(
+                ReasonCode::Damaged
+                    .with("action must be cancel, or reschedule with not_before_ms in milliseconds"),
+            ),
+            (_, None) if request.awaits_ingestion => return Ok(None),
+            (_, None) => Decision::UnknownKey(ReasonCode::UnknownKey.with("no message had this dedup_key")),
+            (Some(RequestedAction::Cancel), Some(_)) => {
+                self.cancel_all(messages, &by_application(source, "CANCEL"))?
+            }
+            (Some(RequestedAction::Reschedule { not_before_ms }), Some(_)) => {
+                let Some(decision) =
+                    self.reschedule(messages, not_before_ms, &by_application(source, RESCHEDULE))?
+                else {
+                    return Ok(None);
+                };
+                decision
+            }
+        };
+        let message_id = original.map_or("", |record| record.message.message_id.as_str());
+        self.prepare_cached(
+            "INSERT INTO request (at_ms, source, request_id, message_id, result, reason) VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
+        )?
+        .execute(params![self.now_ms, source, request.request_id, message_id, decision.result(), decision.reason()])?;
+        Ok(Some(decision))
+    }
+}
+
+fn by_application(source: &str, did: &'static str) -> By {
+    By { who: format!("{}{source})", late_cancel::APPLICATION), did, note: None }
+}

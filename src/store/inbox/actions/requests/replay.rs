@@ -1,0 +1,56 @@
+//! Applies the cancellations that a restored inbox has forgotten. The outbox row shows neither a cancellation that was too late, nor its
+//! effect on conflicts and copies.
+
+use rusqlite::Connection;
+
+use super::by_application;
+use crate::store::inbox::actions::event_group::version_key;
+use crate::store::inbox::{Record, Turn, agent_id, note, predates_adoption, set_note};
+
+/// A row of `outbox_request` that was answered with APPLIED or TOO_LATE.
+pub(crate) struct AnsweredCancel {
+    pub(crate) row: i64,
+    pub(crate) request_id: String,
+    pub(crate) dedup_key: String,
+    pub(crate) message_id: Option<String>,
+    pub(crate) answered_at_ms: i64,
+}
+
+impl AnsweredCancel {
+    /// False for a message that has used the key since then.
+    fn covers(&self, record: &Record) -> bool {
+        self.message_id.as_deref() == Some(record.message.message_id.as_str())
+            || record.taken_at_ms <= self.answered_at_ms
+    }
+}
+
+fn replayed_note(source: &str) -> String {
+    format!("cancels replayed {source}")
+}
+
+/// Whether the cancellations of a shared outbox have not been read since `adopt`, which gives a restored agent a new id.
+pub(crate) fn needs_replay(inbox: &Connection, source: &str) -> rusqlite::Result<bool> {
+    Ok(predates_adoption(inbox, 1)? && note(inbox, &replayed_note(source))? != Some(agent_id(inbox)?))
+}
+
+impl Turn<'_> {
+    /// Can be repeated. The answers in the outbox stay as they are.
+    pub(crate) fn replay_cancels(&self, source: &str, cancels: &[AnsweredCancel]) -> rusqlite::Result<()> {
+        for cancel in cancels {
+            if self.stored_decision(source, &cancel.request_id)?.is_some() {
+                continue;
+            }
+            let mut messages = self.messages_of_key(source, &cancel.dedup_key)?;
+            let origin = |record: &Record| version_key(&record.message.dedup_key).to_owned();
+            let covered: Vec<String> =
+                messages.iter().filter(|record| cancel.covers(record)).map(origin).collect();
+            messages.retain(|record| covered.contains(&origin(record)));
+            self.cancel_all(&messages, &by_application(source, "CANCEL"))?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn mark_replayed(&self, source: &str) -> rusqlite::Result<()> {
+        set_note(self, &replayed_note(source), &agent_id(self)?)
+    }
+}

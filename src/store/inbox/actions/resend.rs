@@ -1,0 +1,153 @@
+//! Copies of messages that provably never reached the customer.
+//!
+//! The key and the id of a copy derive from its parent's (see [`event_group`]), which makes a second copy impossible.
+
+use rusqlite::{Connection, OptionalExtension, params};
+
+use super::event_group::{self, COPY_SUFFIX, Lineage, copy_id};
+use crate::model::lifecycle::Status;
+use crate::model::message::{DestinationName, Message, MessageId};
+use crate::model::reason::ReasonCode;
+use crate::store::db::Lossy;
+use crate::store::inbox::doubt::{Grounds, Objection, objection};
+use crate::store::inbox::{
+    Arrival, By, InitialStatus, Record, Turn, needs_adopt, predates_adoption, records,
+};
+
+/// What `resend` can do with a message.
+pub(crate) enum Eligibility {
+    Copy,
+    /// A restore may have lost an earlier copy, so a person has to release this one.
+    CopyOnHold,
+    /// Another message has the key that the copy would get.
+    KeyTaken,
+    Refused(Objection),
+}
+
+impl Eligibility {
+    pub(crate) fn allows_copy(&self) -> bool {
+        matches!(self, Self::Copy | Self::CopyOnHold)
+    }
+}
+
+pub(crate) fn eligibility(inbox: &Connection, record: &Record) -> rusqlite::Result<Eligibility> {
+    Ok(if let Some(objection) = objection(inbox, record.id, Grounds::FinalFailure)? {
+        Eligibility::Refused(objection)
+    } else if crate::store::inbox::has_key(
+        inbox,
+        &record.source,
+        &format!("{}{COPY_SUFFIX}", record.message.dedup_key),
+    )? {
+        Eligibility::KeyTaken
+    } else if predates_adoption(inbox, record.id)? || needs_adopt(inbox)?.is_some() {
+        Eligibility::CopyOnHold
+    } else {
+        Eligibility::Copy
+    })
+}
+
+fn delivered_after_all(original: &MessageId) -> String {
+    ReasonCode::OriginalDelivered
+        .with(format_args!("the original message {original} was delivered after all"))
+}
+
+pub(in crate::store::inbox) fn possibly_repeated() -> InitialStatus {
+    InitialStatus::Hold(
+        ReasonCode::Adopted.with("this copy may already have been made and sent before a restore"),
+    )
+}
+
+impl Turn<'_> {
+    /// Copies a message if it is eligible. The copy is rendered and checked against opt-outs when it is claimed.
+    pub(crate) fn resend(
+        &self,
+        id: i64,
+        destination: Option<&str>,
+        by: &By,
+    ) -> rusqlite::Result<Eligibility> {
+        let Some(record) = records(self, &[id])?.pop() else {
+            return Ok(Eligibility::Refused(Objection::Deleted));
+        };
+        let eligibility = eligibility(self, &record)?;
+        let initial = match eligibility {
+            Eligibility::Copy => InitialStatus::Wait,
+            Eligibility::CopyOnHold => possibly_repeated(),
+            Eligibility::KeyTaken | Eligibility::Refused(_) => return Ok(eligibility),
+        };
+        self.insert_copy(&record, destination, initial, by)?;
+        Ok(eligibility)
+    }
+
+    pub(in crate::store::inbox) fn insert_copy(
+        &self,
+        parent: &Record,
+        destination: Option<&str>,
+        initial: InitialStatus,
+        by: &By,
+    ) -> rusqlite::Result<MessageId> {
+        let original = &parent.message.message_id;
+        let mut message = Message {
+            message_id: copy_id(original),
+            created_at_ms: self.now_ms,
+            not_before_ms: self.now_ms,
+            ..self.input(parent.id)?
+        };
+        message.dedup_key += COPY_SUFFIX;
+        if let Some(name) = destination {
+            message.destination = DestinationName::new(name);
+        }
+        let copy = self.take_over(&parent.source, &Arrival { message, initial })?;
+        // The opt-outs of every destination that the original has passed through apply to the copy too.
+        self.prepare_cached(
+            "INSERT INTO audit (at_ms, who, did, target, before, after)
+             SELECT at_ms, who, did, ?2, before, after FROM audit WHERE target = ?1 AND did = 'FAILOVER'",
+        )?
+        .execute(params![original, copy])?;
+        self.audit(by, original.as_str(), None, Some(copy.as_str()))?;
+        self.audit(&By { did: "COPY", ..by.clone() }, copy.as_str(), Some(original.as_str()), None)?;
+        Ok(copy)
+    }
+
+    /// If this is a copy, and a message that it descends from was delivered after all: the reason to cancel it.
+    pub(crate) fn needless_copy(&self, id: i64, message: &Message) -> rusqlite::Result<Option<String>> {
+        if !event_group::is_copy_id(&message.message_id) {
+            return Ok(None);
+        }
+        let Some(record) = records(self, &[id])?.pop() else { return Ok(None) };
+        Ok(Lineage::of(self, &record)?
+            .delivered()
+            .map(|original| delivered_after_all(&original.message.message_id)))
+    }
+
+    /// Cancels the waiting copies of a message that was delivered. One that is in flight is checked again if it needs a retry.
+    pub(in crate::store::inbox) fn cancel_copies(&self, original: &MessageId) -> rusqlite::Result<()> {
+        let mut select = self.prepare_cached("SELECT id, status FROM inbox WHERE message_id = ?1")?;
+        let mut copy = copy_id(original);
+        while let Some((id, status)) = select
+            .query_row([&copy], |row| Ok((row.get("id")?, row.lossy::<Status>("status")?)))
+            .optional()?
+        {
+            if status.is_waiting() {
+                self.move_on(id, status, Status::Cancelled, Some(&delivered_after_all(original)))?;
+            }
+            copy = copy_id(&copy);
+        }
+        Ok(())
+    }
+
+    /// After the release of a correction: a waiting copy of an earlier version would bring the old text after the new one.
+    pub(super) fn cancel_superseded_copies(&self, released: &Record, by: &By) -> rusqlite::Result<()> {
+        let key = event_group::event_key(&released.message.dedup_key);
+        let reason = ReasonCode::Cancel.with(format_args!("superseded by {}", released.message.message_id));
+        for copy in event_group::members(self, &released.source, key)? {
+            if copy.is_copy()
+                && copy.id != released.id
+                && !copy.status.is_finished()
+                && event_group::is_superseded(self, &copy)?
+            {
+                self.cancel(&copy, Some(&reason), &By { did: "CANCEL", ..by.clone() })?;
+            }
+        }
+        Ok(())
+    }
+}

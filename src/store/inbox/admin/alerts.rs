@@ -1,0 +1,67 @@
+//! What alerts are made of: messages that got into trouble since the last look, and what each hook has heard.
+
+use std::collections::BTreeMap;
+
+use rusqlite::Connection;
+
+use crate::model::lifecycle::Status;
+use crate::model::reason::Reason;
+use crate::store::db::Lossy;
+use crate::store::inbox::{Turn, note, set_note};
+
+/// Messages that got into the same trouble.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct NewTrouble {
+    /// How they stand. SENT means that they did not arrive.
+    pub status: Status,
+    /// Where they should have gone.
+    pub destination: String,
+    /// Why: the part of their reason that is the same for all.
+    pub cause: String,
+    /// How many.
+    pub count: u32,
+}
+
+/// What got into trouble after that change, without what a person did, and the last change there is. `inbox_alert` holds
+/// just these messages.
+pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewTrouble>, i64)> {
+    const IN_TROUBLE: &str = "(status = 'ERROR' OR status = 'HELD' OR status = 'PARKED' OR status = 'FAILED' OR status = 'EXPIRED' OR delivery = 'UNDELIVERED')";
+    let last: Option<i64> = inbox
+        .prepare_cached(&format!(
+            "SELECT max(change) FROM inbox INDEXED BY inbox_alert WHERE {IN_TROUBLE} AND change > ?1 AND change <= (SELECT change FROM turn)"
+        ))?
+        .query_row([after], |row| row.lossy(0))?;
+    let Some(last) = last else { return Ok((Vec::new(), after)) };
+    let mut statement = inbox
+        .prepare_cached(&format!(
+            "SELECT status, destination, reason, count(*) AS count
+               FROM inbox INDEXED BY inbox_alert
+              WHERE {IN_TROUBLE} AND change > ?1 AND change <= ?2 AND fingerprint IS NULL
+                AND (reason GLOB 'LIMIT_*' -- a limit can hold a message in the turn that releases it
+                     OR NOT EXISTS (SELECT 1 FROM audit WHERE target = message_id AND at_ms = updated_at_ms AND did <> 'LOOKUP'))
+              GROUP BY status, destination, reason"
+        ))?;
+    let mut rows = statement.query([after, last])?;
+    let mut found = BTreeMap::new();
+    while let Some(row) = rows.next()? {
+        let (status, destination): (Status, String) = (row.lossy("status")?, row.lossy("destination")?);
+        let stored: Option<String> = row.lossy("reason")?;
+        let cause = stored.map(|stored| Reason::parse(&stored).alert_label()).unwrap_or_default();
+        let group = found.entry((status.as_str(), destination.clone(), cause.clone()));
+        group.or_insert(NewTrouble { status, destination, cause, count: 0 }).count +=
+            row.lossy::<u32>("count")?;
+    }
+    Ok((found.into_values().collect(), last))
+}
+
+/// What a hook has heard, as [`Turn::note_heard`] wrote it.
+pub fn heard(inbox: &Connection, hook: &str) -> rusqlite::Result<Option<String>> {
+    note(inbox, &format!("alerts {hook}"))
+}
+
+impl Turn<'_> {
+    /// Notes what a hook has heard, so that it does not hear it again after a restart.
+    pub fn note_heard(&self, hook: &str, heard: &str) -> rusqlite::Result<()> {
+        set_note(self, &format!("alerts {hook}"), heard)
+    }
+}

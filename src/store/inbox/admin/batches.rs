@@ -1,0 +1,80 @@
+//! The inbox's copy of batch definitions, and the messages of a batch.
+
+use rusqlite::Connection;
+
+use crate::model::lifecycle::Status;
+use crate::store::db::Lossy;
+use crate::store::inbox::queries::filter::SOURCES;
+use crate::store::inbox::{Turn, doubt, set_note};
+
+/// Begins the key of every batch and of its messages. In SQL, `'batch;'` is the first text after them.
+pub(crate) const PREFIX: &str = "batch:";
+
+/// A message of a batch, from the inbox or an outbox.
+pub(crate) struct Member {
+    pub(crate) key: String,
+    /// `None` if only the key is left.
+    pub(crate) status: Option<Status>,
+    /// `None` if it was wiped or not asked for.
+    pub(crate) payload: Option<String>,
+    pub(crate) not_before_ms: Option<i64>,
+    pub(crate) is_undelivered: bool,
+    /// Only the inbox knows this.
+    pub(crate) is_delivered: bool,
+    /// It was cancelled after a restore or failover, and may have been sent before.
+    pub(crate) is_in_doubt: bool,
+}
+
+impl Member {
+    pub(crate) fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<Self> {
+        Ok(Self {
+            key: row.lossy("dedup_key")?,
+            status: Some(Status::parse(&row.lossy::<String>("status")?).unwrap_or(Status::Pending)),
+            payload: row.lossy("payload")?,
+            not_before_ms: row.lossy("not_before_ms")?,
+            is_undelivered: row.lossy("is_undelivered")?,
+            is_in_doubt: false,
+            is_delivered: false,
+        })
+    }
+}
+
+/// Selects the messages of the batch with this key.
+#[derive(Clone, Copy)]
+pub(crate) struct MemberQuery<'a> {
+    pub(crate) batch_key: &'a str,
+    pub(crate) with_payloads: bool,
+}
+
+pub(crate) fn definitions(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
+    inbox
+        .prepare("SELECT value FROM meta WHERE key > 'batch:' AND key < 'batch;'")?
+        .query_map([], |row| row.lossy(0))?
+        .collect()
+}
+
+/// Searches all sources, including removed ones.
+pub(crate) fn members(
+    inbox: &Connection,
+    query: MemberQuery<'_>,
+    visit: &mut dyn FnMut(Member),
+) -> rusqlite::Result<()> {
+    let doubt = doubt::cause_sql(inbox)?;
+    inbox.prepare(&format!(
+            "SELECT status = 'CANCELLED' AND {doubt} IS NOT NULL AS is_in_doubt, delivery IS 'DELIVERED' AS is_delivered,
+                    dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms,
+                    delivery IS 'UNDELIVERED' AS is_undelivered
+               FROM inbox WHERE source IN ({SOURCES}) AND dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'
+                AND ifnull(reason, '') NOT GLOB 'GIVEN_AWAY:*'"
+        ))?
+        .query_map((query.batch_key, query.with_payloads), |row| {
+            Ok(Member { is_in_doubt: row.get("is_in_doubt")?, is_delivered: row.get("is_delivered")?, ..Member::read(row)? })
+})?
+        .try_for_each(|member| member.map(&mut *visit))
+}
+
+impl Turn<'_> {
+    pub(crate) fn define_batch(&self, key: &str, json: &str) -> rusqlite::Result<()> {
+        set_note(self, key, json)
+    }
+}

@@ -1,0 +1,110 @@
+//! Suspends a source whose schema has drifted. The mark is stored, so that it outlasts a restart and a repair by hand.
+
+use rusqlite::{Connection, OptionalExtension, Result};
+use serde::Deserialize;
+
+use crate::model::reason::ReasonCode;
+use crate::store::db::Lossy;
+use crate::store::inbox::{Inbox, Turn, note, set_note};
+
+/// How long a due message of a suspended source is set aside. Resuming the source ends the wait.
+const RECHECK_MS: i64 = 600_000;
+
+fn key(source: &str) -> String {
+    format!("drift {source}")
+}
+
+pub(crate) fn is_suspended(inbox: &Connection, source: &str) -> Result<bool> {
+    Ok(note(inbox, &key(source))?.is_some())
+}
+
+/// The rows of a source's unfinished messages.
+pub(crate) fn queued(inbox: &Connection, source: &str) -> Result<Vec<i64>> {
+    inbox
+        .prepare(
+            "SELECT id FROM inbox WHERE status = 'PENDING' AND +source = ?1
+             UNION ALL SELECT id FROM inbox WHERE status = 'HELD' AND +source = ?1
+             UNION ALL SELECT id FROM inbox WHERE status = 'PARKED' AND +source = ?1",
+        )?
+        .query_map([source], |row| row.get(0))?
+        .collect()
+}
+
+/// A send time and a destination that a message has had.
+#[derive(Deserialize)]
+pub(crate) struct Options {
+    pub(crate) not_before_ms: i64,
+    pub(crate) destination: String,
+}
+
+/// The values that the agent has replaced by rescheduling, rerouting or failover.
+pub(crate) fn former_options(inbox: &Connection, id: i64) -> Result<Vec<Options>> {
+    let stored: Option<Option<String>> = inbox
+        .prepare_cached("SELECT former_options FROM inbox WHERE id = ?1")?
+        .query_row([id], |row| row.lossy(0))
+        .optional()?;
+    Ok(stored.flatten().and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+}
+
+/// The name of a source's outbox table at `source add`, for the case that all its tables are dropped.
+pub(crate) fn table_of(inbox: &Connection, source: &str) -> Result<Option<String>> {
+    note(inbox, &format!("table {source}"))
+}
+
+impl Inbox {
+    /// Before the dispatcher starts: suspends each source for whose path `has_drifted` is true.
+    pub(crate) fn suspend_drifted(&self, has_drifted: impl Fn(&str) -> bool) -> Result<()> {
+        for source in crate::store::inbox::sources(&self.connection)? {
+            if has_drifted(&source.path) {
+                set_note(&self.connection, &key(&source.name), "suspended")?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Turn<'_> {
+    pub(crate) fn remember_table(&self, source: &str, table: &str) -> Result<()> {
+        set_note(self, &format!("table {source}"), table)
+    }
+
+    pub(crate) fn suspend_source(&self, source: &str) -> Result<()> {
+        set_note(self, &key(source), "suspended")
+    }
+
+    pub(crate) fn resume_source(&self, source: &str) -> Result<()> {
+        self.execute("DELETE FROM meta WHERE key = ?1", [key(source)])?;
+        self.end_waits(source, ReasonCode::SourceDrift)
+    }
+
+    /// Returns true, and postpones the message, if its source is suspended.
+    pub(crate) fn postpone_if_suspended(&self, id: i64, source: &str) -> Result<bool> {
+        let is_suspended = is_suspended(self, source)?;
+        if is_suspended {
+            let reason = ReasonCode::SourceDrift
+                .with(format_args!("the schema of its outbox has drifted. Run `onceward migrate {source}`"));
+            self.postpone(id, self.now_ms + RECHECK_MS, &reason)?;
+        }
+        Ok(is_suspended)
+    }
+
+    /// Holds a message whose row may no longer ask for it.
+    pub(crate) fn hold_for_drift(&self, id: i64, what_happened: &str) -> Result<()> {
+        self.hold(
+            &[id],
+            &ReasonCode::RowChanged.with(format_args!("{what_happened} while the outbox schema had drifted")),
+        )
+    }
+
+    /// For `source remove`: no relay will compare the messages of a suspended source, so an operator has to.
+    pub(crate) fn hold_if_suspended(&self, source: &str) -> Result<bool> {
+        let is_suspended = is_suspended(self, source)?;
+        if is_suspended {
+            self.resume_source(source)?;
+            for id in queued(self, source)? {
+                self.hold_for_drift(id, "its source was removed")?;
+            }
+        }
+        Ok(is_suspended)
+    }
+}

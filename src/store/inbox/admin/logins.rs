@@ -1,0 +1,119 @@
+//! Who may use the page. A login is a link first, and the browser's that opens it afterwards.
+
+use rusqlite::{Connection, OptionalExtension, Row, params};
+use serde::{Deserialize, Serialize};
+
+use crate::store::inbox::Turn;
+
+/// Somebody who uses the page.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Login {
+    /// For the audit trail.
+    pub who: String,
+    /// False: only look.
+    pub may_act: bool,
+}
+
+/// Characters of a link's digest that become the ID of its login.
+const ID_LENGTH: usize = 8;
+
+/// A link or a browser session, without its secret.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct StoredLogin {
+    /// Stays the same when the link becomes a session.
+    pub id: String,
+    /// The name in the audit log.
+    pub who: String,
+    /// The link has not been used yet.
+    pub is_link: bool,
+    /// False for a read-only login.
+    pub may_act: bool,
+    /// Whether the login may send to a list.
+    pub may_send_lists: bool,
+    /// UTC milliseconds.
+    pub expires_at_ms: i64,
+}
+
+impl StoredLogin {
+    /// Also reads a file that has not been migrated.
+    fn read(row: &Row<'_>) -> rusqlite::Result<Self> {
+        let is_migrated = row.as_ref().column_index("id").is_ok();
+        let id: Option<String> = if is_migrated { row.get("id")? } else { None };
+        let digest: String = row.get("digest")?;
+        Ok(Self {
+            id: id.unwrap_or_else(|| login_id(&digest)),
+            who: row.get("who")?,
+            is_link: row.get("is_link")?,
+            may_act: row.get("may_act")?,
+            may_send_lists: is_migrated && row.get("may_send_lists")?,
+            expires_at_ms: row.get("until_ms")?,
+        })
+    }
+}
+
+/// The ID of the login that a link creates.
+pub(crate) fn login_id(link_digest: &str) -> String {
+    link_digest.chars().take(ID_LENGTH).collect()
+}
+
+impl Turn<'_> {
+    pub(crate) fn remove_login(&self, id: &str) -> rusqlite::Result<()> {
+        let sql = "DELETE FROM page_login WHERE coalesce(id, substr(digest, 1, length(?1))) = ?1";
+        self.execute(sql, [id]).map(drop)
+    }
+
+    pub(crate) fn allow_sending_lists(&self, digest: &str) -> rusqlite::Result<()> {
+        self.execute("UPDATE page_login SET may_send_lists = 1 WHERE digest = ?1", [digest]).map(drop)
+    }
+
+    /// Adds a link that can be opened once, until then.
+    pub fn add_login_link(&self, digest: &str, login: &Login, until_ms: i64) -> rusqlite::Result<()> {
+        self.execute("DELETE FROM page_login WHERE until_ms < ?1", [self.now_ms])?;
+        self.execute(
+            "INSERT INTO page_login (digest, is_link, who, may_act, until_ms) VALUES (?1, 1, ?2, ?3, ?4)",
+            params![digest, login.who, login.may_act, until_ms],
+        )
+        .map(drop)
+    }
+
+    /// Makes a link a browser's login. False if it was opened before, or is too old.
+    pub fn open_login_link(&self, link: &str, browser: &str, until_ms: i64) -> rusqlite::Result<bool> {
+        let opened = self.execute(
+            "UPDATE page_login SET digest = ?2, is_link = 0, until_ms = ?3, id = ?5 WHERE digest = ?1 AND is_link = 1 AND until_ms > ?4",
+            params![link, browser, until_ms, self.now_ms, login_id(link)],
+        )?;
+        Ok(opened == 1)
+    }
+}
+
+/// The login of a browser.
+pub fn login(inbox: &Connection, browser: &str, now_ms: i64) -> rusqlite::Result<Option<Login>> {
+    let session = find_login(inbox, browser, now_ms)?.filter(|login| !login.is_link);
+    Ok(session.map(|login| Login { who: login.who, may_act: login.may_act }))
+}
+
+/// The unexpired link or session with this digest.
+pub(crate) fn find_login(
+    inbox: &Connection,
+    digest: &str,
+    now_ms: i64,
+) -> rusqlite::Result<Option<StoredLogin>> {
+    inbox
+        .prepare_cached("SELECT * FROM page_login WHERE digest = ?1 AND until_ms > ?2")?
+        .query_row(params![digest, now_ms], StoredLogin::read)
+        .optional()
+}
+
+/// All unexpired links and sessions.
+pub(crate) fn list(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<StoredLogin>> {
+    inbox
+        .prepare_cached("SELECT * FROM page_login WHERE until_ms > ?1 ORDER BY until_ms DESC")?
+        .query_map([now_ms], StoredLogin::read)?
+        .collect()
+}
+
+/// For a backup, whose restore must not revive a login that has been revoked since.
+pub(crate) fn remove_all(inbox: &Connection) -> rusqlite::Result<()> {
+    inbox.execute("DELETE FROM page_login", []).map(drop)
+}

@@ -1,0 +1,9 @@
+//! The small tables beside the messages: sources, destinations, logins, alerts and batches.
+
+pub(super) mod alerts;
+pub(crate) mod batches;
+pub(super) mod destinations;
+pub(crate) mod drift;
+pub(crate) mod logins;
+pub(crate) mod names;
+pub(super) mod sources;

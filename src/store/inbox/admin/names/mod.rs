@@ -1,0 +1,223 @@
+//! Decides whether a destination is the same one under a new name.
+//!
+//! A destination is recognised by its vendor account. At the start, `names/relabel.rs` gives its rows in `inbox.db` the new name, so no
+//! query has to know about renames. Names that come from outside, such as those in opt-outs and outbox rows, go through [`Names`].
+
+mod relabel;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rusqlite::Connection;
+use serde::{Deserialize, Serialize};
+
+use crate::config::{DestinationSettings, Settings};
+use crate::model::fingerprint;
+use crate::model::message::{DestinationName, Message};
+use crate::policy::consent::OptOut;
+use crate::store::db;
+use crate::store::db::Lossy;
+use crate::store::inbox::note;
+use crate::store::inbox::results::account;
+
+/// A key in `meta`.
+const KEY: &str = "destination names";
+
+/// What the names of destinations stand for.
+#[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
+pub(crate) struct Names {
+    /// The destinations of the last start, each with its [`Configured::profile`].
+    configured: BTreeMap<String, String>,
+    former: BTreeMap<String, Former>,
+}
+
+/// A name that a destination has lost. Another one may have it now.
+#[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
+struct Former {
+    /// Set if the rename is certain, and nothing has used the name since.
+    renamed_to: Option<String>,
+    /// The destinations that have, or may have, had this name. Its opt-outs cover all of them.
+    heirs: BTreeSet<String>,
+    /// False if the heirs are only a guess, which the return of the destination disproves.
+    is_certain: bool,
+}
+
+/// A destination in the settings.
+struct Configured {
+    name: String,
+    account: String,
+    /// A hash of the vendor's settings without secrets, such as the sender. It only tells apart the destinations of one account, so its
+    /// format may change between releases.
+    profile: String,
+}
+
+/// The account of each name in `inbox.db`. Release 0.1.0 did not record accounts.
+type Stored = BTreeMap<String, Option<String>>;
+
+/// Whether a stored name stands for a configured destination.
+type IsSame<'a> = &'a dyn Fn(&String, &Configured) -> bool;
+
+/// How the settings differ from those of the last start.
+#[derive(Default)]
+struct Changes {
+    /// The new name by the old one.
+    renames: BTreeMap<String, String>,
+    /// For each name that is gone without a certain successor, the destinations that may be one.
+    candidates: BTreeMap<String, BTreeSet<String>>,
+    /// Destinations that have kept both name and account.
+    unchanged: BTreeSet<String>,
+}
+
+impl Names {
+    /// As of the last start.
+    pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
+        // An empty record in place of a damaged one would lift opt-outs.
+        note(inbox, KEY)?.map_or(Ok(Self::default()), |json| {
+            serde_json::from_str(&json).map_err(|_| db::other(format!("the row {KEY:?} of meta is damaged")))
+        })
+    }
+
+    /// As they will be after a start with these settings, for commands that only read.
+    pub(crate) fn under(inbox: &Connection, settings: &Settings) -> rusqlite::Result<Self> {
+        let (names, configured) = (Self::read(inbox)?, Configured::all(settings));
+        Ok(names.after(&names.changes(&stored(inbox)?, &configured), &configured))
+    }
+
+    /// The name that a destination has now.
+    pub(crate) fn current<'a>(&'a self, name: &'a str) -> &'a str {
+        self.former.get(name).and_then(|former| former.renamed_to.as_deref()).unwrap_or(name)
+    }
+
+    /// Replaces a former name in a message from an outbox.
+    pub(crate) fn update(&self, message: &mut Message) {
+        message.destination = DestinationName::new(self.current(message.destination.as_str()));
+    }
+
+    /// The earlier names that [`Self::current`] turns into this one.
+    pub(crate) fn aliases<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a String> {
+        self.former.keys().filter(move |old| *old != name && self.current(old) == name)
+    }
+
+    /// Adds a copy of each opt-out for every destination that has, or may have, had the name in its scope.
+    pub(crate) fn extend_opt_outs(&self, scopes: &mut Vec<OptOut>) {
+        let mut inherited = Vec::new();
+        for (name, former) in &self.former {
+            for scope in scopes.iter().filter(|scope| scope.destination.trim().eq_ignore_ascii_case(name)) {
+                let copy = |heir: &String| OptOut { destination: heir.clone(), ..scope.clone() };
+                inherited.extend(former.heirs.iter().map(copy));
+            }
+        }
+        scopes.extend(inherited);
+    }
+
+    /// Pairs the stored names with the configured destinations, from the strongest evidence to the weakest.
+    fn changes(&self, stored: &Stored, configured: &[Configured]) -> Changes {
+        let same_account = |old: &String, new: &Configured| stored[old].as_ref() == Some(&new.account);
+        let same_profile = |old: &String, new: &Configured| {
+            same_account(old, new) && self.configured.get(old) == Some(&new.profile)
+        };
+        let rules: [IsSame<'_>; 4] = [
+            &|old, new| *old == new.name && same_profile(old, new),
+            &same_profile,
+            &|old, new| *old == new.name && (same_account(old, new) || stored[old].is_none()),
+            &same_account,
+        ];
+        let mut changes = Changes::default();
+        let (mut unpaired, mut new): (Vec<&String>, Vec<&Configured>) =
+            (stored.keys().collect(), configured.iter().collect());
+        for is_same in rules {
+            let mut taken = Vec::new();
+            unpaired.retain(|old| {
+                let [found] = new.iter().filter(|one| is_same(old, one)).collect::<Vec<_>>()[..] else {
+                    return true;
+                };
+                taken.push(found.name.clone());
+                if found.name == **old {
+                    changes.unchanged.insert(found.name.clone());
+                } else {
+                    changes.renames.insert((*old).clone(), found.name.clone());
+                }
+                false
+            });
+            new.retain(|one| !taken.contains(&one.name));
+        }
+        for old in unpaired {
+            let has_name = |one: &Configured| one.name == *old;
+            let mut on_account: BTreeSet<String> =
+                configured.iter().filter(|one| same_account(old, one)).map(|one| one.name.clone()).collect();
+            let is_new = |name: &String| new.iter().any(|one| one.name == *name);
+            if configured.iter().any(has_name) {
+                on_account.retain(is_new);
+                changes.candidates.insert(old.clone(), on_account);
+            } else if on_account.contains(self.current(old)) {
+                // A restore has brought back rows from before the rename.
+                changes.renames.insert(old.clone(), self.current(old).to_owned());
+            } else if self.configured.is_empty() || self.configured.contains_key(old) {
+                // The new name may have been added at an earlier start, or together with another account.
+                if on_account.iter().any(is_new) {
+                    on_account.retain(is_new);
+                } else {
+                    on_account.extend(new.iter().map(|one| one.name.clone()));
+                }
+                changes.candidates.insert(old.clone(), on_account);
+            }
+        }
+        changes.candidates.retain(|_, names| !names.is_empty());
+        changes
+    }
+
+    fn after(&self, changes: &Changes, configured: &[Configured]) -> Self {
+        let configured: BTreeMap<_, _> =
+            configured.iter().map(|one| (one.name.clone(), one.profile.clone())).collect();
+        let successors = |name: &String| {
+            changes.renames.get(name).into_iter().chain(changes.candidates.get(name).into_iter().flatten())
+        };
+        let mut former = self.former.clone();
+        former.retain(|name, one| {
+            one.is_certain || self.configured.contains_key(name) || !changes.unchanged.contains(name)
+        });
+        for one in former.values_mut() {
+            let inherited: Vec<String> = one.heirs.iter().flat_map(successors).cloned().collect();
+            one.heirs.retain(|heir| configured.contains_key(heir) || !changes.renames.contains_key(heir));
+            one.heirs.extend(inherited);
+            one.renamed_to = one.renamed_to.take().map(|to| changes.renames.get(&to).cloned().unwrap_or(to));
+        }
+        for name in changes.renames.keys().chain(changes.candidates.keys()) {
+            let one = former.entry(name.clone()).or_default();
+            one.heirs.extend(successors(name).cloned());
+            one.renamed_to = changes.renames.get(name).cloned();
+            one.is_certain |= one.renamed_to.is_some();
+        }
+        for (_, one) in former.iter_mut().filter(|(name, _)| configured.contains_key(*name)) {
+            one.renamed_to = None;
+        }
+        Self { configured, former }
+    }
+}
+
+impl Configured {
+    fn all(settings: &Settings) -> Vec<Self> {
+        let describe = |one: &DestinationSettings| Self {
+            name: one.name.clone(),
+            account: account::hash(one),
+            profile: fingerprint::of_parts("", "", &format!("{:?}", one.adapter())),
+        };
+        settings.destinations.iter().map(describe).collect()
+    }
+}
+
+fn stored(inbox: &Connection) -> rusqlite::Result<Stored> {
+    let mut stored = inbox
+        .prepare("SELECT name FROM destination WHERE name <> 'ALL'")?
+        .query_map([], |row| Ok((row.lossy("name")?, None)))?
+        .collect::<rusqlite::Result<Stored>>()?;
+    // Commands that only read do not migrate.
+    if inbox.table_exists(None, "vendor_account")? {
+        let mut select = inbox.prepare("SELECT destination, account FROM vendor_account")?;
+        for row in select.query_map([], |row| Ok((row.lossy("destination")?, row.lossy("account")?)))? {
+            stored.extend([row?]);
+        }
+    }
+    Ok(stored)
+}

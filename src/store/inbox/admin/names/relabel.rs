@@ -1,0 +1,115 @@
+//! Gives everything that `inbox.db` knows about a renamed destination its new name. This reads all rows, but only at the start that
+//! follows a rename. Past events, the audit log of pauses and the counters of `metrics` keep the name of their time.
+
+use super::{Configured, KEY, Names, stored};
+use crate::config::Settings;
+use crate::policy::route;
+use crate::store::db::Lossy;
+use crate::store::inbox::{Turn, note, set_note};
+
+/// Moves rows from the name ?1 to ?2, which may have rows already. Every statement has to use both parameters.
+const RELABEL: &[&str] = &[
+    "UPDATE inbox SET destination = ?2 WHERE destination = ?1",
+    "UPDATE awaited_report SET destination = ?2 WHERE destination = ?1",
+    // The same report under both names stays twice, because either copy may be the one that names its message.
+    "UPDATE report SET destination = ?2,
+            item = iif(EXISTS (SELECT 1 FROM report AS same WHERE (same.destination, same.item) = (?2, report.item)), item || '#' || id, item)
+      WHERE destination = ?1",
+    "UPDATE audit SET before = iif(before = ?1, ?2, before), after = iif(after = ?1, ?2, after) WHERE did = 'FAILOVER' AND ?1 IN (before, after)",
+    "INSERT INTO tally (day, destination, status, count) SELECT day, ?2, status, count FROM tally WHERE destination = ?1 AND day <> ''
+     ON CONFLICT (day, destination, status) DO UPDATE SET count = count + excluded.count",
+    "DELETE FROM tally WHERE destination = ?1 AND day <> '' AND ?1 <> ?2",
+    "UPDATE OR REPLACE vendor_account SET destination = ?2 WHERE destination = ?1",
+    "UPDATE OR IGNORE destination SET name = ?2 WHERE name = ?1",
+    COPY_PAUSE,
+    "DELETE FROM destination WHERE name = ?1 AND ?1 <> ?2",
+    "UPDATE OR REPLACE meta SET key = 'last pause of ' || ?2 WHERE key = 'last pause of ' || ?1",
+    "UPDATE OR REPLACE meta SET key = 'account since ' || ?2 WHERE key = 'account since ' || ?1",
+    // Messages that had ?2 before may have gone to another account. An empty value makes the next start treat the account as new.
+    "UPDATE OR REPLACE meta SET key = 'account of ' || ?2, value = iif(EXISTS (SELECT 1 FROM meta WHERE key = 'account of ' || ?2), '', value)
+      WHERE key = 'account of ' || ?1",
+];
+
+const COPY_PAUSE: &str = "
+    INSERT INTO destination (name, paused_at_ms, paused_note)
+    SELECT ?2, paused_at_ms, paused_note FROM destination WHERE name = ?1 AND paused_at_ms IS NOT NULL
+    ON CONFLICT (name) DO UPDATE SET paused_at_ms = excluded.paused_at_ms, paused_note = excluded.paused_note WHERE paused_at_ms IS NULL";
+
+impl Turn<'_> {
+    /// At the start, before anything else uses a destination's name.
+    pub(crate) fn follow_renames(&self, settings: &Settings) -> rusqlite::Result<()> {
+        let (before, stored, configured) = (Names::read(self)?, stored(self)?, Configured::all(settings));
+        let changes = before.changes(&stored, &configured);
+        // The rows of a removed destination stay, so only those of the last start count.
+        let was_configured =
+            |name: &String| before.configured.is_empty() || before.configured.contains_key(name);
+        let is_gone = |account: &String| configured.iter().all(|one| one.account != *account);
+        if stored.iter().any(|(name, account)| was_configured(name) && account.as_ref().is_some_and(is_gone))
+        {
+            self.lose_all_traces()?;
+        }
+        let mut staying = Vec::new();
+        // Two steps, because names may be swapped. No destination's name has a `~`.
+        for old in changes.renames.keys() {
+            staying.push(self.still_routed_to(old, settings)?);
+            self.relabel(old, &format!("~{old}"))?;
+        }
+        for (old, new) in &changes.renames {
+            self.relabel(&format!("~{old}"), new)?;
+            log::warn!(
+                "the destination {old} is now called {new}. Its messages, opt-outs and pause follow it"
+            );
+        }
+        for ((old, new), ids) in changes.renames.iter().zip(staying).filter(|(_, ids)| !ids.is_empty()) {
+            let sql = "UPDATE inbox SET destination = ?1 WHERE id IN (SELECT value FROM json_each(?2))";
+            self.execute(sql, [old, &serde_json::json!(ids).to_string()])?;
+            self.execute(COPY_PAUSE, [new, old])?;
+        }
+        for (old, candidates) in &changes.candidates {
+            for new in configured.iter().filter(|one| candidates.contains(&one.name)) {
+                let name = &new.name;
+                log::warn!(
+                    "{name} may be the former destination {old}, so the opt-outs of {old} cover it too"
+                );
+                // Replacing a paused vendor, or removing one of an account's destinations, must not stop the others.
+                if !stored.contains_key(name) && stored[old].as_ref().is_none_or(|one| *one == new.account) {
+                    self.execute(COPY_PAUSE, [old, name])?;
+                }
+            }
+        }
+        let names = before.after(&changes, &configured);
+        if names.former != before.former || !changes.renames.is_empty() {
+            self.store_names(&names)?;
+        }
+        Ok(())
+    }
+
+    /// In the first turn, together with the accounts: the destinations with which the next start compares its own.
+    pub(crate) fn note_names(&self, settings: &Settings) -> rusqlite::Result<()> {
+        let configured = Configured::all(settings).into_iter().map(|one| (one.name, one.profile)).collect();
+        self.store_names(&Names { configured, ..Names::read(self)? })
+    }
+
+    fn store_names(&self, names: &Names) -> rusqlite::Result<()> {
+        let json = serde_json::json!(names).to_string();
+        if note(self, KEY)?.as_ref() == Some(&json) { Ok(()) } else { set_note(self, KEY, &json) }
+    }
+
+    fn relabel(&self, from: &str, to: &str) -> rusqlite::Result<()> {
+        RELABEL.iter().try_for_each(|sql| self.execute(sql, [from, to]).map(drop))
+    }
+
+    /// If a route keeps a name that now has another account, the operator has switched vendors, and unsent messages switch too.
+    fn still_routed_to(&self, name: &str, settings: &Settings) -> rusqlite::Result<Vec<i64>> {
+        let mut select =
+            self.prepare("SELECT id, kind FROM inbox WHERE status = 'PENDING' AND destination = ?1")?;
+        let mut ids = Vec::new();
+        for row in select.query_map([name], |row| Ok((row.get("id")?, row.lossy::<String>("kind")?)))? {
+            let (id, kind) = row?;
+            if route::destination(&settings.routes, &kind) == Some(name) && self.was_never_received(id)? {
+                ids.push(id);
+            }
+        }
+        Ok(ids)
+    }
+}

@@ -1,0 +1,32 @@
+//! The outboxes that this agent serves: the table is written here, and read in `overview.rs`.
+
+use rusqlite::params;
+
+use crate::store::inbox::Turn;
+
+impl Turn<'_> {
+    /// Lists an outbox, or changes its path.
+    pub fn add_source(&self, name: &str, path: &str) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "INSERT INTO source (name, path, added_at_ms) VALUES (?1, ?2, ?3)
+             ON CONFLICT (name) DO UPDATE SET path = ?2 WHERE path <> ?2",
+        )?
+        .execute(params![name, path, self.now_ms])?;
+        Ok(())
+    }
+
+    /// Takes an outbox from the list; false if it was not there. What the agent has taken over from it stays.
+    pub fn remove_source(&self, name: &str) -> rusqlite::Result<bool> {
+        self.unblock(Some(name))?;
+        Ok(self.execute("DELETE FROM source WHERE name = ?1", [name])? == 1)
+    }
+
+    /// Writes down how an outbox is.
+    pub fn show_source(&self, name: &str, state: &str, reason: Option<&str>) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "UPDATE source SET state = ?2, reason = ?3, since_ms = ?4 WHERE name = ?1 AND (state, reason) IS NOT (?2, ?3)",
+        )?
+        .execute(params![name, state, reason, self.now_ms])?;
+        Ok(())
+    }
+}

@@ -1,0 +1,150 @@
+//! "The customer may have this message", where its status does not say so. The table `doubt` owns that fact. Holds are separate: a
+//! message can be on hold without doubt, and stays in doubt when a hold is lifted.
+//!
+//! Doubt ends with a result, or when a person overrules it by sending the message. [`objection`] decides whether it may go.
+
+mod objection;
+pub(super) mod retries;
+pub(crate) mod trace;
+
+use rusqlite::Connection;
+
+pub(crate) use self::objection::{Grounds, Objection, objection, was_never_requested};
+use super::{By, Record, Turn, needs_adopt};
+use crate::model::message::MessageId;
+use crate::store::db::migrate::INBOX;
+
+/// Why a message that was cancelled in doubt must not simply be sent again.
+pub(crate) const CANCELLED_IN_DOUBT: &str =
+    "it is cancelled, but may have been sent before. Check the vendor's history";
+
+/// The action in the audit log when a person sends a message that was in doubt.
+pub(crate) const OVERRULE: &str = "OVERRULE";
+
+/// SQL: whether the current row of `inbox` was queued again although a vendor may have had it.
+pub(super) const WAS_OVERRULED: &str = "EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id
+                                                   AND (did = 'OVERRULE' OR before = 'ERROR' AND after = 'PENDING'))";
+
+/// The statuses from which a message can still be sent, and in which its history may therefore be incomplete.
+const IS_OPEN: &str = "status IN ('PENDING', 'SENDING', 'HELD', 'PARKED', 'ERROR')";
+
+/// Why a message is in doubt.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Cause {
+    /// A request to a receiver that deduplicates had an unknown outcome. See [`retries`].
+    Retry,
+    /// The last restore or copy may have lost a send. An outbox row with a result, or a planned move, ends this doubt.
+    Restore,
+    /// An earlier restore, or another agent, may have sent it.
+    Unrecorded,
+}
+
+impl Cause {
+    fn as_str(self) -> &'static str {
+        match self {
+            Self::Retry => "RETRY",
+            Self::Restore => "RESTORE",
+            Self::Unrecorded => "UNRECORDED",
+        }
+    }
+
+    pub(super) fn parse(stored: &str) -> Self {
+        match stored {
+            "RETRY" => Self::Retry,
+            "RESTORE" => Self::Restore,
+            _ => Self::Unrecorded,
+        }
+    }
+}
+
+/// SQL for the [`Cause`] of the current row of `inbox`, or NULL. Commands that only read do not migrate, so this knows every format.
+pub(super) fn cause_sql(inbox: &Connection) -> rusqlite::Result<String> {
+    let retry = match INBOX.version(inbox)? {
+        11.. => return Ok("(SELECT cause FROM doubt WHERE message = inbox.id)".into()),
+        1 => "EXISTS (SELECT 1 FROM attempt WHERE message = inbox.id AND outcome = 'UNKNOWN')",
+        _ => "EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id)",
+    };
+    Ok(format!(
+        "CASE WHEN {retry} AND status NOT IN ('SENT', 'ERROR') THEN 'RETRY'
+              WHEN reason GLOB 'ADOPTED:*' OR reason GLOB 'MAY_BE_SENT:*' THEN 'UNRECORDED' END"
+    ))
+}
+
+/// An inbox has turned out to be a copy: all of its open messages are in doubt.
+pub(crate) fn doubt_all(inbox: &Connection) -> rusqlite::Result<()> {
+    // The migration does the same for a copy of an earlier format.
+    if INBOX.version(inbox)? < 11 {
+        return Ok(());
+    }
+    inbox.execute_batch(&format!(
+        "UPDATE doubt SET cause = 'UNRECORDED' WHERE cause = 'RESTORE';
+         INSERT OR IGNORE INTO doubt (message, scope, until_ms, cause) SELECT id, 0, 0, 'RESTORE' FROM inbox WHERE {IS_OPEN}"
+    ))
+}
+
+impl Record {
+    /// Whether the message may have been sent without a record in this inbox.
+    pub(crate) fn has_incomplete_history(&self) -> bool {
+        self.doubt.is_some_and(|cause| cause != Cause::Retry)
+    }
+}
+
+impl Turn<'_> {
+    /// Does nothing if the message is in doubt already, or has a result.
+    pub(crate) fn add_doubt(&self, id: i64, cause: Cause) -> rusqlite::Result<()> {
+        self.prepare_cached(&format!(
+            "INSERT INTO doubt (message, scope, until_ms, cause) SELECT id, 0, 0, ?2 FROM inbox
+              WHERE id = ?1 AND ({IS_OPEN} OR status = 'CANCELLED' AND reason GLOB 'MAY_BE_SENT:*')
+             ON CONFLICT DO UPDATE SET cause = ?2 WHERE cause = 'RESTORE'"
+        ))?
+        .execute((id, cause.as_str()))
+        .map(drop)
+    }
+
+    /// For a message that becomes open between a restore and `adopt`.
+    pub(crate) fn doubt_if_restored(&self, id: i64) -> rusqlite::Result<()> {
+        needs_adopt(self)?.map_or(Ok(()), |_| self.add_doubt(id, Cause::Restore))
+    }
+
+    pub(crate) fn doubt(&self, id: i64) -> rusqlite::Result<Option<Cause>> {
+        let mut select = self.prepare_cached("SELECT cause FROM doubt WHERE message = ?1")?;
+        select.query_map([id], |row| Ok(Cause::parse(row.get_ref(0)?.as_str()?)))?.next().transpose()
+    }
+
+    /// Whether the message may have been sent without a record in this inbox.
+    pub(crate) fn has_incomplete_history(&self, id: i64) -> rusqlite::Result<bool> {
+        Ok(self.doubt(id)?.is_some_and(|cause| cause != Cause::Retry))
+    }
+
+    /// The next message after a row that a vendor's records could settle.
+    pub(crate) fn next_in_doubt(&self, after: i64) -> rusqlite::Result<Option<i64>> {
+        let mut select = self.prepare_cached(
+            "SELECT message FROM doubt CROSS JOIN inbox ON id = message
+              WHERE message > ?1 AND cause <> 'RETRY' AND fingerprint IS NULL AND status IN ('HELD', 'PARKED', 'ERROR', 'CANCELLED')
+              ORDER BY message LIMIT 1",
+        )?;
+        select.query_map([after], |row| row.get(0))?.next().transpose()
+    }
+
+    pub(super) fn remove_doubt(&self, id: i64) -> rusqlite::Result<()> {
+        self.prepare_cached("DELETE FROM doubt WHERE message = ?1")?.execute([id]).map(drop)
+    }
+
+    /// Ends the doubt that the last restore has caused: of one message, or of all.
+    pub(super) fn remove_restore_doubt(&self, id: Option<i64>) -> rusqlite::Result<()> {
+        let range = id.map_or([i64::MIN, i64::MAX], |id| [id, id]);
+        self.prepare_cached("DELETE FROM doubt WHERE message BETWEEN ?1 AND ?2 AND cause = 'RESTORE'")?
+            .execute(range)
+            .map(drop)
+    }
+
+    /// A person has queued the message. From now on it counts as unsent, but it never fails over and is never resent.
+    pub(super) fn overrule_doubt(&self, id: i64, message_id: &MessageId, by: &By) -> rusqlite::Result<()> {
+        // Before `adopt`, the outboxes have not been read, and nothing is sent anyway.
+        if !self.has_incomplete_history(id)? || needs_adopt(self)?.is_some() {
+            return Ok(());
+        }
+        self.remove_doubt(id)?;
+        self.audit(&By { did: OVERRULE, note: None, ..by.clone() }, message_id.as_str(), None, None)
+    }
+}

@@ -1,0 +1,161 @@
+//! The one decision whether a message may go, given that a vendor may have it or another message of its event.
+//!
+//! It reads only what is stored. A caller that can ask the vendor does so first, and stores the answer as a report.
+
+use std::fmt;
+
+use rusqlite::Connection;
+
+use super::{CANCELLED_IN_DOUBT, Cause, WAS_OVERRULED};
+use crate::model::lifecycle::Status;
+use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::actions::event_group::{Lineage, is_superseded};
+use crate::store::inbox::actions::requests::was_cancelled;
+use crate::store::inbox::queue::failover::may_have_moved_unrecorded;
+use crate::store::inbox::{Record, records};
+
+/// Why the caller believes that the customer does not have the message.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Grounds {
+    /// No request for it has reached a vendor. Failover and hand-back need this.
+    NeverRequested,
+    /// A lookup rule says "never received". That vendor cannot speak for a fallback, if the message can have one.
+    Lookup { can_fail_over: bool },
+    /// A person says so, with `release` or `settle --not-sent`.
+    Person,
+    /// The vendor has confirmed that it failed for good, so `resend` may make a copy.
+    FinalFailure,
+}
+
+/// Why a message must not go.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Objection {
+    Deleted,
+    Delivered,
+    /// The vendor had it. This is its status now.
+    Reported(Status),
+    /// A copy of it exists, here or at the vendor.
+    Copied,
+    /// A correction has gone out, so the history that is lost may have cancelled this text.
+    Superseded,
+    Cancelled,
+    CancelledInDoubt,
+    /// The stored requests do not bear the grounds out.
+    Unproven(Status),
+    /// They do, but some may be missing.
+    IncompleteHistory,
+}
+
+/// What is stored about a message's requests.
+struct History {
+    has_report: bool,
+    has_final_failure: bool,
+    /// The outcomes of the requests that may have reached a vendor, separated by commas.
+    outcomes: Option<String>,
+    was_in_error: bool,
+    was_overruled: bool,
+    /// A lookup has queued it again before, or a person has stopped its retries.
+    needs_a_person: bool,
+    has_other_account: bool,
+}
+
+/// `None` if the message may go.
+pub(crate) fn objection(
+    inbox: &Connection,
+    id: i64,
+    grounds: Grounds,
+) -> rusqlite::Result<Option<Objection>> {
+    let Some(record) = records(inbox, &[id])?.pop() else { return Ok(Some(Objection::Deleted)) };
+    let (history, lineage) = (History::read(inbox, id)?, Lineage::of(inbox, &record)?);
+    let is_proven = match grounds {
+        Grounds::NeverRequested => history.has_no_request(),
+        Grounds::Lookup { can_fail_over } => {
+            let may_be_elsewhere = can_fail_over && may_have_moved_unrecorded(inbox, id)?;
+            !(history.needs_a_person || history.has_other_account || may_be_elsewhere)
+        }
+        Grounds::Person => true,
+        Grounds::FinalFailure => history.proves_failure(&record),
+    };
+    Ok(Some(match record.doubt {
+        _ if lineage.has_copy(inbox)? => Objection::Copied,
+        _ if history.has_report && grounds != Grounds::FinalFailure => Objection::Reported(record.status),
+        _ if lineage.is_delivered() => Objection::Delivered,
+        Some(_) if record.status == Status::Cancelled => Objection::CancelledInDoubt,
+        _ if !is_proven => Objection::Unproven(record.status),
+        _ if was_cancelled(inbox, id)? => Objection::Cancelled,
+        _ if record.wiped => Objection::Deleted,
+        Some(Cause::Restore | Cause::Unrecorded) if is_superseded(inbox, &record)? => Objection::Superseded,
+        Some(_) if grounds == Grounds::Person => return Ok(None),
+        Some(Cause::Retry) => Objection::Unproven(record.status),
+        Some(Cause::Restore | Cause::Unrecorded) => Objection::IncompleteHistory,
+        None => return Ok(None),
+    }))
+}
+
+/// Whether no vendor can have this message.
+pub(crate) fn was_never_requested(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
+    let is_certain = records(inbox, &[id])?.iter().any(|record| record.doubt.is_none());
+    Ok(is_certain && History::read(inbox, id)?.has_no_request())
+}
+
+impl History {
+    fn read(inbox: &Connection, id: i64) -> rusqlite::Result<Self> {
+        inbox
+            .prepare_cached(&format!(
+                "SELECT EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id) AS has_report,
+                        EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id AND final_failure) AS has_final_failure,
+                        (SELECT group_concat(outcome) FROM attempt WHERE message = ?1 AND outcome <> 'NOT_SENT') AS outcomes,
+                        EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id AND before = 'ERROR') AS was_in_error,
+                        {WAS_OVERRULED} AS was_overruled,
+                        EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id
+                                   AND (did = 'LOOKUP' AND after = 'PENDING' OR did IN ('HOLD', 'CANCEL') AND after = 'ERROR')) AS needs_a_person,
+                        EXISTS (SELECT 1 FROM meta WHERE key = 'account since ' || inbox.destination
+                                   AND inbox.change <= CAST(value AS INTEGER)) AS has_other_account
+                   FROM inbox WHERE id = ?1"
+            ))?
+            .query_row([id], |row| {
+                from_row!(row => History {
+                    has_report, has_final_failure, outcomes, was_in_error, was_overruled, needs_a_person, has_other_account
+                })
+            })
+    }
+
+    fn has_no_request(&self) -> bool {
+        self.outcomes.is_none() && !(self.has_report || self.was_in_error || self.was_overruled)
+    }
+
+    /// One request at most can have reached the vendor, and the vendor has refused it or reported its failure on every channel.
+    fn proves_failure(&self, record: &Record) -> bool {
+        let was_refused = record.status == Status::Failed
+            && !self.has_report
+            && self.outcomes.as_deref() == Some("REJECTED");
+        matches!(record.status, Status::Failed | Status::Sent)
+            && !self.was_overruled
+            && (self.has_final_failure || was_refused)
+    }
+}
+
+impl fmt::Display for Objection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Deleted => "its number and text have been deleted",
+            Self::Delivered => "the vendor has reported it, or its original, as delivered",
+            Self::Reported(status) => {
+                return write!(f, "a report shows that the vendor did receive it, and it is {status}. See `onceward show`");
+            }
+            Self::Copied => "it was resent, and the customer may have the copy. See `onceward show`",
+            Self::Superseded => "a correction with its key has been released. Use `onceward cancel` with this ID",
+Self::Cancelled => "the application or an operator has cancelled it",
+            Self::CancelledInDoubt => CANCELLED_IN_DOUBT,
+            Self::Unproven(Status::Pending | Status::Sending) => "it has not finished yet",
+            Self::Unproven(Status::Held | Status::Parked) => "it has not finished yet. Use `onceward release`",
+            Self::Unproven(Status::Error) => "its outcome is unknown. Ask the vendor, then use `onceward settle`",
+            Self::Unproven(Status::Skipped | Status::Expired | Status::Cancelled) => {
+                "the vendor did not refuse it. To send it, insert it with a new dedup_key"
+            }
+            Self::Unproven(Status::Sent | Status::Failed) | Self::IncompleteHistory => {
+                "the customer may have it: the vendor has not confirmed a final failure of every request and channel"
+            }
+        })
+    }
+}

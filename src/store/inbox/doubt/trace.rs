@@ -1,0 +1,114 @@
+//! Whether a lookup can find a message in doubt. An event that is inserted again gets a new id, and accounts and routes can change.
+
+use rusqlite::Connection;
+
+use crate::config::{Route, Settings};
+use crate::model::message::MessageId;
+use crate::store::db::Lossy;
+use crate::store::db::migrate::INBOX;
+use crate::store::inbox::{By, Turn, is_retained, needs_adopt, note, set_note};
+
+/// A key in `meta`, from a restore until `adopt`: the last row of the backup's `outbox.db`. Rows up to it have kept their ids.
+const BACKUP_ROWS: &str = "backup rows";
+
+/// A key in `meta` until `adopt`: an account or a route differs from the backup's.
+const SETTINGS_CHANGED: &str = "settings changed";
+
+/// A key in `meta`: the routes of the last start. A restore keeps those of the backup.
+const ROUTES: &str = "routes";
+
+/// False if "not found" proves nothing about this message.
+pub(crate) fn is_traceable(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
+    Ok(INBOX.version(inbox)? < 11
+        || !inbox
+            .prepare_cached("SELECT 1 FROM doubt WHERE message = ?1 AND NOT is_traceable")?
+            .exists([id])?)
+}
+
+pub(crate) fn note_backup_rows(inbox: &Connection, last_row: i64) -> rusqlite::Result<()> {
+    set_note(inbox, BACKUP_ROWS, &last_row.to_string())
+}
+
+pub(crate) fn backup_rows(inbox: &Connection) -> rusqlite::Result<i64> {
+    Ok(note(inbox, BACKUP_ROWS)?.and_then(|row| row.parse().ok()).unwrap_or(0))
+}
+
+/// The other ids that a message had in the files that a restore merged.
+pub(crate) fn former_ids(inbox: &Connection, id: &MessageId) -> rusqlite::Result<Vec<MessageId>> {
+    inbox
+        .prepare_cached("SELECT before FROM audit WHERE target = ?1 AND did = 'MERGE' AND before <> target")?
+        .query_map([id], |row| row.lossy("before"))?
+        .collect()
+}
+
+/// When an outbox made this id. `None` if the application chose it.
+pub(crate) fn generated_at_ms(id: &MessageId) -> Option<i64> {
+    let digits = id.as_str().strip_prefix("ow-").filter(|digits| digits.len() == 27)?;
+    i64::from_str_radix(digits.get(..11)?, 16).ok()
+}
+
+impl Turn<'_> {
+    pub(crate) fn lose_trace(&self, id: i64) -> rusqlite::Result<()> {
+        self.prepare_cached("UPDATE doubt SET is_traceable = 0 WHERE message = ?1")?.execute([id]).map(drop)
+    }
+
+    /// An account that may have had any of the messages in doubt can no longer be asked. That includes those that `adopt` has yet to find.
+    pub(crate) fn lose_all_traces(&self) -> rusqlite::Result<()> {
+        self.execute("UPDATE doubt SET is_traceable = 0 WHERE cause <> 'RETRY' AND is_traceable", [])?;
+        needs_adopt(self)?.map_or(Ok(()), |_| set_note(self, SETTINGS_CHANGED, ""))
+    }
+
+    /// At the start. Under other routes, the messages in doubt may have gone to a destination that these do not name.
+    pub(crate) fn note_routes(&self, settings: &Settings) -> rusqlite::Result<()> {
+        let describe = |one: &Route| {
+            let fallback = settings.fallbacks.iter().find(|fallback| fallback.route == *one);
+            serde_json::json!([one.kind, one.destination, fallback.map(|fallback| &fallback.destination)])
+        };
+        let routes = serde_json::Value::from_iter(settings.routes.iter().map(describe)).to_string();
+        match note(self, ROUTES)? {
+            Some(known) if known == routes => return Ok(()),
+            Some(_) => self.lose_all_traces()?,
+            None => {}
+        }
+        set_note(self, ROUTES, &routes)
+    }
+
+    /// The last step of `adopt`, once the inbox is no longer marked as a copy.
+    pub(crate) fn finish_tracing(&self) -> rusqlite::Result<()> {
+        if note(self, SETTINGS_CHANGED)?.is_some() {
+            self.lose_all_traces()?;
+        }
+        self.execute("DELETE FROM meta WHERE key IN (?1, ?2)", [BACKUP_ROWS, SETTINGS_CHANGED]).map(drop)
+    }
+
+    /// Records that a vendor may know the message `kept` as `former`.
+    pub(crate) fn link_ids(&self, kept: &MessageId, former: &MessageId) -> rusqlite::Result<()> {
+        if kept == former || former_ids(self, kept)?.contains(former) {
+            return Ok(());
+        }
+        let by = By { who: "restore".into(), did: "MERGE", note: None };
+        self.audit(&by, kept.as_str(), Some(former.as_str()), None)?;
+        set_note(self, &current_id_key(former), kept.as_str())
+    }
+
+    /// The id under which the inbox has the message that a vendor calls `id`.
+    pub(crate) fn current_id(&self, id: &MessageId) -> rusqlite::Result<MessageId> {
+        Ok(match note(self, &current_id_key(id))? {
+            Some(kept) if !is_retained(self, id.as_str())? => MessageId::new(kept),
+            _ => id.clone(),
+        })
+    }
+
+    /// Before retention deletes a message.
+    pub(crate) fn unlink_ids(&self, kept: &MessageId) -> rusqlite::Result<()> {
+        for former in former_ids(self, kept)? {
+            self.execute("DELETE FROM meta WHERE key = ?1", [current_id_key(&former)])?;
+        }
+        Ok(())
+    }
+}
+
+/// A key in `meta`.
+fn current_id_key(former: &MessageId) -> String {
+    format!("id {former}")
+}

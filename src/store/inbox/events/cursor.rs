@@ -1,0 +1,118 @@
+//! Cursors, and whether a reader can continue from one without missing an event.
+//!
+//! A cursor names the agent, whose id changes when a copy is adopted, and the last event read, with that event's random token. The token
+//! exposes a rollback that the agent cannot detect itself, such as a reverted snapshot of the whole machine.
+
+use std::fmt;
+
+use ring::digest::{SHA256, digest};
+use rusqlite::{Connection, OptionalExtension, Row};
+
+use crate::store::db::Lossy;
+use crate::store::inbox::agent_id;
+
+/// A row of `event`. The default is the row with which every feed begins.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Position {
+    pub(crate) seq: i64,
+    token: u64,
+}
+
+impl Position {
+    pub(super) fn read(row: &Row<'_>) -> rusqlite::Result<Self> {
+        // The time is mixed in because a snapshot that includes memory repeats SQLite's random numbers.
+        let token = row.lossy::<i64>("token")? ^ row.lossy::<i64>("at_ms")?;
+        Ok(Self { seq: row.get("seq")?, token: token.cast_unsigned() })
+    }
+
+    pub(super) fn event_id(self) -> String {
+        format!("evt_{}_{:016x}", self.seq, self.token)
+    }
+}
+
+/// A position in the feed of one agent.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Cursor {
+    agent: u32,
+    position: Position,
+}
+
+impl Cursor {
+    /// Accepts only the exact text of a cursor, so that a truncated one is not mistaken for a restore.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let mut parts = text.split('-');
+        let agent = u32::from_str_radix(parts.next()?, 16).ok()?;
+        let seq = parts.next()?.parse().ok()?;
+        let token = u64::from_str_radix(parts.next()?, 16).ok()?;
+        Some(Self { agent, position: Position { seq, token } }).filter(|cursor| cursor.to_string() == text)
+    }
+}
+
+impl fmt::Display for Cursor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:08x}-{}-{:016x}", self.agent, self.position.seq, self.position.token)
+    }
+}
+
+/// Why a reader cannot continue from a cursor.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub(crate) enum InvalidCursor {
+    #[error("the cursor is from another server, or from before inbox.db was restored or copied")]
+    OtherHistory,
+    #[error("the cursor has expired: later events were deleted after `[events] keep`")]
+    Expired,
+}
+
+/// The extent of the feed. Read it in the same transaction as the events.
+pub(crate) struct Feed {
+    agent: u32,
+    /// The position before the oldest retained event.
+    pub(crate) start: Position,
+    /// The position of the newest event.
+    pub(crate) end: Position,
+}
+
+impl Feed {
+    /// An inbox that is not migrated yet has an empty feed.
+    pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
+        let hash = digest(&SHA256, agent_id(inbox)?.as_bytes());
+        let agent = u32::from_be_bytes(*hash.as_ref().first_chunk().expect("SHA-256 has 32 bytes"));
+        if !inbox.prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'event'")?.exists([])? {
+            return Ok(Self { agent, start: Position::default(), end: Position::default() });
+        }
+        let position = |sql| inbox.prepare_cached(sql)?.query_row([], Position::read);
+        Ok(Self {
+            agent,
+            start: position("SELECT seq, token, at_ms FROM event ORDER BY seq LIMIT 1")?,
+            end: position("SELECT seq, token, at_ms FROM event ORDER BY seq DESC LIMIT 1")?,
+        })
+    }
+
+    pub(crate) fn cursor(&self, position: Position) -> Cursor {
+        Cursor { agent: self.agent, position }
+    }
+
+    /// The cursor's position, if every event after it is still in this feed.
+    pub(crate) fn locate(
+        &self,
+        inbox: &Connection,
+        cursor: Cursor,
+    ) -> rusqlite::Result<Result<Position, InvalidCursor>> {
+        let Cursor { agent, position } = cursor;
+        if agent != self.agent || position.seq > self.end.seq {
+            return Ok(Err(InvalidCursor::OtherHistory));
+        }
+        if position.seq < self.start.seq {
+            return Ok(Err(InvalidCursor::Expired));
+        }
+        let stored = if position.seq == self.end.seq {
+            Some(self.end)
+        } else {
+            inbox
+                .prepare_cached("SELECT seq, token, at_ms FROM event WHERE seq = ?1")?
+                .query_row([position.seq], Position::read)
+                .optional()?
+        };
+        Ok(stored.filter(|stored| *stored == position).ok_or(InvalidCursor::OtherHistory))
+    }
+}

@@ -1,0 +1,384 @@
+//! The agent's database, `inbox.db`: one table with everything about each message.
+//!
+//! Only the dispatcher writes here, in turns. A [`Turn`] is one transaction; each file beside this one holds the SQL for
+//! one purpose.
+
+pub(crate) mod actions;
+pub(crate) mod admin;
+pub(crate) mod doubt;
+pub(crate) mod events;
+pub(crate) mod opt_outs;
+pub(crate) mod privacy;
+pub(crate) mod queries;
+pub(crate) mod queue;
+pub(crate) mod recovery;
+pub(crate) mod results;
+pub(crate) mod shared;
+
+use std::cell::{Cell, RefCell};
+use std::ops::Deref;
+use std::path::{Path, PathBuf};
+
+use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, params};
+
+pub use self::actions::manual::{By, Move};
+pub use self::admin::alerts::{NewTrouble, heard, new_trouble};
+pub use self::admin::destinations::DestinationState;
+pub use self::admin::logins::{Login, StoredLogin, login};
+pub use self::events::EventWebhookStatus;
+pub(crate) use self::privacy::remnants::Erasure;
+pub(crate) use self::privacy::retention::is_retained;
+pub use self::privacy::retention::{Aged, forgotten_before_ms};
+pub use self::queries::counters::taken_over;
+pub use self::queries::filter::{Filter, Matches, has_key, named};
+pub use self::queries::ledger;
+pub use self::queries::overview::{
+    DestinationRow, Load, SourceState, ages, count, deadlines, delivered_on, destinations, ended_on, loads,
+    sources, wait_for_clock,
+};
+pub use self::queries::record::{
+    Attempt, AuditEntry, KeptReport, Record, actions, ahead, attempts, first_in_line, other_content, records,
+    reports,
+};
+pub use self::queue::changes::{
+    StatusChange, UNDELIVERED, changes_after, last_change, last_changes_of, reason_in_outbox,
+};
+pub use self::queue::claim::NextStatus;
+pub(crate) use self::queue::due::queue_heads;
+pub use self::queue::due::{Waiting, next_due_ms};
+pub(crate) use self::queue::epoch::last_row;
+pub(crate) use self::queue::holds::held_for;
+pub use self::queue::holds::on_hold;
+pub(crate) use self::queue::intake::known_key;
+pub use self::queue::intake::{Arrival, InitialStatus, new_message_id};
+pub(crate) use self::queue::keys::{BINARY_KEY_PREFIX, by_key_after, has_lost_keys};
+pub(crate) use self::queue::signal::Signal;
+pub(crate) use self::recovery::adopt::last_adoption_ms;
+pub use self::recovery::adopt::unfinished;
+pub(crate) use self::recovery::identity::{
+    RESTORE_TOKEN, Witnessed, machine, predates_adoption, restore_token, set_restore_token,
+};
+pub use self::recovery::identity::{
+    Witness, agent_id, mark_as_copy, needs_adopt, new_agent_id, path, set_agent_id, witness_dir,
+};
+pub use self::results::account::AccountBalance;
+pub(crate) use self::results::account::{AccountFacts, AccountState};
+pub(crate) use self::results::lookups::LookupFindings;
+pub use self::results::reports::ReportsTaken;
+pub use self::shared::ownership::{
+    GIVEN_AWAY, MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from,
+};
+use crate::base::kill;
+use crate::model::lifecycle::Status;
+use crate::model::message::{Class, DestinationName, Message};
+use crate::store::db;
+use crate::store::db::migrate::INBOX;
+use crate::store::db::wal::RewriteError;
+use crate::store::db::{DbError, FilePlace, Lossy, Use, from_row, wal};
+
+/// The open database.
+#[derive(Debug)]
+pub struct Inbox {
+    path: PathBuf,
+    connection: Connection,
+    place: FilePlace,
+    last: Numbers,
+    /// None where nobody compares: in tests, and until an agent starts.
+    witness: Option<Witness>,
+    /// A sync of the WAL may have failed, so later commits are not durable until the WAL is rewritten. See [`wal`].
+    wal_in_doubt: bool,
+}
+
+/// A turn is written only on top of the one before it.
+const ANOTHER_COPY: &str =
+    "the database was replaced while the agent was running. Restart the agent to use the new file";
+
+/// In the place of a day: since `onceward init`. These counts never fall.
+pub const EVER: &str = "";
+
+const ADD_TO_TALLY: &str = "INSERT INTO tally (day, destination, status, count) VALUES (?1, ?2, ?3, ?4)
+                         ON CONFLICT (day, destination, status) DO UPDATE SET count = count + ?4";
+
+/// What is counted without end: turns, and changes of a status that an outbox should know.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Numbers {
+    turn: i64,
+    change: i64,
+}
+
+impl Inbox {
+    /// Opens an existing inbox for writing, and migrates it to the current format.
+    pub fn open(path: &Path) -> Result<Self, DbError> {
+        let mut connection = Self::connect(path)?;
+        // The previous process may have ended after a failed sync.
+        let wal_in_doubt = match wal::try_make_durable(&mut connection) {
+            Ok(()) => false,
+            Err(damaged @ RewriteError::Damaged) => return Err(DbError::new(path, damaged.into())),
+            Err(RewriteError::Sqlite(_)) => true, // the dispatcher retries before its first turn
+        };
+        let mut inbox = Self { wal_in_doubt, ..Self::new(path, connection)? };
+        INBOX.migrate(&mut inbox.connection, path)?;
+        Ok(inbox)
+    }
+
+    fn connect(path: &Path) -> Result<Connection, DbError> {
+        let connection = INBOX.open(path, Use::Own)?;
+        // The only CHECK constraint lists the statuses, which the type `Status` guarantees here. SQLite would evaluate it by building a
+        // temporary table for each change of status.
+        connection
+            .pragma_update(None, "ignore_check_constraints", true)
+            .map_err(|error| DbError::new(path, error))?;
+        Ok(connection)
+    }
+
+    /// Call this after the WAL is rewritten, which can reveal one more turn.
+    fn new(path: &Path, connection: Connection) -> Result<Self, DbError> {
+        let last = connection
+            .query_row("SELECT number, change FROM turn", [], |row| {
+                Ok(Numbers { turn: row.get("number")?, change: row.get("change")? })
+            })
+            .map_err(|error| DbError::new(path, error))?;
+        Ok(Self {
+            path: path.to_owned(),
+            connection,
+            place: FilePlace::of(path),
+            last,
+            witness: None,
+            wal_in_doubt: false,
+        })
+    }
+
+    /// Opens the file anew and makes its WAL durable: after a commit that reported an error and may be in the file all the same.
+    pub fn reopen(&mut self) -> Result<(), DbError> {
+        self.distrust_wal();
+        self.reconnect()
+    }
+
+    /// A write has failed in a way that may have left a hole in the WAL.
+    pub(crate) fn distrust_wal(&mut self) {
+        self.wal_in_doubt = true;
+    }
+
+    /// Opens the file anew. Succeeds only if all of its commits are durable.
+    pub(crate) fn reconnect(&mut self) -> Result<(), DbError> {
+        let mut connection = Self::connect(&self.path)?;
+        if self.wal_in_doubt {
+            wal::make_durable(&mut connection)
+                // The old connection may be the last one to close.
+                .inspect_err(|_| db::skip_checkpoint_on_close(&self.connection))
+                .map_err(|error| DbError::new(&self.path, error.into()))?;
+        }
+        let anew = Self::new(&self.path, connection)?;
+        if !(self.last.turn..=self.last.turn + 1).contains(&anew.last.turn) {
+            return Err(DbError::unusable(&self.path, ANOTHER_COPY));
+        }
+        *self = Self { witness: self.witness.take(), ..anew };
+        Ok(())
+    }
+
+    /// Opens an existing inbox for reading.
+    pub fn open_reader(path: &Path) -> Result<Connection, DbError> {
+        INBOX.open(path, Use::Reading)
+    }
+
+    /// Begins a turn. `day` is the local one, by which ends are counted.
+    pub fn begin(&mut self, now_ms: i64, day: &str) -> rusqlite::Result<Turn<'_>> {
+        let changes_before = self.connection.total_changes();
+        let tx = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        let next = Numbers { turn: self.last.turn + 1, ..self.last };
+        Ok(Turn {
+            tx,
+            now_ms,
+            day: day.to_owned(),
+            next: Cell::new(next),
+            last: &mut self.last,
+            witness: self.witness.as_ref(),
+            ended: RefCell::default(),
+            signals: RefCell::default(),
+            changes_before,
+        })
+    }
+
+    /// Fails if the file was moved, replaced or deleted since it was opened.
+    pub fn check_place(&self) -> Result<(), String> {
+        self.place.check()
+    }
+
+    /// When the next message of a destination is due, UTC milliseconds.
+    pub fn next_due_ms(&self, destination: &DestinationName) -> Option<i64> {
+        next_due_ms(&self.connection, destination).ok().flatten()
+    }
+
+    /// The number of the last turn in the file.
+    pub fn last_turn(&self) -> i64 {
+        self.last.turn
+    }
+
+    /// The file.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+}
+
+/// One transaction of the dispatcher. Dropped without a commit, nothing of it stays.
+pub struct Turn<'a> {
+    tx: Transaction<'a>,
+    /// UTC milliseconds.
+    pub now_ms: i64,
+    day: String,
+    next: Cell<Numbers>,
+    last: &'a mut Numbers,
+    witness: Option<&'a Witness>,
+    /// How many messages of a destination ended how in this turn, and how many did not stay so: these are below 0.
+    ended: RefCell<Vec<(DestinationName, &'static str, i64)>>,
+    signals: RefCell<Vec<(DestinationName, Signal)>>,
+    changes_before: u64,
+}
+
+impl Deref for Turn<'_> {
+    type Target = Connection;
+    fn deref(&self) -> &Connection {
+        &self.tx
+    }
+}
+
+impl Turn<'_> {
+    /// The number of this turn.
+    pub fn number(&self) -> i64 {
+        self.next.get().turn
+    }
+
+    /// Whether a status has changed that an outbox should know.
+    pub fn has_changes(&self) -> bool {
+        self.next.get().change > self.last.change
+    }
+
+    /// Makes sure that this turn really commits something.
+    pub fn prove(&self) -> rusqlite::Result<()> {
+        self.execute("UPDATE turn SET number = number", []).map(drop)
+    }
+
+    /// Runs one piece of work. If it fails, nothing of it stays, and the turn goes on.
+    pub fn alone<T>(&self, work: impl FnOnce(&Self) -> rusqlite::Result<T>) -> rusqlite::Result<T> {
+        self.prepare_cached("SAVEPOINT one")?.execute([])?;
+        let signals_before = self.signals.borrow().len();
+        let done = work(self);
+        if let Err(error) = &done {
+            if db::is_about_the_file(error) {
+                return done; // the whole turn is over
+            }
+            self.prepare_cached("ROLLBACK TO one")?.execute([])?;
+            self.signals.borrow_mut().truncate(signals_before);
+        }
+        self.prepare_cached("RELEASE one")?.execute([])?;
+        done
+    }
+
+    /// Writes the turn's own numbers and commits, synced. A turn that changed nothing costs nothing.
+    pub fn commit(self) -> rusqlite::Result<()> {
+        if self.tx.total_changes() == self.changes_before {
+            return self.tx.rollback();
+        }
+        for (destination, status, count) in self.ended.take() {
+            let days: &[&str] = if count > 0 { &[&self.day, EVER] } else { &[&self.day] };
+            for day in days {
+                self.tx.prepare_cached(ADD_TO_TALLY)?.execute(params![day, destination, status, count])?;
+            }
+        }
+        let next = self.next.get();
+        // An inbox that waits for `adopt` must not pass for the right one later.
+        let witness = self.witness.filter(|_| matches!(needs_adopt(&self.tx), Ok(None)));
+        let follows = self
+            .tx
+            .prepare_cached("UPDATE turn SET number = ?1, checked = ?1, change = ?2 WHERE number = ?3")?
+            .execute([next.turn, next.change, self.last.turn])?;
+        if follows != 1 {
+            return Err(db::other(ANOTHER_COPY));
+        }
+        kill::point("turn-before-commit").map_err(|_| db::simulated_disk_full())?;
+        self.tx.commit()?;
+        kill::point("turn-commit-lies").map_err(|_| db::simulated_disk_full())?;
+        *self.last = next;
+        if let Some(witness) = witness {
+            witness.saw(next.turn);
+        }
+        Ok(())
+    }
+
+    /// Moves a message from one state to another; false if it is not in that state any more. A message that waits for a retry
+    /// after an unknown outcome can only become SENT or ERROR: any other move makes it ERROR, and returns false.
+    pub fn move_on(&self, id: i64, from: Status, to: Status, reason: Option<&str>) -> rusqlite::Result<bool> {
+        if !matches!(to, Status::Sent | Status::Error)
+            && !from.is_finished()
+            && self.retry_doubt(id)?.is_some()
+        {
+            return self.stop_retries(id, from, reason).map(|()| false);
+        }
+        let moved = self
+            .prepare_cached("UPDATE inbox SET status = ?3, reason = ?4, change = ?5, updated_at_ms = ?6, behind = behind & ~4 WHERE id = ?1 AND status = ?2")?
+            .execute(params![id, from, to, reason, self.next_change(), self.now_ms])?;
+        if moved == 1 && (from.is_finished() || to.is_finished()) {
+            if matches!(to, Status::Sent | Status::Failed) {
+                self.remove_doubt(id)?;
+            } else {
+                self.remove_retry_doubt(id)?;
+            }
+            let destination = self
+                .prepare_cached("SELECT destination FROM inbox WHERE id = ?1")?
+                .query_row([id], |row| row.lossy(0))?;
+            // An unknown outcome that is settled now was counted as an ERROR before.
+            if from.is_finished() {
+                self.count(&destination, from.as_str(), -1);
+            }
+            if to.is_finished() {
+                self.count(&destination, to.as_str(), 1);
+            }
+        }
+        Ok(moved == 1)
+    }
+
+    /// Numbers a change of status, so that the relay can ask for what is new.
+    pub(crate) fn next_change(&self) -> i64 {
+        let mut next = self.next.get();
+        next.change += 1;
+        self.next.set(next);
+        next.change
+    }
+
+    fn count(&self, destination: &DestinationName, status: &'static str, more: i64) {
+        let mut ended = self.ended.borrow_mut();
+        let is_same = |(name, known, count): &&mut (DestinationName, &str, i64)| {
+            name == destination && *known == status && (*count > 0) == (more > 0)
+        };
+        match ended.iter_mut().find(is_same) {
+            Some((.., count)) => *count += more,
+            None => ended.push((destination.clone(), status, more)),
+        }
+    }
+}
+
+/// What the agent remembers under this key.
+fn note(inbox: &Connection, key: &str) -> rusqlite::Result<Option<String>> {
+    inbox
+        .prepare_cached("SELECT value FROM meta WHERE key = ?1")?
+        .query_row([key], |row| row.get(0))
+        .optional()
+}
+
+fn set_note(inbox: &Connection, key: &str, value: &str) -> rusqlite::Result<()> {
+    inbox.prepare_cached("INSERT OR REPLACE INTO meta VALUES (?1, ?2)")?.execute([key, value]).map(drop)
+}
+
+/// The columns that [`message`] reads.
+const MESSAGE: &str =
+    "message_id, dedup_key, kind, destination, recipient, payload, ordering_key, priority, not_before_ms,
+                       expires_at_ms, created_at_ms, traceparent, class";
+
+/// A message from a row with the columns of [`MESSAGE`].
+fn message(row: &db::NamedRow<'_>) -> rusqlite::Result<Message> {
+    let class = Class::parse(&row.lossy::<String>("class")?).unwrap_or(Class::Transactional);
+    from_row!(row => Message {
+        message_id, dedup_key, kind, class: class, destination, recipient, payload, ordering_key, priority, not_before_ms,
+        expires_at_ms, created_at_ms, traceparent
+    })
+}

@@ -1,0 +1,79 @@
+//! An alias stands for an erased recipient in `suppress`: `erased:SALT:HASH`. It is stored and replicated like any other recipient, and
+//! includes its salt, so that every agent can match it. It has no digits, which could be read as a phone number.
+
+use ring::hmac;
+use rusqlite::{Connection, OptionalExtension};
+
+use crate::model::recipient;
+use crate::model::recipient::Region;
+use crate::store::db::Lossy;
+
+const PREFIX: &str = "erased:";
+
+/// The alias of a recipient's key. This is a stored format.
+pub(super) fn alias(salt: &str, key: &str) -> String {
+    let hash = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, salt.as_bytes()), key.as_bytes());
+    format!("{PREFIX}{salt}:{}", letters(hash))
+}
+
+pub(super) fn letters(hash: hmac::Tag) -> String {
+    hash.as_ref()[..16]
+        .iter()
+        .flat_map(|byte| [byte >> 4, byte & 15])
+        .map(|half| char::from(b'a' + half))
+        .collect()
+}
+
+pub(crate) fn is_alias(text: &str) -> bool {
+    text.strip_prefix(PREFIX)
+        .and_then(|rest| rest.split_once(':'))
+        .is_some_and(|(salt, hash)| salt.len() == 32 && hash.len() == 32)
+}
+
+/// The salts of the aliases in a list: at most one per agent, and usually none.
+pub(crate) struct Salts(Vec<String>);
+
+impl Salts {
+    pub(super) fn in_index(inbox: &Connection) -> rusqlite::Result<Self> {
+        Self::read(
+            inbox,
+            "SELECT recipient FROM opt_out WHERE recipient > ?1 AND recipient < 'erased;' AND recipient NOT GLOB '*[^a-z:]*' ORDER BY 1 LIMIT 1",
+        )
+    }
+
+    pub(crate) fn in_suppress(outbox: &Connection) -> rusqlite::Result<Self> {
+        Self::read(
+            outbox,
+            "SELECT recipient FROM suppress WHERE recipient > ?1 AND recipient < 'erased;' AND recipient NOT GLOB '*[^a-z:]*' ORDER BY 1 LIMIT 1",
+        )
+    }
+
+    /// Seeks once per salt: `;` sorts right after `:`.
+    fn read(database: &Connection, sql: &str) -> rusqlite::Result<Self> {
+        let mut next = database.prepare_cached(sql)?;
+        let (mut salts, mut after) = (Vec::new(), PREFIX.to_owned());
+        while let Some(found) = next.query_row([&after], |row| row.lossy::<String>(0)).optional()? {
+            let salt = found.split(':').nth(1).unwrap_or_default();
+            let end = if is_alias(&found) { format!("{PREFIX}{salt};") } else { found.clone() };
+            if end <= after {
+                return Err(crate::store::db::other(
+                    "an opt-out that begins with `erased:` is not valid UTF-8. Delete it from suppress",
+                ));
+            }
+            after = end;
+            salts.extend(is_alias(&found).then(|| salt.to_owned()));
+        }
+        Ok(Self(salts))
+    }
+
+    pub(crate) fn aliases(&self, key: &str) -> Vec<String> {
+        self.0.iter().map(|salt| alias(salt, key)).collect()
+    }
+
+    /// These keys, followed by the keys of their aliases.
+    pub(crate) fn expand(&self, mut keys: Vec<String>) -> Vec<String> {
+        let aliases: Vec<String> = keys.iter().flat_map(|key| self.aliases(key)).collect();
+        keys.extend(aliases.iter().flat_map(|alias| recipient::keys(alias, Region::KOREA)));
+        keys
+    }
+}

@@ -1,0 +1,106 @@
+//! Finds opt-outs that can match nothing. Rows are grouped by shape, so the cost does not depend on the length of the list.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use rusqlite::{Connection, OptionalExtension, params};
+use serde::{Deserialize, Serialize};
+
+use crate::config::Settings;
+use crate::policy::channel;
+use crate::policy::consent::OptOut;
+use crate::policy::opt_out_validity::{Defect, RecipientKind, defect};
+use crate::store::inbox::admin::names::Names;
+
+/// Maximum number of row ids in one report.
+const IDS_MAX: usize = 20;
+/// Only a file that was imported into the wrong columns has more shapes.
+const SHAPES_MAX: usize = 1_000;
+
+/// Everything about a row that its validity depends on.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Shape {
+    pub kind: RecipientKind,
+    pub scope: OptOut,
+}
+
+impl Shape {
+    /// `None` if the row is valid under any settings.
+    pub(super) fn stored(&self) -> Option<String> {
+        let is_general = self.scope.destination.is_empty() && channel::is_built_in(&self.scope.channel);
+        (self.kind != RecipientKind::Phone || !is_general).then(|| serde_json::json!(self).to_string())
+    }
+}
+
+/// Rows of `suppress` with the same defect.
+pub(crate) struct DefectiveRows {
+    pub defect: Defect,
+    ids: Vec<i64>,
+    /// Whether other servers have these rows too.
+    is_shared: bool,
+}
+
+impl DefectiveRows {
+    /// Identifies the alert, so it stays the same while the defect lasts.
+    pub(crate) fn headline(&self) -> String {
+        let problem = match self.defect {
+            Defect::Unreadable => "an unreadable recipient",
+            Defect::NotAPhoneNumber => "an invalid phone number",
+            Defect::Destination => "an unknown destination",
+            Defect::Channel => "an invalid channel",
+            Defect::CustomChannel => "an unknown channel",
+        };
+        format!("Some opt-outs have {problem}")
+    }
+}
+
+impl fmt::Display for DefectiveRows {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let ids: Vec<String> = self.ids.iter().take(IDS_MAX).map(i64::to_string).collect();
+        let rows = if ids.len() == 1 { "row" } else { "rows" };
+        let more = if self.ids.len() > IDS_MAX { " and more" } else { "" };
+        write!(
+            formatter,
+            "{rows} {}{more} of table suppress in outbox.db: {}. Update or delete the {rows} by id",
+            ids.join(", "),
+            self.defect
+        )?;
+        if self.is_shared {
+            write!(
+                formatter,
+                " on each server, or insert the same values into onceward.suppress with opt_in = true"
+            )?;
+        }
+        Ok(())
+    }
+}
+
+pub(crate) fn defective_rows(
+    inbox: &Connection,
+    settings: &Settings,
+) -> rusqlite::Result<Vec<DefectiveRows>> {
+    let names = Names::under(inbox, settings)?;
+    let mut next_shape =
+        inbox.prepare_cached("SELECT shape FROM opt_out WHERE shape > ?1 ORDER BY shape LIMIT 1")?;
+    let mut ids = inbox.prepare_cached("SELECT id FROM opt_out WHERE shape = ?1 LIMIT ?2")?;
+    let (mut found, mut stored) = (BTreeMap::<Defect, Vec<i64>>::new(), String::new());
+    for _ in 0..SHAPES_MAX {
+        let Some(next) = next_shape.query_row([&stored], |row| row.get(0)).optional()? else { break };
+        stored = next;
+        let shape = serde_json::from_str::<Shape>(&stored).map(|mut shape| {
+            let written = shape.scope.destination.trim().to_ascii_lowercase();
+            shape.scope.destination = names.current(&written).to_owned();
+            shape
+        });
+        if let Some(defect) =
+            shape.map_or(Some(Defect::Unreadable), |shape| defect(shape.kind, &shape.scope, settings))
+        {
+            for id in ids.query_map(params![stored, IDS_MAX as i64 + 1], |row| row.get(0))? {
+                found.entry(defect).or_default().push(id?);
+            }
+        }
+    }
+    found.values_mut().for_each(|ids| ids.sort_unstable());
+    let is_shared = !settings.sources.is_empty();
+    Ok(found.into_iter().map(|(defect, ids)| DefectiveRows { defect, ids, is_shared }).collect())
+}

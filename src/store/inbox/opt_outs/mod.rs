@@ -1,0 +1,193 @@
+//! The opt-out index: the agent's own copy of `suppress`, searchable by normalised recipient.
+//! `dispatcher/opt_outs.rs` keeps it up to date.
+
+pub(crate) mod alias;
+mod defects;
+pub(crate) mod published;
+pub(crate) mod reported;
+mod row;
+mod wiped;
+
+use rusqlite::{Connection, OptionalExtension, params};
+
+pub(crate) use self::defects::defective_rows;
+pub(crate) use self::row::{Entry, Identity, OptOutRow};
+use super::admin::names::Names;
+use super::{By, Turn};
+use crate::model::message::{LogPosition, Message};
+use crate::model::recipient::Region;
+use crate::policy::consent::{self, OptOut};
+use crate::store::db::Lossy;
+use crate::store::db::migrate::INBOX;
+
+/// Key in `meta`: the highest `entry` that was deleted. SQLite would reuse it, and the cursors of `published.rs` would miss the new row.
+const LAST_DELETED_ENTRY: &str = "last deleted opt-out entry";
+
+/// One change of the list.
+pub(crate) enum Change {
+    Add(Entry),
+    Remove {
+        row: OptOutRow,
+        /// A command has already recorded the removal in the audit log.
+        is_audited: bool,
+    },
+}
+
+/// One atomic write to the index.
+pub(crate) enum Update {
+    /// `cursor` is `None` until the index contains all of `suppress`.
+    Apply {
+        changes: Vec<Change>,
+        cursor: Option<LogPosition>,
+    },
+    RememberRegions(Vec<Region>),
+}
+
+impl Turn<'_> {
+    pub(crate) fn update_opt_outs(&self, update: &Update) -> rusqlite::Result<()> {
+        match update {
+            Update::Apply { changes, cursor } => self.apply_opt_outs(changes, *cursor),
+            Update::RememberRegions(regions) => regions
+                .iter()
+                .try_for_each(|region| super::set_note(self, &format!("region {region}"), region.as_str())),
+        }
+    }
+
+    fn apply_opt_outs(&self, changes: &[Change], cursor: Option<LogPosition>) -> rusqlite::Result<()> {
+        let mut unaudited = Vec::new();
+        for change in changes {
+            match change {
+                Change::Add(entry) => self.add_opt_out(entry)?,
+                Change::Remove { row, is_audited } => {
+                    self.remove_opt_out(&row.identity)?;
+                    unaudited.extend((!is_audited).then(|| row.id.to_string()));
+                }
+            }
+        }
+        if !unaudited.is_empty() {
+            let by = By {
+                who: "SQL".into(),
+                did: "OPT_IN",
+                note: Some(format!("row ids: {}", unaudited.join(", "))),
+            };
+            self.audit(&by, "suppress", None, None)?;
+        }
+        self.prepare_cached("DELETE FROM opt_out_cursor")?.execute([])?;
+        if let Some(LogPosition { seq, token }) = cursor {
+            self.prepare_cached("INSERT INTO opt_out_cursor VALUES (?1, ?2)")?.execute([seq, token])?;
+        }
+        Ok(())
+    }
+
+    /// A known opt-out keeps its keys, and so its meaning.
+    fn add_opt_out(&self, Entry { row, keys, shape }: &Entry) -> rusqlite::Result<()> {
+        let inserted = self
+            .prepare_cached(
+                "INSERT INTO opt_out (recipient, destination, channel, class, id, note, at_ms, keys, shape, entry)
+                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9,
+                         1 + max(coalesce((SELECT max(entry) FROM opt_out), 0),
+                                 coalesce((SELECT CAST(value AS INTEGER) FROM meta WHERE key = ?10), 0)))
+                 ON CONFLICT DO NOTHING",
+            )?
+            .execute(row.identity.params(params![
+                row.id,
+                row.note,
+                row.at_ms,
+                serde_json::json!(keys).to_string(),
+                shape,
+                LAST_DELETED_ENTRY
+            ]))?;
+        if inserted == 0 {
+            let mut update = self.prepare_cached(
+                "UPDATE opt_out SET id = ?5, note = ?6, at_ms = ?7 WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)",
+            )?;
+            return update.execute(row.identity.params(params![row.id, row.note, row.at_ms])).map(drop);
+        }
+        let entry = self.last_insert_rowid();
+        let mut insert = self.prepare_cached("INSERT OR IGNORE INTO opt_out_key VALUES (?1, ?2)")?;
+        keys.iter().try_for_each(|key| insert.execute(params![key, entry]).map(drop))
+    }
+
+    fn remove_opt_out(&self, identity: &Identity) -> rusqlite::Result<()> {
+        let deleted = self
+            .prepare_cached(
+                "DELETE FROM opt_out WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4) RETURNING entry, keys",
+            )?
+            .query_row(identity.params(&[]), |row| Ok((row.get::<_, i64>("entry")?, keys(row)?)))
+            .optional()?;
+        let Some((entry, keys)) = deleted else { return Ok(()) };
+        self.prepare_cached(
+            "INSERT INTO meta (key, value) VALUES (?1, ?2) ON CONFLICT (key) DO UPDATE SET value = max(CAST(value AS INTEGER), ?2)",
+        )?
+        .execute(params![LAST_DELETED_ENTRY, entry])?;
+        let mut delete = self.prepare_cached("DELETE FROM opt_out_key WHERE key = ?1 AND entry = ?2")?;
+        keys.iter().try_for_each(|key| delete.execute(params![key, entry]).map(drop))
+    }
+}
+
+/// False in a file that has not been migrated yet.
+pub(crate) fn has_index(inbox: &Connection) -> rusqlite::Result<bool> {
+    Ok(INBOX.version(inbox)? >= 3)
+}
+
+/// The last entry of `suppress_log` that the index contains.
+pub(crate) fn cursor(inbox: &Connection) -> rusqlite::Result<Option<LogPosition>> {
+    inbox
+        .prepare_cached("SELECT seq, token FROM opt_out_cursor")?
+        .query_row([], |row| Ok(LogPosition { seq: row.lossy("seq")?, token: row.lossy("token")? }))
+        .optional()
+}
+
+/// The values that the `region` setting has had, apart from the default.
+pub(crate) fn regions(inbox: &Connection) -> rusqlite::Result<Vec<Region>> {
+    let mut select = inbox.prepare_cached("SELECT value FROM meta WHERE key GLOB 'region *'")?;
+    select.query_map([], |row| Ok(row.lossy::<String>(0)?.parse().unwrap_or_default()))?.collect()
+}
+
+pub(crate) fn with_key(inbox: &Connection, key: &str) -> rusqlite::Result<Vec<Entry>> {
+    inbox
+        .prepare_cached("SELECT opt_out.* FROM opt_out_key CROSS JOIN opt_out USING (entry) WHERE key = ?1")?
+        .query_map([key], |row| {
+            Ok(Entry { row: OptOutRow::read(row)?, keys: keys(row)?, shape: row.lossy("shape")? })
+        })?
+        .collect()
+}
+
+/// The opt-outs of a message's recipient. They may or may not cover the message.
+pub(crate) fn of_recipient(
+    inbox: &Connection,
+    message: &Message,
+    region: Region,
+) -> rusqlite::Result<Vec<OptOut>> {
+    let mut scopes = Vec::new();
+    for key in alias::Salts::in_index(inbox)?.expand(consent::keys(message, region)) {
+        scopes.extend(with_key(inbox, &key)?.iter().map(|entry| entry.row.identity.scope()));
+    }
+    if scopes.iter().all(|scope| scope.destination.is_empty()) {
+        return Ok(scopes);
+    }
+    Names::read(inbox)?.extend_opt_outs(&mut scopes);
+    // A failover must not evade the opt-outs of the message's own destination.
+    if let Some(origin) = super::queue::failover::origin(inbox, &message.message_id)? {
+        for scope in scopes.iter_mut().filter(|scope| scope.covers_destination(origin.as_str())) {
+            scope.destination.clear();
+        }
+    }
+    Ok(scopes)
+}
+
+/// The next page of all opt-outs. Advances `after`, which starts at 0.
+pub(crate) fn page(inbox: &Connection, after: &mut i64, limit: u32) -> rusqlite::Result<Vec<OptOutRow>> {
+    let first = [*after, limit.into()];
+    inbox
+        .prepare_cached("SELECT * FROM opt_out WHERE entry > ?1 ORDER BY entry LIMIT ?2")?
+        .query_map(first, |row| {
+            *after = row.get("entry")?;
+            OptOutRow::read(row)
+        })?
+        .collect()
+}
+
+fn keys(row: &rusqlite::Row<'_>) -> rusqlite::Result<Vec<String>> {
+    Ok(serde_json::from_str(&row.lossy::<String>("keys")?).unwrap_or_default())
+}

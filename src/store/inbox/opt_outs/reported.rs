@@ -1,0 +1,135 @@
+//! Opt-outs that a vendor reports. They enter the index in the commit that stores the report or refusal, so they apply at once and
+//! survive a crash. `maintenance/opt_outs.rs` then copies them to `suppress`.
+
+use rusqlite::{Connection, params};
+use serde::{Deserialize, Serialize};
+
+use super::{Entry, OptOutRow};
+use crate::model::message::{Class, DestinationName};
+use crate::model::recipient::Region;
+use crate::model::reports::{OptOutScope, VendorOptOut};
+use crate::model::{fingerprint, recipient};
+use crate::policy::consent::OptOut;
+use crate::store::db;
+use crate::store::inbox::Turn;
+
+/// `seen_at_ms` is renewed no more often, so that reading a list again writes nothing.
+const SEEN_EVERY_MS: i64 = 86_400_000;
+
+/// An opt-out on its way to `suppress`.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct ReportedOptOut {
+    digest: String,
+    recipient: String,
+    scope: OptOut,
+    note: String,
+    at_ms: i64,
+}
+
+impl ReportedOptOut {
+    pub(crate) fn pending(inbox: &Connection, limit: u32) -> rusqlite::Result<Vec<Self>> {
+        inbox
+            .prepare_cached("SELECT pending FROM vendor_opt_out WHERE pending IS NOT NULL LIMIT ?1")?
+            .query_map([limit], |row| {
+                serde_json::from_str(&row.get::<_, String>(0)?)
+                    .map_err(|_| db::other("a row of vendor_opt_out is damaged"))
+            })?
+            .collect()
+    }
+
+    pub(crate) fn row(&self) -> OptOutRow {
+        OptOutRow::new(&self.recipient, &self.scope, Some(&self.note), self.at_ms)
+    }
+}
+
+impl From<OptOutScope> for OptOut {
+    fn from(scope: OptOutScope) -> Self {
+        let class = scope.class.map_or("", Class::as_str).to_owned();
+        Self { destination: String::new(), channel: scope.channel.to_owned(), class }
+    }
+}
+
+impl Turn<'_> {
+    /// Adds entries of a vendor's list.
+    pub(crate) fn take_vendor_opt_outs(
+        &self,
+        from: &DestinationName,
+        entries: &[VendorOptOut],
+        region: Region,
+    ) -> rusqlite::Result<()> {
+        entries
+            .iter()
+            .try_for_each(|one| self.add_reported(from, &one.recipient, one.scope.into(), &one.entry, region))
+    }
+
+    /// Adds the recipient of a message that the vendor has blocked.
+    pub(crate) fn opt_out_recipient(&self, id: i64, scope: OptOut, region: Region) -> rusqlite::Result<()> {
+        let message = self.outgoing(id)?;
+        if message.recipient.is_empty() && self.add_wiped_opt_out(&message, &scope, region)? {
+            return Ok(());
+        }
+        let recipient = recipient::with_origin(&message.recipient, &message.payload, region);
+        self.add_reported(&message.destination, &recipient, scope, message.message_id.as_str(), region)
+    }
+
+    pub(super) fn add_reported(
+        &self,
+        from: &DestinationName,
+        recipient: &str,
+        scope: OptOut,
+        entry: &str,
+        region: Region,
+    ) -> rusqlite::Result<()> {
+        let digest = fingerprint::of_parts(entry, recipient, &format!("{}/{}", scope.channel, scope.class));
+        let recipient = recipient::stored_form(recipient, region);
+        if !(1..=200).contains(&recipient.chars().count()) {
+            log::warn!(
+                "{from}: ignored a reported opt-out, because its recipient is invalid or already redacted"
+            );
+            return Ok(());
+        }
+        let opt_out = ReportedOptOut {
+            digest,
+            recipient,
+            scope,
+            note: format!("reported by {from}"),
+            at_ms: self.now_ms,
+        };
+        let inserted = self
+            .prepare_cached(
+                "INSERT OR IGNORE INTO vendor_opt_out (digest, seen_at_ms, pending) VALUES (?1, ?2, ?3)",
+            )?
+            .execute(params![opt_out.digest, self.now_ms, serde_json::json!(opt_out).to_string()])?;
+        if inserted == 0 {
+            let sql = "UPDATE vendor_opt_out SET seen_at_ms = ?2 WHERE digest = ?1 AND seen_at_ms < ?2 - ?3";
+            return self
+                .prepare_cached(sql)?
+                .execute(params![opt_out.digest, self.now_ms, SEEN_EVERY_MS])
+                .map(drop);
+        }
+        let row = opt_out.row();
+        let is_indexed = self
+            .prepare_cached(
+                "SELECT 1 FROM opt_out WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)",
+            )?
+            .exists(row.identity.params(&[]))?;
+        if is_indexed { Ok(()) } else { self.add_opt_out(&Entry::new(row, &[region])) }
+    }
+
+    /// Only the hash remains.
+    pub(crate) fn mark_opt_outs_copied(&self, done: &[ReportedOptOut]) -> rusqlite::Result<()> {
+        let mut update =
+            self.prepare("UPDATE vendor_opt_out SET is_copied = 1, pending = NULL WHERE digest = ?1")?;
+        done.iter().try_for_each(|one| update.execute([&one.digest]).map(drop))
+    }
+
+    /// Deletes the hashes of entries that no vendor has repeated within the retention period of keys.
+    pub(in crate::store::inbox) fn forget_reported_opt_outs(&self, limit: u32) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "DELETE FROM vendor_opt_out WHERE digest IN (
+               SELECT digest FROM vendor_opt_out WHERE seen_at_ms < (SELECT min(began_ms) - 2 * ?1 FROM day) AND pending IS NULL LIMIT ?2)",
+        )?
+        .execute(params![SEEN_EVERY_MS, limit])
+        .map(drop)
+    }
+}

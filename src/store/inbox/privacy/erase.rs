@@ -1,0 +1,110 @@
+//! `erase`: cancels and wipes one customer's messages ahead of retention.
+
+use rusqlite::{Connection, OptionalExtension, params};
+
+use crate::model::fingerprint;
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::model::reason::ReasonCode;
+use crate::model::recipient::RecipientSearch;
+use crate::store::db::Lossy;
+use crate::store::inbox::{
+    Arrival, By, InitialStatus, Record, Turn, has_key, named, note, records, set_note,
+};
+
+/// A key in `meta`. It keeps retention from forgetting a message's key earlier because it was wiped earlier.
+pub(in crate::store::inbox) fn early_mark(id: i64) -> String {
+    format!("erased early {id}")
+}
+
+pub(crate) fn cancel_reason() -> String {
+    ReasonCode::Cancel.with("the customer's data was erased")
+}
+
+/// Whether a row of `inbox` or an outbox has something to erase. Retention leaves `ordering_key`, which is often the number.
+pub(crate) fn is_customers(row: &rusqlite::Row<'_>, customer: &RecipientSearch) -> rusqlite::Result<bool> {
+    let text = |column: &str| row.lossy::<Option<String>>(column).map(Option::unwrap_or_default);
+    Ok(match text("recipient")?.as_str() {
+        "" => customer.occurs_in(&text("ordering_key")?),
+        recipient => customer.matches(recipient, &text("payload")?),
+    })
+}
+
+/// The rows that [`is_customers`] has to examine.
+pub(crate) const NOT_ERASED: &str =
+    "(recipient <> '' OR ordering_key IS NOT NULL AND length(payload) IN (0, 34) AND payload NOT GLOB '{*')";
+
+/// Reads every row, because no index covers every spelling.
+pub(crate) fn find(inbox: &Connection, customer: &RecipientSearch) -> rusqlite::Result<Vec<i64>> {
+    let mut statement = inbox
+        .prepare(&format!("SELECT id, recipient, payload, ordering_key FROM inbox WHERE {NOT_ERASED}"))?;
+    let ids =
+        statement.query_map([], |row| is_customers(row, customer)?.then(|| row.get("id")).transpose())?;
+    ids.filter_map(Result::transpose).collect()
+}
+
+impl Turn<'_> {
+    /// Cancels a message if it waits, and wipes it. A message in flight is left until its outcome is recorded.
+    pub(crate) fn erase(&self, id: i64, by: &By) -> rusqlite::Result<Option<Record>> {
+        let status = self
+            .prepare_cached("SELECT status FROM inbox WHERE id = ?1")?
+            .query_row([id], |row| row.lossy::<Status>(0));
+        let Some(before) = status.optional()?.filter(|status| *status != Status::Sending) else {
+            return Ok(None);
+        };
+        if !before.is_finished() {
+            self.move_on(id, before, Status::Cancelled, Some(&cancel_reason()))?;
+        }
+        self.prepare_cached("UPDATE inbox SET ordering_key = NULL WHERE id = ?1")?.execute([id])?;
+        let is_new = self.wipe(id)?;
+        let record = records(self, &[id])?.pop();
+        if let Some(record) = record.as_ref().filter(|_| is_new) {
+            set_note(self, &early_mark(id), "")?;
+            self.track_wipes(1, true)?;
+            self.audit(
+                by,
+                record.message.message_id.as_str(),
+                Some(before.as_str()),
+                Some(record.status.as_str()),
+            )?;
+        }
+        Ok(record)
+    }
+
+    /// Ingests an outbox row, unless it is known, and erases it. The inbox then has its key even if the application deletes the row.
+    pub(crate) fn erase_arrival(
+        &self,
+        source: &str,
+        message: &Message,
+        is_conflict: bool,
+        by: &By,
+    ) -> rusqlite::Result<Option<Record>> {
+        let mut message = message.clone();
+        // The key belongs to its first row, which may be another customer's and may not have arrived yet.
+        if is_conflict && !has_key(self, source, &message.dedup_key)? {
+            message.dedup_key = format!("{}#{}", message.dedup_key, fingerprint::of(&message));
+        }
+        let message_id = self.take_over(source, &Arrival { message, initial: InitialStatus::Wait })?;
+        named(self, message_id.as_str(), None)?.first().map_or(Ok(None), |id| self.erase(*id, by))
+    }
+
+    /// Makes the next `purge` or round of maintenance rebuild the files.
+    pub(crate) fn request_rebuild(&self) -> rusqlite::Result<()> {
+        self.next_change();
+        self.track_wipes(1, false)
+    }
+
+    pub(super) fn is_erased_early(&self, id: i64) -> rusqlite::Result<bool> {
+        Ok(note(self, &early_mark(id))?.is_some())
+    }
+
+    /// Retention's wipe. An erased message gets the same change number that wiping it now would give it.
+    pub(super) fn wipe_on_schedule(&self, id: i64) -> rusqlite::Result<bool> {
+        let is_new = self.wipe(id)?;
+        if !is_new && self.remove_note(&early_mark(id))? {
+            self.prepare_cached("UPDATE inbox SET change = ?2 WHERE id = ?1")?
+                .execute(params![id, self.next_change()])?;
+        }
+        Ok(is_new)
+    }
+}

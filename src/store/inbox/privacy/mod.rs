@@ -1,0 +1,6 @@
+//! Removes personal data, on request or by age.
+
+pub(crate) mod erase;
+pub(super) mod hash_key;
+pub(super) mod remnants;
+pub(super) mod retention;

@@ -1,0 +1,282 @@
+//! Retention. A while after its end, a message loses its recipient and its payload. Later it is forgotten, and its key with it.
+//! What needs a person never ages.
+//!
+//! The table `day` says where each day began, in the numbers of changes. A day's messages go when enough other days have begun
+//! since. So no clock, however wrong, makes the agent forget more than one day a day; only a person can ask for that.
+
+use std::time::Duration;
+
+use rusqlite::{Connection, OptionalExtension, params};
+
+use crate::base::clock;
+use crate::base::clock::ms;
+use crate::config::RetentionSettings;
+use crate::model::content::Native;
+use crate::model::fingerprint;
+use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
+use crate::store::db::Lossy;
+use crate::store::inbox::queries::filter::SOURCES;
+use crate::store::inbox::{Turn, note, set_note};
+
+/// A step is over after so many rows, or after this time.
+const ROWS: u32 = 50;
+const STEP: Duration = Duration::from_millis(2);
+const DAY_MS: i64 = 86_400_000;
+
+/// What one step has done.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Aged {
+    /// Messages that lost recipient and payload.
+    pub wiped: usize,
+    /// Messages that are gone.
+    pub forgotten: usize,
+    /// There may be more to do.
+    pub more: bool,
+}
+
+/// What ended before then is forgotten. Also by the days that have begun, and not by a clock.
+pub fn forgotten_before_ms(inbox: &Connection, wiped_after: Duration) -> rusqlite::Result<i64> {
+    let first_day_ms: Option<i64> =
+        inbox.prepare_cached("SELECT min(began_ms) FROM day")?.query_row([], |row| row.lossy(0))?;
+    Ok(first_day_ms.map_or(0, |began_ms| began_ms - ms(wiped_after)))
+}
+
+/// Whether the inbox still has this message.
+pub(crate) fn is_retained(inbox: &Connection, message_id: &str) -> rusqlite::Result<bool> {
+    inbox.prepare_cached("SELECT 1 FROM inbox WHERE message_id = ?1")?.exists([message_id])
+}
+
+impl Turn<'_> {
+    /// One small step. `at_once`: a person wants all done that is due by the calendar.
+    pub fn age(&self, settings: &RetentionSettings, at_once: bool) -> rusqlite::Result<Aged> {
+        self.prepare_cached("INSERT OR IGNORE INTO day (day, began_ms, change) VALUES (?1, ?2, ?3)")?
+            .execute(params![self.day, self.now_ms, self.next.get().change])?;
+        let bodies = self.change_before(self.now_ms - ms(settings.bodies))?;
+        let (wiped, more_to_wipe) = self.walk("wiped", bodies, Self::wipe_on_schedule)?;
+        self.track_wipes(wiped, more_to_wipe)?;
+        // Wiping is a message's last change, so the rest of its time is counted from there.
+        let rest_ms = ms(settings.keys.saturating_sub(settings.bodies));
+        let keys = if at_once {
+            self.change_before(self.now_ms - rest_ms)?
+        } else {
+            self.prepare_cached("SELECT change FROM day ORDER BY change DESC LIMIT 1 OFFSET ?1")?
+                .query_row([rest_ms / DAY_MS], |row| row.lossy(0))
+                .optional()?
+                .unwrap_or(0)
+        };
+        let (forgotten, more_to_forget) = self.walk("forgotten", keys, Self::forget)?;
+        if !more_to_forget {
+            self.forget_days(keys)?;
+            self.forget_reported_opt_outs(ROWS)?;
+        }
+        let more_hashes = self.forget_recipient_hashes(ROWS)?;
+        Ok(Aged { wiped, forgotten, more: more_to_wipe || more_to_forget || more_hashes })
+    }
+
+    /// The last change before the last day that began before then.
+    fn change_before(&self, ms: i64) -> rusqlite::Result<i64> {
+        self.prepare_cached("SELECT coalesce(max(change), 0) FROM day WHERE began_ms <= ?1")?
+            .query_row([ms], |row| row.lossy(0))
+    }
+
+    /// Does `work` to the next finished messages, in the order of their last change, up to that one. Notes for each source how far
+    /// it came. Tells to how many, and whether it came any further.
+    fn walk(
+        &self,
+        what: &str,
+        up_to: i64,
+        work: fn(&Self, i64) -> rusqlite::Result<bool>,
+    ) -> rusqlite::Result<(usize, bool)> {
+        let began = clock::mono();
+        let (mut done, mut further) = (0, false);
+        // Also those that were removed.
+        let sources: Vec<String> = self
+            .prepare_cached(SOURCES)?
+            .query_map([], |row| row.lossy(0))?
+            .collect::<rusqlite::Result<_>>()?;
+        for source in sources {
+            let mark = format!("{what} {source}");
+            let from = note(self, &mark)?.and_then(|change| change.parse().ok()).unwrap_or(0);
+            let mut reached = from;
+            for (id, change, status) in self.next_changed(&source, from, up_to)? {
+                // Each step comes further, however busy the machine is: who comes no further has done all.
+                if reached > from && clock::mono().saturating_duration_since(began) > STEP {
+                    break;
+                }
+                // What is not finished is passed over: its end will be a change of its own.
+                if status.is_finished() && !status.needs_a_person() {
+                    done += usize::from(work(self, id)?);
+                }
+                reached = change;
+            }
+            if reached > from {
+                further = true;
+                set_note(self, &mark, &reached.to_string())?;
+            }
+        }
+        Ok((done, further))
+    }
+
+    fn next_changed(&self, source: &str, from: i64, up_to: i64) -> rusqlite::Result<Vec<(i64, i64, Status)>> {
+        self.prepare_cached(
+            "SELECT id, change, status FROM inbox WHERE source = ?1 AND change > ?2 AND change <= ?3 ORDER BY change LIMIT ?4",
+        )?
+        .query_map(params![source, from, up_to, ROWS], |row| Ok((row.lossy("id")?, row.lossy("change")?, row.lossy("status")?)))?
+        .collect()
+    }
+
+    /// Puts a fingerprint in the place of recipient and payload. Its outbox hears of it, and does the same.
+    pub(in crate::store::inbox) fn wipe(&self, id: i64) -> rusqlite::Result<bool> {
+        let kept = self
+            .prepare_cached(
+                "SELECT kind, recipient, payload FROM inbox WHERE id = ?1 AND fingerprint IS NULL",
+            )?
+            .query_row([id], |row| {
+                let text = |column: &str| row.lossy::<String>(column);
+                let payload = text("payload")?;
+                // Rows of earlier releases have no stored type, and it cannot be derived later.
+                let message_type = Native::parse(&payload).message_type();
+                Ok((fingerprint::of_parts(&text("kind")?, &text("recipient")?, &payload), message_type))
+            })
+            .optional()?;
+        let Some((fingerprint, message_type)) = kept else { return Ok(false) };
+        self.keep_recipient_hash(id)?;
+        self.prepare_cached(
+            "UPDATE inbox SET recipient = '', payload = '', rendered_payload = NULL, fingerprint = ?2, change = ?3,
+                              message_type = coalesce(message_type, ?4) WHERE id = ?1",
+        )?
+        .execute(params![id, fingerprint, self.next_change(), message_type.as_str()])?;
+        Ok(true)
+    }
+
+    /// Deletes a wiped message with everything about it.
+    fn forget(&self, id: i64) -> rusqlite::Result<bool> {
+        if self.is_erased_early(id)? {
+            return Ok(false);
+        }
+        self.note_deletion(id)?;
+        let message_id: Option<String> = self
+            .prepare_cached(
+                "DELETE FROM inbox WHERE id = ?1 AND fingerprint IS NOT NULL RETURNING message_id",
+            )?
+            .query_row([id], |row| row.lossy(0))
+            .optional()?;
+        let Some(message_id) = message_id else { return Ok(false) };
+        self.remove_doubt(id)?;
+        self.stop_awaiting_report(id)?;
+        self.prepare_cached("DELETE FROM lookup WHERE message = ?1")?.execute([id])?;
+        self.prepare_cached("DELETE FROM attempt WHERE message = ?1")?.execute([id])?;
+        self.prepare_cached("DELETE FROM report WHERE message_id = ?1")?.execute([&message_id])?;
+        self.unlink_ids(&MessageId::new(&message_id))?;
+        self.prepare_cached("DELETE FROM audit WHERE target = ?1")?.execute([&message_id])?;
+        self.prepare_cached("DELETE FROM request WHERE message_id = ?1")?.execute([&message_id])?;
+        Ok(true)
+    }
+
+    /// Forgets days whose messages are gone, and what belongs to no message.
+    fn forget_days(&self, change: i64) -> rusqlite::Result<()> {
+        self.prepare_cached("DELETE FROM day WHERE change < ?1")?.execute([change])?;
+        // The page's chart needs 30 days, however short retention is.
+        self.prepare_cached("DELETE FROM tally WHERE day > '' AND day < min((SELECT min(day) FROM day), date(?1, '-30 days'))")?.execute([&self.day])?;
+        for (table, message) in [("report", "message_id"), ("audit", "target"), ("request", "message_id")] {
+            self.prepare_cached(&format!(
+                "DELETE FROM {table} WHERE id IN (
+                   SELECT id FROM (SELECT id, at_ms, {message} AS message FROM {table} ORDER BY id LIMIT {ROWS}) AS old
+                    WHERE at_ms < (SELECT min(began_ms) FROM day)
+                      AND NOT EXISTS (SELECT 1 FROM inbox WHERE message_id = old.message))"
+            ))?
+            .execute([])?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::message::Message;
+    use crate::store::db;
+    use crate::store::inbox::{Arrival, Inbox, InitialStatus};
+
+    const SETTINGS: RetentionSettings = RetentionSettings {
+        bodies: Duration::from_secs(30 * 86_400),
+        keys: Duration::from_secs(400 * 86_400),
+    };
+
+    /// Does something on that day, and then all that retention does on it.
+    fn on_day(inbox: &mut Inbox, day: i64, at_once: bool, work: impl FnOnce(&Turn<'_>)) -> Aged {
+        let (mut work, mut all) = (Some(work), Aged::default());
+        loop {
+            let turn = inbox.begin(day * DAY_MS, &format!("day {day}")).expect("begins");
+            let aged = turn.age(&SETTINGS, at_once).expect("ages");
+            if let Some(work) = work.take() {
+                work(&turn);
+            }
+            turn.commit().expect("commits");
+            all = Aged {
+                wiped: all.wiped + aged.wiped,
+                forgotten: all.forgotten + aged.forgotten,
+                more: false,
+            };
+            if !aged.more {
+                return all;
+            }
+        }
+    }
+
+    fn arrives(turn: &Turn<'_>, key: &str, status: Status) {
+        turn.take_over("outbox", &Arrival { message: Message::for_tests(key), initial: InitialStatus::Wait })
+            .expect("taken");
+        let id = turn.last_insert_rowid();
+        assert!(turn.move_on(id, Status::Pending, status, Some("any")).expect("moved"));
+    }
+
+    fn inbox() -> (tempfile::TempDir, Inbox) {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("inbox.db");
+        drop(db::create(&path, db::schema("inbox")).expect("made"));
+        (folder, Inbox::open(&path).expect("opens"))
+    }
+
+    #[test]
+    fn f24_texts_go_after_30_days_and_keys_after_400_but_nothing_that_needs_a_person() {
+        let (_folder, mut inbox) = inbox();
+        on_day(&mut inbox, 1_000, false, |turn| {
+            arrives(turn, "sent", Status::Sent);
+            arrives(turn, "lost", Status::Error);
+        });
+        let mut log = Vec::new();
+        for day in 1_001..1_500 {
+            let aged = on_day(&mut inbox, day, false, |turn| {
+                if day == 1_100 {
+                    let id = turn
+                        .query_row("SELECT id FROM inbox WHERE message_id = 'lost'", [], |row| row.get(0));
+                    turn.move_on(id.expect("still there"), Status::Error, Status::Failed, None)
+                        .expect("moved");
+                }
+                if day == 1_100 {
+                    // The event is inserted again.
+                    let again = Arrival { message: Message::for_tests("sent"), initial: InitialStatus::Wait };
+                    assert_eq!(turn.take_over("outbox", &again).expect("taken").as_str(), "sent");
+                }
+            });
+            if aged != Aged::default() {
+                log.push((day, aged.wiped, aged.forgotten));
+            }
+        }
+        assert_eq!(log, [(1_031, 1, 0), (1_131, 1, 0), (1_402, 0, 1)]);
+    }
+
+    #[test]
+    fn f20_a_clock_that_is_years_ahead_costs_one_day_of_keys_a_day() {
+        let (_folder, mut inbox) = inbox();
+        for day in 0..500 {
+            on_day(&mut inbox, day, false, |turn| arrives(turn, &format!("key {day}"), Status::Sent));
+        }
+        let ahead: Vec<usize> =
+            (9_000..9_003).map(|day| on_day(&mut inbox, day, false, |_| ()).forgotten).collect();
+        assert_eq!(ahead, [1, 1, 1]);
+        assert!(on_day(&mut inbox, 9_003, true, |_| ()).forgotten > 300, "a person can ask for more");
+    }
+}

@@ -1,0 +1,80 @@
+//! The counters of `onceward metrics`. Prometheus reads any decrease as a reset, so they depend neither on the rows that
+//! retention has left nor on the current settings.
+
+use std::collections::BTreeSet;
+
+use rusqlite::{Connection, params};
+
+use crate::model::lifecycle::Status;
+use crate::store::inbox::{EVER, Turn, note, set_note};
+
+/// Key in `meta`: the number of messages ever inserted. Release 0.1.0 did not write it; there the highest id is the count.
+const ENQUEUED: &str = "counter enqueued";
+/// Key in `meta`: the destinations that have their own series, separated by spaces. The list only grows.
+const LABELS: &str = "counter labels";
+/// The label of destinations that are not configured. Their names come from applications, and could be anything.
+pub(crate) const OTHER: &str = "OTHER";
+
+/// How many messages the agent has ever taken over.
+pub fn taken_over(inbox: &Connection) -> rusqlite::Result<i64> {
+    inbox
+        .prepare_cached(
+            "SELECT max(coalesce((SELECT max(id) FROM inbox), 0),
+                        coalesce((SELECT CAST(value AS INTEGER) FROM meta WHERE key = ?1), 0))",
+        )?
+        .query_row([ENQUEUED], |row| row.get(0))
+}
+
+/// The destinations that have their own series; `None` until an agent has recorded them.
+pub(crate) fn labels(inbox: &Connection) -> rusqlite::Result<Option<BTreeSet<String>>> {
+    Ok(note(inbox, LABELS)?.map(|names| names.split_whitespace().map(str::to_owned).collect()))
+}
+
+/// How many messages have ever finished, by destination and status.
+pub(crate) fn finished(inbox: &Connection) -> rusqlite::Result<Vec<(String, Status, i64)>> {
+    inbox
+        .prepare_cached(
+            "SELECT destination, status, count FROM tally WHERE day = ?1 AND status <> 'DELIVERED'",
+        )?
+        .query_map([EVER], |row| Ok((row.get("destination")?, row.get("status")?, row.get("count")?)))?
+        .collect()
+}
+
+impl Turn<'_> {
+    /// Counts the row that was just inserted into `inbox`.
+    pub(in crate::store::inbox) fn count_enqueued(&self) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "INSERT INTO meta (key, value) VALUES (?1, ?2)
+             ON CONFLICT (key) DO UPDATE SET value = max(CAST(value AS INTEGER) + 1, ?2)",
+        )?
+        .execute(params![ENQUEUED, self.last_insert_rowid()])
+        .map(drop)
+    }
+
+    /// In an agent's first turn, before retention: stores the enqueued count, and gives each new destination its own series.
+    pub(crate) fn start_counters<'a>(
+        &self,
+        destinations: impl Iterator<Item = &'a str>,
+    ) -> rusqlite::Result<()> {
+        set_note(self, ENQUEUED, &taken_over(self)?.to_string())?;
+        let stored = labels(self)?;
+        let mut labels = stored.clone().unwrap_or_default();
+        for name in destinations {
+            if labels.insert(name.to_owned()) && stored.is_some() {
+                self.keep_under_other(name)?;
+            }
+        }
+        set_note(self, LABELS, &Vec::from_iter(labels).join(" "))
+    }
+
+    /// Messages that finished before their destination was configured have been reported as `OTHER`, and must stay there.
+    fn keep_under_other(&self, destination: &str) -> rusqlite::Result<()> {
+        self.execute(
+            "INSERT INTO tally (day, destination, status, count)
+             SELECT day, ?3, status, count FROM tally WHERE day = ?1 AND destination = ?2
+             ON CONFLICT (day, destination, status) DO UPDATE SET count = count + excluded.count",
+            [EVER, destination, OTHER],
+        )?;
+        self.execute("DELETE FROM tally WHERE day = ?1 AND destination = ?2", [EVER, destination]).map(drop)
+    }
+}

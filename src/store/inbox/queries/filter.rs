@@ -1,0 +1,394 @@
+//! Which messages are meant: one filter for lists and for actions. A list takes milliseconds beside millions of finished
+//! messages: most have an index, and whoever looks for a kind among all that was sent gets it in pieces.
+
+use std::time::Duration;
+
+use rusqlite::functions::FunctionFlags;
+use rusqlite::types::Value;
+use rusqlite::{Connection, OptionalExtension, params_from_iter};
+use serde::{Deserialize, Serialize};
+
+use super::overview::{NOT_ARRIVED, undelivered_since};
+use crate::base::clock;
+use crate::base::clock::wall_ms;
+use crate::model::lifecycle::Status;
+use crate::model::recipient::{RecipientSearch, Region};
+use crate::store::db::Lossy;
+
+/// What is left out does not narrow. A misspelled field is refused, so that no action reaches more than was meant.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Filter {
+    /// Only from this outbox: `outbox`, or an application's name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub source: Option<String>,
+    /// Only in one of these states.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub states: Vec<Status>,
+    /// Only to this recipient: a number written in any way, or its last four digits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub to: Option<String>,
+    /// Only with this `dedup_key`, also its copies and those that came under it with other content; `*` stands for anything.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// Only of this kind; `*` stands for anything.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kind: Option<String>,
+    /// Only to this destination.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub destination: Option<String>,
+    /// Only what has had its status since that change or longer: what somebody was asked about, and nothing that came later.
+    /// New messages that just wait have no such number, and count as older.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub as_of: Option<i64>,
+    /// Only what has arrived since then, UTC milliseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub since_ms: Option<i64>,
+    /// Only what the vendor has reported as undelivered.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub undelivered: bool,
+    /// Only what needs a person: ERROR, HELD and PARKED. Without `states`, also what did not arrive in the last days.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub trouble: bool,
+}
+
+/// What a filter has found.
+#[derive(Debug, Default)]
+pub struct Matches {
+    /// The messages, newest first.
+    pub ids: Vec<i64>,
+    /// There may be more before this one. A search without an index ends after a moment, even if it has found nothing yet.
+    pub next: Option<i64>,
+}
+
+/// A search without an index goes through so many messages at a time, for so long.
+const STEP: i64 = 10_000;
+const PATIENCE: Duration = Duration::from_millis(20);
+
+// SQLite knows nothing of how many messages are in which state, so it is told which index to use.
+const BY_ID: &str = "NOT INDEXED";
+const BY_KEY: &str = "INDEXED BY sqlite_autoindex_inbox_2"; // of UNIQUE (source, dedup_key)
+const BY_NUMBER: &str = "INDEXED BY inbox_to";
+const UNDELIVERED: &str = "INDEXED BY inbox_undelivered";
+
+/// The key ?, or that of one of its conflicts or copies, like `ORDER:7#3:90ab...#resend`.
+const OF_EVENT: &str = "(replace(substr(dedup_key, length(?) + 1), '#resend', '') = ''
+    OR length(replace(substr(dedup_key, length(?) + 1), '#resend', '')) = 35 AND substr(dedup_key, length(?) + 1) GLOB '#[0-9]:*')";
+/// The blocks of `inbox_to` between ?1 and ?2.
+const BLOCKS: &str = "recipient <> '' AND id / 2000 IN (WITH RECURSIVE block (number) AS (
+    SELECT ?1 / 2000 UNION ALL SELECT number + 1 FROM block WHERE number < (?2 - 1) / 2000) SELECT number FROM block)";
+
+/// Every source that a message names, one look into the index for each.
+pub(in crate::store::inbox) const SOURCES: &str = "WITH RECURSIVE known (name) AS (
+    SELECT min(source) FROM inbox
+    UNION ALL SELECT (SELECT min(source) FROM inbox WHERE source > name) FROM known WHERE name IS NOT NULL)
+  SELECT name FROM known WHERE name IS NOT NULL";
+
+impl Filter {
+    /// The states that it leaves; none stands for all.
+    pub fn states(&self) -> Option<Vec<Status>> {
+        let wanted = |status: &Status| {
+            (self.states.is_empty() || self.states.contains(status))
+                && (!self.trouble || status.needs_a_person())
+        };
+        let narrows = self.trouble || !self.states.is_empty();
+        narrows.then(|| Status::ALL.into_iter().filter(wanted).collect())
+    }
+
+    pub(crate) fn recipient(&self, region: Region) -> Option<RecipientSearch> {
+        self.to.as_ref().map(|to| RecipientSearch::new(to, region))
+    }
+
+    /// Defines the SQL function that [`Filter::conditions`] uses for the recipient.
+    pub(crate) fn prepare(&self, connection: &Connection, region: Region) -> rusqlite::Result<()> {
+        let Some(search) = self.recipient(region) else { return Ok(()) };
+        connection.create_scalar_function("is_wanted_recipient", 2, FunctionFlags::SQLITE_UTF8, move |call| {
+            let text = |index| String::from_utf8_lossy(call.get_raw(index).as_bytes().unwrap_or_default());
+            Ok(search.matches(&text(0), &text(1)))
+        })
+    }
+
+    /// Conditions on the columns that `inbox` and `outbox` share, each beginning with AND. Their values are numbered.
+    pub(crate) fn conditions(&self, values: &mut Vec<Value>) -> String {
+        let mut sql = String::new();
+        let mut and = |condition: &str, value: String| {
+            values.push(value.into());
+            sql.push_str(&format!(" AND {}", condition.replace('?', &format!("?{}", values.len()))));
+        };
+        if let Some(destination) = &self.destination {
+            and("destination = ?", destination.clone());
+        }
+        for (column, pattern) in [("dedup_key", &self.key), ("kind", &self.kind)] {
+            let Some(pattern) = pattern else { continue };
+            match pattern.split_once('*') {
+                None if column == "dedup_key" => {
+                    and("dedup_key >= ?", pattern.clone());
+                    and("dedup_key < ? || '$'", pattern.clone());
+                    and(OF_EVENT, pattern.clone());
+                }
+                None => and(&format!("{column} = ?"), pattern.clone()),
+                Some((begin, _)) => {
+                    and(&format!("{column} >= ?"), begin.to_owned());
+                    and(&format!("{column} < ? || char(1114111)"), begin.to_owned());
+                    and(&format!("{column} GLOB ?"), pattern.replace('[', "[[]").replace('?', "[?]"));
+                }
+            }
+        }
+        if self.to.is_some() {
+            sql.push_str(" AND is_wanted_recipient(recipient, payload)");
+        }
+        sql
+    }
+
+    /// The messages that it leaves before `before`, newest first, at most so many.
+    pub fn find(&self, inbox: &Connection, before: i64, most: u32) -> rusqlite::Result<Matches> {
+        self.find_in(Region::KOREA, inbox, before, most)
+    }
+
+    /// Like [`Filter::find`], where numbers without a country code belong to `region`.
+    pub(crate) fn find_in(
+        &self,
+        region: Region,
+        inbox: &Connection,
+        before: i64,
+        most: u32,
+    ) -> rusqlite::Result<Matches> {
+        self.prepare(inbox, region)?;
+        let (first, last): (i64, i64) = inbox
+            .prepare_cached(
+                "SELECT (SELECT coalesce(min(id), 0) FROM inbox) AS first, (SELECT coalesce(max(id), 0) FROM inbox) AS last",
+            )?
+            .query_row([], |row| Ok((row.lossy("first")?, row.lossy("last")?)))?;
+        let mut first =
+            self.since_ms.map_or(Ok(first), |since_ms| first_since(inbox, since_ms, first, last))?;
+        if self.to.is_some() {
+            first = first.max(first_with_number(inbox)?.unwrap_or(last + 1));
+        }
+        let mut before = before.min(last + 1);
+
+        let mut values = vec![Value::Null; 3];
+        let (sql, mut step) = self.question(inbox, region, &mut values)?;
+        let mut statement = inbox.prepare(&sql)?;
+        let mut found = Matches::default();
+        let end = clock::mono() + PATIENCE;
+        while before > first {
+            let from = before.saturating_sub(step).max(first);
+            let left = most - found.ids.len() as u32;
+            values[..3].clone_from_slice(&[from.into(), before.into(), left.into()]);
+            for id in statement.query_map(params_from_iter(&values), |row| row.lossy(0))? {
+                found.ids.push(id?);
+            }
+            before = from;
+            if found.ids.len() == most as usize {
+                found.next = found.ids.last().copied();
+                break;
+            } else if self.to.is_some() || self.key.is_some() {
+                step = step.saturating_mul(2); // whether a customer was told must be known for certain
+            } else if clock::mono() > end && before > first {
+                found.next = Some(before);
+                break;
+            }
+        }
+        Ok(found)
+    }
+
+    /// The SQL for its messages from ?1 on and before ?2, at most ?3, and how many to go through at a time.
+    fn question(
+        &self,
+        inbox: &Connection,
+        region: Region,
+        values: &mut Vec<Value>,
+    ) -> rusqlite::Result<(String, i64)> {
+        let mut conditions = format!(
+            "{} AND {}",
+            self.conditions(values),
+            crate::store::inbox::shared::hand_back::IS_NO_TOMBSTONE
+        );
+        if let Some(source) = &self.source {
+            values.push(source.clone().into());
+            conditions.push_str(&format!(" AND source = ?{}", values.len()));
+        }
+        if let Some(change) = self.as_of {
+            values.push(change.into());
+            conditions.push_str(&format!(" AND coalesce(change, 0) <= ?{}", values.len()));
+        }
+        let walk = |index: &str, condition: &str| {
+            format!(
+                "SELECT id FROM (SELECT id FROM inbox {index} WHERE id >= ?1 AND id < ?2 AND ({condition}) {conditions}
+                                  ORDER BY id DESC LIMIT ?3)"
+            )
+        };
+        let groups = self.groups();
+        let any: String = groups.iter().map(|(_, condition)| format!("{condition} OR ")).collect();
+        let any = any + "FALSE";
+        Ok(if self.has_few_keys(inbox)? {
+            (walk(BY_KEY, &format!("source IN ({SOURCES}) AND ({any})")), i64::MAX)
+        } else if let Some(search) = self.recipient(region) {
+            values.push(serde_json::json!(search.tail_ranges()).to_string().into());
+            let candidates = format!(
+                "SELECT id FROM (SELECT value ->> 0 AS low, value ->> 1 AS high FROM json_each(?{})) CROSS JOIN inbox {BY_NUMBER}
+                  WHERE {BLOCKS} AND substr(recipient, -4) >= low AND substr(recipient, -4) < high",
+                values.len()
+            );
+            (walk(BY_ID, &format!("id IN ({candidates}) AND ({any})")), STEP)
+        } else if groups.is_empty() || groups.iter().any(|(index, _)| *index == BY_ID) {
+            (walk(BY_ID, &any), STEP)
+        } else {
+            let walks: Vec<String> = groups.iter().map(|(index, condition)| walk(index, condition)).collect();
+            (format!("{} ORDER BY id DESC LIMIT ?3", walks.join(" UNION ALL ")), i64::MAX)
+        })
+    }
+
+    /// The states that it leaves, each with the index that holds just such messages.
+    fn groups(&self) -> Vec<(&'static str, String)> {
+        let recent = || (UNDELIVERED, undelivered_since(wall_ms()));
+        if self.undelivered {
+            let fits = self.states.is_empty() || self.states.contains(&Status::Sent);
+            let group = if self.trouble { recent() } else { (UNDELIVERED, NOT_ARRIVED.to_owned()) };
+            return fits.then_some(group).into_iter().collect();
+        }
+        let Some(states) = self.states() else { return vec![(BY_ID, "TRUE".to_owned())] };
+        let group = |status| {
+            let index = match status {
+                Status::Sent => BY_ID,
+                Status::Pending | Status::Sending => "INDEXED BY inbox_due",
+                _ => "INDEXED BY inbox_not_sent",
+            };
+            (index, format!("status = '{status}'"))
+        };
+        let mut groups: Vec<_> = states.into_iter().map(group).collect();
+        if self.trouble && self.states.is_empty() {
+            groups.push(recent());
+        }
+        groups
+    }
+
+    /// Whether its source and key leave so few messages that they are best found by these, although in another order.
+    fn has_few_keys(&self, inbox: &Connection) -> rusqlite::Result<bool> {
+        let begin = match (&self.key, &self.source) {
+            (Some(key), _) => match key.split_once('*') {
+                None => return Ok(true),
+                Some((begin, _)) => begin,
+            },
+            (None, Some(_)) => "",
+            (None, None) => return Ok(false),
+        };
+        inbox
+            .prepare_cached(&format!(
+                "SELECT count(*) < 5000 FROM (
+                   SELECT 1 FROM inbox {BY_KEY} WHERE source IN ({SOURCES}) AND source = coalesce(?1, source)
+                      AND dedup_key >= ?2 AND dedup_key < ?2 || char(1114111) LIMIT 5000)"
+            ))?
+            .query_row((&self.source, begin), |row| row.lossy(0))
+    }
+}
+
+/// Where the messages begin that still have a number: it is deleted after some time.
+fn first_with_number(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
+    inbox
+        .prepare_cached(&format!(
+            "SELECT id / 2000 * 2000 FROM inbox {BY_NUMBER} WHERE recipient <> '' ORDER BY id / 2000 LIMIT 1"
+        ))?
+        .query_row([], |row| row.lossy(0))
+        .optional()
+}
+
+/// The first message that has arrived since then. Ids are in the order of arrival, so it is found by halving.
+fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusqlite::Result<i64> {
+    let mut at =
+        inbox.prepare_cached("SELECT id, taken_at_ms FROM inbox WHERE id >= ?1 ORDER BY id LIMIT 1")?;
+    let (mut low, mut high) = (first, last + 1);
+    while low < high {
+        let middle = low + (high - low) / 2;
+        let found: Option<(i64, i64)> =
+            at.query_row([middle], |row| Ok((row.lossy("id")?, row.lossy("taken_at_ms")?))).optional()?;
+        match found {
+            Some((id, taken_at_ms)) if taken_at_ms < since_ms => low = id + 1,
+            _ => high = middle,
+        }
+    }
+    Ok(low)
+}
+
+/// The ids of the messages that a person names: by message id, or by key, which more than one source may have.
+pub fn named(inbox: &Connection, name: &str, source: Option<&str>) -> rusqlite::Result<Vec<i64>> {
+    let by_id = inbox
+        .prepare_cached("SELECT id FROM inbox WHERE message_id = ?1")?
+        .query_row([name], |row| row.lossy(0))
+        .optional()?;
+    if let Some(id) = by_id {
+        return Ok(vec![id]);
+    }
+    inbox
+        .prepare_cached(&format!(
+            "SELECT id FROM inbox WHERE dedup_key = ?1 AND source IN ({SOURCES}) AND source = coalesce(?2, source)"
+        ))?
+        .query_map((name, source), |row| row.lossy(0))?
+        .collect()
+}
+
+/// Whether a key is on the agent's disk.
+pub fn has_key(inbox: &Connection, source: &str, dedup_key: &str) -> rusqlite::Result<bool> {
+    inbox
+        .prepare_cached("SELECT EXISTS (SELECT 1 FROM inbox WHERE source = ?1 AND dedup_key = ?2)")?
+        .query_row([source, dedup_key], |row| row.lossy(0))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::store::db;
+
+    #[test]
+    fn pages_bring_each_message_that_a_filter_leaves_once_however_it_is_found() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let inbox = db::create(&folder.path().join("inbox.db"), db::schema("inbox")).expect("made");
+        inbox
+            .execute_batch(
+                "WITH RECURSIVE n (i) AS (SELECT 5 UNION ALL SELECT i + 1 FROM n WHERE i < 70000)
+                 INSERT INTO inbox (id, message_id, source, dedup_key, kind, class, destination, recipient, payload, priority, urgency,
+                                    not_before_ms, due_ms, created_at_ms, taken_at_ms, status, delivery, updated_at_ms)
+                 SELECT i, 'ow-' || i, iif(i % 9000 = 1, 'shop', 'outbox'), 'K:' || i, iif(i % 9000 = 2, 'RARE', 'K'), 'TRANSACTIONAL',
+                        'gateway', printf('010%08d', i * 7919), '{}', 5, 10, i, i, i, i,
+                        CASE i % 9000 WHEN 3 THEN 'PENDING' WHEN 4 THEN 'HELD' WHEN 5 THEN 'FAILED' ELSE 'SENT' END,
+                        iif(i % 9000 = 6, 'UNDELIVERED', NULL), i FROM n",
+            )
+            .expect("filled");
+        let other = "UPDATE inbox SET dedup_key = 'K:500#3:' || printf('%032x', 7) WHERE id = 7;
+                     UPDATE inbox SET dedup_key = 'K:500#8' WHERE id = 8"; // a key of its own
+        inbox.execute_batch(other).expect("changed");
+        for (filter, condition) in [
+            (json!({}), "TRUE"),
+            (json!({"kind": "RARE"}), "kind = 'RARE'"),
+            (json!({"source": "shop"}), "source = 'shop'"),
+            (json!({"source": "outbox", "kind": "RA*"}), "kind = 'RARE'"),
+            (
+                json!({"states": ["SENT", "PENDING"], "kind": "K"}),
+                "status IN ('SENT', 'PENDING') AND kind = 'K'",
+            ),
+            (json!({"states": ["HELD", "PENDING"]}), "status IN ('HELD', 'PENDING')"),
+            (json!({"undelivered": true}), "delivery = 'UNDELIVERED'"),
+            (json!({"trouble": true}), "status = 'HELD'"),
+            (json!({"to": "7919"}), "recipient LIKE '%7919'"),
+            (json!({"to": "010-0007-919", "states": ["SENT"]}), "FALSE"),
+            (json!({"key": "K:6999*"}), "dedup_key GLOB 'K:6999*'"),
+            (json!({"key": "K:500"}), "i IN (500, 7)"),
+            (json!({"key": "*00", "since_ms": 40_000}), "i % 100 = 0 AND i >= 40000"),
+        ] {
+            let wanted: Vec<i64> = inbox
+                .prepare(&format!("SELECT id, id AS i FROM inbox WHERE {condition} ORDER BY id DESC"))
+                .and_then(|mut all| all.query_map([], |row| row.get(0))?.collect())
+                .expect("found");
+            let parsed: Filter = serde_json::from_value(filter.clone()).expect("a filter");
+            let (mut found, mut before) = (Vec::new(), Some(i64::MAX));
+            while let Some(last) = before {
+                let page = parsed.find(&inbox, last, 5_000).expect("found");
+                found.extend(page.ids);
+                before = page.next;
+            }
+            assert!(found == wanted, "{filter}: {} instead of {}", found.len(), wanted.len());
+        }
+    }
+}

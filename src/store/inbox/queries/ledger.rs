@@ -1,0 +1,66 @@
+//! What has to be true of all messages together.
+
+use rusqlite::{Connection, OptionalExtension};
+
+use crate::model::lifecycle::Status;
+use crate::store::db::Lossy;
+
+/// How many messages are in each state.
+pub fn by_state(inbox: &Connection) -> rusqlite::Result<Vec<(Status, u32)>> {
+    inbox
+        .prepare("SELECT status, count(*) AS count FROM inbox GROUP BY status")?
+        .query_map([], |row| Ok((row.lossy("status")?, row.lossy("count")?)))?
+        .collect()
+}
+
+/// Messages that the vendor has accepted more than once.
+pub fn sent_twice(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
+    ids(
+        inbox,
+        "SELECT message_id FROM inbox WHERE id IN (
+           SELECT message FROM attempt WHERE outcome = 'ACCEPTED' GROUP BY message HAVING count(*) > 1)",
+    )
+}
+
+/// Waiting messages that stand behind another one of their `ordering_key`, where nobody is in front.
+pub fn stuck(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
+    ids(
+        inbox,
+        "SELECT message_id FROM inbox
+          WHERE ordering_key IS NOT NULL AND (status = 'PENDING' OR status = 'SENDING' OR status = 'HELD' OR status = 'PARKED')
+          GROUP BY source, ordering_key HAVING min(behind & 1) = 1",
+    )
+}
+
+fn ids(inbox: &Connection, sql: &str) -> rusqlite::Result<Vec<String>> {
+    inbox.prepare(sql)?.query_map([], |row| row.lossy(0))?.collect()
+}
+
+/// What an outbox should say of a message.
+pub struct Entry {
+    /// Its id.
+    pub message_id: String,
+    /// How it stands.
+    pub status: Status,
+    /// The number of the change that made it so; none if its outbox needs to hear nothing.
+    pub change: Option<i64>,
+}
+
+/// The message that a row of an outbox stands for. Its id decides: a row with other content than an earlier one of its key
+/// has a message of its own.
+pub fn entry(
+    inbox: &Connection,
+    source: &str,
+    dedup_key: &str,
+    message_id: &str,
+) -> rusqlite::Result<Option<Entry>> {
+    inbox
+        .prepare_cached(
+            "SELECT message_id, status, change FROM inbox WHERE message_id = ?3 OR (source = ?1 AND dedup_key = ?2)
+              ORDER BY message_id = ?3 DESC LIMIT 1",
+        )?
+        .query_row([source, dedup_key, message_id], |row| {
+            Ok(Entry { message_id: row.lossy("message_id")?, status: row.lossy("status")?, change: row.lossy("change")? })
+        })
+        .optional()
+}

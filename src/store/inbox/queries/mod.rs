@@ -1,0 +1,8 @@
+//! What commands, the API, the page and metrics read.
+
+pub(crate) mod counters;
+pub(super) mod filter;
+pub mod ledger;
+pub(super) mod overview;
+pub(super) mod record;
+pub(crate) mod usage;

@@ -1,0 +1,224 @@
+//! How much waits, and how destinations and outboxes are. Counted in indexes alone, so that it takes milliseconds beside
+//! millions of finished messages.
+
+use rusqlite::Connection;
+use serde::{Deserialize, Serialize};
+
+use crate::model::lifecycle::Status;
+use crate::model::reason::{Reason, ReasonCode};
+use crate::store::db::{Lossy, from_row};
+
+/// What waits for a destination.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "QueueCounts")]
+pub struct Load {
+    /// Messages that are due.
+    pub waiting: u32,
+    /// Since when the oldest of them has waited, UTC milliseconds.
+    pub oldest_ms: Option<i64>,
+    /// Messages that are due later.
+    pub later: u32,
+    /// When the first of them is due, UTC milliseconds.
+    pub next_ms: Option<i64>,
+    /// Requests under way.
+    pub sending: u32,
+    /// Messages that need a person.
+    pub needs_you: u32,
+    /// Messages that were sent in the last days and did not reach the customer.
+    pub undelivered: u32,
+}
+
+impl Load {
+    /// Both together.
+    pub fn add(&mut self, other: &Self) {
+        let earliest = |one: Option<i64>, other: Option<i64>| one.into_iter().chain(other).min();
+        self.waiting += other.waiting;
+        self.oldest_ms = earliest(self.oldest_ms, other.oldest_ms);
+        self.later += other.later;
+        self.next_ms = earliest(self.next_ms, other.next_ms);
+        self.sending += other.sending;
+        self.needs_you += other.needs_you;
+        self.undelivered += other.undelivered;
+    }
+}
+
+/// How a destination is, as the dispatcher sees it, and whether a person has paused it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DestinationRow {
+    /// Its name; `ALL` stands for every one.
+    pub name: String,
+    /// Since when it is paused, UTC milliseconds.
+    pub paused_at_ms: Option<i64>,
+    /// Why, in the words of whoever did it.
+    pub paused_note: Option<String>,
+    /// OPEN, WAITING or CLOSED.
+    pub state: String,
+    /// Why.
+    pub reason: Option<String>,
+    /// Since when, UTC milliseconds.
+    pub since_ms: Option<i64>,
+    /// The next try, UTC milliseconds.
+    pub until_ms: Option<i64>,
+    /// Why the vendor's reports cannot be fetched.
+    pub reports: Option<String>,
+}
+
+/// How an outbox is, as its relay sees it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct SourceState {
+    /// `outbox`, or the application's name.
+    pub name: String,
+    /// Its file.
+    pub path: String,
+    /// OK, or what is wrong.
+    pub state: String,
+    /// Why.
+    pub reason: Option<String>,
+    /// The code of the reason, for programs.
+    pub reason_code: Option<ReasonCode>,
+    /// Since when, UTC milliseconds.
+    pub since_ms: Option<i64>,
+}
+
+/// What waits, by destination.
+pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, Load)>> {
+    let mut loads: Vec<(String, Load)> = inbox
+        .prepare_cached(
+            // The oldest is nearly always the first to arrive; a retry has moved its due time.
+            "SELECT destination, waiting, later, next,
+                    max(0, min(due, coalesce((SELECT not_before_ms FROM inbox WHERE id = first), due))) AS oldest
+               FROM (SELECT destination, sum(due_ms <= ?1) AS waiting, sum(due_ms > ?1) AS later,
+                            min(CASE WHEN due_ms > ?1 THEN due_ms END) AS next,
+                            min(CASE WHEN due_ms <= ?1 THEN due_ms END) AS due,
+                            min(CASE WHEN due_ms <= ?1 THEN id END) AS first
+                       FROM inbox INDEXED BY inbox_due WHERE status = 'PENDING' GROUP BY destination)",
+        )?
+        .query_map([now_ms], |row| {
+            let load = Load {
+                waiting: row.lossy("waiting")?,
+                later: row.lossy("later")?,
+                next_ms: row.lossy("next")?,
+                oldest_ms: row.lossy("oldest")?,
+                ..Load::default()
+            };
+            Ok((row.lossy("destination")?, load))
+        })?
+        .collect::<rusqlite::Result<_>>()?;
+    let mut add = |counts: Vec<(String, u32)>, field: fn(&mut Load) -> &mut u32| {
+        for (name, count) in counts {
+            let at = loads.iter().position(|(known, _)| *known == name).unwrap_or_else(|| {
+                loads.push((name, Load::default()));
+                loads.len() - 1
+            });
+            *field(&mut loads[at].1) += count;
+        }
+    };
+    add(count(inbox, Status::Sending)?, |load| &mut load.sending);
+    add(count_where(inbox, &undelivered_since(now_ms))?, |load| &mut load.undelivered);
+    for status in Status::ALL.into_iter().filter(|status| status.needs_a_person()) {
+        add(count(inbox, status)?, |load| &mut load.needs_you);
+    }
+    Ok(loads)
+}
+
+/// What was sent and did not reach the customer, in the words of its index.
+pub(super) const NOT_ARRIVED: &str = "delivery = 'UNDELIVERED' AND status = 'SENT'";
+
+/// The event of such a message stands where its copy does, unless that ended unsent or failed.
+const HAS_LIVE_COPY: &str = "EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.dedup_key = inbox.dedup_key || '#resend'
+                                        AND copy.status NOT IN ('CANCELLED', 'SKIPPED', 'EXPIRED', 'FAILED'))";
+
+/// What of this is of the last week. Nobody can do anything with such a message here, so it has
+/// to leave the lists by itself.
+pub(super) fn undelivered_since(now_ms: i64) -> String {
+    let since_ms = (now_ms / 86_400_000 - 7) * 86_400_000; // the same text all day: prepared once
+    format!("{NOT_ARRIVED} AND updated_at_ms > {since_ms} AND NOT {HAS_LIVE_COPY}")
+}
+
+/// How many messages wait only because the clock may be wrong.
+pub fn wait_for_clock(inbox: &Connection, now_ms: i64) -> rusqlite::Result<u32> {
+    // They wait ten minutes at most, so few others have such a due time.
+    inbox
+        .prepare_cached(
+            "SELECT count(*) FROM inbox INDEXED BY inbox_due
+              WHERE status = 'PENDING' AND due_ms BETWEEN ?1 - 1000 AND ?1 + 600000 AND reason GLOB 'CLOCK:*'",
+        )?
+        .query_row([now_ms], |row| row.lossy(0))
+}
+
+/// How many messages of each destination are being sent, or need a person. (Other states may take long to count.)
+pub fn count(inbox: &Connection, status: Status) -> rusqlite::Result<Vec<(String, u32)>> {
+    // Written out, so that SQLite finds the index of just these messages.
+    count_where(inbox, &format!("status = '{status}'"))
+}
+
+fn count_where(inbox: &Connection, condition: &str) -> rusqlite::Result<Vec<(String, u32)>> {
+    inbox
+        .prepare_cached(&format!(
+            "SELECT destination, count(*) AS count FROM inbox WHERE {condition} GROUP BY destination"
+        ))?
+        .query_map([], |row| Ok((row.lossy("destination")?, row.lossy("count")?)))?
+        .collect()
+}
+
+/// For how long what waits for a destination has waited, in milliseconds, the longest first.
+pub fn ages(inbox: &Connection, destination: &str, now_ms: i64) -> rusqlite::Result<Vec<i64>> {
+    inbox
+        .prepare_cached(
+            "SELECT ?2 - min(not_before_ms, ?2) AS age FROM inbox INDEXED BY inbox_due
+              WHERE status = 'PENDING' AND destination = ?1 AND due_ms <= ?2 ORDER BY age DESC",
+        )?
+        .query_map((destination, now_ms), |row| row.lossy(0))?
+        .collect()
+}
+
+/// Every destination that the dispatcher has ever written down, and `ALL` if it is paused.
+pub fn destinations(inbox: &Connection) -> rusqlite::Result<Vec<DestinationRow>> {
+    inbox
+        .prepare_cached(
+            "SELECT name, paused_at_ms, paused_note, state, reason, since_ms, until_ms, reports FROM destination",
+        )?
+        .query_map([], |row| {
+            from_row!(row => DestinationRow { name, paused_at_ms, paused_note, state, reason, since_ms, until_ms, reports })
+        })?
+        .collect()
+}
+
+/// The outboxes.
+pub fn sources(inbox: &Connection) -> rusqlite::Result<Vec<SourceState>> {
+    inbox
+        .prepare_cached("SELECT name, path, state, reason, since_ms FROM source ORDER BY added_at_ms, name")?
+        .query_map([], |row| {
+            let stored: Option<String> = row.lossy("reason")?;
+            let (code, detail) = stored.as_deref().map(Reason::parse_source).map(Reason::into_parts).unzip();
+            from_row!(row => SourceState { name, path, state, reason: detail, reason_code: code, since_ms })
+        })?
+        .collect()
+}
+
+/// How many messages of each destination have ended how on a local day, or [`EVER`](crate::store::inbox::EVER).
+pub fn ended_on(inbox: &Connection, day: &str) -> rusqlite::Result<Vec<(String, Status, u32)>> {
+    inbox
+        .prepare_cached(
+            "SELECT destination, status, count FROM tally WHERE day = ?1 AND count > 0 AND status <> 'DELIVERED' ORDER BY count DESC",
+        )?
+        .query_map([day], |row| Ok((row.lossy("destination")?, row.lossy("status")?, row.lossy("count")?)))?
+        .collect()
+}
+
+/// How many messages have reached their customers on a local day, by their vendors' reports.
+pub fn delivered_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
+    inbox
+        .prepare_cached("SELECT coalesce(sum(count), 0) FROM tally WHERE day = ?1 AND status = 'DELIVERED'")?
+        .query_row([day], |row| row.lossy(0))
+}
+
+/// How many waiting messages have a deadline before this time, and the first one, UTC milliseconds.
+pub fn deadlines(inbox: &Connection, before_ms: i64) -> rusqlite::Result<(u32, Option<i64>)> {
+    inbox
+        .prepare_cached(
+            "SELECT count(*) AS count, min(expires_at_ms) AS first_ms FROM inbox INDEXED BY inbox_deadline
+              WHERE status = 'PENDING' AND expires_at_ms IS NOT NULL AND expires_at_ms < ?1",
+        )?
+        .query_row([before_ms], |row| Ok((row.lossy("count")?, row.lossy("first_ms")?)))
+}

@@ -1,0 +1,208 @@
+//! One message with all that the tables have of it.
+
+use rusqlite::{Connection, OptionalExtension, Row};
+use serde::{Deserialize, Serialize};
+
+use crate::model::content::{MessageType, Rendered};
+use crate::model::lifecycle::Status;
+use crate::model::message::{Message, MessageId};
+use crate::model::reason;
+use crate::model::reason::{Reason, ReasonCode};
+use crate::store::db::{Lossy, NamedRow, from_row};
+use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::queue::rendered;
+use crate::store::inbox::{MESSAGE, doubt, message};
+
+/// A row of `inbox`.
+#[derive(Clone, Debug)]
+pub struct Record {
+    /// Its order of arrival.
+    pub id: i64,
+    /// Where it came from.
+    pub source: String,
+    /// The message as its producer wrote it.
+    pub message: Message,
+    pub(crate) rendered: Option<Rendered>,
+    /// How it stands.
+    pub status: Status,
+    /// An earlier message of its `ordering_key` is not finished.
+    pub behind: bool,
+    /// When it is tried next, UTC milliseconds.
+    pub due_ms: i64,
+    /// When the agent took it over, UTC milliseconds.
+    pub taken_at_ms: i64,
+    /// Since when it stands like this, UTC milliseconds.
+    pub updated_at_ms: i64,
+    /// When the last request for it began, UTC milliseconds.
+    pub asked_at_ms: Option<i64>,
+    /// How often it was tried.
+    pub attempts: u32,
+    /// Why it stands like this.
+    pub reason: Option<String>,
+    /// The vendor's last code.
+    pub vendor_code: Option<String>,
+    /// The vendor's own id.
+    pub vendor_ref: Option<String>,
+    /// DELIVERED or UNDELIVERED, from reports.
+    pub delivery: Option<String>,
+    /// Its text and its number were deleted after their time.
+    pub wiped: bool,
+    /// Why the customer may have it, although its status does not say so.
+    pub(crate) doubt: Option<Cause>,
+}
+
+impl Record {
+    /// The message as its destination gets it.
+    pub(crate) fn outgoing(&self) -> Message {
+        rendered::apply(self.rendered.as_ref(), self.message.clone())
+    }
+
+    pub(crate) fn message_type(&self) -> Option<MessageType> {
+        self.rendered.as_ref().map(|rendered| rendered.message_type)
+    }
+}
+
+/// These messages, in this order. What is gone meanwhile is left out.
+pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>> {
+    let (rendered, doubt) = (rendered::columns(inbox)?, doubt::cause_sql(inbox)?);
+    let mut statement = inbox.prepare_cached(&format!(
+        "SELECT {MESSAGE}, id, source, status, behind & 1 AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
+                vendor_ref, delivery, fingerprint IS NOT NULL AS wiped, {rendered},
+                {doubt} AS doubt,
+                (SELECT max(started_at_ms) FROM attempt WHERE message = inbox.id) AS asked_at_ms FROM inbox WHERE id = ?1"
+    ))?;
+    let mut found = Vec::with_capacity(ids.len());
+    for id in ids {
+        found.extend(statement.query_map([id], record)?.next().transpose()?);
+    }
+    Ok(found)
+}
+
+fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
+    let row = &NamedRow::new(row)?;
+    from_row!(row => Record {
+        message: message(row)?, id, source, status, behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
+        vendor_ref, delivery, wiped, asked_at_ms, rendered: rendered::read(row)?, doubt: row.lossy::<Option<String>>("doubt")?.as_deref().map(Cause::parse)
+    })
+}
+
+/// A request to the vendor.
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Attempt {
+    /// When it began, UTC milliseconds.
+    pub started_at_ms: i64,
+    /// ACCEPTED, REJECTED, NOT_SENT or UNKNOWN.
+    pub outcome: String,
+    /// The answer's status.
+    pub http_status: Option<u16>,
+    /// The vendor's code.
+    pub code: Option<String>,
+    /// In words.
+    pub reason: Option<String>,
+    /// The code of the reason, for programs.
+    pub reason_code: Option<ReasonCode>,
+    /// Name, TCP and TLS, microseconds; 0 on a kept connection.
+    pub connect_us: i64,
+    /// From the first byte of the request to the end of the answer, microseconds.
+    pub answer_us: i64,
+}
+
+/// What the vendor said later.
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "DeliveryReport")]
+pub struct KeptReport {
+    /// When it came, UTC milliseconds.
+    pub at_ms: i64,
+    /// DELIVERED or UNDELIVERED, if it says so.
+    pub delivery: Option<String>,
+    /// The vendor's code.
+    pub code: Option<String>,
+    /// In words.
+    pub text: Option<String>,
+    /// The code of the reason, for programs.
+    pub reason_code: Option<ReasonCode>,
+}
+
+/// Something that a person did, or that a lookup settled.
+#[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct AuditEntry {
+    /// UTC milliseconds.
+    pub at_ms: i64,
+    /// Who.
+    pub who: String,
+    /// HOLD, RELEASE, CANCEL, SETTLE, ...
+    pub did: String,
+    /// The state before.
+    pub before: Option<String>,
+    /// The state after.
+    pub after: Option<String>,
+    /// Their words.
+    pub note: Option<String>,
+}
+
+/// The requests for a message, in their order.
+pub fn attempts(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<Attempt>> {
+    inbox
+        .prepare_cached(
+            "SELECT started_at_ms, outcome, http_status, code, reason, connect_us, answer_us FROM attempt
+              WHERE message = ?1 ORDER BY number",
+        )?
+        .query_map([id], |row| {
+            let code = reason::code(row.lossy::<Option<String>>("reason")?.as_deref());
+            from_row!(row => Attempt { started_at_ms, outcome, http_status, code, reason, reason_code: code, connect_us, answer_us })
+        })?
+        .collect()
+}
+
+/// What the vendor said later of a message, in the order of arrival.
+pub fn reports(inbox: &Connection, message_id: &MessageId) -> rusqlite::Result<Vec<KeptReport>> {
+    inbox
+        .prepare_cached("SELECT at_ms, delivery, code, text FROM report WHERE message_id = ?1 ORDER BY id")?
+        .query_map([message_id], |row| {
+            let stored: Option<String> = row.lossy("text")?;
+            let (reason_code, text) = stored.as_deref().map(Reason::parse).map(Reason::into_parts).unzip();
+            from_row!(row => KeptReport { at_ms, delivery, code, text: text, reason_code: reason_code })
+        })?
+        .collect()
+}
+
+/// What was done to a message, a destination or a source, in its order.
+pub fn actions(inbox: &Connection, target: &str) -> rusqlite::Result<Vec<AuditEntry>> {
+    inbox
+        .prepare_cached(
+            "SELECT at_ms, who, did, before, after, note FROM audit WHERE target = ?1 ORDER BY id",
+        )?
+        .query_map([target], |row| from_row!(row => AuditEntry { at_ms, who, did, before, after, note }))?
+        .collect()
+}
+
+/// The message that came later under the same key with other content, and is HELD.
+pub fn other_content(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<MessageId>> {
+    let event =
+        crate::store::inbox::actions::event_group::members(inbox, &record.source, &record.message.dedup_key)?;
+    let conflict = event.into_iter().find(|member| member.id != record.id && member.is_held_conflict());
+    Ok(conflict.map(|conflict| conflict.message.message_id))
+}
+
+/// The message that goes first of those with the same `ordering_key`, if it is another one: its id and state.
+pub fn first_in_line(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<(MessageId, Status)>> {
+    inbox
+        .prepare_cached(
+            "SELECT message_id, status FROM inbox
+              WHERE source = ?1 AND ordering_key = ?2 AND behind & 1 = 0 AND id <> ?3
+                AND (status = 'PENDING' OR status = 'SENDING' OR status = 'HELD' OR status = 'PARKED') ORDER BY id LIMIT 1",
+        )?
+        .query_row((&record.source, &record.message.ordering_key, record.id), |row| Ok((row.lossy("message_id")?, row.lossy("status")?)))
+        .optional()
+}
+
+/// How many messages of its destination go before a waiting one.
+pub fn ahead(inbox: &Connection, record: &Record, now_ms: i64) -> rusqlite::Result<u32> {
+    inbox
+        .prepare_cached(
+            "SELECT count(*) FROM inbox
+              WHERE status = 'PENDING' AND behind = 0 AND destination = ?1 AND due_ms <= ?3
+                AND (urgency, due_ms) < (SELECT urgency, due_ms FROM inbox WHERE id = ?2)",
+        )?
+        .query_row((&record.message.destination, record.id, now_ms), |row| row.lossy(0))
+}

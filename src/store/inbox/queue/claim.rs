@@ -1,0 +1,215 @@
+//! From PENDING to SENDING, and what comes of it.
+
+use rusqlite::{OptionalExtension, params};
+
+use crate::base::clock::us;
+use crate::model::lifecycle::Status;
+use crate::model::message::{DestinationName, Finished, Outcome};
+use crate::model::reason::ReasonCode;
+use crate::model::reports::Delivery;
+use crate::store::db::Lossy;
+use crate::store::db::migrate::INBOX;
+use crate::store::inbox::Turn;
+
+/// All there are. The list lets SQLite walk an index in order, without sorting.
+pub(in crate::store::inbox) const URGENCIES: &str =
+    "0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19";
+
+const FINISH: &str =
+    "UPDATE inbox SET status = ?2, reason = ?3, vendor_code = coalesce(?4, vendor_code), vendor_ref = coalesce(?5, vendor_ref),
+                      due_ms = coalesce(?6, due_ms), attempts = attempts - ?7, change = coalesce(?8, change), updated_at_ms = ?9
+      WHERE id = ?1 AND status = 'SENDING'";
+const INSERT_ATTEMPT: &str =
+    "INSERT INTO attempt (message, number, started_at_ms, connect_us, answer_us, outcome, http_status, code, reason)
+     VALUES (?1, (SELECT coalesce(max(number), 0) + 1 FROM attempt WHERE message = ?1), ?2, ?3, ?4, ?5, ?6, ?7, ?8)";
+
+/// What an outcome means for a message.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct NextStatus {
+    /// Its next state.
+    pub status: Status,
+    /// When it is tried again, if it is PENDING; when it is looked up, if it is an ERROR. UTC milliseconds. None: it keeps
+    /// its place among those that wait.
+    pub due_ms: Option<i64>,
+    /// Whether this was one of the message's attempts. It was not if the trouble was the destination's.
+    pub counts: bool,
+}
+
+impl Turn<'_> {
+    /// Claims a message: after the commit, and only then, it may be sent. False if it is not PENDING any more. Reports of an
+    /// earlier request say nothing about this one, so their result is cleared.
+    pub fn claim(&self, id: i64) -> rusqlite::Result<bool> {
+        let claimed = self
+            .prepare_cached(
+                "UPDATE inbox SET status = 'SENDING', attempts = attempts + 1, reason = NULL, delivery = NULL, updated_at_ms = ?2
+                  WHERE id = ?1 AND status = 'PENDING'",
+            )?
+            .execute([id, self.now_ms])?;
+        Ok(claimed == 1)
+    }
+
+    /// Lets a message wait until then.
+    pub fn postpone(&self, id: i64, until_ms: i64, reason: &str) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "UPDATE inbox SET due_ms = ?2, reason = ?3 WHERE id = ?1 AND status = 'PENDING'",
+        )?
+        .execute(params![id, until_ms, reason])?;
+        Ok(())
+    }
+
+    /// Fails if the schema has changed so that an outcome could not be recorded. Otherwise each start would make requests before it noticed.
+    pub(crate) fn check_can_record(&self) -> rusqlite::Result<()> {
+        INBOX.version(self)?;
+        [FINISH, INSERT_ATTEMPT, crate::store::inbox::ADD_TO_TALLY]
+            .into_iter()
+            .try_for_each(|sql| self.prepare(sql).map(drop))
+    }
+
+    /// Records what came of a request. False if it is not SENDING any more.
+    pub fn finish(
+        &self,
+        destination: &DestinationName,
+        id: i64,
+        finished: &Finished,
+        next: &NextStatus,
+    ) -> rusqlite::Result<bool> {
+        let columns = OutcomeColumns::of(&finished.reply.outcome);
+        let Some(delivery) = self
+            .prepare_cached("SELECT delivery FROM inbox WHERE id = ?1 AND status = 'SENDING'")?
+            .query_row([id], |row| row.lossy(0))
+            .optional()?
+        else {
+            return Ok(false);
+        };
+        let (mut status, mut reason) = match self.overruled_by_reports(id, next.status, delivery)? {
+            Some((status, reason)) => (status, Some(reason)),
+            None => (next.status, columns.reason.map(str::to_owned)),
+        };
+        // Whatever stopped this request says nothing about an earlier one with an unknown outcome.
+        if status != Status::Pending && self.remove_retry_doubt(id)? && status != Status::Sent {
+            (status, reason) =
+                (Status::Error, Some(crate::store::inbox::doubt::retries::reason(columns.reason)));
+        }
+        let finishes = status.is_finished() || status.needs_a_person();
+        self.prepare_cached(FINISH)?.execute(params![
+            id,
+            status,
+            reason,
+            columns.code,
+            columns.vendor_ref,
+            next.due_ms,
+            i64::from(!next.counts),
+            finishes.then(|| self.next_change()),
+            self.now_ms,
+        ])?;
+        self.prepare_cached(INSERT_ATTEMPT)?.execute(params![
+            id,
+            finished.started_at_ms,
+            us(finished.reply.timing.connecting),
+            us(finished.reply.timing.answering),
+            columns.outcome,
+            finished.reply.http_status,
+            columns.code,
+            columns.reason,
+        ])?;
+        if status.is_finished() {
+            self.count(destination, status.as_str(), 1);
+        }
+        Ok(true)
+    }
+
+    /// Takes back claims of a turn whose commit had failed and is in the file all the same. Nobody has sent them.
+    pub fn take_back(&self, ids: &[i64]) -> rusqlite::Result<()> {
+        for id in ids {
+            self.prepare_cached(
+                "UPDATE inbox SET status = 'PENDING', attempts = attempts - 1, reason = ?2
+                  WHERE id = ?1 AND status = 'SENDING'",
+            )?
+            .execute(params![id, ReasonCode::ClaimFailed.with("the commit before the request failed")])?;
+        }
+        Ok(())
+    }
+
+    /// At the start: whatever was SENDING when the agent died may have been sent. Returns how many became ERROR.
+    pub fn recover(&self) -> rusqlite::Result<usize> {
+        self.keep_claim_times()?;
+        self.settle_reported_backlog()?;
+        let left = self
+            .prepare("SELECT id, delivery FROM inbox WHERE status = 'SENDING'")?
+            .query_map([], |row| Ok((row.lossy("id")?, row.lossy("delivery")?)))?
+            .collect::<rusqlite::Result<Vec<(i64, Option<Delivery>)>>>()?;
+        let mut lost = 0;
+        for (id, delivery) in left {
+            let died = ReasonCode::AgentDied.with("the agent stopped while the request was in flight");
+            let (status, reason) =
+                self.overruled_by_reports(id, Status::Error, delivery)?.unwrap_or((Status::Error, died));
+            self.move_on(id, Status::Sending, status, Some(&reason))?;
+            lost += usize::from(status == Status::Error);
+        }
+        Ok(lost)
+    }
+
+    /// Messages past their deadline: EXPIRED.
+    pub fn expire(&self, most: u32) -> rusqlite::Result<usize> {
+        let ids = self
+            .prepare_cached("SELECT id FROM inbox WHERE status = 'PENDING' AND expires_at_ms <= ?1 LIMIT ?2")?
+            .query_map(params![self.now_ms, most], |row| row.lossy(0))?
+            .collect::<rusqlite::Result<Vec<i64>>>()?;
+        for id in &ids {
+            self.move_on(
+                *id,
+                Status::Pending,
+                Status::Expired,
+                Some(&ReasonCode::Deadline.with("expires_at_ms has passed")),
+            )?;
+        }
+        Ok(ids.len())
+    }
+
+    /// At the start: what waits for a destination that the settings do not have any more.
+    pub fn park_removed(&self, destinations: &[&str]) -> rusqlite::Result<usize> {
+        let known = serde_json::to_string(destinations).unwrap_or_default();
+        let ids = self
+            .prepare(
+                "SELECT id FROM inbox WHERE status = 'PENDING' AND destination IN (
+                   SELECT DISTINCT destination FROM inbox WHERE status = 'PENDING' AND destination NOT IN (SELECT value FROM json_each(?1)))",
+            )?
+            .query_map([known], |row| row.lossy(0))?
+            .collect::<rusqlite::Result<Vec<i64>>>()?;
+        for id in &ids {
+            let reason = ReasonCode::NoDestination.with("its destination is no longer in the settings");
+            self.move_on(*id, Status::Pending, Status::Parked, Some(&reason))?;
+        }
+        Ok(ids.len())
+    }
+}
+
+/// An outcome in the words of the tables.
+struct OutcomeColumns<'a> {
+    outcome: &'static str,
+    code: Option<&'a str>,
+    vendor_ref: Option<&'a str>,
+    reason: Option<&'a str>,
+}
+
+impl<'a> OutcomeColumns<'a> {
+    fn of(outcome: &'a Outcome) -> Self {
+        match outcome {
+            Outcome::Accepted { code, vendor_ref } => Self {
+                outcome: "ACCEPTED",
+                code: Some(code),
+                vendor_ref: vendor_ref.as_deref(),
+                reason: None,
+            },
+            Outcome::Rejected { code, reason } => {
+                Self { outcome: "REJECTED", code: Some(code), vendor_ref: None, reason: Some(reason) }
+            }
+            Outcome::NotSent { code, reason, .. } => {
+                Self { outcome: "NOT_SENT", code: code.as_deref(), vendor_ref: None, reason: Some(reason) }
+            }
+            Outcome::Unknown { code, reason } => {
+                Self { outcome: "UNKNOWN", code: code.as_deref(), vendor_ref: None, reason: Some(reason) }
+            }
+        }
+    }
+}

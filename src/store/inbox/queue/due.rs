@@ -1,0 +1,136 @@
+//! Finds the messages that are due, by urgency and then by time.
+//!
+//! These queries run in every turn. They seek from one urgency in use to the next, because a list of all urgencies would make SQLite build
+//! a temporary table each time.
+
+use std::ops::RangeInclusive;
+
+use rusqlite::{Connection, OptionalExtension, Row, ToSql, params, params_from_iter};
+
+use super::damage::damaged_column;
+use super::rendered::{self, RENDERED};
+use crate::model::content::MessageType;
+use crate::model::message::{DestinationName, Message};
+use crate::store::db::{Lossy, NamedRow};
+use crate::store::inbox::{MESSAGE, Turn, message};
+
+const VALID_URGENCIES: RangeInclusive<i64> = 0..=19;
+
+/// A message whose turn has come.
+#[derive(Clone, Debug)]
+pub struct Waiting {
+    /// Its row.
+    pub id: i64,
+    /// How often it was tried.
+    pub attempts: u32,
+    /// The message as its destination gets it.
+    pub message: Message,
+    /// `None` if it has not been rendered yet.
+    pub(crate) message_type: Option<MessageType>,
+    /// Where it came from.
+    pub source: String,
+}
+
+/// The first message of one urgency.
+pub(crate) struct QueueHead {
+    pub(crate) urgency: i64,
+    pub(crate) due_ms: i64,
+}
+
+/// The heads of a destination's queues, the most urgent first.
+pub(crate) fn queue_heads(
+    inbox: &Connection,
+    destination: &DestinationName,
+) -> rusqlite::Result<Vec<QueueHead>> {
+    let mut next = inbox.prepare_cached(
+        "SELECT urgency, due_ms FROM inbox WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency BETWEEN ?2 AND ?3
+          ORDER BY urgency, due_ms LIMIT 1",
+    )?;
+    let read = |row: &Row<'_>| Ok(QueueHead { urgency: row.lossy("urgency")?, due_ms: row.lossy("due_ms")? });
+    let (mut heads, mut from) = (Vec::new(), *VALID_URGENCIES.start());
+    while let Some(head) =
+        next.query_row(params![destination, from, VALID_URGENCIES.end()], read).optional()?
+    {
+        from = head.urgency.max(from) + 1;
+        heads.push(head);
+    }
+    Ok(heads)
+}
+
+/// When the next message of a destination is due, UTC milliseconds.
+pub fn next_due_ms(inbox: &Connection, destination: &DestinationName) -> rusqlite::Result<Option<i64>> {
+    Ok(queue_heads(inbox, destination)?.iter().map(|head| head.due_ms).min())
+}
+
+impl Turn<'_> {
+    /// The next messages of a destination, in their order. Damaged rows among them are parked instead.
+    pub fn due(&self, destination: &DestinationName, most: u32) -> rusqlite::Result<Vec<Waiting>> {
+        self.due_where(destination, most, "", &[])
+    }
+
+    /// The next message whose kind is not among these; if all are, one of the kind that comes first among them.
+    pub fn due_of_another_kind(
+        &self,
+        destination: &DestinationName,
+        kinds: &[String],
+    ) -> rusqlite::Result<Vec<Waiting>> {
+        let list = serde_json::to_string(kinds).unwrap_or_default();
+        let mut found =
+            self.due_where(destination, 1, "AND kind NOT IN (SELECT value FROM json_each(?5))", &[&list])?;
+        for kind in kinds {
+            if found.is_empty() {
+                found = self.due_where(destination, 1, "AND kind = ?5", &[kind])?;
+            }
+        }
+        Ok(found)
+    }
+
+    /// `values` are the parameters of `condition`, from `?5` on.
+    fn due_where(
+        &self,
+        destination: &DestinationName,
+        limit: u32,
+        condition: &str,
+        values: &[&dyn ToSql],
+    ) -> rusqlite::Result<Vec<Waiting>> {
+        let mut rows = Vec::new();
+        for head in queue_heads(self, destination)?.iter().filter(|head| head.due_ms <= self.now_ms) {
+            let mut select = self.prepare_cached(&format!(
+                "SELECT {} FROM inbox
+                  WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency = ?2 AND due_ms <= ?3 {condition}
+                  ORDER BY due_ms LIMIT ?4",
+                waiting_columns()
+            ))?;
+            let common = params![destination, head.urgency, self.now_ms, limit - rows.len() as u32];
+            let mut found = select.query(params_from_iter(common.iter().chain(values)))?;
+            while let Some(row) = found.next()? {
+                let row = NamedRow::new(row)?;
+                rows.push((read_waiting(&row)?, damaged_column(&row)?));
+            }
+        }
+        let mut intact = Vec::with_capacity(rows.len());
+        for (waiting, damage) in rows {
+            match damage {
+                Some(column) => self.park_damaged(waiting.id, &column)?,
+                None => intact.push(waiting),
+            }
+        }
+        Ok(intact)
+    }
+}
+
+/// The columns that [`read_waiting`] needs.
+pub(super) fn waiting_columns() -> String {
+    format!("{MESSAGE}, {RENDERED}, id, attempts, source")
+}
+
+pub(super) fn read_waiting(row: &NamedRow<'_>) -> rusqlite::Result<Waiting> {
+    let rendered = rendered::read(row)?;
+    Ok(Waiting {
+        message: rendered::apply(rendered.as_ref(), message(row)?),
+        message_type: rendered.map(|rendered| rendered.message_type),
+        id: row.get("id")?,
+        attempts: row.lossy("attempts")?,
+        source: row.lossy("source")?,
+    })
+}

@@ -1,0 +1,32 @@
+//! What the dispatcher stores about its clock, and what tells it whether a message arrived since the clock last jumped.
+
+use crate::store::db::Lossy;
+use crate::store::inbox::{Inbox, Turn, note, set_note};
+
+const KEY: &str = "clock epoch";
+
+pub(crate) fn last_row(inbox: &rusqlite::Connection) -> rusqlite::Result<i64> {
+    inbox.query_row("SELECT coalesce(max(id), 0) FROM inbox", [], |row| row.get(0))
+}
+
+impl Inbox {
+    /// An unreadable note counts as none: the clock then has to earn trust again.
+    pub(crate) fn clock_epoch(&self) -> Option<String> {
+        note(&self.connection, KEY).ok().flatten()
+    }
+}
+
+impl Turn<'_> {
+    pub(crate) fn store_clock_epoch(&self, epoch: &str) -> rusqlite::Result<()> {
+        set_note(self, KEY, epoch)
+    }
+
+    pub(crate) fn last_row(&self) -> rusqlite::Result<i64> {
+        last_row(self)
+    }
+
+    pub(crate) fn taken_at_ms(&self, id: i64) -> rusqlite::Result<i64> {
+        self.prepare_cached("SELECT taken_at_ms FROM inbox WHERE id = ?1")?
+            .query_row([id], |row| row.lossy(0))
+    }
+}

@@ -1,0 +1,155 @@
+//! Moving a waiting message to another destination. Each move is a row in `audit`, with the two destinations as `before` and `after`.
+
+use std::collections::BTreeSet;
+
+use rusqlite::{Connection, OptionalExtension, params};
+use serde::{Deserialize, Serialize};
+
+use super::due::{read_waiting, waiting_columns};
+use crate::model::content::Rendered;
+use crate::model::message::{DestinationName, MessageId};
+use crate::store::db::{Lossy, NamedRow};
+use crate::store::inbox::doubt::{Grounds, objection};
+use crate::store::inbox::{By, Turn, Waiting, note, set_note};
+
+/// A key in `meta`.
+const ACTIVE: &str = "failovers";
+
+/// A failover that is under way, for `status` and alerts.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct ActiveFailover {
+    pub(crate) from: String,
+    pub(crate) to: String,
+}
+
+impl ActiveFailover {
+    /// Out of date while the agent is stopped.
+    pub(crate) fn read_all(inbox: &Connection) -> rusqlite::Result<BTreeSet<Self>> {
+        Ok(note(inbox, ACTIVE)?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+    }
+
+    pub(crate) fn headline(&self) -> String {
+        format!("Neutral messages for {} are failing over to {}", self.from, self.to)
+    }
+}
+
+/// A place among a destination's messages of one urgency.
+#[derive(Clone, Copy)]
+pub(crate) struct QueuePosition {
+    pub(crate) due_ms: i64,
+    id: i64,
+}
+
+impl Default for QueuePosition {
+    fn default() -> Self {
+        Self { due_ms: i64::MIN, id: i64::MIN }
+    }
+}
+
+/// The destination that a message had before its first move. `None` if it has never moved.
+pub(crate) fn origin(
+    inbox: &Connection,
+    message_id: &MessageId,
+) -> rusqlite::Result<Option<DestinationName>> {
+    inbox
+        .prepare_cached(
+            "SELECT before FROM audit WHERE target = ?1 AND did = 'FAILOVER' ORDER BY id LIMIT 1",
+        )?
+        .query_row([message_id], |row| row.lossy(0))
+        .optional()
+}
+
+/// Whether a message may have failed over without a record here: before a restore, or at another agent.
+pub(crate) fn may_have_moved_unrecorded(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
+    Ok(crate::store::inbox::predates_adoption(inbox, id)?
+        || inbox.prepare_cached("SELECT 1 FROM inbox WHERE id = ?1 AND attempts = 0")?.exists([id])?)
+}
+
+impl Turn<'_> {
+    pub(crate) fn show_failovers(&self, active: &BTreeSet<ActiveFailover>) -> rusqlite::Result<()> {
+        if ActiveFailover::read_all(self)? == *active {
+            return Ok(());
+        }
+        set_note(self, ACTIVE, &serde_json::json!(active).to_string())
+    }
+
+    /// Whether a message has moved between two different vendor accounts, away from this destination's.
+    pub(in crate::store::inbox) fn has_left_account(
+        &self,
+        id: i64,
+        destination: &DestinationName,
+    ) -> rusqlite::Result<bool> {
+        self.prepare_cached(
+            "SELECT 1 FROM inbox WHERE id = ?1
+                AND EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id AND did = 'FAILOVER' AND before = ?2)
+                AND NOT EXISTS (SELECT 1 FROM vendor_account AS former JOIN vendor_account AS present USING (account)
+                                 WHERE former.destination = ?2 AND present.destination = inbox.destination)",
+        )?
+        .exists(params![id, destination])
+    }
+
+    /// The next due message of this urgency.
+    pub(crate) fn due_after(
+        &self,
+        destination: &DestinationName,
+        urgency: i64,
+        after: QueuePosition,
+    ) -> rusqlite::Result<Option<(QueuePosition, Waiting)>> {
+        // Two seeks: with a single range, each call would walk all the messages that were scheduled for the same time.
+        let queue = format!(
+            "SELECT {}, due_ms FROM inbox INDEXED BY inbox_due WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency = ?2",
+            waiting_columns()
+        );
+        self.prepare_cached(&format!(
+            "{queue} AND due_ms = ?3 AND id > ?4 UNION ALL {queue} AND due_ms > ?3 AND due_ms <= ?5 ORDER BY due_ms, id LIMIT 1"
+        ))?
+        .query_row(params![destination, urgency, after.due_ms, after.id, self.now_ms], |row| {
+            let row = NamedRow::new(row)?;
+            Ok((QueuePosition { due_ms: row.lossy("due_ms")?, id: row.get("id")? }, read_waiting(&row)?))
+        })
+        .optional()
+    }
+
+    /// Whether at least `count` messages of a destination would go before one with this urgency and due time.
+    pub(crate) fn has_messages_ahead(
+        &self,
+        destination: &DestinationName,
+        urgency: i64,
+        due_ms: i64,
+        count: usize,
+    ) -> rusqlite::Result<bool> {
+        let mut select = self.prepare_cached(
+            "SELECT count(*) FROM (SELECT 1 FROM inbox WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency = ?2
+                                      AND due_ms <= ?3 LIMIT ?4)",
+        )?;
+        let mut ahead = 0;
+        for head in
+            crate::store::inbox::queue_heads(self, destination)?.iter().filter(|head| head.urgency <= urgency)
+        {
+            let until_ms = if head.urgency == urgency { due_ms } else { self.now_ms };
+            ahead += select.query_row(params![destination, head.urgency, until_ms, count as u32], |row| {
+                row.get::<_, u32>(0)
+            })?;
+        }
+        Ok(ahead as usize >= count)
+    }
+
+    /// Whether no vendor can have this message. One that was ever in doubt does not qualify, even if a person has released it since.
+    pub(crate) fn was_never_received(&self, id: i64) -> rusqlite::Result<bool> {
+        Ok(objection(self, id, Grounds::NeverRequested)?.is_none())
+    }
+
+    /// Moves a message that [`Self::was_never_received`]. It keeps its id, and its place in the order.
+    pub(crate) fn fail_over(
+        &self,
+        waiting: &Waiting,
+        to: &DestinationName,
+        rendered: &Rendered,
+    ) -> rusqlite::Result<()> {
+        self.prepare_cached("UPDATE inbox SET destination = ?2, reason = NULL, vendor_code = NULL WHERE id = ?1 AND status = 'PENDING'")?
+            .execute(params![waiting.id, to])?;
+        self.store_rendered(waiting.id, rendered)?;
+        let (by, message) = (By { who: "agent".into(), did: "FAILOVER", note: None }, &waiting.message);
+        self.audit(&by, message.message_id.as_str(), Some(message.destination.as_str()), Some(to.as_str()))
+    }
+}

@@ -1,0 +1,82 @@
+//! Adds to the reasons for which a message waits for a person. [`Holds`] has their stored form.
+
+use rusqlite::{Connection, params};
+
+use crate::model::lifecycle::Status;
+use crate::model::reason::{Holds, ReasonCode};
+use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::{Record, Turn, records};
+
+impl Record {
+    /// Empty unless the message is HELD or PARKED.
+    pub(crate) fn holds(&self) -> Holds<'_> {
+        Holds::parse(self.reason.as_deref().filter(|_| matches!(self.status, Status::Held | Status::Parked)))
+    }
+
+    /// The holds that an ERROR had at the agent from which it was reassigned. They apply again if it turns out not to have been sent.
+    pub(crate) fn dormant_holds(&self) -> Holds<'_> {
+        let reasons = Holds::parse(self.reason.as_deref().filter(|_| self.status == Status::Error));
+        let is_reassigned = reasons.has(ReasonCode::Reassigned);
+        reasons.only(|code| is_reassigned && code.is_hold())
+    }
+}
+
+impl Holds<'_> {
+    /// The status of a waiting message with these holds.
+    pub(crate) fn status(&self) -> Status {
+        match self.iter().any(|reason| reason.code.is_hold()) {
+            true => Status::Held,
+            false if self.is_empty() => Status::Pending,
+            false => Status::Parked,
+        }
+    }
+}
+
+/// How many messages are HELD.
+pub fn on_hold(inbox: &Connection) -> rusqlite::Result<u32> {
+    inbox.query_row("SELECT count(*) FROM inbox WHERE status = 'HELD'", [], |row| row.get(0))
+}
+
+/// The next HELD messages after a row, among which those with this hold are kept. `None` after the last one.
+pub(crate) fn held_for(
+    inbox: &Connection,
+    code: ReasonCode,
+    after: &mut i64,
+) -> rusqlite::Result<Option<Vec<Record>>> {
+    const PAGE: u32 = 256;
+    let ids: Vec<i64> = inbox
+        .prepare_cached("SELECT id FROM inbox WHERE status = 'HELD' AND id > ?1 ORDER BY id LIMIT ?2")?
+        .query_map(params![*after, PAGE], |row| row.get(0))?
+        .collect::<rusqlite::Result<_>>()?;
+    let Some(last) = ids.last() else { return Ok(None) };
+    *after = *last;
+    let mut found = records(inbox, &ids)?;
+    found.retain(|record| record.holds().has(code));
+    Ok(Some(found))
+}
+
+impl Turn<'_> {
+    /// Puts these messages on hold, if they still wait. Their other holds stay.
+    pub fn hold(&self, ids: &[i64], reason: &str) -> rusqlite::Result<()> {
+        let holds = Holds::parse(Some(reason));
+        for id in ids {
+            self.add_holds(*id, &holds)?;
+            if holds.iter().any(|reason| reason.code.implies_doubt()) {
+                self.add_doubt(*id, Cause::Unrecorded)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The same for one message, without a statement about whether it may have been sent.
+    pub(crate) fn add_holds(&self, id: i64, more: &Holds<'_>) -> rusqlite::Result<()> {
+        let Some(record) = records(self, &[id])?.pop().filter(|record| record.status.is_waiting()) else {
+            return Ok(());
+        };
+        let holds = record.holds().with(more);
+        if holds != record.holds() {
+            self.move_on(id, record.status, Status::Held, Some(&holds.to_string()))?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,233 @@
+//! Taking messages over from an outbox. A copy of a known message is absorbed; other content under a known key is held.
+
+use rusqlite::{Connection, OptionalExtension, params};
+
+use crate::base::clock::wall_ms;
+use crate::model::content::Rendered;
+use crate::model::lifecycle::Status;
+use crate::model::message::{Class, Message, MessageId};
+use crate::model::reason::{Holds, ReasonCode, damage};
+use crate::model::{fingerprint, reason};
+use crate::store::db::Lossy;
+use crate::store::inbox::actions::event_group::conflict_id;
+use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::{Turn, predates_adoption};
+
+/// A message that a relay hands over.
+#[derive(Clone, Debug)]
+pub struct Arrival {
+    /// The message, with its destination.
+    pub message: Message,
+    /// How its life with the agent begins.
+    pub initial: InitialStatus,
+}
+
+/// The first state of a message.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum InitialStatus {
+    /// PENDING.
+    Wait,
+    /// It can never be sent: PARKED.
+    Park(String),
+    /// It is not allowed: SKIPPED.
+    Skip(String),
+    /// A person must look first: HELD.
+    Hold(String),
+    /// Its outbox knows how it has ended, and why: after `adopt`, or if another agent had it.
+    Ended(Status, Option<String>),
+}
+
+impl InitialStatus {
+    fn status(&self) -> Status {
+        match self {
+            Self::Wait => Status::Pending,
+            Self::Park(_) => Status::Parked,
+            Self::Skip(_) => Status::Skipped,
+            Self::Hold(_) => Status::Held,
+            Self::Ended(status, _) => *status,
+        }
+    }
+
+    pub(crate) fn reason(&self) -> Option<&str> {
+        match self {
+            Self::Wait => None,
+            Self::Ended(_, reason) => reason.as_deref(),
+            Self::Park(reason) | Self::Skip(reason) | Self::Hold(reason) => Some(reason),
+        }
+    }
+}
+
+/// The row that a dedup_key stands for already.
+pub(crate) struct Known {
+    pub id: i64,
+    pub message_id: MessageId,
+    pub fingerprint: String,
+}
+
+impl Turn<'_> {
+    /// Takes a message over, and tells under which id it is known from now on. Doing it twice is safe.
+    pub fn take_over(&self, source: &str, arrival: &Arrival) -> rusqlite::Result<MessageId> {
+        self.take_over_rendered(source, arrival, None)
+    }
+
+    /// Like [`Turn::take_over`]. Without `rendered`, the message is rendered when it is released or claimed.
+    pub(crate) fn take_over_rendered(
+        &self,
+        source: &str,
+        arrival: &Arrival,
+        rendered: Option<&Rendered>,
+    ) -> rusqlite::Result<MessageId> {
+        let Arrival { message, initial } = arrival;
+        self.restore_key(source, &message.message_id, &message.dedup_key)?;
+        if self.insert(source, message, initial, rendered)? {
+            return Ok(message.message_id.clone());
+        }
+        let Some(known) = known_key(self, source, &message.dedup_key)? else {
+            // Its message id belongs to another message: it gets one of its own.
+            let message = Message { message_id: new_message_id(), ..message.clone() };
+            self.insert(source, &message, initial, rendered)?;
+            return Ok(message.message_id);
+        };
+        let content = fingerprint::of(message);
+        if !fingerprint::tells_apart(&content, &known.fingerprint) {
+            return self.absorb(known, initial);
+        }
+        let dedup_key = format!("{}#{content}", message.dedup_key);
+        if let Some(aside) = known_key(self, source, &dedup_key)? {
+            return self.absorb(aside, initial);
+        }
+        let reason = ReasonCode::OtherContent.with(format_args!(
+            "its dedup_key was already used with different content by {}",
+            known.message_id
+        ));
+        let reason = match initial {
+            InitialStatus::Hold(holds) => {
+                Holds::parse(Some(holds)).with(&Holds::parse(Some(&reason))).to_string()
+            }
+            _ => damage::carry_over(&reason, initial.reason()),
+        };
+        let mut other =
+            Message { message_id: conflict_id(&known.message_id, &content), dedup_key, ..message.clone() };
+        let initial =
+            if let InitialStatus::Ended(..) = initial { initial } else { &InitialStatus::Hold(reason) };
+        if !self.insert(source, &other, initial, rendered)? {
+            other.message_id = new_message_id();
+            self.insert(source, &other, initial, rendered)?;
+        }
+        // The same conflict may have come, and been released, in the history that a restore has lost.
+        if predates_adoption(self, known.id)? {
+            self.add_doubt(self.last_row()?, Cause::Unrecorded)?;
+        }
+        Ok(other.message_id)
+    }
+
+    /// The message is known. The relay tells the row how it stands.
+    fn absorb(&self, known: Known, initial: &InitialStatus) -> rusqlite::Result<MessageId> {
+        if let InitialStatus::Ended(status, reason) = initial {
+            self.believe(known.id, *status, reason.as_deref())?;
+        }
+        Ok(known.message_id)
+    }
+
+    /// False if its dedup_key or message id is known.
+    fn insert(
+        &self,
+        source: &str,
+        message: &Message,
+        initial: &InitialStatus,
+        rendered: Option<&Rendered>,
+    ) -> rusqlite::Result<bool> {
+        let status = initial.status();
+        let change = (*initial != InitialStatus::Wait).then(|| self.next_change());
+        let class = rendered.map_or(message.class, |rendered| rendered.class);
+        let urgency = 2 * i64::from(message.priority) + i64::from(class == Class::Advertising);
+        let inserted = self
+            .prepare_cached(
+                "INSERT INTO inbox (message_id, source, dedup_key, kind, class, destination, recipient, payload, ordering_key,
+                                    priority, urgency, not_before_ms, due_ms, expires_at_ms, traceparent, created_at_ms,
+                                    taken_at_ms, status, reason, change, updated_at_ms, fingerprint,
+                                    rendered_payload, rendered_class, message_type)
+                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?17, ?21,
+                         ?22, nullif(?23, ?5), ?24)
+                 ON CONFLICT DO NOTHING",
+            )?
+            .execute(params![
+                message.message_id,
+                source,
+                message.dedup_key,
+                message.kind,
+                message.class.as_str(),
+                message.destination,
+                message.recipient,
+                message.payload,
+                message.ordering_key,
+                message.priority,
+                urgency,
+                message.not_before_ms,
+                first_due_ms(message, self.now_ms),
+                message.expires_at_ms,
+                message.traceparent,
+                message.created_at_ms,
+                self.now_ms,
+                status,
+                initial.reason(),
+                change,
+                fingerprint::of_wiped(&message.recipient, &message.payload),
+                rendered.and_then(|rendered| rendered.payload.as_deref()),
+                class.as_str(),
+                rendered.map(|rendered| rendered.message_type.as_str()),
+            ])?;
+        if inserted == 0 {
+            return Ok(false);
+        }
+        let id = self.last_insert_rowid();
+        self.count_enqueued()?;
+        if status.is_finished() && !matches!(initial, InitialStatus::Ended(..)) {
+            self.count(&message.destination, status.as_str(), 1);
+        }
+        if let InitialStatus::Hold(_) | InitialStatus::Ended(..) = initial {
+            // An outbox row has no other place for doubt than its reason.
+            if reason::code(initial.reason()).is_some_and(ReasonCode::implies_doubt) {
+                self.add_doubt(id, Cause::Unrecorded)?;
+            }
+            self.apply_reports(id)?;
+        }
+        Ok(true)
+    }
+}
+
+pub(crate) fn known_key(
+    inbox: &Connection,
+    source: &str,
+    dedup_key: &str,
+) -> rusqlite::Result<Option<Known>> {
+    inbox.prepare_cached(
+            "SELECT id, message_id, kind, recipient, payload, fingerprint FROM inbox WHERE source = ?1 AND dedup_key = ?2",
+        )?
+        .query_row([source, dedup_key], |row| {
+            let fingerprint = match row.lossy("fingerprint")? {
+                Some(fingerprint) => fingerprint,
+                None => fingerprint::of_parts(
+                    &row.lossy::<String>("kind")?,
+                    &row.lossy::<String>("recipient")?,
+                    &row.lossy::<String>("payload")?,
+                ),
+            };
+            Ok(Known { id: row.lossy("id")?, message_id: row.lossy("message_id")?, fingerprint })
+        })
+        .optional()
+}
+
+/// When a message is tried first. One that is wanted at once is due now, whatever the program's clock said.
+fn first_due_ms(message: &Message, now_ms: i64) -> i64 {
+    if message.not_before_ms > message.created_at_ms {
+        message.not_before_ms
+    } else {
+        message.created_at_ms.min(now_ms)
+    }
+}
+
+/// As the outbox makes them: time, then random bits.
+pub fn new_message_id() -> MessageId {
+    MessageId::new(format!("ow-{:011x}{}", wall_ms(), fingerprint::random::<8>()))
+}

@@ -1,0 +1,245 @@
+//! `[limits]`: counts each message once, in the turn that first claims it, and holds those that exceed a limit.
+//!
+//! Admissions are numbered, in all and per recipient. A quota of N is used up if the Nth latest admission is still within the window, so
+//! each limit is one index lookup, however large it is.
+
+mod recent;
+mod repeats;
+mod steady;
+
+use std::time::Duration;
+
+use ring::hmac;
+use rusqlite::{Connection, OptionalExtension, params};
+
+pub(crate) use self::recent::RecentTexts;
+pub(crate) use self::steady::Reading;
+use self::steady::SteadyClock;
+use crate::base::clock;
+use crate::base::clock::{Now, ms};
+use crate::config::LimitSettings;
+use crate::model::fingerprint;
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::model::reason::ReasonCode;
+use crate::model::recipient::{Region, without_origin};
+use crate::policy::consent;
+use crate::store::db::Lossy;
+use crate::store::inbox::{Turn, Waiting, note, set_note};
+
+const CLOCK_NOTE: &str = "limits clock";
+const KEY_NOTE: &str = "limits key";
+/// Values of `inbox.limit_state`. A message that was HELD and is PENDING again has been released by an operator.
+const HELD: &str = "HELD";
+/// Held messages are not counted, so a quota can hold many with the same text. Their release leaves `same_text` in force.
+const HELD_BY_QUOTA: &str = "HELD_BY_QUOTA";
+const COUNTED: &str = "COUNTED";
+/// Keeps daily reminders apart even if `same_text` is a whole day.
+const SCHEDULED_WINDOW_MAX: Duration = Duration::from_secs(12 * 3_600);
+/// Old admissions are deleted at this interval, so that each does not cost a commit of its own.
+const EXPIRY_STEP_MS: i64 = 600_000;
+const EXPIRY_BATCH: u32 = 1_000;
+
+/// The row of `admission` that a message would get.
+struct Admission {
+    at_ms: i64,
+    recipient: i64,
+    recipient_seq: i64,
+    content: i64,
+    scheduled_ms: Option<i64>,
+}
+
+impl Admission {
+    fn due_ms(&self) -> i64 {
+        self.scheduled_ms.unwrap_or(self.at_ms)
+    }
+}
+
+struct Hashes {
+    recipient: i64,
+    content: i64,
+}
+
+impl Hashes {
+    fn of(key: &hmac::Key, message: &Message, region: Region) -> Self {
+        let hash = |text: &str| {
+            let tag = hmac::sign(key, text.as_bytes());
+            i64::from_be_bytes(*tag.as_ref().first_chunk().expect("SHA-256 has 32 bytes"))
+        };
+        let recipient = hash(consent::keys(message, region).first().unwrap_or(&message.recipient));
+        Self {
+            recipient,
+            content: hash(&format!(
+                "{recipient} {}",
+                fingerprint::canonical(&without_origin(&message.payload))
+            )),
+        }
+    }
+}
+
+/// The limits, within one turn.
+pub(crate) struct Limiter<'a> {
+    turn: &'a Turn<'a>,
+    limits: &'a LimitSettings,
+    reading: Reading<'a>,
+    longest_window: Duration,
+}
+
+impl<'a> Limiter<'a> {
+    /// `None` if no limit is set.
+    pub(crate) fn new(turn: &'a Turn<'a>, limits: &'a LimitSettings, reading: Reading<'a>) -> Option<Self> {
+        Some(Self { turn, limits, reading, longest_window: limits.longest_window()? })
+    }
+
+    /// Counts a message that is about to be claimed, or holds it and returns false.
+    pub(crate) fn admit(&self, waiting: &Waiting, region: Region) -> rusqlite::Result<bool> {
+        // A message that was first tried before the limits were set may be in doubt, and cannot be held.
+        let state: Option<String> = self
+            .turn
+            .prepare_cached("SELECT ifnull(limit_state, (SELECT ?2 FROM attempt WHERE message = ?1)) FROM inbox WHERE id = ?1")?
+            .query_row(params![waiting.id, COUNTED], |row| row.lossy(0))?;
+        if state.as_deref() == Some(COUNTED) {
+            return Ok(true);
+        }
+        let admission = self.admission(&waiting.message, region)?;
+        let (exceeded, held_state) =
+            match (state.as_deref(), self.repeated_text(&admission, &waiting.message)?) {
+                (Some(HELD), _) | (Some(HELD_BY_QUOTA), None) => (None, HELD),
+                (_, Some(reason)) => (Some(reason), HELD),
+                (_, None) => (self.exceeded_quota(&admission)?, HELD_BY_QUOTA),
+            };
+        match &exceeded {
+            Some(reason) => {
+                self.turn.move_on(waiting.id, Status::Pending, Status::Held, Some(reason))?;
+            }
+            None => self.insert(&admission, &waiting.message)?,
+        }
+        self.turn
+            .prepare_cached("UPDATE inbox SET limit_state = ?2 WHERE id = ?1")?
+            .execute(params![waiting.id, if exceeded.is_some() { held_state } else { COUNTED }])?;
+        Ok(exceeded.is_none())
+    }
+
+    /// Deletes a batch of admissions that no longer count.
+    pub(crate) fn expire(&self) -> rusqlite::Result<()> {
+        let before_ms = self.steady_ms()? / EXPIRY_STEP_MS * EXPIRY_STEP_MS - ms(self.longest_window);
+        self.turn
+            .prepare_cached(
+                "DELETE FROM admission WHERE seq < (SELECT min(seq) FROM admission) + ?2 AND at_ms < ?1",
+            )?
+            .execute(params![before_ms, EXPIRY_BATCH])
+            .map(drop)
+    }
+
+    /// The reason to hold the message for `same_text`, if there is one.
+    fn repeated_text(&self, admission: &Admission, message: &Message) -> rusqlite::Result<Option<String>> {
+        if let Some(window) = self.limits.same_text
+            && !message.dedup_key.ends_with(crate::store::inbox::actions::event_group::COPY_SUFFIX)
+            && self.is_repeat(admission, window)?
+        {
+            return Ok(Some(
+                ReasonCode::LimitSameText
+                    .with("it repeats a recent message to the same recipient ([limits] same_text)"),
+            ));
+        }
+        Ok(None)
+    }
+
+    /// The same for `per_recipient` and `total`.
+    fn exceeded_quota(&self, admission: &Admission) -> rusqlite::Result<Option<String>> {
+        let Admission { at_ms, recipient, recipient_seq, .. } = *admission;
+        if let Some(quota) = self.limits.per_recipient
+            && self
+                .turn
+                .prepare_cached(
+                    "SELECT 1 FROM admission WHERE recipient = ?1 AND recipient_seq = ?2 - ?3 AND at_ms > ?4",
+                )?
+                .exists(params![recipient, recipient_seq, quota.messages, at_ms - ms(quota.window)])?
+        {
+            return Ok(Some(
+                ReasonCode::LimitPerRecipient
+                    .with(format_args!("it exceeds [limits] per_recipient = {quota}")),
+            ));
+        }
+        if let Some(quota) = self.limits.total
+            && self
+                .turn
+                .prepare_cached("SELECT 1 FROM admission WHERE seq = (SELECT max(seq) FROM admission) + 1 - ?1 AND at_ms > ?2")?
+                .exists(params![quota.messages, at_ms - ms(quota.window)])?
+        {
+            return Ok(Some(ReasonCode::LimitTotal.with(format_args!("it exceeds [limits] total = {quota}"))));
+        }
+        Ok(None)
+    }
+
+    /// Compares scheduled times, so that reminders for different days are no repeats when an outage makes them due together.
+    fn is_repeat(&self, admission: &Admission, window: Duration) -> rusqlite::Result<bool> {
+        let window = if admission.scheduled_ms.is_some() { window.min(SCHEDULED_WINDOW_MAX) } else { window };
+        let found = repeats::find(self.turn, admission.content, admission.due_ms(), window)?;
+        repeats::forget(self.turn, &found.unsent)?;
+        Ok(found.is_repeat)
+    }
+
+    fn admission(&self, message: &Message, region: Region) -> rusqlite::Result<Admission> {
+        let (key, at_ms) = (self.turn.hash_key(KEY_NOTE)?, self.steady_ms()?);
+        let Hashes { recipient, content } = Hashes::of(&key, message, region);
+        let recipient_seq = self
+            .turn
+            .prepare_cached("SELECT ifnull(max(recipient_seq), 0) + 1 FROM admission WHERE recipient = ?1")?
+            .query_row([recipient], |row| row.get(0))?;
+        let overdue_ms = self.reading.wall.ms.saturating_sub(message.not_before_ms);
+        let scheduled_ms = (message.not_before_ms > message.created_at_ms).then(|| at_ms - overdue_ms.max(0));
+        Ok(Admission { at_ms, recipient, recipient_seq, content, scheduled_ms })
+    }
+
+    fn insert(&self, admission: &Admission, message: &Message) -> rusqlite::Result<()> {
+        let Admission { at_ms, recipient, recipient_seq, content, .. } = *admission;
+        self.turn
+            .prepare_cached("INSERT INTO admission (at_ms, recipient, recipient_seq, content, due_ms, message_id) VALUES (?1, ?2, ?3, ?4, ?5, ?6)")?
+            .execute(params![at_ms, recipient, recipient_seq, content, admission.due_ms(), message.message_id])
+            .map(drop)
+    }
+
+    fn steady_ms(&self) -> rusqlite::Result<i64> {
+        let stored = stored_clock(self.turn)?;
+        let mut clock = stored.clone();
+        let now_ms = clock.advance(self.reading, latest_admission_ms(self.turn)?);
+        if clock != stored {
+            set_note(self.turn, CLOCK_NOTE, &serde_json::to_string(&clock).unwrap_or_default())?;
+        }
+        Ok(now_ms)
+    }
+}
+
+impl Turn<'_> {
+    /// At a start without limits, after which nothing would expire the admissions.
+    pub(crate) fn forget_admissions(&self) -> rusqlite::Result<()> {
+        self.execute("DELETE FROM admission WHERE seq > 0", []).map(drop)
+    }
+}
+
+/// The number of messages that were counted after a time of the wall clock.
+pub(crate) fn admitted_since(inbox: &Connection, wall_ms: i64) -> rusqlite::Result<u32> {
+    if note(inbox, CLOCK_NOTE)?.is_none() {
+        return Ok(0); // an inbox that is not migrated yet lacks the table
+    }
+    let offset_ms = wall_offset_ms(inbox)?;
+    inbox
+        .query_row("SELECT count(*) FROM admission WHERE at_ms > ?1", [wall_ms + offset_ms], |row| row.get(0))
+}
+
+/// Steady time minus the wall clock now, even if that is wrong.
+fn wall_offset_ms(inbox: &Connection) -> rusqlite::Result<i64> {
+    let wall = Now::sure(clock::wall_ms());
+    let reading = Reading { boot_id: clock::boot_id(), uptime_ms: clock::uptime_ms(clock::mono()), wall };
+    Ok(stored_clock(inbox)?.advance(reading, latest_admission_ms(inbox)?) - wall.ms)
+}
+
+fn stored_clock(inbox: &Connection) -> rusqlite::Result<SteadyClock> {
+    Ok(note(inbox, CLOCK_NOTE)?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+}
+
+fn latest_admission_ms(inbox: &Connection) -> rusqlite::Result<i64> {
+    let mut select = inbox.prepare_cached("SELECT at_ms FROM admission ORDER BY seq DESC LIMIT 1")?;
+    Ok(select.query_row([], |row| row.get(0)).optional()?.unwrap_or(0))
+}

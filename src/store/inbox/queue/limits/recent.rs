@@ -1,0 +1,46 @@
+//! Predicts `same_text` for a preview, without counting anything.
+
+use std::time::Duration;
+
+use ring::hmac;
+use rusqlite::Connection;
+
+use super::{Hashes, KEY_NOTE, SCHEDULED_WINDOW_MAX, repeats, wall_offset_ms};
+use crate::base::clock;
+use crate::config::Settings;
+use crate::model::message::Message;
+use crate::model::recipient::Region;
+use crate::store::inbox::note;
+
+/// The counted messages that are close to a send time.
+pub(crate) struct RecentTexts<'a> {
+    inbox: &'a Connection,
+    key: hmac::Key,
+    region: Region,
+    due_ms: i64,
+    window: Duration,
+}
+
+impl<'a> RecentTexts<'a> {
+    /// `None` if the limit is off, or nothing was ever counted.
+    pub(crate) fn around(
+        inbox: &'a Connection,
+        settings: &Settings,
+        scheduled_ms: Option<i64>,
+    ) -> rusqlite::Result<Option<Self>> {
+        let Some(window) = settings.limits.same_text else { return Ok(None) };
+        let Some(secret) = note(inbox, KEY_NOTE)? else { return Ok(None) };
+        Ok(Some(Self {
+            inbox,
+            key: hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()),
+            region: settings.agent.region,
+            due_ms: scheduled_ms.unwrap_or_else(clock::wall_ms).saturating_add(wall_offset_ms(inbox)?),
+            window: if scheduled_ms.is_some() { window.min(SCHEDULED_WINDOW_MAX) } else { window },
+        }))
+    }
+
+    pub(crate) fn contains(&self, rendered: &Message) -> rusqlite::Result<bool> {
+        let content = Hashes::of(&self.key, rendered, self.region).content;
+        Ok(repeats::find(self.inbox, content, self.due_ms, self.window)?.is_repeat)
+    }
+}

@@ -1,0 +1,51 @@
+//! Finds the counted message that a new one repeats. A message is counted before its first request, so one that has since ended without
+//! reaching a vendor is passed over.
+
+use std::time::Duration;
+
+use rusqlite::{Connection, OptionalExtension, Result};
+
+use crate::base::clock::ms;
+use crate::store::db::Lossy;
+use crate::store::inbox::{Turn, doubt};
+
+/// A message that was given to another agent has another id here, so it is not found and still counts.
+const ENDED_UNSENT: &str =
+    "SELECT id FROM inbox WHERE message_id = ?1 AND status IN ('CANCELLED', 'EXPIRED', 'SKIPPED')";
+
+#[derive(Default)]
+pub(super) struct Found {
+    pub(super) is_repeat: bool,
+    /// The admissions that were passed over.
+    pub(super) unsent: Vec<i64>,
+}
+
+pub(super) fn find(inbox: &Connection, content: i64, due_ms: i64, window: Duration) -> Result<Found> {
+    // All columns, because a preview may read a file that has not been migrated and lacks `message_id`.
+    let mut select = inbox.prepare_cached(
+        "SELECT * FROM admission WHERE content = ?1 AND due_ms > ?2 - ?3 AND due_ms < ?2 + ?3",
+    )?;
+    let mut rows = select.query([content, due_ms, ms(window)])?;
+    let mut found = Found::default();
+    while !found.is_repeat
+        && let Some(row) = rows.next()?
+    {
+        match row.lossy::<Option<String>>("message_id") {
+            Ok(Some(message_id)) if ended_unsent(inbox, &message_id)? => found.unsent.push(row.get("seq")?),
+            _ => found.is_repeat = true,
+        }
+    }
+    Ok(found)
+}
+
+/// Keeps later searches from examining these admissions again. They stay, because the quotas rely on consecutive numbers.
+pub(super) fn forget(turn: &Turn<'_>, admissions: &[i64]) -> Result<()> {
+    admissions.iter().try_for_each(|seq| {
+        turn.prepare_cached("UPDATE admission SET content = 0 WHERE seq = ?1")?.execute([seq]).map(drop)
+    })
+}
+
+fn ended_unsent(inbox: &Connection, message_id: &str) -> Result<bool> {
+    let id = inbox.prepare_cached(ENDED_UNSENT)?.query_row([message_id], |row| row.get(0)).optional()?;
+    id.map_or(Ok(false), |id| doubt::was_never_requested(inbox, id))
+}

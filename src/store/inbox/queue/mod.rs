@@ -1,0 +1,15 @@
+//! A message from intake to its outcome: deduplication, scheduling, claims and status changes.
+
+pub(super) mod changes;
+pub(super) mod claim;
+pub(super) mod damage;
+pub(super) mod due;
+pub(super) mod epoch;
+pub(crate) mod failover;
+pub(super) mod holds;
+pub(super) mod intake;
+pub(super) mod keys;
+pub(crate) mod limits;
+pub(super) mod rendered;
+pub(super) mod schedule;
+pub(super) mod signal;

@@ -1,0 +1,64 @@
+//! What is sent for a message. `payload` and `class` stay as the producer wrote them, because fingerprints and shared outboxes
+//! compare them, and because a release renders them again.
+
+use rusqlite::{Connection, params};
+
+use crate::model::content::{MessageType, Rendered};
+use crate::model::message::{Class, Message};
+use crate::store::db::NamedRow;
+use crate::store::inbox::{MESSAGE, Turn, message};
+
+/// The columns that [`read`] needs.
+pub(super) const RENDERED: &str =
+    "rendered_payload, coalesce(rendered_class, class) AS rendered_class, message_type";
+
+/// Like [`RENDERED`], for commands that may read a file which has not been migrated.
+pub(in crate::store::inbox) fn columns(inbox: &Connection) -> rusqlite::Result<&'static str> {
+    let sql = "SELECT 1 FROM pragma_table_info('inbox') WHERE name = 'message_type'";
+    Ok(if inbox.prepare_cached(sql)?.exists([])? { RENDERED } else { "NULL AS message_type" })
+}
+
+/// `None` if the row has not been rendered, or if its rendering is unreadable and must be repeated.
+pub(in crate::store::inbox) fn read(row: &NamedRow<'_>) -> rusqlite::Result<Option<Rendered>> {
+    let text = |column| row.get_ref(column).map(|value| value.as_str().unwrap_or_default());
+    let Some(message_type) = MessageType::parse(text("message_type")?) else { return Ok(None) };
+    let Some(class) = Class::parse(text("rendered_class")?) else { return Ok(None) };
+    Ok(Some(Rendered { payload: row.lossy("rendered_payload")?, class, message_type }))
+}
+
+pub(in crate::store::inbox) fn apply(rendered: Option<&Rendered>, input: Message) -> Message {
+    match rendered {
+        Some(rendered) => rendered.apply(input),
+        None => input,
+    }
+}
+
+impl Turn<'_> {
+    /// The message as its producer wrote it, with its current destination.
+    pub(crate) fn input(&self, id: i64) -> rusqlite::Result<Message> {
+        self.prepare_cached(&format!("SELECT {MESSAGE} FROM inbox WHERE id = ?1"))?
+            .query_row([id], |row| message(&NamedRow::new(row)?))
+    }
+
+    /// The message as its destination gets it.
+    pub(crate) fn outgoing(&self, id: i64) -> rusqlite::Result<Message> {
+        self.prepare_cached(&format!("SELECT {MESSAGE}, {RENDERED} FROM inbox WHERE id = ?1"))?.query_row(
+            [id],
+            |row| {
+                let row = NamedRow::new(row)?;
+                Ok(apply(read(&row)?.as_ref(), message(&row)?))
+            },
+        )
+    }
+
+    /// Replaces the rendering of a message that is waiting. The record of a finished message never changes.
+    pub(crate) fn store_rendered(&self, id: i64, rendered: &Rendered) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "UPDATE inbox SET rendered_payload = ?2, rendered_class = nullif(?3, class), message_type = ?4,
+                              urgency = 2 * priority + (?3 = 'ADVERTISING')
+              WHERE id = ?1 AND status IN ('PENDING', 'HELD', 'PARKED') AND fingerprint IS NULL",
+        )?
+        .execute(params![id, rendered.payload, rendered.class.as_str(), rendered.message_type.as_str()])
+        .map(drop)
+    }
+}

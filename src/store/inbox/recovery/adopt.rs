@@ -1,0 +1,163 @@
+//! What `adopt` does to the inbox: it takes in what the outboxes know, and puts the messages that still wait on hold.
+
+use rusqlite::{Connection, params};
+
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::model::reason::{Holds, ReasonCode};
+use crate::model::{fingerprint, reason};
+use crate::store::inbox::actions::event_group;
+use crate::store::inbox::doubt::{Cause, trace};
+use crate::store::inbox::{Arrival, By, InitialStatus, Turn, named, records};
+
+/// The restore's hold on a message in doubt.
+pub const MAY_BE_SENT: &str = "ADOPTED: another agent, or this one before a restore, may have sent it";
+/// The restore's hold on a message whose whole history is known.
+pub(crate) const NOT_SENT: &str =
+    "ADOPTED: it was waiting when the databases were restored, and has not been sent";
+
+/// A row of an outbox that is being adopted.
+pub(crate) struct AdoptedRow {
+    pub(crate) message: Message,
+    pub(crate) state: RowState,
+    /// The backup had this very row, so the history that is lost knew it by the same id.
+    pub(crate) is_from_backup: bool,
+}
+
+pub(crate) enum RowState {
+    Ended(Status, Option<String>),
+    /// `holds` includes the row's invalid column, if it has one.
+    Open {
+        is_ingested: bool,
+        holds: String,
+    },
+}
+
+/// How far the inbox is trusted about the rows of one outbox.
+#[derive(Clone, Copy)]
+pub(crate) struct Knowledge {
+    /// The state of the messages that it has is current, unless they are in doubt.
+    pub(crate) is_current: bool,
+    /// A new row that was created after this time, and that the inbox lacks, was never sent.
+    pub(crate) complete_after_ms: Option<i64>,
+}
+
+/// The next messages after that row that wait, for whatever reason; of one source, or of all.
+pub fn unfinished(
+    inbox: &Connection,
+    source: Option<&str>,
+    after: i64,
+    most: u32,
+) -> rusqlite::Result<Vec<i64>> {
+    inbox
+        .prepare_cached(
+            "SELECT id FROM inbox WHERE id > ?1 AND status IN ('PENDING', 'PARKED', 'HELD') AND source = coalesce(?2, source)
+              ORDER BY id LIMIT ?3",
+        )?
+        .query_map(params![after, source, most], |row| row.get(0))?
+        .collect()
+}
+
+pub(crate) fn last_adoption_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
+    let actions = crate::store::inbox::actions(inbox, &crate::store::inbox::agent_id(inbox)?)?;
+    Ok(actions.iter().rfind(|action| action.did == "ADOPT").map(|action| action.at_ms))
+}
+
+impl Turn<'_> {
+    /// Adds what an outbox row knows to the inbox: its key, its result, its holds and its erasure.
+    pub(crate) fn adopt_row(
+        &self,
+        source: &str,
+        row: &AdoptedRow,
+        knowledge: Knowledge,
+        by: &By,
+    ) -> rusqlite::Result<()> {
+        let initial = match &row.state {
+            RowState::Ended(status, reason) => InitialStatus::Ended(*status, reason.clone()),
+            RowState::Open { .. } => InitialStatus::Wait,
+        };
+        let last_known = self.last_row()?;
+        let message_id = self.take_over(source, &Arrival { message: row.message.clone(), initial })?;
+        let Some(id) = named(self, message_id.as_str(), None)?.pop() else { return Ok(()) };
+        let is_current = knowledge.is_current && id <= last_known && self.doubt(id)?.is_none();
+        match &row.state {
+            _ if is_current && matches!(row.state, RowState::Open { .. }) => Ok(()),
+            RowState::Open { is_ingested, holds } => {
+                let is_new = knowledge.complete_after_ms.is_some_and(|ms| row.message.created_at_ms > ms)
+                    && !is_ingested;
+                self.add_holds(id, &Holds::parse(Some(holds)))?;
+                self.hold_for_restore(id, !is_new)?;
+                // It may repeat an insert that was lost, and that was sent under another id.
+                let has_new_id = !(*is_ingested || row.is_from_backup)
+                    && trace::generated_at_ms(&row.message.message_id).is_some();
+                if has_new_id && id > last_known { self.lose_trace(id) } else { Ok(()) }
+            }
+            RowState::Ended(..) => {
+                if !is_current {
+                    self.add_doubt(id, Cause::Restore)?;
+                }
+                self.adopt_erasure(id, &row.message, by)
+            }
+        }
+    }
+
+    /// A wiped row may stand for an erasure, which has also stopped the other messages of its event to that customer.
+    fn adopt_erasure(&self, id: i64, row: &Message, by: &By) -> rusqlite::Result<()> {
+        if fingerprint::of_wiped(&row.recipient, &row.payload).is_none() {
+            return Ok(());
+        }
+        let Some(record) = records(self, &[id])?.pop().filter(|record| !record.wiped) else { return Ok(()) };
+        for member in event_group::members(self, &record.source, &record.message.dedup_key)? {
+            if member.message.recipient == record.message.recipient {
+                self.erase(member.id, by)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Puts a waiting message on hold. With `adds_doubt`, it is in doubt even if the restore had left none.
+    pub(crate) fn hold_for_restore(&self, id: i64, adds_doubt: bool) -> rusqlite::Result<()> {
+        let reason = if adds_doubt || self.doubt(id)?.is_some() { MAY_BE_SENT } else { NOT_SENT };
+        self.add_holds(id, &Holds::parse(Some(reason)))?;
+        if adds_doubt {
+            self.add_doubt(id, Cause::Restore)?;
+        }
+        Ok(())
+    }
+
+    /// Settles the messages in doubt for which reports are stored already.
+    pub(crate) fn settle_by_stored_reports(&self) -> rusqlite::Result<()> {
+        let mut after = 0;
+        while let Some(id) = self.next_in_doubt(after)? {
+            self.apply_reports(id)?;
+            self.recover_copies_of(id)?;
+            after = id;
+        }
+        Ok(())
+    }
+
+    /// An outbox knows how a message has ended. Believes it if that is news; what is being sent right now has its own end.
+    pub(in crate::store::inbox) fn believe(
+        &self,
+        id: i64,
+        ended: Status,
+        reason: Option<&str>,
+    ) -> rusqlite::Result<()> {
+        let status: Status = self
+            .prepare_cached("SELECT status FROM inbox WHERE id = ?1")?
+            .query_row([id], |row| row.get(0))?;
+        let reached_vendor = matches!(ended, Status::Sent | Status::Failed | Status::Error);
+        let was_cancelled_too_late =
+            status == Status::Cancelled && reached_vendor && self.has_incomplete_history(id)?;
+        if status != Status::Sending && status.may_become(ended) || was_cancelled_too_late {
+            self.move_on(id, status, ended, reason)?;
+        }
+        if reason::code(reason).is_some_and(ReasonCode::implies_doubt) {
+            self.add_doubt(id, Cause::Unrecorded)
+        } else if reached_vendor {
+            Ok(())
+        } else {
+            self.remove_restore_doubt(Some(id))
+        }
+    }
+}

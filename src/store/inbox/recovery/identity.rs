@@ -1,0 +1,276 @@
+//! Whether this is the inbox that the agent wrote last, or a copy of it. A copy does not know what was sent since.
+//!
+//! A witness beside the state folder remembers the agent's id and the number of its last turn. An inbox that does not fit is
+//! marked as held, with the reason. From then on nothing is taken over or sent until `adopt`.
+
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use rusqlite::Connection;
+use serde::{Deserialize, Serialize};
+
+use crate::model::fingerprint::random;
+use crate::store::db;
+use crate::store::db::DbError;
+use crate::store::inbox::{Inbox, Turn, doubt, note, set_note};
+
+/// The witness: three lines with the last turn, the agent's id and the machine's. A copy of the state folder does not take it
+/// along.
+#[derive(Debug)]
+pub struct Witness {
+    file: File,
+}
+
+/// Where `inbox.db` lies.
+pub fn path(state_dir: &Path) -> PathBuf {
+    state_dir.join("inbox/inbox.db")
+}
+
+/// Where a state folder's witness lies.
+pub fn witness_dir(state_dir: &Path) -> PathBuf {
+    // A slash at the end of the setting must not put it inside.
+    db::beside(&state_dir.components().collect::<PathBuf>(), "-witness")
+}
+
+impl Witness {
+    /// Opens it. If there is none, it is made empty, and fits no inbox.
+    pub fn open(state_dir: &Path) -> io::Result<Self> {
+        let dir = witness_dir(state_dir);
+        let open = || {
+            std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&dir)?;
+            let mut options = File::options();
+            options.read(true).write(true).create(true).truncate(false).mode(0o600).open(dir.join("witness"))
+        };
+        let named = |error: io::Error| {
+            let what = format!("{}: {error}. Run `onceward init` as root to fix this", dir.display());
+            io::Error::new(error.kind(), what)
+        };
+        Ok(Self { file: open().map_err(named)? })
+    }
+
+    /// For commands that run as root, which must not create it.
+    pub(crate) fn open_to_read(state_dir: &Path) -> io::Result<Self> {
+        Ok(Self { file: File::open(witness_dir(state_dir).join("witness"))? })
+    }
+
+    /// Whether an inbox with this agent and turn is the one that was written last on this machine.
+    pub(crate) fn confirms(&self, agent: &str, turn: i64) -> bool {
+        matches!(self.doubt(agent, turn), Ok(None))
+    }
+
+    /// Whether this agent has committed a later turn on this machine.
+    pub(crate) fn saw_later_turn(&self, agent: &str, turn: i64) -> bool {
+        self.confirms(agent, i64::MAX) && !self.confirms(agent, turn)
+    }
+
+    /// Begins anew, for this agent.
+    pub fn begin(&self, agent: &str, turn: i64) -> io::Result<()> {
+        let text = format!("{turn:020}\n{agent}\n{}\n", machine());
+        self.file.set_len(0)?;
+        self.file.write_all_at(text.as_bytes(), 0)?;
+        self.file.sync_all()
+    }
+
+    /// Remembers the turn that was just committed. Not synced: a witness that knows less does no harm.
+    pub(in crate::store::inbox) fn saw(&self, turn: i64) {
+        let _ = self.file.write_all_at(format!("{turn:020}").as_bytes(), 0);
+    }
+
+    /// What speaks against an inbox, if anything.
+    fn doubt(&self, agent: &str, turn: i64) -> io::Result<Option<&'static str>> {
+        let mut bytes = vec![0; self.file.metadata()?.len().min(4096) as usize];
+        self.file.read_exact_at(&mut bytes, 0)?;
+        let text = String::from_utf8_lossy(&bytes);
+        let mut lines = text.lines();
+        let seen: Option<i64> = lines.next().and_then(|line| line.parse().ok());
+        let (of_agent, of_machine) = (lines.next(), lines.next());
+        Ok(match seen {
+            None => Some("the state directory is a copy, or its witness directory was deleted"),
+            Some(_) if of_agent != Some(agent) => Some("inbox.db belongs to another agent"),
+            Some(_) if of_machine != Some(&machine()) => Some("this machine is a copy of another machine"),
+            Some(seen) if seen > turn => Some(
+                "inbox.db is older than this agent's last commit: it was restored, or the disk lost data",
+            ),
+            Some(_) => None,
+        })
+    }
+}
+
+/// The system's own id. A well-made clone of a machine has another one.
+pub(crate) fn machine() -> String {
+    std::fs::read_to_string("/etc/machine-id").unwrap_or_default().trim().to_owned()
+}
+
+/// An id for an agent: readable, and never given twice.
+pub fn new_agent_id(state_dir: &Path) -> String {
+    let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    format!("{host}:{}:{}", state_dir.display(), random::<8>()).replace('\n', " ")
+}
+
+/// This agent's id. Its outboxes carry it, so that no other agent serves them.
+pub fn agent_id(inbox: &Connection) -> rusqlite::Result<String> {
+    inbox.prepare_cached("SELECT value FROM meta WHERE key = 'agent'")?.query_row([], |row| row.get(0))
+}
+
+/// Gives the agent its id, or another one. Every outbox is a stranger's then, until it is bound anew.
+pub fn set_agent_id(inbox: &Connection, id: &str) -> rusqlite::Result<()> {
+    set_note(inbox, "agent", id)
+}
+
+/// Where an agent runs: on which machine, in which of its boots, and with which file. On one place, the lock of the state folder lets
+/// one agent run at a time.
+fn running_place(inbox: &Connection) -> String {
+    let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
+    let (device, inode) = inbox.path().and_then(|path| db::place(Path::new(path))).unwrap_or_default();
+    format!("{}-{device:x}-{inode:x}", boot.trim())
+}
+
+/// Why nothing is taken over or sent until `adopt`; None if all is well.
+pub fn needs_adopt(inbox: &Connection) -> rusqlite::Result<Option<String>> {
+    note(inbox, "held")
+}
+
+/// Whether a row existed at the last `adopt` that followed a loss of history. A failover or a resend of it may then be missing.
+pub(crate) fn predates_adoption(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
+    inbox
+        .prepare_cached("SELECT 1 FROM meta WHERE key = 'adopted up to' AND ?1 <= CAST(value AS INTEGER)")?
+        .exists([id])
+}
+
+/// Marks an inbox as a copy: its open messages are in doubt, and nothing is taken over or sent until `adopt`. The first reason stays.
+/// Returns whether this is the first.
+pub fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bool> {
+    if needs_adopt(inbox)?.is_some() {
+        return Ok(false);
+    }
+    // The doubt comes first, because the caller may have no transaction.
+    doubt::doubt_all(inbox)?;
+    set_note(inbox, "held", why).map(|()| true)
+}
+
+/// A key in `meta` until `adopt`, and in `outbox_meta`. The two files of one restore have the same value.
+pub(crate) const RESTORE_TOKEN: &str = "restore";
+
+pub(crate) fn restore_token(inbox: &Connection) -> rusqlite::Result<Option<String>> {
+    note(inbox, RESTORE_TOKEN)
+}
+
+/// Returns the new token.
+pub(crate) fn set_restore_token(inbox: &Connection) -> rusqlite::Result<String> {
+    let token = random::<8>();
+    set_note(inbox, RESTORE_TOKEN, &token).map(|()| token)
+}
+
+/// What the witness has confirmed about the inbox that a restore replaced and merged. It is stored until `adopt`.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Witnessed {
+    pub(crate) agent: String,
+    pub(crate) turn: i64,
+    /// That inbox had every message that was created later than this and that the agent has ingested.
+    pub(crate) complete_after_ms: i64,
+    /// The backup was an earlier state of that inbox, so no history is missing.
+    pub(crate) continues_backup: bool,
+}
+
+impl Witnessed {
+    const KEY: &str = "witnessed";
+
+    pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
+        Ok(note(inbox, Self::KEY)?.and_then(|json| serde_json::from_str(&json).ok()))
+    }
+
+    pub(crate) fn store(&self, inbox: &Connection) -> rusqlite::Result<()> {
+        set_note(inbox, Self::KEY, &serde_json::json!(self).to_string())
+    }
+
+    /// For a copy of a restored inbox, about which the witness has said nothing.
+    pub(crate) fn revoke(inbox: &Connection) -> rusqlite::Result<()> {
+        if note(inbox, Self::KEY)?.is_some() {
+            doubt::doubt_all(inbox)?;
+            inbox.execute("DELETE FROM meta WHERE key = ?1", [Self::KEY])?;
+        }
+        Ok(())
+    }
+}
+
+impl Inbox {
+    /// At the start of an agent: compares the inbox with its witness, and keeps the witness up to date from now on.
+    pub fn compare_with(&mut self, witness: Witness) -> Result<(), DbError> {
+        let compare = || {
+            let doubt = witness.doubt(&agent_id(&self.connection)?, self.last.turn);
+            if let Some(doubt) = doubt.map_err(|error| db::other(format!("witness file: {error}")))? {
+                mark_as_copy(&self.connection, doubt)?;
+            }
+            if Witnessed::read(&self.connection)?.is_some_and(|one| !witness.confirms(&one.agent, one.turn)) {
+                Witnessed::revoke(&self.connection)?;
+            }
+            needs_adopt(&self.connection)
+        };
+        let why = compare().map_err(|error| DbError::new(&self.path, error))?;
+        if let Some(why) = why {
+            log::error!("sending is suspended: {why}. See `onceward adopt`");
+        }
+        self.witness = Some(witness);
+        Ok(())
+    }
+}
+
+impl Turn<'_> {
+    /// Gives this start of the agent a name, and returns those of the last starts, too. A shared outbox remembers the last one that
+    /// it has seen. A copy of the agent does not know it.
+    pub fn begin_run(&self) -> rusqlite::Result<Vec<String>> {
+        const KEPT: usize = 100; // a failover can forget some
+        let before = note(self, "runs")?;
+        let mut runs: Vec<String> =
+            before.iter().flat_map(|runs| runs.split(' ')).map(str::to_owned).collect();
+        runs.push(format!("{}/{}", running_place(self), random::<8>()));
+        runs.drain(..runs.len().saturating_sub(KEPT));
+        set_note(self, "runs", &runs.join(" "))?;
+        Ok(runs)
+    }
+
+    /// After `adopt`: messages flow again. The witness begins anew before the commit: if that fails, they do not fit, and stay held.
+    pub fn clear_copy_mark(&self) -> rusqlite::Result<()> {
+        if !Witnessed::read(self)?.is_some_and(|witnessed| witnessed.continues_backup) {
+            set_note(self, "adopted up to", &self.last_row()?.to_string())?;
+        }
+        self.resume_sending()
+    }
+
+    /// The same for an inbox that has its whole history.
+    pub(super) fn resume_sending(&self) -> rusqlite::Result<()> {
+        if let Some(witness) = self.witness {
+            let begun = witness.begin(&agent_id(self)?, self.number());
+            begun.map_err(|error| db::other(format!("cannot write the witness file: {error}")))?;
+        }
+        self.remove_note("held")?;
+        self.remove_note(Witnessed::KEY)?;
+        self.remove_note(RESTORE_TOKEN)?;
+        self.finish_tracing()?;
+        super::moving::FinalMark::remove(self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_witness_fits_only_the_inbox_that_its_agent_wrote_last() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let witness = Witness::open(&folder.path().join("state/")).expect("made");
+        let fits = |agent, turn| witness.doubt(agent, turn).expect("read").is_none();
+        assert!(!fits("a", 0), "there was none");
+        witness.begin("a", 5).expect("written");
+        witness.saw(7);
+        for (agent, turn, expected) in [("a", 6, false), ("a", 7, true), ("a", 8, true), ("b", 7, false)] {
+            assert_eq!(fits(agent, turn), expected, "{agent} {turn}");
+        }
+        let text = std::fs::read_to_string(folder.path().join("state-witness/witness")).expect("there");
+        let elsewhere = text.replace(&format!("{}\n", machine()), "another machine\n");
+        std::fs::write(folder.path().join("state-witness/witness"), elsewhere).expect("written");
+        assert!(!fits("a", 7), "this is a clone");
+    }
+}

@@ -1,0 +1,77 @@
+//! Rebuilds the `resend` copies that a restore has lost and that a vendor has reported. A copy proves that its parent had failed.
+//!
+//! A copy's id is a hash of its parent's, so the parent has to be searched among all messages in doubt. One turn examines one page.
+
+use serde::{Deserialize, Serialize};
+
+use crate::model::lifecycle::Status;
+use crate::model::reason::ReasonCode;
+use crate::store::inbox::actions::event_group::{Lineage, copy_id};
+use crate::store::inbox::actions::resend::possibly_repeated;
+use crate::store::inbox::{By, Turn, is_retained, named, note, records, set_note};
+
+/// A key in `meta`, which exists while a search is under way.
+const KEY: &str = "copy search";
+const PAGE: usize = 64;
+
+#[derive(Default, Serialize, Deserialize)]
+struct Search {
+    after: i64,
+    /// Another report has arrived since the search began.
+    repeats: bool,
+}
+
+impl Turn<'_> {
+    /// Called for a report about a copy that the inbox does not have.
+    pub(in crate::store::inbox) fn start_copy_search(&self) -> rusqlite::Result<()> {
+        match self.copy_search()? {
+            Some(search) => self.store_copy_search(&Search { repeats: true, ..search }),
+            None => self.search_page(Search::default()),
+        }
+    }
+
+    pub(crate) fn continue_copy_search(&self) -> rusqlite::Result<()> {
+        self.copy_search()?.map_or(Ok(()), |search| self.search_page(search))
+    }
+
+    fn copy_search(&self) -> rusqlite::Result<Option<Search>> {
+        Ok(note(self, KEY)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
+    }
+
+    fn store_copy_search(&self, search: &Search) -> rusqlite::Result<()> {
+        set_note(self, KEY, &serde_json::json!(search).to_string())
+    }
+
+    fn search_page(&self, mut search: Search) -> rusqlite::Result<()> {
+        for _ in 0..PAGE {
+            match self.next_in_doubt(search.after)? {
+                Some(id) => {
+                    self.recover_copies_of(id)?;
+                    search.after = id;
+                }
+                None if search.repeats => search = Search::default(),
+                None => return self.execute("DELETE FROM meta WHERE key = ?1", [KEY]).map(drop),
+            }
+        }
+        self.store_copy_search(&search)
+    }
+
+    pub(super) fn recover_copies_of(&self, id: i64) -> rusqlite::Result<()> {
+        let Some(mut parent) = records(self, &[id])?.pop() else { return Ok(()) };
+        for _ in 0..Lineage::of(self, &parent)?.reported_copies(self)? {
+            let copy = copy_id(&parent.message.message_id);
+            if self.has_incomplete_history(parent.id)? {
+                let reason = ReasonCode::Report
+                    .with(format_args!("it had failed, because the vendor has its copy {copy}"));
+                self.move_on(parent.id, parent.status, Status::Failed, Some(&reason))?;
+            }
+            if !is_retained(self, copy.as_str())? {
+                let by = By { who: "report".into(), did: "RESEND", note: None };
+                self.insert_copy(&parent, None, possibly_repeated(), &by)?;
+            }
+            let Some(next) = records(self, &named(self, copy.as_str(), None)?)?.pop() else { break };
+            parent = next;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,335 @@
+//! Merges the messages of a replaced inbox, attached as `replaced`, into a restored one. Either can be the stale one, so the copy that
+//! has come further wins: a result, a cancellation or an erasure beats waiting.
+//!
+//! The merge leaves the table `replaced.merged`, which maps the rows and ids of one file to the other for the tables that refer to them.
+
+use std::path::Path;
+
+use rusqlite::{OptionalExtension, params};
+
+use crate::model::fingerprint;
+use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
+use crate::model::reason::{Holds, ReasonCode};
+use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::privacy::erase::early_mark;
+use crate::store::inbox::shared::hand_back::IS_NO_TOMBSTONE;
+use crate::store::inbox::shared::ownership::IS_SHARED;
+use crate::store::inbox::{Inbox, Turn, known_key, new_message_id, set_note};
+
+/// What is known about the replaced inbox.
+#[derive(Clone, Copy)]
+pub(crate) struct Trust {
+    /// It is intact, and the witness confirms that it is the last one that was written here.
+    pub(crate) is_confirmed: bool,
+    /// Both files belong to one agent, so one is an earlier state of the other.
+    pub(crate) is_same_agent: bool,
+    /// It is confirmed, and the backup is an earlier state of it.
+    pub(crate) continues_backup: bool,
+    /// It was restored from the same final backup, and still waits for `adopt`.
+    pub(crate) is_same_move: bool,
+}
+
+/// A message in one of the two files.
+struct Stored {
+    id: i64,
+    message_id: MessageId,
+    source: String,
+    dedup_key: String,
+    status: Status,
+    reason: Option<String>,
+    delivery: Option<String>,
+    updated_at_ms: i64,
+    is_wiped: bool,
+    has_ordering_key: bool,
+    /// The other columns that can change.
+    rest: String,
+    doubt: Option<String>,
+}
+
+impl Stored {
+    fn select(schema: &str, condition: &str) -> String {
+        format!(
+            "SELECT id, message_id, source, dedup_key, status, reason, delivery, updated_at_ms, fingerprint IS NOT NULL AS is_wiped,
+                    ordering_key IS NOT NULL AS has_ordering_key,
+                    concat_ws(' ', destination, not_before_ms, due_ms, attempts, vendor_ref, limit_state) AS rest,
+                    (SELECT cause FROM {schema}.doubt WHERE message = inbox.id) AS doubt
+               FROM {schema}.inbox WHERE {condition}"
+        )
+    }
+
+    fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<Self> {
+        from_row!(row => Stored {
+            id, message_id, source, dedup_key, status, reason, delivery, updated_at_ms, is_wiped, has_ordering_key, rest, doubt
+        })
+    }
+
+    fn progress(&self) -> impl Ord + use<> {
+        let status = match self.status {
+            Status::Pending | Status::Held | Status::Parked => 0,
+            Status::Skipped | Status::Expired | Status::Cancelled => 1,
+            Status::Sending => 2,
+            Status::Error => 3,
+            Status::Failed => 4,
+            Status::Sent => 5,
+        };
+        (status, self.delivery.as_deref() == Some("DELIVERED"), self.delivery.is_some(), self.updated_at_ms)
+    }
+
+    fn has_state_of(&self, other: &Self) -> bool {
+        (self.progress() == other.progress())
+            && (self.status, &self.reason, self.is_wiped, self.has_ordering_key, &self.rest)
+                == (other.status, &other.reason, other.is_wiped, other.has_ordering_key, &other.rest)
+    }
+
+    fn holds(&self) -> Holds<'_> {
+        Holds::parse(self.reason.as_deref().filter(|_| matches!(self.status, Status::Held | Status::Parked)))
+    }
+}
+
+impl Inbox {
+    /// `outbox` is the backup's own.
+    pub(crate) fn attach_for_merge(&self, replaced: &Path, outbox: &Path) -> rusqlite::Result<()> {
+        self.connection.execute("ATTACH ?1 AS replaced", [replaced.to_string_lossy()])?;
+        self.connection.execute("ATTACH ?1 AS backup", [outbox.to_string_lossy()]).map(drop)
+    }
+
+    /// Whether the backup knows something that the replaced file would know too if it were a later state of it. The witness cannot
+    /// tell, if it was reverted together with that file.
+    pub(crate) fn has_forked(&self) -> rusqlite::Result<bool> {
+        self.connection.query_row(
+            "SELECT EXISTS (SELECT 1 FROM main.inbox AS ours JOIN replaced.inbox AS theirs USING (id)
+                             WHERE ours.message_id <> theirs.message_id OR ours.change > theirs.change
+                                OR ours.fingerprint IS NOT NULL AND theirs.fingerprint IS NULL
+                                OR ours.status IN ('SENT', 'FAILED', 'CANCELLED', 'SKIPPED', 'EXPIRED')
+                                   AND theirs.status IN ('PENDING', 'SENDING', 'HELD', 'PARKED'))
+                 OR EXISTS (SELECT 1 FROM main.audit AS ours JOIN replaced.audit AS theirs USING (id)
+                             WHERE (ours.at_ms, ours.did) <> (theirs.at_ms, theirs.did))",
+            [],
+            |row| row.get(0),
+        )
+    }
+}
+
+impl Turn<'_> {
+    /// Returns how many messages were added or changed.
+    pub(crate) fn merge_messages(&self, trust: Trust, own_source: &str) -> rusqlite::Result<usize> {
+        self.execute_batch(
+            "CREATE TABLE replaced.merged (old_id INTEGER PRIMARY KEY, old_message_id TEXT UNIQUE, new_id INTEGER, new_message_id TEXT)",
+        )?;
+        let merger = Merger { turn: self, trust, own_source, copy_row: self.copy_statement()? };
+        let (mut changed, mut after) = (0, i64::MIN);
+        let next = Stored::select("replaced", &format!("id > ?1 AND {IS_NO_TOMBSTONE} ORDER BY id LIMIT 1"));
+        while let Some(theirs) = self.prepare_cached(&next)?.query_row([after], Stored::read).optional()? {
+            after = theirs.id;
+            changed += usize::from(merger.merge(&theirs)?);
+        }
+        // Each file had its own first message of an ordering key. A shared outbox keeps that order itself.
+        self.execute_batch(&format!(
+            "UPDATE main.inbox SET behind = id > (
+                 SELECT min(id) FROM main.inbox AS first WHERE first.source = inbox.source AND first.ordering_key = inbox.ordering_key
+                    AND (first.status = 'PENDING' OR first.status = 'SENDING' OR first.status = 'HELD' OR first.status = 'PARKED'))
+              WHERE ordering_key IS NOT NULL AND (status = 'PENDING' OR status = 'SENDING' OR status = 'HELD' OR status = 'PARKED')
+                AND source NOT IN (SELECT name FROM main.source WHERE {IS_SHARED})"
+        ))?;
+        Ok(changed)
+    }
+
+    /// Copies the row ?1 to the row ?2, with the id ?3, the key ?4 and the change number ?5. A claim is no event, so a message in flight
+    /// arrives as PENDING.
+    fn copy_statement(&self) -> rusqlite::Result<String> {
+        let columns: String = self.query_row(
+            "SELECT group_concat(name) FROM pragma_table_info('inbox', 'main')
+              WHERE name NOT IN ('id', 'message_id', 'dedup_key', 'change', 'status')",
+            [],
+            |row| row.get(0),
+        )?;
+        Ok(format!(
+            "INSERT OR REPLACE INTO main.inbox (id, message_id, dedup_key, change, status, {columns})
+             SELECT ?2, ?3, ?4, ?5, replace(status, 'SENDING', 'PENDING'), {columns} FROM replaced.inbox WHERE id = ?1"
+        ))
+    }
+}
+
+struct Merger<'a> {
+    turn: &'a Turn<'a>,
+    trust: Trust,
+    /// The source name of `outbox.db`.
+    own_source: &'a str,
+    copy_row: String,
+}
+
+impl Merger<'_> {
+    /// Returns whether the restored inbox has changed.
+    fn merge(&self, theirs: &Stored) -> rusqlite::Result<bool> {
+        let mut key = theirs.dedup_key.clone();
+        let mut ours = self.find(&theirs.source, &key)?;
+        if let Some(content) = self.other_content(ours.as_ref(), theirs)? {
+            key = format!("{key}#{content}");
+            ours = self.find(&theirs.source, &key)?;
+        }
+        let (id, message_id, has_changed) = match ours {
+            Some(ours) => {
+                self.turn.link_ids(&ours.message_id, &theirs.message_id)?;
+                (ours.id, ours.message_id.clone(), self.combine(&ours, theirs)?)
+            }
+            None => {
+                let row = self.row_in_backup(theirs)?;
+                let is_taken = crate::store::inbox::is_retained(self.turn, theirs.message_id.as_str())?;
+                let message_id = if is_taken { new_message_id() } else { theirs.message_id.clone() };
+                let id = self.add(theirs, &message_id, &key)?;
+                if let Some((former, has_same_content)) = row {
+                    self.turn.add_doubt(id, Cause::Unrecorded)?;
+                    if has_same_content {
+                        self.turn.link_ids(&message_id, &former)?;
+                    }
+                }
+                (id, message_id, true)
+            }
+        };
+        self.turn
+            .prepare_cached("INSERT OR IGNORE INTO replaced.merged VALUES (?1, ?2, ?3, ?4)")?
+            .execute(params![theirs.id, theirs.message_id, id, message_id])?;
+        if has_changed && theirs.is_wiped {
+            self.keep_erasure(id, theirs)?;
+        }
+        Ok(has_changed)
+    }
+
+    fn find(&self, source: &str, key: &str) -> rusqlite::Result<Option<Stored>> {
+        let sql = Stored::select("main", "source = ?1 AND dedup_key = ?2");
+        self.turn.prepare_cached(&sql)?.query_row([source, key], Stored::read).optional()
+    }
+
+    /// A row with their key that the backup's agent had not ingested yet, and may have sent in the history that is lost: its message id,
+    /// and whether it has their content.
+    fn row_in_backup(&self, theirs: &Stored) -> rusqlite::Result<Option<(MessageId, bool)>> {
+        if self.trust.continues_backup || theirs.source != self.own_source {
+            return Ok(None);
+        }
+        self.turn
+            .prepare_cached(
+                "SELECT row.message_id, (row.kind, row.recipient, row.payload) IS (theirs.kind, theirs.recipient, theirs.payload) AS is_same
+                   FROM replaced.inbox AS theirs JOIN backup.outbox AS row USING (dedup_key) WHERE theirs.id = ?1",
+            )?
+            .query_row([theirs.id], |row| Ok((row.lossy("message_id")?, row.get("is_same")?)))
+            .optional()
+    }
+
+    /// The fingerprint of their message, if the two files have different content under its key.
+    fn other_content(&self, ours: Option<&Stored>, theirs: &Stored) -> rusqlite::Result<Option<String>> {
+        if ours.is_none_or(|ours| ours.message_id == theirs.message_id) {
+            return Ok(None);
+        }
+        let content = self
+            .turn
+            .prepare_cached("SELECT kind, recipient, coalesce(fingerprint, payload) AS payload FROM replaced.inbox WHERE id = ?1")?
+            .query_row([theirs.id], |row| {
+                let text = |column| row.lossy::<String>(column);
+                Ok(fingerprint::of_parts(&text("kind")?, &text("recipient")?, &text("payload")?))
+            })?;
+        let known = known_key(self.turn, &theirs.source, &theirs.dedup_key)?;
+        Ok(known
+            .is_some_and(|known| fingerprint::tells_apart(&known.fingerprint, &content))
+            .then_some(content))
+    }
+
+    /// A message that only the replaced file has.
+    fn add(&self, theirs: &Stored, message_id: &MessageId, key: &str) -> rusqlite::Result<i64> {
+        let id = self.turn.last_row()? + 1;
+        self.copy(theirs, id, message_id, key)?;
+        self.copy_doubt(theirs, id)?;
+        if key != theirs.dedup_key {
+            let reason = ReasonCode::OtherContent.with("its dedup_key has other content in the backup");
+            self.turn.hold(&[id], &reason)?;
+        }
+        if !self.trust.is_confirmed {
+            self.turn.add_doubt(id, Cause::Unrecorded)?;
+        }
+        Ok(id)
+    }
+
+    /// A message that both files have. It keeps the id that the restored outbox knows.
+    fn combine(&self, ours: &Stored, theirs: &Stored) -> rusqlite::Result<bool> {
+        let is_current = self.trust.continues_backup && ours.message_id == theirs.message_id;
+        let has_changed = !ours.has_state_of(theirs);
+        let takes_theirs = is_current || theirs.progress() > ours.progress();
+        let (winner, loser) = if takes_theirs { (theirs, ours) } else { (ours, theirs) };
+        if has_changed && takes_theirs {
+            self.copy(theirs, ours.id, &ours.message_id, &ours.dedup_key)?;
+        }
+        let has_result = matches!(winner.status, Status::Sent | Status::Failed);
+        // Another agent's cancellation does not show that this one had not sent it.
+        let ended_unsent =
+            self.trust.is_same_agent && winner.status.is_finished() && winner.status != Status::Error;
+        if (is_current || takes_theirs && (has_result || ended_unsent)) && ours.doubt.is_some() {
+            self.turn.remove_doubt(ours.id)?;
+        }
+        if takes_theirs || winner.status.is_waiting() {
+            self.copy_doubt(theirs, ours.id)?;
+        }
+        if !is_current && (has_changed || !winner.status.is_finished()) {
+            self.turn.add_holds(ours.id, &loser.holds())?;
+            self.turn.add_doubt(ours.id, Cause::Restore)?;
+        }
+        if has_changed && ours.is_wiped {
+            self.wipe(ours.id, ours)?;
+        }
+        Ok(has_changed)
+    }
+
+    fn copy(&self, theirs: &Stored, id: i64, message_id: &MessageId, key: &str) -> rusqlite::Result<()> {
+        let turn = self.turn;
+        turn.prepare_cached(&self.copy_row)?.execute(params![
+            theirs.id,
+            id,
+            message_id,
+            key,
+            turn.next_change()
+        ])?;
+        if theirs.status == Status::Sending {
+            turn.prepare_cached("UPDATE main.inbox SET status = 'SENDING' WHERE id = ?1")?.execute([id])?;
+        }
+        Ok(())
+    }
+
+    /// Doubt that an earlier restore caused is no longer that of the last one.
+    fn copy_doubt(&self, theirs: &Stored, id: i64) -> rusqlite::Result<()> {
+        if theirs.doubt.is_none() {
+            return Ok(());
+        }
+        self.turn
+            .prepare_cached(
+                "INSERT OR REPLACE INTO main.doubt (message, scope, until_uptime_ms, until_ms, cause, is_traceable)
+                 SELECT ?2, scope, until_uptime_ms, until_ms, iif(cause = 'RESTORE' AND NOT ?3, 'UNRECORDED', cause),
+                        is_traceable AND NOT EXISTS (SELECT 1 FROM main.doubt WHERE message = ?2 AND NOT is_traceable)
+                   FROM replaced.doubt WHERE message = ?1",
+            )?
+            .execute(params![theirs.id, id, self.trust.is_same_move])
+            .map(drop)
+    }
+
+    fn keep_erasure(&self, id: i64, theirs: &Stored) -> rusqlite::Result<()> {
+        self.wipe(id, theirs)?;
+        if self
+            .turn
+            .prepare_cached("SELECT 1 FROM replaced.meta WHERE key = ?1")?
+            .exists([early_mark(theirs.id)])?
+        {
+            set_note(self.turn, &early_mark(id), "")?;
+        }
+        Ok(())
+    }
+
+    /// Removes from the merged message what one of its copies had lost.
+    fn wipe(&self, id: i64, wiped: &Stored) -> rusqlite::Result<()> {
+        if !wiped.has_ordering_key {
+            self.turn
+                .prepare_cached("UPDATE main.inbox SET ordering_key = NULL WHERE id = ?1")?
+                .execute([id])?;
+        }
+        self.turn.wipe(id)?;
+        self.turn.request_rebuild()
+    }
+}

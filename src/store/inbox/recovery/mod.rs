@@ -1,0 +1,7 @@
+//! Detects a copied or restored inbox, and brings it back into service.
+
+pub(crate) mod adopt;
+pub(super) mod identity;
+pub(super) mod lost_copies;
+pub(crate) mod merge;
+pub(crate) mod moving;

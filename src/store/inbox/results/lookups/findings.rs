@@ -1,0 +1,104 @@
+//! What an adapter needs for a lookup, and the findings that do not settle the message.
+
+use std::time::Duration;
+
+use rusqlite::{Connection, OptionalExtension, params};
+
+use crate::model::message::DestinationName;
+use crate::model::reports::{LookupQuery, Resemblance};
+use crate::store::inbox::actions::event_group::Lineage;
+use crate::store::inbox::{Signal, Turn, records};
+
+/// The upper limit of the setting `timeout`.
+const REQUEST_MAX_MS: i64 = 300_000;
+const RESEMBLANCES_MAX: usize = 10;
+
+#[derive(Default)]
+pub(crate) struct LookupFindings {
+    pub resemblances: Vec<Resemblance>,
+    /// Why the last lookup failed.
+    pub error: Option<String>,
+}
+
+impl LookupFindings {
+    pub(crate) fn read(inbox: &Connection, id: i64) -> rusqlite::Result<Self> {
+        // Commands that only read do not migrate.
+        if !inbox.table_exists(None, "lookup")? {
+            return Ok(Self::default());
+        }
+        let found =
+            inbox.query_row("SELECT resemblances, error FROM lookup WHERE message = ?1", [id], |row| {
+                let json: Option<String> = row.get("resemblances")?;
+                let resemblances = json.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default();
+                Ok(Self { resemblances, error: row.get("error")? })
+            });
+        Ok(found.optional()?.unwrap_or_default())
+    }
+}
+
+impl Turn<'_> {
+    /// At the start: keeps the times of the requests that were in flight.
+    pub(in crate::store::inbox) fn keep_claim_times(&self) -> rusqlite::Result<()> {
+        let sql = "INSERT OR REPLACE INTO lookup (message, claimed_at_ms) SELECT id, updated_at_ms FROM inbox WHERE status = 'SENDING'";
+        self.execute(sql, []).map(drop)
+    }
+
+    pub(crate) fn lookup_query(&self, id: i64) -> rusqlite::Result<LookupQuery> {
+        let message = self.outgoing(id)?;
+        if self.has_incomplete_history(id)?
+            && let Some(record) = records(self, &[id])?.pop()
+        {
+            let lineage = Lineage::of(self, &record)?;
+            let earliest_ms = lineage.created_at_ms().min(self.now_ms);
+            return Ok(LookupQuery {
+                message,
+                related_ids: lineage.related_ids(),
+                earliest_ms,
+                latest_ms: self.now_ms,
+            });
+        }
+        let started_ms: Option<i64> = self
+            .prepare_cached(
+                "SELECT max(ms) FROM (SELECT started_at_ms AS ms FROM attempt WHERE message = ?1 AND outcome = 'UNKNOWN'
+                                      UNION ALL SELECT claimed_at_ms FROM lookup WHERE message = ?1)
+                  WHERE (SELECT status FROM inbox WHERE id = ?1) = 'ERROR'",
+            )?
+            .query_row([id], |row| row.get(0))?;
+        // Without a record, the request was made before a restore or by another agent.
+        let (earliest_ms, latest_ms) = match started_ms {
+            Some(ms) => (ms, self.now_ms.clamp(ms, ms + REQUEST_MAX_MS)),
+            None => (message.created_at_ms.min(self.now_ms), self.now_ms),
+        };
+        Ok(LookupQuery { message, related_ids: Vec::new(), earliest_ms, latest_ms })
+    }
+
+    /// Adds to the resemblances that earlier lookups found. Those that belong to another message of ours are left out.
+    pub(crate) fn store_resemblances(&self, id: i64, found: &[Resemblance]) -> rusqlite::Result<()> {
+        let known = LookupFindings::read(self, id)?.resemblances;
+        let mut is_ours = self.prepare_cached("SELECT 1 FROM inbox WHERE vendor_ref = ?1")?;
+        let mut kept: Vec<&Resemblance> = Vec::new();
+        for one in found.iter().chain(&known) {
+            let is_new = kept.iter().all(|other| other.vendor_ref != one.vendor_ref);
+            if kept.len() < RESEMBLANCES_MAX && is_new && !is_ours.exists([&one.vendor_ref])? {
+                kept.push(one);
+            }
+        }
+        self.prepare_cached(
+            "INSERT INTO lookup (message, resemblances) VALUES (?1, ?2) ON CONFLICT DO UPDATE SET resemblances = ?2, error = NULL",
+        )?
+        .execute(params![id, serde_json::json!(kept).to_string()])
+        .map(drop)
+    }
+
+    pub(crate) fn store_lookup_error(
+        &self,
+        destination: &DestinationName,
+        id: i64,
+        error: &str,
+        wait: Option<Duration>,
+    ) -> rusqlite::Result<()> {
+        self.signal(destination, Signal::LookupFailed { wait });
+        let sql = "INSERT INTO lookup (message, error) VALUES (?1, ?2) ON CONFLICT DO UPDATE SET error = ?2";
+        self.execute(sql, params![id, error]).map(drop)
+    }
+}

@@ -1,0 +1,139 @@
+//! Messages with an unknown outcome, whose vendor can be asked what became of them.
+
+mod findings;
+
+use rusqlite::{OptionalExtension, params};
+
+pub(crate) use self::findings::LookupFindings;
+use crate::model::lifecycle::Status;
+use crate::model::message::{DestinationName, MessageId};
+use crate::model::reason::ReasonCode;
+use crate::model::reports::{LookedUp, Progress, VendorReport};
+use crate::store::db::Lossy;
+use crate::store::inbox::doubt::{Grounds, objection};
+use crate::store::inbox::{By, Move, Signal, Turn, note, set_note};
+
+/// First and longest pause before a message is looked up again, in milliseconds. In between it is half the time that the
+/// message has been an ERROR.
+const PAUSE_MS: (i64, i64) = (10_000, 6 * 3_600_000);
+
+impl Turn<'_> {
+    /// The message that should be looked up next.
+    pub fn next_lookup(&self, destination: &DestinationName) -> rusqlite::Result<Option<(i64, MessageId)>> {
+        self.next_lookup_except(destination, &[])
+    }
+
+    pub(crate) fn next_lookup_except(
+        &self,
+        destination: &DestinationName,
+        in_flight: &[i64],
+    ) -> rusqlite::Result<Option<(i64, MessageId)>> {
+        let in_flight = serde_json::Value::from(in_flight).to_string();
+        // A time that is further ahead than the longest pause was set by a wrong clock.
+        self.prepare_cached(
+            "SELECT id, message_id FROM inbox WHERE status = 'ERROR' AND destination = ?1 AND due_ms NOT BETWEEN ?2 + 1 AND ?2 + ?3
+                AND id NOT IN (SELECT value FROM json_each(?4)) ORDER BY due_ms LIMIT 1",
+        )?
+        .query_row(params![destination, self.now_ms, PAUSE_MS.1, in_flight], |row| Ok((row.lossy("id")?, row.lossy("message_id")?)))
+        .optional()
+    }
+
+    /// A lookup brought nothing to go by: another one follows. False if the message is no ERROR any more.
+    pub fn look_up_later(&self, id: i64) -> rusqlite::Result<bool> {
+        let later = self.prepare_cached(
+            "UPDATE inbox SET due_ms = ?2 + min(max((?2 - updated_at_ms) / 2, ?3), ?4) WHERE id = ?1 AND status = 'ERROR'",
+        )?
+        .execute([id, self.now_ms, PAUSE_MS.0, PAUSE_MS.1])?;
+        Ok(later == 1)
+    }
+
+    /// Settles an ERROR. What the vendor never received goes again, but only once, and not if there is a report of it. False if
+    /// it is no ERROR any more.
+    pub fn settle_by_lookup(
+        &self,
+        id: i64,
+        message_id: &MessageId,
+        found: &LookedUp,
+    ) -> rusqlite::Result<bool> {
+        let LookedUp { status, code, vendor_ref } = found;
+        if *status == Status::Pending
+            && objection(self, id, Grounds::Lookup { can_fail_over: false })?.is_some()
+        {
+            return self.look_up_later(id);
+        }
+        let reason = match status {
+            Status::Pending => ReasonCode::NeverReceived.with(format_args!(
+                "a lookup showed that the vendor never received it ({code}), so it will be retried"
+            )),
+            _ => ReasonCode::Lookup.with(format_args!("confirmed by a lookup at the vendor ({code})")),
+        };
+        let change = Move {
+            id,
+            message_id: message_id.clone(),
+            from: Status::Error,
+            to: *status,
+            reason: Some(reason),
+            at_once: true,
+            destination: None,
+        };
+        let by = By { who: "lookup".into(), did: "LOOKUP", note: Some(format!("code {code}")) };
+        // Before the status, whose event includes them.
+        self.prepare_cached(
+            "UPDATE inbox SET vendor_code = ?2, vendor_ref = coalesce(?3, vendor_ref) WHERE id = ?1 AND status = 'ERROR'",
+        )?
+        .execute(params![id, code, vendor_ref])?;
+        let is_changed = self.change(&change, &by)?;
+        if is_changed && *status != Status::Pending {
+            let message = self.input(id)?;
+            self.signal(&message.destination, Signal::Settled { id, kind: message.kind });
+        }
+        self.keep_lookup_verdict(id, message_id, found)?;
+        Ok(is_changed)
+    }
+
+    /// Stores a verdict that the vendor had the message as a report. It also counts if a person has requeued the message meanwhile.
+    /// `asked_for` is the id of the message, or that of another message of its event.
+    pub(crate) fn keep_lookup_verdict(
+        &self,
+        id: i64,
+        asked_for: &MessageId,
+        found: &LookedUp,
+    ) -> rusqlite::Result<()> {
+        let (progress, text) = match found.status {
+            Status::Sent => {
+                (Progress::Accepted, ReasonCode::Lookup.with("a lookup showed that the vendor accepted it"))
+            }
+            Status::Failed => (
+                Progress::Failed,
+                ReasonCode::VendorRejected.with("a lookup showed that the vendor rejected it"),
+            ),
+            _ => return Ok(()),
+        };
+        let message = self.input(id)?;
+        let report = VendorReport {
+            item: format!("lookup/{asked_for}/{}", found.status),
+            message_id: Some(asked_for.clone()),
+            vendor_ref: found.vendor_ref.clone(),
+            progress,
+            code: Some(found.code.clone()),
+            text,
+            ..VendorReport::default()
+        };
+        self.take_vendor_reports(&message.destination, &[report])?;
+        found
+            .vendor_ref
+            .iter()
+            .filter(|_| *asked_for == message.message_id)
+            .try_for_each(|vendor_ref| self.match_early_reports(&message.destination, id, vendor_ref))
+    }
+
+    /// At the start: remembers since which change a destination has led to this account.
+    pub(crate) fn note_account(&self, destination: &DestinationName, account: u32) -> rusqlite::Result<()> {
+        let (key, account) = (format!("account of {destination}"), account.to_string());
+        if note(self, &key)?.as_ref() != Some(&account) {
+            set_note(self, &key, &account)?;
+            set_note(self, &format!("account since {destination}"), &self.next.get().change.to_string())?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,6 @@
+//! What vendors say after a request: delivery reports, lookups and the state of the account.
+
+pub(super) mod account;
+pub(super) mod lookups;
+pub(super) mod reports;
+pub(crate) mod vendor_list;

@@ -1,0 +1,208 @@
+//! What the stored reports make of their message. All of them are read each time, so their order does not matter.
+
+use rusqlite::params;
+
+use super::ALL_CHANNELS;
+use crate::model::lifecycle::Status;
+use crate::model::message::{DestinationName, MessageId};
+use crate::model::reason::ReasonCode;
+use crate::model::reports::{Delivery, status_after_report};
+use crate::policy::{channel, consent};
+use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::doubt::WAS_OVERRULED;
+use crate::store::inbox::{Signal, Turn};
+
+/// A fallback without a result after this time counts as undelivered. It is not proven to have failed.
+const FALLBACK_TIMEOUT_MS: i64 = 86_400_000;
+
+struct Subject {
+    id: i64,
+    message_id: MessageId,
+    destination: DestinationName,
+    kind: String,
+    status: Status,
+    requested_ms: Option<i64>,
+}
+
+struct StoredReport {
+    destination: DestinationName,
+    delivery: Option<Delivery>,
+    failed_channel: Option<String>,
+    text: String,
+    account_trouble: bool,
+    opt_out: Option<String>,
+}
+
+/// What the failure reports of a message add up to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Failure {
+    /// Another channel may still deliver it.
+    FallbackOpen,
+    /// Nothing more is expected, but the reports do not prove that the customer has no copy.
+    Unproven,
+    Final,
+}
+
+impl Turn<'_> {
+    /// Brings a message in line with its reports. Returns whether its status changed.
+    pub(in crate::store::inbox) fn apply_reports(&self, id: i64) -> rusqlite::Result<bool> {
+        let subject = self.subject(id)?;
+        let mut reports = self.stored_reports(&subject.message_id)?;
+        for report in reports.iter_mut().filter(|report| report.destination != subject.destination) {
+            // A failure at the first vendor proves nothing about the fallback's request, or about its account.
+            if self.has_left_account(id, &report.destination)? {
+                (report.failed_channel, report.account_trouble) = (None, false);
+            }
+        }
+        let last = |delivery| reports.iter().rfind(|report| report.delivery == Some(delivery));
+        let Some(decisive) = last(Delivery::Delivered).or(last(Delivery::Undelivered)).or(reports.last())
+        else {
+            return Ok(false);
+        };
+        let mut delivery = decisive.delivery;
+        if last(Delivery::Undelivered).is_some() {
+            let is_undelivered = delivery == Some(Delivery::Undelivered);
+            let failure = is_undelivered.then(|| self.failure(id, &reports)).transpose()?;
+            self.store_failure(&subject.message_id, failure)?;
+            delivery = delivery.filter(|_| failure != Some(Failure::FallbackOpen));
+        }
+        if let Some(delivery) = delivery {
+            self.note_delivery(&subject, delivery)?;
+        }
+        self.signal_causes(&subject, &reports, delivery);
+        // The cancellation came too late.
+        let was_open = subject.status == Status::Cancelled && self.has_incomplete_history(id)?;
+        let status = if was_open { Status::Error } else { subject.status };
+        let Some(next) = status_after_report(status, delivery) else { return Ok(false) };
+        self.remove_retry_doubt(id)?;
+        self.signal(&subject.destination, Signal::Settled { id, kind: subject.kind });
+        self.move_on(id, subject.status, next, Some(&ReasonCode::Report.with(&decisive.text)))
+    }
+
+    /// For a request that has ended without an acceptance: the status and reason that earlier reports require instead.
+    pub(in crate::store::inbox) fn overruled_by_reports(
+        &self,
+        id: i64,
+        status: Status,
+        delivery: Option<Delivery>,
+    ) -> rusqlite::Result<Option<(Status, String)>> {
+        if status == Status::Sent || !self.has_report(id)? {
+            return Ok(None);
+        }
+        let subject = self.subject(id)?;
+        // SKIPPED and EXPIRED would claim that the message was never sent.
+        let status = if status == Status::Failed { status } else { Status::Error };
+        let Some(next) = status_after_report(status, delivery) else { return Ok(None) };
+        let reports = self.stored_reports(&subject.message_id)?;
+        let decisive = reports.iter().rfind(|report| report.delivery == delivery).or(reports.last());
+        self.remove_doubt(id)?;
+        self.signal(&subject.destination, Signal::Settled { id, kind: subject.kind });
+        Ok(decisive.map(|report| (next, ReasonCode::Report.with(&report.text))))
+    }
+
+    /// At the start: release 0.1.0 left a message queued unless its report said "delivered".
+    pub(in crate::store::inbox) fn settle_reported_backlog(&self) -> rusqlite::Result<()> {
+        let ids: Vec<i64> = self
+            .prepare("SELECT id FROM inbox WHERE status = 'PENDING' AND EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id)")?
+            .query_map([], |row| row.get(0))?
+            .collect::<rusqlite::Result<_>>()?;
+        ids.into_iter().try_for_each(|id| self.apply_reports(id).map(drop))
+    }
+
+    /// Marks messages as undelivered whose fallback has never reported, for example because the account has no fallbacks.
+    pub(crate) fn expire_fallbacks(&self, limit: u32) -> rusqlite::Result<()> {
+        let ids: Vec<i64> = self
+            .prepare_cached(
+                "SELECT inbox.id FROM report CROSS JOIN inbox USING (message_id) WHERE fallback_open AND at_ms < ?1 LIMIT ?2",
+            )?
+            .query_map(params![self.now_ms - FALLBACK_TIMEOUT_MS, limit], |row| row.get(0))?
+            .collect::<rusqlite::Result<_>>()?;
+        for id in ids {
+            let subject = self.subject(id)?;
+            self.store_failure(&subject.message_id, Some(Failure::Unproven))?;
+            self.note_delivery(&subject, Delivery::Undelivered)?;
+        }
+        Ok(())
+    }
+
+    fn subject(&self, id: i64) -> rusqlite::Result<Subject> {
+        self.prepare_cached(
+            "SELECT id, message_id, destination, kind, status,
+                    iif(status = 'SENDING', updated_at_ms, (SELECT max(started_at_ms) FROM attempt WHERE message = ?1)) AS requested_ms
+               FROM inbox WHERE id = ?1",
+        )?
+        .query_row([id], |row| from_row!(row => Subject { id, message_id, destination, kind, status, requested_ms }))
+    }
+
+    fn stored_reports(&self, message_id: &MessageId) -> rusqlite::Result<Vec<StoredReport>> {
+        self.prepare_cached(
+            "SELECT destination, delivery, failed_channel, coalesce(text, '') AS text, account_trouble, opt_out FROM report
+              WHERE message_id = ?1 ORDER BY id",
+        )?
+        .query_map([message_id], |row| from_row!(row => StoredReport { destination, delivery, failed_channel, text, account_trouble, opt_out }))?
+        .collect()
+    }
+
+    fn failure(&self, id: i64, reports: &[StoredReport]) -> rusqlite::Result<Failure> {
+        let failed: Vec<&str> =
+            reports.iter().filter_map(|report| report.failed_channel.as_deref()).collect();
+        if !failed.contains(&ALL_CHANNELS) {
+            let channels = consent::channels(&self.outgoing(id)?);
+            // Release 0.1.0 stored no channels, and a redacted payload has none.
+            if failed.is_empty() || channels.is_empty() {
+                return Ok(Failure::Unproven);
+            }
+            let has_failed = |one: &String| failed.iter().any(|name| channel::covers(name, one));
+            if channels.len() > 1 && !channels.iter().all(has_failed) {
+                return Ok(Failure::FallbackOpen);
+            }
+        }
+        Ok(if self.was_retried_after_error(id)? { Failure::Unproven } else { Failure::Final })
+    }
+
+    /// The vendor may have such a message twice, and the failure of one copy says nothing about the other.
+    fn was_retried_after_error(&self, id: i64) -> rusqlite::Result<bool> {
+        self.prepare_cached(&format!(
+            "SELECT 1 FROM inbox WHERE id = ?1 AND attempts > 0 AND {WAS_OVERRULED}"
+        ))?
+        .exists([id])
+    }
+
+    fn store_failure(&self, message_id: &MessageId, failure: Option<Failure>) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "UPDATE report SET fallback_open = ?2, final_failure = ?3 WHERE message_id = ?1 AND delivery = 'UNDELIVERED'",
+        )?
+        .execute(params![message_id, failure == Some(Failure::FallbackOpen), failure == Some(Failure::Final)])
+        .map(drop)
+    }
+
+    /// What reached the customer stays there, whatever other reports say.
+    fn note_delivery(&self, subject: &Subject, delivery: Delivery) -> rusqlite::Result<()> {
+        // The alerts go by the numbers of changes, and the outbox hears whether it did not arrive.
+        let change = (subject.status == Status::Sent).then(|| self.next_change());
+        let noted = self.prepare_cached(
+            "UPDATE inbox SET delivery = ?2, change = CASE WHEN 'UNDELIVERED' IN (?2, delivery) THEN coalesce(?3, change) ELSE change END
+              WHERE id = ?1 AND delivery IS NOT 'DELIVERED' AND delivery IS NOT ?2",
+        )?
+        .execute(params![subject.id, delivery, change])?;
+        if noted == 1 && delivery == Delivery::Delivered {
+            self.count(&subject.destination, "DELIVERED", 1);
+            self.cancel_copies(&subject.message_id)?;
+        }
+        self.stop_awaiting_report(subject.id)
+    }
+
+    /// Repeating these signals has no effect.
+    fn signal_causes(&self, subject: &Subject, reports: &[StoredReport], delivery: Option<Delivery>) {
+        let signal = |signal| self.signal(&subject.destination, signal);
+        for scope in reports.iter().filter_map(|report| serde_json::from_str(report.opt_out.as_ref()?).ok()) {
+            signal(Signal::OptedOut { id: subject.id, scope });
+        }
+        let Some(requested_ms) = subject.requested_ms else { return };
+        if delivery == Some(Delivery::Delivered) {
+            signal(Signal::Delivered { requested_ms });
+        } else if let Some(report) = reports.iter().find(|report| report.account_trouble) {
+            signal(Signal::AccountTrouble { requested_ms, reason: report.text.clone() });
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! Accepted messages whose report has to be requested by the vendor's id.
+
+use std::time::Duration;
+
+use rusqlite::params;
+
+use crate::base::clock::ms;
+use crate::config::FollowUp;
+use crate::model::message::DestinationName;
+use crate::model::reports::AwaitedReport;
+use crate::store::inbox::Turn;
+
+/// Carriers give up within 80 hours.
+const GIVE_UP_MS: i64 = 4 * 86_400_000;
+const INTERVAL_MAX_MS: i64 = 6 * 3_600_000;
+
+impl Turn<'_> {
+    /// Schedules the first request, if the message is SENT and has no final report.
+    pub(crate) fn await_report(&self, id: i64, after: Duration) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "INSERT OR IGNORE INTO awaited_report (message, destination, since_ms, due_ms)
+             SELECT id, destination, ?2, ?2 + ?3 FROM inbox
+              WHERE id = ?1 AND status = 'SENT' AND delivery IS NULL AND vendor_ref IS NOT NULL",
+        )?
+        .execute([id, self.now_ms, ms(after)])
+        .map(drop)
+    }
+
+    pub(in crate::store::inbox) fn stop_awaiting_report(&self, id: i64) -> rusqlite::Result<()> {
+        self.prepare_cached("DELETE FROM awaited_report WHERE message = ?1")?.execute([id]).map(drop)
+    }
+
+    /// The next batch that is due. Reschedules it at once, so that an id which the vendor refuses cannot block the others.
+    pub(crate) fn take_awaited(
+        &self,
+        destination: &DestinationName,
+        rule: FollowUp,
+    ) -> rusqlite::Result<Vec<AwaitedReport>> {
+        let due: Vec<(i64, AwaitedReport)> = self
+            .prepare_cached(
+                "SELECT id, message_id, vendor_ref FROM awaited_report AS awaited CROSS JOIN inbox ON id = message
+                  WHERE awaited.destination = ?1 AND awaited.due_ms <= ?2 ORDER BY awaited.due_ms LIMIT ?3",
+            )?
+            .query_map(params![destination, self.now_ms, rule.batch], |row| {
+                Ok((row.get("id")?, AwaitedReport { message_id: row.get("message_id")?, vendor_ref: row.get("vendor_ref")? }))
+            })?
+            .collect::<rusqlite::Result<_>>()?;
+        for (id, _) in &due {
+            self.prepare_cached("DELETE FROM awaited_report WHERE message = ?1 AND since_ms < ?2")?
+                .execute([*id, self.now_ms - GIVE_UP_MS])?;
+            self.prepare_cached(
+                "UPDATE awaited_report SET due_ms = ?2 + max(min(?2 - since_ms, ?3), ?4) WHERE message = ?1",
+            )?
+            .execute([*id, self.now_ms, INTERVAL_MAX_MS, ms(rule.after)])?;
+        }
+        Ok(due.into_iter().map(|(_, awaited)| awaited).collect())
+    }
+}

@@ -1,0 +1,212 @@
+//! What vendors say later. Each report is kept, and counts once, however often and in whatever order they come.
+
+mod apply;
+mod awaited;
+
+use rusqlite::{OptionalExtension, params};
+
+use crate::model::message::{DestinationName, MessageId};
+use crate::model::reports::{Progress, Report, VendorReport};
+use crate::policy::consent::OptOut;
+use crate::store::inbox::Turn;
+
+/// In `failed_channel`: the vendor says that no channel is left.
+const ALL_CHANNELS: &str = "all";
+
+pub(in crate::store::inbox) const KEEP_REPORT: &str =
+    "INSERT INTO report (at_ms, destination, item, message_id, delivery, code, text, vendor_ref, failed_channel,
+                         account_trouble, opt_out)
+     VALUES (?1, ?2, ?3, coalesce(?4, ''), ?5, ?6, ?7, ?8, ?9, ?10, ?11)
+     ON CONFLICT (destination, item) DO UPDATE SET message_id = ?4 WHERE message_id = '' AND ?4 IS NOT NULL";
+
+/// A vendor's ids are unique only within its account, which several destinations may share. ?1 is one of them.
+macro_rules! same_account {
+    () => {
+        "(+destination = ?1 OR +destination IN (
+           SELECT other.destination FROM vendor_account AS own JOIN vendor_account AS other USING (account) WHERE own.destination = ?1))"
+    };
+}
+
+/// What became of some reports.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct ReportsTaken {
+    /// Not known before.
+    pub new: usize,
+    /// They changed the state of a message.
+    pub settled: usize,
+    /// They name no message of ours. Something else sends by the same account.
+    pub strange: usize,
+}
+
+impl ReportsTaken {
+    /// Says in the log what is worth reading.
+    pub fn log(&self, destination: &DestinationName) {
+        let Self { new, settled, strange } = self;
+        log::debug!("{destination}: {new} new delivery reports");
+        if *settled > 0 {
+            log::info!("{destination}: delivery reports have settled {settled} messages");
+        }
+        if *strange > 0 {
+            log::warn!(
+                "{destination}: {strange} delivery reports match no message of this agent. Check whether another system uses this account"
+            );
+        }
+    }
+}
+
+impl Turn<'_> {
+    /// Takes in what the vendor of this destination reports.
+    pub fn take_reports(
+        &self,
+        destination: &DestinationName,
+        reports: &[Report],
+    ) -> rusqlite::Result<ReportsTaken> {
+        self.take_vendor_reports(destination, &reports.iter().cloned().map(Into::into).collect::<Vec<_>>())
+    }
+
+    pub(crate) fn take_vendor_reports(
+        &self,
+        destination: &DestinationName,
+        reports: &[VendorReport],
+    ) -> rusqlite::Result<ReportsTaken> {
+        let (mut taken, mut has_unknown_copy) = (ReportsTaken::default(), false);
+        for report in reports {
+            let message_id = match (&report.message_id, &report.vendor_ref) {
+                (None, Some(vendor_ref)) => self.message_with_ref(destination, vendor_ref)?,
+                (message_id, _) => message_id.as_ref().map(|id| self.current_id(id)).transpose()?,
+            };
+            if !self.keep_report(destination, message_id.as_ref(), report)? {
+                continue;
+            }
+            taken.new += 1;
+            match self.apply_to_message(destination, message_id.as_ref(), report.vendor_ref.as_deref())? {
+                Some(is_settled) => taken.settled += usize::from(is_settled),
+                None => {
+                    taken.strange += 1;
+                    has_unknown_copy |= message_id
+                        .as_ref()
+                        .is_some_and(crate::store::inbox::actions::event_group::is_copy_id);
+                }
+            }
+        }
+        if has_unknown_copy {
+            self.start_copy_search()?;
+        }
+        Ok(taken)
+    }
+
+    /// Follows the storing of a report. Returns whether the message's status changed, or `None` if there is no such message.
+    pub(in crate::store::inbox) fn apply_to_message(
+        &self,
+        destination: &DestinationName,
+        message_id: Option<&MessageId>,
+        vendor_ref: Option<&str>,
+    ) -> rusqlite::Result<Option<bool>> {
+        let found = self
+            .prepare_cached("SELECT id FROM inbox WHERE message_id = ?1")?
+            .query_row([message_id], |row| row.get(0))
+            .optional()?;
+        let Some(id) = found else { return Ok(None) };
+        if let Some(vendor_ref) = vendor_ref
+            && self.learn_vendor_ref(id, vendor_ref)?
+        {
+            self.link_reports(destination, id, vendor_ref)?;
+        }
+        self.apply_reports(id).map(Some)
+    }
+
+    /// Whether the vendor has reported anything about this message, and therefore had it.
+    pub(crate) fn has_report(&self, id: i64) -> rusqlite::Result<bool> {
+        self.prepare_cached("SELECT 1 FROM inbox JOIN report USING (message_id) WHERE inbox.id = ?1")?
+            .exists([id])
+    }
+
+    /// Applies the reports that named only the vendor's id, and arrived before we knew it.
+    pub(crate) fn match_early_reports(
+        &self,
+        destination: &DestinationName,
+        id: i64,
+        vendor_ref: &str,
+    ) -> rusqlite::Result<()> {
+        if self.link_reports(destination, id, vendor_ref)? {
+            self.apply_reports(id)?;
+        }
+        Ok(())
+    }
+
+    fn link_reports(
+        &self,
+        destination: &DestinationName,
+        id: i64,
+        vendor_ref: &str,
+    ) -> rusqlite::Result<bool> {
+        // Every accepted message comes through here, and nearly none has such a report.
+        let sql =
+            "SELECT 1 FROM report INDEXED BY report_unmatched WHERE message_id = '' AND vendor_ref = ?1";
+        if !self.prepare_cached(sql)?.exists([vendor_ref])?
+            || self.message_with_ref(destination, vendor_ref)?.is_none()
+        {
+            return Ok(false);
+        }
+        let sql = concat!(
+            "UPDATE report INDEXED BY report_unmatched SET message_id = (SELECT message_id FROM inbox WHERE id = ?2)
+              WHERE message_id = '' AND vendor_ref = ?3 AND ",
+            same_account!()
+        );
+        Ok(self.prepare_cached(sql)?.execute(params![destination, id, vendor_ref])? > 0)
+    }
+
+    /// False if the message has one already.
+    fn learn_vendor_ref(&self, id: i64, vendor_ref: &str) -> rusqlite::Result<bool> {
+        let sql = "UPDATE inbox SET vendor_ref = ?2 WHERE id = ?1 AND vendor_ref IS NULL";
+        Ok(self.prepare_cached(sql)?.execute(params![id, vendor_ref])? == 1)
+    }
+
+    /// None unless exactly one message has this id at the vendor.
+    pub(in crate::store::inbox) fn message_with_ref(
+        &self,
+        destination: &DestinationName,
+        vendor_ref: &str,
+    ) -> rusqlite::Result<Option<MessageId>> {
+        let mut found: Vec<MessageId> = self
+            .prepare_cached(concat!(
+                "SELECT message_id FROM inbox WHERE vendor_ref = ?2 AND ",
+                same_account!(),
+                " LIMIT 2"
+            ))?
+            .query_map(params![destination, vendor_ref], |row| row.get(0))?
+            .collect::<rusqlite::Result<_>>()?;
+        Ok(found.pop().filter(|_| found.is_empty()))
+    }
+
+    /// False if the report is a repeat, unless it names its message for the first time.
+    fn keep_report(
+        &self,
+        destination: &DestinationName,
+        message_id: Option<&MessageId>,
+        report: &VendorReport,
+    ) -> rusqlite::Result<bool> {
+        let failed_channel = match report.progress {
+            Progress::Failed => Some(ALL_CHANNELS),
+            Progress::FailedOn(channel) => Some(channel),
+            Progress::Accepted | Progress::Uncertain | Progress::Delivered => None,
+        };
+        let kept = self.prepare_cached(KEEP_REPORT)?.execute(params![
+            self.now_ms,
+            destination,
+            report.item,
+            message_id,
+            report.progress.delivery(),
+            report.code,
+            report.text,
+            report.vendor_ref,
+            failed_channel,
+            report.account_trouble,
+            report.opt_out.map(|scope| serde_json::json!(OptOut::from(scope)).to_string()),
+        ])?;
+        Ok(kept == 1)
+    }
+}
+
+#[cfg(test)]
+mod tests;

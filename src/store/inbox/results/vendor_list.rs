@@ -1,0 +1,90 @@
+//! Messages that a vendor's downloaded list can settle.
+
+use rusqlite::{Connection, OptionalExtension, params};
+
+use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
+use crate::model::reason::{ReasonCode, legacy};
+use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::queries::usage::requested_ms;
+use crate::store::inbox::{By, Move, Turn};
+
+/// A message that may have been sent, and that could still be sent again.
+#[derive(Clone)]
+pub(crate) struct Unsettled {
+    pub id: i64,
+    pub message_id: MessageId,
+    pub vendor_ref: Option<String>,
+    pub recipient: String,
+    pub payload: String,
+    pub destination: String,
+    /// Its request began between these times.
+    pub earliest_ms: i64,
+    pub latest_ms: i64,
+}
+
+/// All ERRORs, the messages in doubt, and those of either kind that wait to be sent again.
+pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> {
+    let (requested, doubt) = (requested_ms(inbox)?, crate::store::inbox::doubt::cause_sql(inbox)?);
+    inbox
+        .prepare(&format!(
+            "SELECT id, message_id, vendor_ref, recipient, payload, destination, coalesce({requested}, created_at_ms) AS earliest_ms,
+                    coalesce({requested}, updated_at_ms) AS latest_ms
+               FROM inbox WHERE id IN (
+                 SELECT id FROM inbox WHERE status = 'ERROR'
+                 UNION SELECT id FROM inbox WHERE status IN ('HELD', 'PARKED', 'CANCELLED') AND {doubt} IS NOT NULL
+                 UNION SELECT inbox.id FROM audit CROSS JOIN inbox ON message_id = target
+                        WHERE (did = 'OVERRULE' OR before = 'ERROR' AND after = 'PENDING') AND status IN ('PENDING', 'HELD', 'PARKED'))
+              ORDER BY id"
+        ))?
+        .query_map([], |row| from_row!(row => Unsettled { id, message_id, vendor_ref, recipient, payload, destination, earliest_ms, latest_ms }))?
+        .collect()
+}
+
+/// How many messages have this as our id or the vendor's.
+pub(crate) fn owners(inbox: &Connection, id: &str) -> rusqlite::Result<u32> {
+    inbox
+        .prepare_cached("SELECT count(*) FROM inbox WHERE message_id = ?1 OR vendor_ref = ?1")?
+        .query_row([id], |row| row.get(0))
+}
+
+impl Turn<'_> {
+    /// Records that the vendor lists a message, which rules out sending it again, and moves it to SENT, FAILED or ERROR. Returns its
+    /// status afterwards.
+    pub(crate) fn settle_listed(
+        &self,
+        message: &Unsettled,
+        to: Status,
+        by: &By,
+    ) -> rusqlite::Result<Option<Status>> {
+        let (id, listed) = (message.id, ReasonCode::Settle.with("it is in the vendor's list"));
+        self.prepare_cached(
+            "INSERT INTO report (at_ms, destination, item, message_id, text)
+             SELECT ?2, destination, 'list/' || message_id, message_id, ?3 FROM inbox WHERE id = ?1 ON CONFLICT DO NOTHING",
+        )?
+        .execute(params![id, self.now_ms, listed])?;
+        let status = || {
+            self.query_row("SELECT status FROM inbox WHERE id = ?1", [id], |row| row.lossy::<Status>(0))
+                .optional()
+        };
+        let is_in_doubt = self.has_incomplete_history(id)?;
+        let is_open = |from: &Status| match from {
+            Status::Cancelled => is_in_doubt,
+            from => from.is_waiting() || *from == Status::Error,
+        };
+        let Some(from) = status()?.filter(|from| *from != to && is_open(from)) else {
+            return status();
+        };
+        let reason = match to {
+            Status::Sent => ReasonCode::Settle.with(legacy::SETTLED_SENT),
+            Status::Failed => ReasonCode::Settle.with(legacy::SETTLED_FAILED),
+            _ => listed,
+        };
+        let message_id = message.message_id.clone();
+        self.change(
+            &Move { id, message_id, from, to, reason: Some(reason), at_once: false, destination: None },
+            by,
+        )?;
+        status()
+    }
+}

@@ -1,0 +1,94 @@
+//! The first half of a hand-back: a stopping agent durably gives up the messages that it has not started.
+//!
+//! Each becomes a tombstone: a CANCELLED row under another key and id, so that the message is new if it comes here again. A tombstone is
+//! a numbered change, which the next reconciliation applies together with the outbox's cursor, and therefore exactly once.
+//! `tests/model/hand_back.rs` checks the protocol.
+
+use rusqlite::{Connection, params};
+
+use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
+use crate::model::reason::ReasonCode;
+use crate::store::inbox::admin::drift;
+use crate::store::inbox::doubt::{Grounds, Objection, objection};
+use crate::store::inbox::{Record, Turn, could_be_sent, needs_adopt, records};
+
+/// A condition on `inbox` that leaves tombstones out.
+pub(in crate::store::inbox) const IS_NO_TOMBSTONE: &str =
+    "(status <> 'CANCELLED' OR dedup_key NOT GLOB '#handed-back:*')";
+/// Followed by the row id, a colon and the original key.
+const KEY_PREFIX: &str = "#handed-back:";
+/// A stored format. The reason of a HELD or PARKED message follows it.
+const REASON_PREFIX: &str = "GIVEN_AWAY: handed back. ";
+
+/// A message stays if its outbox row cannot carry something that this inbox knows.
+const GIVE_UP: &str = "
+    UPDATE inbox SET status = 'CANCELLED', reason = ?3 || iif(status = 'PENDING', '', reason), change = ?5, updated_at_ms = ?6,
+                     dedup_key = ?2 || id || ':' || dedup_key, message_id = message_id || '#' || id, behind = behind & ~4
+     WHERE id = ?1
+       AND (status = 'PENDING' OR ?4 AND (status = 'HELD' OR status = 'PARKED') AND reason <> ''
+                                     AND reason NOT GLOB 'ADOPTED:*' AND reason NOT GLOB '*ROW_CHANGED:*')
+       -- A copy or a conflict that was made here depends on its original.
+       AND dedup_key NOT GLOB '*#resend' AND substr(dedup_key, -35) NOT GLOB '#[1-9]:*'
+       -- An earlier version has released it ahead of its time, and changed only its due time.
+       AND NOT (status = 'PENDING' AND not_before_ms > max(created_at_ms, due_ms, ?6))
+       ";
+
+impl Turn<'_> {
+    /// Gives up the waiting messages of a source, and counts them. This is no result, so it has neither events nor tallies.
+    pub(crate) fn give_up_unstarted(&self, source: &str, with_holds: bool) -> rusqlite::Result<usize> {
+        if needs_adopt(self)?.is_some() || drift::is_suspended(self, source)? {
+            return Ok(0);
+        }
+        let mut give_up = self.prepare(GIVE_UP)?;
+        let ids = could_be_sent(self, source)?.into_iter();
+        ids.map(|id| {
+            // The outbox row does not show a cancellation that came during an attempt.
+            if self.apply_late_cancel(id)? || !self.outbox_can_carry_history(id)? {
+                return Ok(0);
+            }
+            give_up.execute(params![
+                id,
+                KEY_PREFIX,
+                REASON_PREFIX,
+                with_holds,
+                self.next_change(),
+                self.now_ms
+            ])
+        })
+        .sum()
+    }
+
+    /// An outbox row can say that a held message may have been sent, but not that an outcome was unknown once, which rules out failover
+    /// and resend.
+    fn outbox_can_carry_history(&self, id: i64) -> rusqlite::Result<bool> {
+        Ok(match objection(self, id, Grounds::NeverRequested)? {
+            None => true,
+            Some(Objection::IncompleteHistory) => {
+                records(self, &[id])?.iter().any(|record| record.holds().has(ReasonCode::MayBeSent))
+            }
+            Some(_) => false,
+        })
+    }
+}
+
+/// Counts the messages that were given up after the change `told`, the last one that their outbox has applied.
+pub(crate) fn count_incomplete(inbox: &Connection, source: &str, told: i64) -> rusqlite::Result<u32> {
+    let sql = format!(
+        "SELECT count(*) FROM inbox WHERE source = ?1 AND change > ?2 AND NOT {IS_NO_TOMBSTONE} AND recipient <> ''"
+    );
+    inbox.query_row(&sql, params![source, told], |row| row.get(0))
+}
+
+/// The message that a tombstone stands for: PENDING, or HELD with its reason. `None` for any other record, and after redaction, which
+/// numbers the tombstone again.
+pub(crate) fn original(tombstone: &Record) -> Option<Record> {
+    let (_, key) = tombstone.message.dedup_key.strip_prefix(KEY_PREFIX)?.split_once(':')?;
+    let (id, _) = tombstone.message.message_id.as_str().rsplit_once('#')?;
+    let hold = tombstone.reason.as_deref()?.strip_prefix(REASON_PREFIX).filter(|_| !tombstone.wiped)?;
+    let mut record = tombstone.clone();
+    (record.message.dedup_key, record.message.message_id) = (key.to_owned(), MessageId::new(id));
+    record.status = if hold.is_empty() { Status::Pending } else { Status::Held };
+    record.reason = (!hold.is_empty()).then(|| hold.to_owned());
+    Some(record)
+}

@@ -1,0 +1,145 @@
+//! Pauses of all servers. An agent applies each order once, as an ordinary pause or resume, and keeps the last one of each destination.
+
+use rusqlite::{Connection, params};
+use serde::{Deserialize, Serialize};
+
+use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::{By, Turn, note, set_note};
+
+/// A `pause --all-servers` or `resume --all-servers`.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct PauseOrder {
+    pub(crate) destination: String,
+    /// The database's time in milliseconds. A later order has a higher one.
+    pub(crate) revision: i64,
+    pub(crate) is_paused: bool,
+    pub(crate) who: String,
+    pub(crate) note: Option<String>,
+}
+
+impl PauseOrder {
+    pub(crate) fn is_newer_than(&self, known: &[Self]) -> bool {
+        known.iter().all(|other| other.destination != self.destination || other.revision < self.revision)
+    }
+}
+
+/// When a destination was last paused.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(in crate::store::inbox) enum LastPause {
+    /// On this server alone, at this time by its own clock.
+    Local(i64),
+    /// At this time by the database's clock.
+    Shared(i64),
+}
+
+fn key(source: &str) -> String {
+    format!("pauses of {source}")
+}
+
+fn last_pause_key(destination: &str) -> String {
+    format!("last pause of {destination}")
+}
+
+/// The orders from this source that the agent has applied.
+pub(crate) fn applied(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<PauseOrder>> {
+    Ok(note(inbox, &key(source))?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+}
+
+impl Turn<'_> {
+    /// Applies the orders that are new to this agent, whose clock is `clock_offset_ms` ahead of the database's.
+    pub(crate) fn apply_pause_orders(
+        &self,
+        source: &str,
+        orders: &[PauseOrder],
+        clock_offset_ms: i64,
+    ) -> rusqlite::Result<()> {
+        let (mut known, names) = (applied(self, source)?, Names::read(self)?);
+        for order in orders {
+            if !order.is_newer_than(&known) {
+                continue;
+            }
+            let (name, by) = (names.current(&order.destination), |did| By {
+                who: order.who.clone(),
+                did,
+                note: order.note.clone(),
+            });
+            let paused_since = match self.paused()?.iter().any(|paused| paused == name) {
+                true => Some(self.last_pause_ms(name, clock_offset_ms)?),
+                false => None,
+            };
+            let later_pause = paused_since.filter(|since| *since > order.revision);
+            if order.is_paused {
+                self.pause(name, &by("PAUSE"))?;
+                let backdate = "UPDATE destination SET paused_at_ms = min(paused_at_ms, ?2) WHERE name = ?1";
+                self.execute(backdate, params![name, order.revision])?;
+                self.note_pause(name, LastPause::Shared(later_pause.unwrap_or(order.revision)))?;
+            } else if later_pause.is_none() {
+                self.resume(name, &by("RESUME"))?;
+            } else {
+                log::warn!(
+                    "{name} stays paused here, because the pause is dated after `resume --all-servers`. Run `onceward resume {name}` to end it"
+                );
+            }
+            known.retain(|one| one.destination != order.destination);
+            known.push(order.clone());
+        }
+        set_note(self, &key(source), &serde_json::json!(known).to_string())
+    }
+
+    pub(in crate::store::inbox) fn note_pause(
+        &self,
+        destination: &str,
+        pause: LastPause,
+    ) -> rusqlite::Result<()> {
+        set_note(self, &last_pause_key(destination), &serde_json::json!(pause).to_string())
+    }
+
+    /// By the database's clock. An order to resume that this agent reads late must not end a pause that an operator has set since.
+    fn last_pause_ms(&self, destination: &str, clock_offset_ms: i64) -> rusqlite::Result<i64> {
+        let noted =
+            note(self, &last_pause_key(destination))?.and_then(|json| serde_json::from_str(&json).ok());
+        let local_ms: i64 = match noted {
+            Some(LastPause::Shared(at_ms)) => return Ok(at_ms),
+            Some(LastPause::Local(at_ms)) => at_ms,
+            // Release 0.1.0 left no note.
+            None => {
+                let sql = "SELECT coalesce(max(paused_at_ms), 0) FROM destination WHERE name = ?1";
+                self.query_row(sql, [destination], |row| row.get(0))?
+            }
+        };
+        Ok(local_ms.saturating_sub(clock_offset_ms))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::db;
+    use crate::store::inbox::Inbox;
+
+    #[test]
+    fn a_resume_ends_only_earlier_pauses_whichever_source_they_came_from() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("inbox.db");
+        drop(db::create(&path, db::schema("inbox")).expect("created"));
+        let mut inbox = Inbox::open(&path).expect("opens");
+        let turn = inbox.begin(9_000, "2026-12-17").expect("begins"); // this server's clock is ahead
+        for (source, revision, is_paused, stays_paused) in
+            [("shop", 2_000, true, true), ("clinic", 1_000, false, true), ("shop", 3_000, false, false)]
+        {
+            let order =
+                PauseOrder { destination: "ALL".into(), revision, is_paused, who: "root".into(), note: None };
+            turn.apply_pause_orders(source, &[order], 6_000).expect("applied");
+            assert_eq!(!turn.paused().expect("read").is_empty(), stays_paused, "after {revision}");
+        }
+
+        // A local pause, at 3,000 by the database's clock, precedes two missed orders.
+        turn.pause("sms", &By { who: "root".into(), did: "PAUSE", note: None }).expect("paused");
+        for (source, revision, is_paused) in [("shop", 1_000, true), ("clinic", 2_000, false)] {
+            let order =
+                PauseOrder { destination: "sms".into(), revision, is_paused, who: "root".into(), note: None };
+            turn.apply_pause_orders(source, &[order], 6_000).expect("applied");
+        }
+        assert_eq!(turn.paused().expect("read"), ["sms"]);
+    }
+}

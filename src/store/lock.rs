@@ -1,0 +1,76 @@
+//! One agent for each state folder. A command that writes while the agent is down counts as one.
+//!
+//! The lock is on the folder `inbox/` itself: a lock file could be deleted and made again. The kernel knows who holds it,
+//! and takes it back when the process ends.
+
+use std::fs::File;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{FlockOperation, flock};
+
+use crate::store::db::holder;
+
+/// Held for as long as this lives.
+#[derive(Debug)]
+pub struct Lock {
+    _folder: File,
+}
+
+/// Why the lock cannot be had.
+#[derive(Debug, thiserror::Error)]
+pub enum LockError {
+    /// Somebody has it.
+    #[error("{} is in use by {holder}. Stop it first, or set another state_dir", state_dir.display())]
+    InUse {
+        /// The state folder.
+        state_dir: PathBuf,
+        /// `pid 12 [onceward]`.
+        holder: String,
+    },
+    /// There is no such folder, or this user may not use it.
+    #[error("{}: {error}{}", folder.display(), if error.kind() == ErrorKind::NotFound { ". Run `onceward init` first" } else { "" })]
+    Io {
+        /// The folder.
+        folder: PathBuf,
+        /// Why.
+        error: std::io::Error,
+    },
+}
+
+impl Lock {
+    /// Takes the lock, or fails at once.
+    pub fn take(state_dir: &Path) -> Result<Self, LockError> {
+        let path = state_dir.join("inbox");
+        let folder = File::open(&path).map_err(|error| LockError::Io { folder: path.clone(), error })?;
+        match flock(&folder, FlockOperation::NonBlockingLockExclusive) {
+            Ok(()) => Ok(Self { _folder: folder }),
+            Err(rustix::io::Errno::WOULDBLOCK) => Err(LockError::InUse {
+                state_dir: state_dir.to_owned(),
+                holder: holder::of_folder(&path).unwrap_or_else(|| "another process".into()),
+            }),
+            Err(error) => Err(LockError::Io { folder: path, error: error.into() }),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_second_one_is_told_who_has_the_folder() {
+        let dir = tempfile::tempdir().expect("a folder");
+        std::fs::create_dir(dir.path().join("inbox")).expect("made");
+        let first = Lock::take(dir.path()).expect("free");
+        let refused = Lock::take(dir.path()).expect_err("taken").to_string();
+        assert!(refused.contains(&format!("pid {}", std::process::id())), "{refused}");
+        drop(first);
+        // A program that another test is just starting may hold it for a moment.
+        let free = (0..200).any(|_| {
+            std::thread::sleep(std::time::Duration::from_millis(10));
+            holder::of_folder(&dir.path().join("inbox")).is_none() && Lock::take(dir.path()).is_ok()
+        });
+        assert!(free);
+    }
+}

@@ -1,0 +1,69 @@
+//! How batches are stored. Their messages are ordinary rows with the keys `batch:NAME:DIGEST`. The definition that these keys
+//! derive from is stored under `batch:NAME` in every database that has the keys, so that backups and replicas have both.
+
+use std::path::Path;
+
+use rusqlite::Connection;
+use serde::{Deserialize, Serialize};
+
+use super::{OWN, sqlite};
+use crate::store::db::Use;
+use crate::store::inbox::admin::batches::PREFIX;
+use crate::store::{db, inbox};
+
+/// What the first upload fixes for all later ones. It has no personal data, and is never deleted.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Definition {
+    pub(crate) name: String,
+    /// The key of the digests. Without it, the digests in events and exports reveal no phone number.
+    pub(crate) secret: String,
+    pub(crate) source: String,
+    /// The server of the first upload.
+    pub(crate) host: String,
+    pub(crate) region: String,
+    pub(crate) key_column: Option<String>,
+    pub(crate) template: Option<String>,
+    pub(crate) kind: Option<String>,
+    pub(crate) destination: Option<String>,
+    #[serde(default)]
+    pub(crate) is_advertising: bool,
+    /// The send time as it was written.
+    pub(crate) at: Option<String>,
+    pub(crate) not_before_ms: Option<i64>,
+    pub(crate) created_at_ms: i64,
+    /// Increases before and after each upload, to detect a restore.
+    pub(crate) revision: u64,
+}
+
+impl Definition {
+    pub(crate) fn key(&self) -> String {
+        format!("{PREFIX}{}", self.name)
+    }
+
+    pub(crate) fn to_json(&self) -> String {
+        serde_json::to_string(self).expect("it consists of strings and numbers")
+    }
+
+    /// A damaged copy counts as missing. A batch that has keys and no definition accepts no upload.
+    pub(crate) fn parse_all(stored: &[String]) -> Vec<Self> {
+        stored.iter().filter_map(|json| serde_json::from_str(json).ok()).collect()
+    }
+}
+
+/// The keys and values that a shared outbox must have: its own batches, which it may have lost, and this server's local batches,
+/// which no other server may start again.
+pub(crate) fn to_share(
+    inbox: &Connection,
+    state_dir: &Path,
+    source: &str,
+) -> rusqlite::Result<Vec<(String, String)>> {
+    let mut stored = inbox::admin::batches::definitions(inbox)?;
+    // A damaged outbox.db must not stop the shared source.
+    if let Ok(outbox) = db::open(&sqlite::own_path(state_dir), Use::Reading) {
+        stored.extend(sqlite::batches::definitions(&outbox).unwrap_or_default());
+    }
+    let shared = Definition::parse_all(&stored)
+        .into_iter()
+        .filter(|batch| batch.source == OWN || batch.source == source);
+    Ok(shared.map(|batch| (batch.key(), batch.to_json())).collect())
+}

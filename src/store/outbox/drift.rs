@@ -1,0 +1,166 @@
+//! Schema drift: how an outbox differs from the schema of its format version, typically after a framework has recreated its tables.
+//!
+//! Each store describes both schemas as a [`Shape`]. Objects that only the actual schema has belong to the application.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::RangeInclusive;
+
+use crate::model::reason::ReasonCode;
+
+/// Differences that a reason names. The others are counted.
+const LISTED: usize = 5;
+
+/// In the order of creation.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Kind {
+    Table,
+    Column,
+    Unique,
+    View,
+    Function,
+    Trigger,
+    Row,
+    Index,
+}
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Object {
+    pub(crate) kind: Kind,
+    /// Empty for a function or a view.
+    pub(crate) table: String,
+    pub(crate) name: String,
+}
+
+/// Each object with its definition, in a form that harmless respelling does not change.
+pub(crate) type Shape = BTreeMap<Object, String>;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Difference {
+    pub(crate) object: Object,
+    pub(crate) is_missing: bool,
+}
+
+/// The result of comparing an outbox with its expected schema. The default is an intact schema.
+#[derive(Clone, Default, Debug)]
+pub struct Drift {
+    /// The format version that the schema was compared with.
+    pub(crate) version: u32,
+    pub(crate) differences: Vec<Difference>,
+    /// The schema was repaired, and the agent has yet to compare its queued messages with their rows.
+    pub(crate) was_repaired: bool,
+    /// Release 0.1.0 served the outbox despite these differences, and they cannot cause a duplicate.
+    pub(crate) is_tolerated: bool,
+}
+
+impl Object {
+    pub(crate) fn new(kind: Kind, table: &str, name: &str) -> Self {
+        Self { kind, table: table.to_owned(), name: name.to_owned() }
+    }
+
+    pub(crate) fn table(name: &str) -> Self {
+        Self::new(Kind::Table, name, name)
+    }
+}
+
+impl Drift {
+    pub(crate) fn between(version: u32, expected: &Shape, actual: &Shape) -> Self {
+        let differences = expected
+            .iter()
+            .filter(|(object, definition)| actual.get(object) != Some(definition))
+            .map(|(object, _)| Difference {
+                object: object.clone(),
+                is_missing: !actual.contains_key(object),
+            })
+            .collect();
+        Self { version, differences, was_repaired: false, is_tolerated: false }
+    }
+
+    /// Compares with the earliest of `versions` that fits best. A schema dump keeps the tables, but not the row with their version.
+    pub(crate) fn from_closest<E>(
+        versions: RangeInclusive<u32>,
+        actual: &Shape,
+        expected: impl Fn(u32) -> Result<Shape, E>,
+    ) -> Result<Self, E> {
+        let compare = |version| Ok(Self::between(version, &expected(version)?, actual));
+        let mut closest = compare(*versions.start())?;
+        for version in versions.skip(1) {
+            if closest.is_empty() {
+                break;
+            }
+            closest = std::cmp::min_by_key(closest, compare(version)?, |drift| drift.differences.len());
+        }
+        Ok(closest)
+    }
+
+    pub(crate) fn add_missing_row(&mut self, table: &str, name: &str) {
+        self.differences.push(Difference { object: Object::new(Kind::Row, table, name), is_missing: true });
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.differences.is_empty()
+    }
+
+    /// An index affects only speed. Anything else can break a guarantee.
+    pub(crate) fn needs_repair(&self) -> bool {
+        self.objects().any(|object| object.kind != Kind::Index)
+    }
+
+    pub(crate) fn stops_sending(&self) -> bool {
+        self.needs_repair() && !self.is_tolerated
+    }
+
+    pub(crate) fn objects(&self) -> impl Iterator<Item = &Object> {
+        self.differences.iter().map(|difference| &difference.object)
+    }
+
+    pub(crate) fn lacks_table(&self, name: &str) -> bool {
+        self.objects().any(|object| object.kind == Kind::Table && object.name == name)
+    }
+
+    /// What to tell the operator, unless the schema is intact.
+    pub(crate) fn reason(&self, source: &str) -> Option<String> {
+        let effect = if self.stops_sending() {
+            "Its messages are not sent"
+        } else if self.needs_repair() {
+            "Its messages are still sent, but corrections and deletions of rows can go unnoticed"
+        } else {
+            "It may be slow"
+        };
+        (!self.is_empty()).then(|| {
+            ReasonCode::SourceDrift.with(format_args!(
+                "its schema has drifted: {self}. {effect} until you run `onceward migrate {source}`"
+            ))
+        })
+    }
+}
+
+impl fmt::Display for Drift {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let is_implied = |object: &Object| object.kind != Kind::Table && self.lacks_table(&object.table);
+        let mut parts: Vec<String> =
+            self.differences.iter().filter(|one| !is_implied(&one.object)).map(ToString::to_string).collect();
+        if parts.len() > LISTED {
+            let more = parts.drain(LISTED..).count();
+            parts.push(format!("and {more} more"));
+        }
+        f.write_str(&parts.join(", "))
+    }
+}
+
+impl fmt::Display for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Object { kind, table, name } = &self.object;
+        f.write_str(if self.is_missing { "missing " } else { "changed " })?;
+        match kind {
+            Kind::Table => write!(f, "table {name}"),
+            Kind::Column => write!(f, "column {table}.{name}"),
+            Kind::Unique => write!(f, "UNIQUE on {table}.{name}"),
+            Kind::View => write!(f, "view {name}"),
+            Kind::Function => write!(f, "function {name}"),
+            Kind::Trigger => write!(f, "trigger {name}"),
+            Kind::Row => write!(f, "row {name} in {table}"),
+            Kind::Index => write!(f, "index {name}"),
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! The location of the opt-out list. If `outbox.db` is moved or replaced while the agent runs, nothing is sent.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+
+use super::suppress::head::{Head, HeadReader};
+use super::suppress::rows;
+use crate::policy::consent::OptOuts;
+use crate::store::db;
+use crate::store::db::migrate::OUTBOX;
+use crate::store::db::{DbError, FilePlace, Use};
+
+/// The table `suppress` in one `outbox.db`.
+#[derive(Debug)]
+pub struct OptOutList {
+    path: PathBuf,
+    place: OnceLock<FilePlace>,
+    reader: Mutex<Option<HeadReader>>,
+    loaded: Mutex<Loaded>,
+}
+
+#[derive(Debug, Default)]
+struct Loaded {
+    head: Option<Head>,
+    opt_outs: Arc<OptOuts>,
+}
+
+impl OptOutList {
+    /// Does not open the file yet.
+    pub fn new(path: &Path) -> Self {
+        Self {
+            path: path.to_owned(),
+            place: OnceLock::new(),
+            reader: Mutex::default(),
+            loaded: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Fails if `outbox.db` was moved, replaced or deleted since it was first read.
+    pub fn check_place(&self) -> Result<(), DbError> {
+        let checked = self.place.get().map_or(Ok(()), FilePlace::check);
+        checked.map_err(|why| DbError::unusable(&self.path, why))
+    }
+
+    /// The state of the list, read from the file on every call.
+    pub(crate) fn head(&self) -> Result<Head, DbError> {
+        if self.place.get().is_none() {
+            db::check_file(&self.path)?;
+            self.place.get_or_init(|| FilePlace::of(&self.path));
+        }
+        self.check_place()?;
+        let mut slot = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reader = slot.take().map_or_else(|| HeadReader::open(&self.path), Ok)?;
+        let head = reader.read().map_err(|error| DbError::new(&self.path, error))?;
+        *slot = Some(reader);
+        Ok(head)
+    }
+
+    /// Closes the file until the next read.
+    pub(crate) fn close(&self) {
+        *self.reader.lock().unwrap_or_else(PoisonError::into_inner) = None;
+    }
+
+    /// The result of the last [`Self::current`].
+    pub fn last_known(&self) -> Arc<OptOuts> {
+        self.loaded.lock().unwrap_or_else(PoisonError::into_inner).opt_outs.clone()
+    }
+
+    /// Loads the whole list into memory, for library users. The agent never calls this.
+    pub fn current(&self) -> Result<Arc<OptOuts>, DbError> {
+        let mut loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
+        let head = Some(self.head()?);
+        if loaded.head != head {
+            let mut all = OptOuts::default();
+            for page in rows::pages(&OUTBOX.open(&self.path, Use::Reading)?) {
+                for row in page.map_err(|error| DbError::new(&self.path, error))? {
+                    all.add(&row.identity.recipient.lossy(), row.identity.scope());
+                }
+            }
+            *loaded = Loaded { head, opt_outs: Arc::new(all) };
+        }
+        Ok(loaded.opt_outs.clone())
+    }
+}

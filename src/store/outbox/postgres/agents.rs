@@ -1,0 +1,116 @@
+//! The agents of a shared outbox, and the reassignment of a lost one's messages.
+
+use std::time::Duration;
+
+use tokio_postgres::types::Type;
+
+use super::{BEGIN, Server};
+use crate::model::reason::ReasonCode;
+use crate::store::db::DbError;
+use crate::store::outbox::shared::{Reassigned, SharingAgent};
+
+/// So long after it was seen last, an agent begins no more requests, however the clocks differ a little.
+const QUIET: Duration = Duration::from_secs(45);
+
+pub(super) fn last_applied_change(server: &mut Server, agent: &str) -> Result<Option<i64>, DbError> {
+    let rows = server.ask("SELECT told FROM onceward.agent WHERE id = $1", &[(&agent, Type::TEXT)])?;
+    Ok(rows.first().map(|row| row.get("told")))
+}
+
+impl Server {
+    /// Who shares the outbox, and holds what.
+    pub fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError> {
+        let rows = self.ask(
+            "SELECT agent.id, version, (extract(epoch FROM seen_at) * 1000)::bigint AS seen_at_ms,
+                    count(row.id) AS holds, min(claimed_at_ms) AS since_ms
+               FROM onceward.agent
+               LEFT JOIN onceward.outbox AS row ON claimed_by = agent.id AND status IN ('PUBLISHING', 'PUBLISHED', 'ERROR')
+              GROUP BY agent.id ORDER BY agent.id",
+            &[],
+        )?;
+        let agent = |row: &tokio_postgres::Row| SharingAgent {
+            id: row.get("id"),
+            is_this: row.get::<_, &str>("id") == this,
+            version: row.get("version"),
+            seen_at_ms: row.get("seen_at_ms"),
+            holds: row.get("holds"),
+            since_ms: row.get("since_ms"),
+        };
+        Ok(rows.iter().map(agent).collect())
+    }
+
+    /// Gives the messages of an agent that never comes back to another one. What was certainly not sent is free again; the other
+    /// agent takes the rest over as ERROR. If the first one comes back after all, it sends nothing of it.
+    ///
+    /// Refuses as long as a request of that agent can be under way, which takes at most `longest`: a person could not find out what
+    /// becomes of it.
+    pub fn reassign(
+        &mut self,
+        from: &String,
+        to: &String,
+        last_seen: &str,
+        longest: Duration,
+    ) -> Result<Reassigned, DbError> {
+        let longest_ms = self.patience.as_millis();
+        self.run(async |client| {
+            client.batch_execute(BEGIN).await?;
+            client.batch_execute(&format!("SET LOCAL statement_timeout = {longest_ms}")).await?;
+            let silent_s = (QUIET + longest).as_secs() as i64;
+            let seen = client
+                .query_typed_one(
+                    "SELECT extract(epoch FROM clock_timestamp() - seen_at)::bigint FROM onceward.agent WHERE id = $1 FOR UPDATE",
+                    &[(from, Type::TEXT)],
+                )
+                .await?;
+            if let Some(seen_s) = seen.get::<_, Option<i64>>(0).filter(|seen_s| *seen_s < silent_s) {
+                client.batch_execute("ROLLBACK").await?;
+                return Ok(Reassigned::TooEarly(seen_s, silent_s));
+            }
+            let reason = ReasonCode::Reassigned.with(format_args!("it may have been sent by the agent {from}, which was last seen at {last_seen}"));
+            let forgotten = ReasonCode::MayBeSent.with(format_args!("it may have been sent by the agent {from}, which has not been seen since the database failed over"));
+            // The server has forgotten commits, and nobody is left who knows what this agent has sent: so that may be anything.
+            let held = client
+                .execute_typed(
+                    "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = coalesce(reason, $3), claimed_by = $2,
+                                                claimed_at_ms = onceward.now_ms(), is_aside = false
+                      WHERE status = 'PENDING' AND EXISTS (SELECT FROM onceward.agent WHERE id = $1 AND seen_at IS NOT NULL
+                                                              AND compared IS DISTINCT FROM onceward.server_id())",
+                    &[(from, Type::TEXT), (to, Type::TEXT), (&forgotten, Type::TEXT)],
+                )
+                .await?;
+            // The lost commits may include another agent's hand-back of a row that it had only claimed.
+            let claimed = client
+                .execute_typed(
+                    "UPDATE onceward.outbox SET reason = $2
+                      WHERE status = 'PUBLISHING' AND claimed_by <> $1 AND reason IS NULL AND EXISTS (
+                        SELECT FROM onceward.agent WHERE id = $1 AND seen_at IS NOT NULL AND compared IS DISTINCT FROM onceward.server_id())",
+                    &[(from, Type::TEXT), (&forgotten, Type::TEXT)],
+                )
+                .await?;
+            let free = client
+                .execute_typed(
+                    "UPDATE onceward.outbox AS row SET status = 'PENDING', claimed_by = NULL, claimed_at_ms = NULL
+                      WHERE claimed_by = $1 AND status = 'PUBLISHING' AND NOT onceward.is_doubtful(row)
+                        AND EXISTS (SELECT FROM onceward.agent WHERE id = $1 AND compared = onceward.server_id())",
+                    &[(from, Type::TEXT)],
+                )
+                .await?;
+            let doubtful = client
+                .execute_typed(
+                    "UPDATE onceward.outbox SET status = 'PUBLISHING', claimed_by = $2, claimed_at_ms = onceward.now_ms(),
+                            reason = concat_ws('; ', $3, substring(reason FROM '(?:^|; )((?:HOLD|ROW_CHANGED|LIMIT_[A-Z_]+): .*)'))
+                      WHERE claimed_by = $1 AND status IN ('PUBLISHING', 'PUBLISHED', 'ERROR')",
+                    &[(from, Type::TEXT), (to, Type::TEXT), (&reason, Type::TEXT)],
+                )
+                .await?;
+            client
+                .execute_typed(
+                    "UPDATE onceward.agent SET seen_at = NULL, compared = onceward.server_id() WHERE id = $1",
+                    &[(from, Type::TEXT)],
+                )
+                .await?;
+            client.batch_execute("COMMIT").await?;
+            Ok(Reassigned::Done { doubtful, held: held + claimed, free })
+        })
+    }
+}

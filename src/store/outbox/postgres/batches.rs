@@ -1,0 +1,104 @@
+//! Batches in a shared outbox. Definitions are rows of `outbox_key` without `deleted_ms`, which retention leaves alone and
+//! applications cannot read.
+
+use serde_json::{Value, json};
+use tokio_postgres::types::Type;
+
+use super::insert::commit_durably;
+use super::people::STATUS;
+use super::{BEGIN, Server};
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::store::db::DbError;
+use crate::store::inbox::admin::batches::{Member, MemberQuery};
+
+const DEFINITIONS: &str = "
+    WITH RECURSIVE batch (key) AS (
+      SELECT min(dedup_key) FROM onceward.outbox_key WHERE dedup_key > 'batch:'
+      UNION ALL -- one index lookup skips all messages of a batch
+      SELECT (SELECT min(dedup_key) FROM onceward.outbox_key
+               WHERE dedup_key > CASE WHEN key LIKE 'batch:%:%' THEN 'batch:' || split_part(key, ':', 2) || ';' ELSE key END)
+        FROM batch WHERE key < 'batch;')
+    SELECT content FROM batch JOIN onceward.outbox_key ON dedup_key = key WHERE content LIKE '{%'";
+
+const DEFINE: &str = "INSERT INTO onceward.outbox_key (dedup_key, content) SELECT * FROM unnest($1, $2) ORDER BY 1 ON CONFLICT DO NOTHING";
+
+/// Without it, two uploads could both find a key unused, and the trigger would store the second row as a conflict.
+const LOCK_UPLOADS: &str = "SELECT pg_advisory_xact_lock('onceward.outbox_key'::regclass::oid::bigint)";
+
+const INSERT: &str = "
+    INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms)
+    SELECT dedup_key, kind, recipient, payload, class, destination, priority, nullif(not_before_ms, 0)
+      FROM json_populate_recordset(NULL::onceward.outbox, $1::text::json) AS new
+     WHERE (SELECT true FROM onceward.outbox_key AS used WHERE used.dedup_key = new.dedup_key) IS NULL";
+
+impl Server {
+    pub(crate) fn has_all_keys(&mut self) -> Result<bool, DbError> {
+        Ok(self.ask("SELECT onceward.all_known()", &[])?.iter().any(|row| row.get(0)))
+    }
+
+    pub(crate) fn batch_definitions(&mut self) -> Result<Vec<String>, DbError> {
+        Ok(self.ask(DEFINITIONS, &[])?.iter().map(|row| row.get("content")).collect())
+    }
+
+    pub(crate) fn define_batches(&mut self, definitions: &[(String, String)]) -> Result<(), DbError> {
+        let (keys, values): (Vec<String>, Vec<String>) = definitions.iter().cloned().unzip();
+        self.run(async |client| {
+            client.batch_execute(BEGIN).await?;
+            let added = client
+                .execute_typed(DEFINE, &[(&keys, Type::TEXT_ARRAY), (&values, Type::TEXT_ARRAY)])
+                .await?;
+            commit_durably(client, added).await
+        })
+    }
+
+    pub(crate) fn batch_members(
+        &mut self,
+        query: MemberQuery<'_>,
+        visit: &mut dyn FnMut(Member),
+    ) -> Result<(), DbError> {
+        let sql = format!(
+            "SELECT dedup_key, message.*
+               FROM (SELECT dedup_key FROM onceward.outbox_key WHERE dedup_key > $1 AND dedup_key < $2 ORDER BY 1 LIMIT 2000) AS used
+               LEFT JOIN LATERAL (
+                 SELECT {STATUS} AS status, CASE WHEN $3 AND recipient <> '' THEN payload END AS payload, not_before_ms,
+                        reason LIKE 'UNDELIVERED:%' AS is_undelivered
+                   FROM onceward.outbox WHERE dedup_key = used.dedup_key LIMIT 1) AS message ON true
+              ORDER BY dedup_key"
+        );
+        let (mut after, end) = (format!("{}:", query.batch_key), format!("{};", query.batch_key));
+        loop {
+            let rows = self
+                .ask(&sql, &[(&after, Type::TEXT), (&end, Type::TEXT), (&query.with_payloads, Type::BOOL)])?;
+            let Some(last) = rows.last() else { return Ok(()) };
+            after = last.get("dedup_key");
+            for row in rows {
+                visit(Member {
+                    key: row.get("dedup_key"),
+                    status: row.get::<_, Option<&str>>("status").and_then(Status::parse),
+                    payload: row.get("payload"),
+                    not_before_ms: row.get("not_before_ms"),
+                    is_undelivered: row.get::<_, Option<bool>>("is_undelivered") == Some(true),
+                    is_in_doubt: false,
+                    is_delivered: false,
+                });
+            }
+        }
+    }
+
+    pub(crate) fn insert_into_batch(&mut self, messages: &[Message]) -> Result<u32, DbError> {
+        let rows = messages.iter().map(|message| {
+            json!({
+                "dedup_key": message.dedup_key, "kind": message.kind, "recipient": message.recipient, "payload": message.payload,
+                "class": message.class.as_str(), "destination": message.destination.as_str(), "priority": message.priority,
+                "not_before_ms": message.not_before_ms,
+            })
+        });
+        let rows = rows.collect::<Value>().to_string();
+        self.run(async |client| {
+            client.batch_execute(&format!("{BEGIN}; {LOCK_UPLOADS}")).await?;
+            let inserted = client.execute_typed(INSERT, &[(&rows, Type::TEXT)]).await?;
+            commit_durably(client, inserted).await.map(|()| inserted as u32)
+        })
+    }
+}

@@ -1,0 +1,307 @@
+//! Before an agent sends again: after its start, after a failover that has forgotten commits, or after a person has given its
+//! messages to another agent. `tests/model/shared.rs` tries the rules in every order of events.
+
+use std::collections::HashSet;
+
+use tokio_postgres::types::Type;
+use tokio_postgres::{Client, Error};
+
+use super::BEGIN;
+use crate::model::reason;
+use crate::model::reason::ReasonCode;
+use crate::store::inbox::{Record, reason_in_outbox};
+use crate::store::outbox::Compared;
+
+/// A schema that was just created replaces an earlier one if an agent remembers that. It then gets the whole wait of a failover.
+const RESTART_FIRST_WAIT: &str =
+    "UPDATE onceward.server SET since = clock_timestamp() WHERE since > clock_timestamp() - interval '57 s'";
+
+/// What the server has under the key of a message.
+pub(super) enum Found {
+    /// Another agent has it, or may have sent it.
+    Anothers,
+    /// A row that is nobody's yet, or this agent's new one.
+    Free,
+    /// The row was deleted.
+    OnlyItsKey,
+    Nothing,
+}
+
+fn reason_there(mine: &Record) -> Option<&str> {
+    reason_in_outbox(mine.status, mine.delivery.as_deref(), mine.reason.as_deref())
+}
+
+/// What comes of it.
+pub(super) enum Joined {
+    Compared(Compared),
+    /// The server has seen a start of this agent that is not among `runs`: of a copy, or of what this is a copy of.
+    IsCopy,
+    /// Then, in UTC milliseconds, the agent was seen on another machine, so short a time ago that it may still send.
+    SeenElsewhere(i64),
+}
+
+/// An agent that compares its messages.
+pub(super) struct Comparing<'a> {
+    pub(super) agent: &'a String,
+    /// Its starts, the present one last.
+    pub(super) runs: &'a [String],
+    /// The server that has this agent's opt-outs, because the relay publishes them after each look.
+    pub(super) looked_at: Option<&'a str>,
+    /// Who shared the outbox before.
+    pub(super) others: &'a Vec<String>,
+    pub(super) mine: &'a [Record],
+    /// The last change among them.
+    pub(super) told: i64,
+    /// These are the last ones: all that could still be sent.
+    pub(super) last: bool,
+}
+
+impl Comparing<'_> {
+    /// Puts back what the server has forgotten, and finds out which messages another agent has now.
+    pub(super) async fn run(&self, client: &Client) -> Result<Joined, Error> {
+        client.batch_execute(BEGIN).await?;
+        if let Some(looked_at) = self.looked_at.filter(|_| self.last)
+            && client.query_typed_one("SELECT onceward.server_id()", &[]).await?.get::<_, &str>(0)
+                != looked_at
+        {
+            client.batch_execute("ROLLBACK").await?;
+            return Ok(Joined::Compared(Compared::default()));
+        }
+        // Nobody claims meanwhile, nor in the next 30 s if this is another server than before.
+        // So this must not wait for a program that has locked a row and does not commit: it is tried again.
+        client
+            .batch_execute("SELECT FROM onceward.server FOR UPDATE; SET LOCAL lock_timeout = '200ms'")
+            .await?;
+        client
+            .batch_execute(
+                "UPDATE onceward.server SET id = onceward.server_id(), since = clock_timestamp() WHERE id <> onceward.server_id()",
+            )
+            .await?;
+        // If the last start was in the same place, it has ended: only one agent at a time gets the lock there.
+        let before = client
+            .query_typed_opt(
+                "SELECT seen_at IS NULL AS was_given_up, compared IS NOT DISTINCT FROM onceward.server_id() AS is_same_server,
+                        coalesce(run <> ALL ($2), false) AS is_copy,
+                        CASE WHEN seen_at > clock_timestamp() - interval '25 s' AND split_part(run, '/', 1) <> split_part($3, '/', 1)
+                             THEN (extract(epoch FROM seen_at) * 1000)::bigint END AS seen_elsewhere_ms
+                   FROM onceward.agent WHERE id = $1",
+                &[(self.agent, Type::TEXT), (&self.runs, Type::TEXT_ARRAY), (&self.runs.last(), Type::TEXT)],
+            )
+            .await?;
+        let (mut was_given_up, mut is_same_server) = (false, false);
+        if let Some(before) = before {
+            let seen_elsewhere = before.get::<_, Option<i64>>("seen_elsewhere_ms").map(Joined::SeenElsewhere);
+            if let Some(refused) = if before.get("is_copy") { Some(Joined::IsCopy) } else { seen_elsewhere } {
+                client.batch_execute("ROLLBACK").await?;
+                return Ok(refused);
+            }
+            (was_given_up, is_same_server) = (before.get("was_given_up"), before.get("is_same_server"));
+        } else if !self.mine.is_empty() || !self.others.is_empty() {
+            client.batch_execute(RESTART_FIRST_WAIT).await?;
+        }
+        if !was_given_up && !is_same_server {
+            // A forgotten agent may have sent what looks new here. It is listed again, and everybody waits for it.
+            for sql in [
+                "INSERT INTO onceward.agent (id, version, seen_at, told) SELECT id, '', clock_timestamp(), 0 FROM unnest($1) AS id
+                 ON CONFLICT (id) DO NOTHING",
+                "UPDATE onceward.agent SET seen_at = clock_timestamp()
+                  WHERE id = ANY ($1) AND seen_at IS NULL AND compared IS DISTINCT FROM onceward.server_id()",
+            ] {
+                client.execute_typed(sql, &[(self.others, Type::TEXT_ARRAY)]).await?;
+            }
+        }
+        self.join(client).await?;
+        let all_known = self.last && client.query_typed_one("SELECT onceward.all_known()", &[]).await?.get(0);
+        if all_known {
+            super::requests::reopen(client, self.mine).await?;
+        }
+        if !was_given_up {
+            self.hand_back(client, is_same_server).await?;
+            self.restore_holds(client).await?;
+        }
+        let outdated = self.outdated(client).await?;
+        let current: Vec<Record> =
+            self.mine.iter().filter(|one| !outdated.contains(&one.id)).cloned().collect();
+        let mut compared =
+            Comparing { mine: &current, ..*self }.put_back(client, !was_given_up, all_known).await?;
+        compared.lost.extend(outdated);
+        client.batch_execute("COMMIT").await?;
+        Ok(Joined::Compared(compared))
+    }
+
+    async fn join(&self, client: &Client) -> Result<(), Error> {
+        let join = if self.last {
+            "INSERT INTO onceward.agent (id, version, told, run, seen_at, compared)
+             VALUES ($1, $2, $3, $4, clock_timestamp(), onceward.server_id())
+             ON CONFLICT (id) DO UPDATE SET version = $2, told = greatest(onceward.agent.told, $3), run = $4,
+                                            seen_at = clock_timestamp(), compared = onceward.server_id()"
+        } else {
+            "INSERT INTO onceward.agent (id, version, told, run, seen_at) VALUES ($1, $2, $3, $4, clock_timestamp())
+             ON CONFLICT (id) DO UPDATE SET version = $2, told = greatest(onceward.agent.told, $3), run = $4"
+        };
+        let version = env!("CARGO_PKG_VERSION");
+        client
+            .execute_typed(
+                join,
+                &[
+                    (self.agent, Type::TEXT),
+                    (&version, Type::TEXT),
+                    (&self.told, Type::INT8),
+                    (&self.runs.last(), Type::TEXT),
+                ],
+            )
+            .await
+            .map(drop)
+    }
+
+    /// `was_listed`: no person has given this agent's messages away. Then what it has sent was sent, whoever else has put the row
+    /// back. What waits here and belongs to nobody there may have been sent by another agent, until all have put back what they
+    /// know.
+    async fn put_back(&self, client: &Client, was_listed: bool, all_known: bool) -> Result<Compared, Error> {
+        let keys: Vec<&str> = self.mine.iter().map(|one| one.message.dedup_key.as_str()).collect();
+        let ids: Vec<&str> = self.mine.iter().map(|one| one.message.message_id.as_str()).collect();
+        let statuses: Vec<&str> = self.mine.iter().map(|one| one.status.in_outbox()).collect();
+        let reasons: Vec<Option<&str>> = self.mine.iter().map(reason_there).collect();
+        let times: Vec<i64> = self.mine.iter().map(|one| one.updated_at_ms).collect();
+        let found = client
+            .query_typed(
+                "UPDATE onceward.outbox AS row SET status = my.status, reason = my.reason, updated_at_ms = my.at_ms, claimed_by = $1,
+                                                  claimed_at_ms = coalesce(claimed_at_ms, onceward.now_ms()), is_aside = false
+                   FROM unnest($2, $3, $4, $5, $6) AS my (dedup_key, message_id, status, reason, at_ms)
+                  WHERE row.dedup_key = my.dedup_key AND row.message_id = my.message_id
+                    AND CASE WHEN row.claimed_by = $1 THEN my.status <> 'PUBLISHED' OR NOT onceward.is_doubtful(row)
+                             WHEN row.claimed_by IS NULL THEN my.status <> 'PUBLISHED' OR $8
+                             ELSE my.status <> 'PUBLISHED' AND row.status IN ('PUBLISHING', 'PUBLISHED') AND $7 END
+                 RETURNING row.dedup_key",
+                &[
+                    (self.agent, Type::TEXT),
+                    (&keys, Type::TEXT_ARRAY),
+                    (&ids, Type::TEXT_ARRAY),
+                    (&statuses, Type::TEXT_ARRAY),
+                    (&reasons, Type::TEXT_ARRAY),
+                    (&times, Type::INT8_ARRAY),
+                    (&was_listed, Type::BOOL),
+                    (&all_known, Type::BOOL),
+                ],
+            )
+            .await?;
+        if self.last {
+            // It was given away here, and the server has forgotten that. A person looks at it.
+            let reason = ReasonCode::Reassigned.with("the agent that owned it has no record of it");
+            client
+                .execute_typed(
+                    "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = $3
+                      WHERE claimed_by = $1 AND status = 'PUBLISHED' AND message_id <> ALL ($2)",
+                    &[(self.agent, Type::TEXT), (&ids, Type::TEXT_ARRAY), (&reason, Type::TEXT)],
+                )
+                .await?;
+        }
+        let found: HashSet<&str> = found.iter().map(|row| row.get(0)).collect();
+        let is_given_away = |one: &Record| reason::code(one.reason.as_deref()) == Some(ReasonCode::GivenAway);
+        let mut compared = Compared { may_send: all_known, ..Compared::default() };
+        for one in self.mine.iter().filter(|one| !found.contains(one.message.dedup_key.as_str())) {
+            if is_given_away(one) {
+                continue;
+            }
+            let waits = !one.status.is_finished();
+            let is_doubted = one.holds().has(ReasonCode::MayBeSent);
+            match self.find(client, one).await? {
+                Found::Anothers => compared.lost.push(one.id),
+                // The agent that had it since has ended it: before that, its row cannot be deleted.
+                Found::OnlyItsKey if !was_listed => compared.lost.push(one.id),
+                // A finished row is put back even without its text: `erase` wipes events that are recent enough to be inserted again.
+                _ if one.wiped && waits => {}
+                // Another agent may have had it, and a failover has forgotten that. Or a person has settled it here after its row
+                // was deleted.
+                Found::OnlyItsKey if waits && !is_doubted => compared.doubtful.push(one.id),
+                Found::OnlyItsKey => {}
+                // Another agent may have had it, so long ago that its key was deleted, too. Or the server has forgotten it.
+                Found::Nothing if waits && !is_doubted && !was_listed => compared.doubtful.push(one.id),
+                Found::Nothing | Found::Free if waits && !all_known => {}
+                Found::Nothing | Found::Free => self.insert_again(client, one).await?,
+            }
+        }
+        compared.may_send &= compared.doubtful.is_empty(); // once they are HELD, they are compared again
+        Ok(compared)
+    }
+
+    /// What the server has under the key of a message whose row is not as it was.
+    pub(super) async fn find(&self, client: &Client, mine: &Record) -> Result<Found, Error> {
+        let row = client
+            .query_typed_opt(
+                "SELECT coalesce(claimed_by <> $2, false) OR onceward.is_doubtful(row) FROM onceward.outbox AS row WHERE dedup_key = $1",
+                &[(&mine.message.dedup_key, Type::TEXT), (self.agent, Type::TEXT)],
+            )
+            .await?;
+        if let Some(row) = row {
+            return Ok(if row.get(0) { Found::Anothers } else { Found::Free });
+        }
+        let key = "SELECT FROM onceward.outbox_key WHERE dedup_key = $1";
+        let key = client.query_typed_opt(key, &[(&mine.message.dedup_key, Type::TEXT)]).await?;
+        Ok(if key.is_some() { Found::OnlyItsKey } else { Found::Nothing })
+    }
+
+    /// Puts back a row that the server has forgotten.
+    pub(super) async fn insert_again(&self, client: &Client, mine: &Record) -> Result<(), Error> {
+        let (message, status) = (&mine.message, mine.status.in_outbox());
+        let (key, id, class) = (&message.dedup_key, message.message_id.as_str(), message.class.as_str());
+        // If its program is just inserting the event again, this waits for it.
+        let insert_key = "INSERT INTO onceward.outbox_key (dedup_key) VALUES ($1) ON CONFLICT DO NOTHING";
+        client.execute_typed(insert_key, &[(key, Type::TEXT)]).await?;
+        // If it has done so, our row takes the place of that one. Another event under its key gets a key
+        // of its own, and waits for a person; unless another agent has put it back already.
+        client
+            .execute_typed(
+                "DELETE FROM onceward.outbox WHERE dedup_key = $1 AND status = 'PENDING'
+                    AND (onceward.content(kind, recipient, payload) = onceward.content($2, $3, $4)
+                         OR $1 || '#0:' || substr(onceward.content(kind, recipient, payload), 9) IN (SELECT dedup_key FROM onceward.outbox_key))",
+                &[
+                    (key, Type::TEXT),
+                    (&message.kind, Type::TEXT),
+                    (&message.recipient, Type::TEXT),
+                    (&message.payload, Type::TEXT),
+                ],
+            )
+            .await?;
+        client
+            .execute_typed(
+                "WITH another AS (
+                   UPDATE onceward.outbox SET dedup_key = dedup_key || '#0:' || substr(onceward.content(kind, recipient, payload), 9),
+                                              reason = 'OTHER_CONTENT: its dedup_key stands for other content'
+                    WHERE dedup_key = $1 AND status = 'PENDING' RETURNING dedup_key)
+                 INSERT INTO onceward.outbox_key (dedup_key) SELECT dedup_key FROM another UNION ALL SELECT $1 ON CONFLICT DO NOTHING",
+                &[(key, Type::TEXT)],
+            )
+            .await?;
+        // There is a row if this agent has claimed the event again already.
+        client
+            .execute_typed(
+                "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, message_id, class, destination, priority,
+                                             not_before_ms, expires_at_ms, traceparent, created_at_ms, status, reason, updated_at_ms,
+                                             claimed_by, claimed_at_ms, ordering_key)
+                 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, onceward.now_ms(), $17)
+                 ON CONFLICT (dedup_key) DO NOTHING",
+                &[
+                    (key, Type::TEXT),
+                    (&message.kind, Type::TEXT),
+                    (&message.recipient, Type::TEXT),
+                    (&message.payload, Type::TEXT),
+                    (&id, Type::TEXT),
+                    (&class, Type::TEXT),
+                    (&message.destination.as_str(), Type::TEXT),
+                    (&i32::from(message.priority), Type::INT4),
+                    (&message.not_before_ms, Type::INT8),
+                    (&message.expires_at_ms, Type::INT8),
+                    (&message.traceparent, Type::TEXT),
+                    (&message.created_at_ms, Type::INT8),
+                    (&status, Type::TEXT),
+                    (&reason_there(mine), Type::TEXT),
+                    (&mine.updated_at_ms, Type::INT8),
+                    (self.agent, Type::TEXT),
+                    (&message.ordering_key, Type::TEXT),
+                ],
+            )
+            .await?;
+        Ok(())
+    }
+}

@@ -1,0 +1,117 @@
+//! Finds and wipes one customer's rows in a shared outbox.
+
+use tokio_postgres::types::Type;
+
+use super::insert::commit_durably;
+use super::people::SharedRow;
+use super::requests::has_table;
+use super::{BEGIN, Server};
+use crate::model::reason::ReasonCode;
+use crate::model::recipient::RecipientSearch;
+use crate::store::db::DbError;
+use crate::store::inbox::privacy::erase::cancel_reason;
+use crate::store::inbox::{Record, reason_in_outbox};
+
+/// A condition that keeps every text that can match the search whose needle is the given parameter. A text with few ASCII
+/// digits and other characters may have its digits in another script.
+pub(super) fn may_match(text: &str, needle: &str) -> String {
+    format!(
+        "(strpos(lower(regexp_replace({text}, '[^0-9A-Za-z]', '', 'g')), {needle}) > 0
+          OR {text} ~ '[^ -~]' AND {text} !~ '([0-9][^0-9]*){{11}}')"
+    )
+}
+
+impl Server {
+    /// Reads the whole table, because no index covers every spelling.
+    pub(crate) fn rows_of_customer(
+        &mut self,
+        customer: &RecipientSearch,
+        this: &str,
+    ) -> Result<Vec<SharedRow>, DbError> {
+        let text =
+            "CASE WHEN recipient = '' AND payload LIKE 'content:%' THEN ordering_key ELSE recipient END";
+        let mut rows = self.rows(&may_match(text, "$1"), &[(&customer.needle(), Type::TEXT)], this)?;
+        rows.retain(|SharedRow { record: Record { message, wiped, .. }, .. }| match &message.ordering_key {
+            Some(key) if *wiped => customer.occurs_in(key),
+            _ => customer.matches(&message.recipient, &message.payload),
+        });
+        Ok(rows)
+    }
+
+    /// See [`SharedStore::request_cancels`](crate::store::outbox::shared::SharedStore::request_cancels).
+    pub(crate) fn request_cancels(&mut self, keys: &[&str]) -> Result<Vec<(String, i64)>, DbError> {
+        const HAS_OLD_AGENT: &str = "SELECT FROM onceward.agent WHERE seen_at IS NOT NULL AND onceward.release_order(version) < '{0,2,0}'";
+        const INSERT: &str = "INSERT INTO onceward.outbox_request (dedup_key, action) SELECT unnest($1), 'cancel' RETURNING dedup_key, id";
+        // The trigger adds a request for each conflict of a key, but a conflict can be another customer's message.
+        const REFUSE_OTHERS: &str = "
+            UPDATE onceward.outbox_request SET result = 'REFUSED', reason = $2, answered_at_ms = onceward.now_ms()
+             WHERE result IS NULL AND xmin = pg_current_xact_id()::xid AND dedup_key <> ALL ($1)";
+        let reason = ReasonCode::OtherContent.with("it is not a message of the erased customer");
+        self.run(async |client| {
+            if !has_table(client).await? || !client.query_typed(HAS_OLD_AGENT, &[]).await?.is_empty() {
+                return Ok(Vec::new());
+            }
+            client.batch_execute(BEGIN).await?;
+            let rows = client.query_typed(INSERT, &[(&keys, Type::TEXT_ARRAY)]).await?;
+            client.execute_typed(REFUSE_OTHERS, &[(&keys, Type::TEXT_ARRAY), (&reason, Type::TEXT)]).await?;
+            client.batch_execute("COMMIT").await?;
+            Ok(rows.iter().map(|row| (row.get("dedup_key"), row.get("id"))).collect())
+        })
+    }
+
+    /// Writes the final status of one of this agent's rows. While the agent is stopped, no relay does that.
+    pub(crate) fn finish_own(&mut self, record: &Record, this: &str) -> Result<(), DbError> {
+        let reason = reason_in_outbox(record.status, record.delivery.as_deref(), record.reason.as_deref());
+        self.run(async |client| {
+            client.batch_execute(BEGIN).await?;
+            let sql = "UPDATE onceward.outbox SET status = $3, reason = $4, updated_at_ms = $5
+                        WHERE message_id = $1 AND claimed_by = $2 AND status = 'PUBLISHED'";
+            let (id, status) = (record.message.message_id.as_str(), record.status.as_str());
+            client
+                .execute_typed(
+                    sql,
+                    &[
+                        (&id, Type::TEXT),
+                        (&this, Type::TEXT),
+                        (&status, Type::TEXT),
+                        (&reason, Type::TEXT),
+                        (&record.updated_at_ms, Type::INT8),
+                    ],
+                )
+                .await?;
+            client.batch_execute("COMMIT").await
+        })
+    }
+
+    /// Cancels the rows that no agent has claimed, and wipes those and the finished ones.
+    pub(crate) fn wipe(&mut self, rows: &[SharedRow]) -> Result<(), DbError> {
+        const FOUND: &str = "(dedup_key, recipient) IN (SELECT * FROM unnest($1, $2))";
+        let (keys, recipients): (Vec<&str>, Vec<&str>) =
+            rows.iter().map(|row| (&*row.record.message.dedup_key, &*row.record.message.recipient)).unzip();
+        let cancel = format!(
+            "UPDATE onceward.outbox SET status = 'CANCELLED', reason = $3, updated_at_ms = onceward.now_ms(), is_aside = false
+              WHERE {FOUND} AND status = 'PENDING'"
+        );
+        let wipe = format!(
+            "UPDATE onceward.outbox SET recipient = '', payload = onceward.content(kind, recipient, payload), ordering_key = NULL
+              WHERE {FOUND} AND status NOT IN ('PENDING', 'PUBLISHING', 'PUBLISHED')"
+        );
+        self.run(async |client| {
+            client.batch_execute(BEGIN).await?;
+            client
+                .execute_typed(
+                    &cancel,
+                    &[
+                        (&keys, Type::TEXT_ARRAY),
+                        (&recipients, Type::TEXT_ARRAY),
+                        (&cancel_reason(), Type::TEXT),
+                    ],
+                )
+                .await?;
+            let wiped = client
+                .execute_typed(&wipe, &[(&keys, Type::TEXT_ARRAY), (&recipients, Type::TEXT_ARRAY)])
+                .await?;
+            commit_durably(client, wiped).await
+        })
+    }
+}

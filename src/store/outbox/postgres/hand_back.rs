@@ -1,0 +1,138 @@
+//! The second half of a hand-back: the rows of messages that an agent has given up go to the other agents.
+
+use std::time::Duration;
+
+use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::{Client, Error};
+
+use super::compare::{Comparing, Found};
+use super::{BEGIN, IS_KNOWN, PostgresOutbox};
+use crate::model::lifecycle::Status;
+use crate::model::reason::ReasonCode;
+use crate::store::db::DbError;
+use crate::store::inbox::Record;
+use crate::store::inbox::shared::hand_back;
+use crate::store::outbox::shared::{Session, SharedOutbox};
+
+/// Joins the rows with the messages that are passed to [`Comparing::update`].
+const MINE: &str = "FROM unnest($2, $3, $4, $5) AS my (dedup_key, message_id, hold, not_before_ms) WHERE row.dedup_key = my.dedup_key";
+const IS_OWN: &str = "row.message_id = my.message_id AND claimed_by = $1 AND status IN ('PUBLISHING', 'PUBLISHED') AND NOT onceward.is_doubtful(row)";
+const HAS_OTHER_TIME: &str = "my.not_before_ms <> coalesce(row.not_before_ms, created_at_ms)";
+
+/// A row with a reason goes straight to a running agent, where an operator sees it even if it is not due. The others become free.
+const PASS_ON: [&str; 2] = [
+    "UPDATE onceward.outbox SET status = 'PENDING', claimed_by = NULL, claimed_at_ms = NULL
+      WHERE claimed_by = $1 AND status = 'PUBLISHING' AND reason IS NULL",
+    "UPDATE onceward.outbox SET claimed_by = heir.id, claimed_at_ms = onceward.now_ms()
+       FROM (SELECT id FROM onceward.agent WHERE id <> $1 AND seen_at > clock_timestamp() - interval '10 s'
+              ORDER BY seen_at DESC LIMIT 1) AS heir
+      WHERE claimed_by = $1 AND status = 'PUBLISHING'",
+];
+
+impl SharedOutbox for PostgresOutbox {
+    fn session(&mut self) -> Session<'_> {
+        Session { store: &mut self.server, this: &self.agent, opt_outs: &mut self.opt_outs }
+    }
+
+    fn prepare_to_stop(&mut self, timeout: Duration) {
+        (self.server.patience, self.told, self.untold) = (timeout, 0, Vec::new());
+    }
+
+    fn leave(&mut self) -> Result<(), DbError> {
+        // The others take over its share of the rates at once. It stays registered, because a failover needs its records.
+        let expire = format!(
+            "UPDATE onceward.agent SET seen_at = clock_timestamp() - interval '25 s' WHERE id = $1 AND {IS_KNOWN} AND onceward.all_known()"
+        );
+        let (agent, run) = (&self.agent, &self.run);
+        self.server.run(async |client| {
+            client.batch_execute(&format!("{BEGIN}; SELECT FROM onceward.server FOR UPDATE")).await?;
+            if client.execute_typed(&expire, &[(agent, Type::TEXT), (run, Type::TEXT)]).await? == 1 {
+                for sql in PASS_ON {
+                    client.execute_typed(sql, &[(agent, Type::TEXT)]).await?;
+                }
+            }
+            client.batch_execute("COMMIT").await
+        })
+    }
+}
+
+impl Comparing<'_> {
+    /// Applies the tombstones among the records.
+    pub(super) async fn hand_back(&self, client: &Client, is_same_server: bool) -> Result<(), Error> {
+        let given_up: Vec<Record> = self.mine.iter().filter_map(hand_back::original).collect();
+        if !is_same_server {
+            return self.hold_after_failover(client, &given_up).await;
+        }
+        // A trigger refuses to change the time of a claimed row. No reader sees the status in between.
+        self.update(client, &given_up, &format!("status = 'PENDING' {MINE} AND {IS_OWN}")).await?;
+        let release = format!(
+            "status = CASE WHEN hold IS NULL THEN 'PENDING' ELSE 'PUBLISHING' END, reason = hold, updated_at_ms = onceward.now_ms(),
+             claimed_by = CASE WHEN hold IS NOT NULL THEN $1 END, claimed_at_ms = CASE WHEN hold IS NOT NULL THEN claimed_at_ms END,
+             not_before_ms = CASE WHEN {HAS_OTHER_TIME} THEN my.not_before_ms ELSE row.not_before_ms END
+             {MINE} AND claimed_by = $1 AND status = 'PENDING'"
+        );
+        self.update(client, &given_up, &release).await
+    }
+
+    /// The database may have lost this hand-back and whatever the next owner did. An agent that has finished the message overwrites this.
+    async fn hold_after_failover(&self, client: &Client, given_up: &[Record]) -> Result<(), Error> {
+        for one in given_up {
+            if matches!(self.find(client, one).await?, Found::Nothing) {
+                self.insert_again(client, one).await?;
+            }
+        }
+        let reason = ReasonCode::MayBeSent
+            .with("it was handed back during a database failover, and another agent may have sent it");
+        let hold = format!(
+            "status = 'PUBLISHING', reason = '{reason}', claimed_by = coalesce(claimed_by, $1), claimed_at_ms = onceward.now_ms(), is_aside = false
+             {MINE} AND ({IS_OWN} OR row.message_id = my.message_id AND status IN ('PENDING', 'PUBLISHING') AND reason IS NULL
+                                     AND (hold IS NOT NULL OR {HAS_OTHER_TIME}))"
+        );
+        self.update(client, given_up, &hold).await
+    }
+
+    /// After a failover, another agent may get a row before this one can reclaim it. The hold then goes with the row.
+    pub(super) async fn restore_holds(&self, client: &Client) -> Result<(), Error> {
+        let held: Vec<Record> = self.mine.iter().filter(|one| one.status == Status::Held).cloned().collect();
+        let restore = format!(
+            "reason = hold {MINE} AND reason IS NULL AND (status = 'PENDING' OR status = 'PUBLISHING' AND claimed_by <> $1)"
+        );
+        self.update(client, &held, &restore).await
+    }
+
+    /// The inbox rows of queued messages that another agent has since handed back with a hold or a later time. The outbox row wins.
+    pub(super) async fn outdated(&self, client: &Client) -> Result<Vec<i64>, Error> {
+        let queued = || self.mine.iter().filter(|one| one.status == Status::Pending);
+        let rows: Vec<_> = queued().map(|one| one.id).collect();
+        let ids: Vec<_> = queued().map(|one| one.message.message_id.as_str()).collect();
+        let times: Vec<_> = queued().map(|one| one.message.not_before_ms).collect();
+        let sql = "SELECT my.id FROM unnest($1, $2, $3) AS my (id, message_id, not_before_ms) JOIN onceward.outbox AS row USING (message_id)
+                    WHERE status IN ('PENDING', 'PUBLISHING') AND (reason IS NOT NULL OR updated_at_ms IS NOT NULL AND row.not_before_ms > my.not_before_ms)";
+        let found = client
+            .query_typed(
+                sql,
+                &[(&rows, Type::INT8_ARRAY), (&ids, Type::TEXT_ARRAY), (&times, Type::INT8_ARRAY)],
+            )
+            .await?;
+        found.iter().map(|row| row.try_get("id")).collect()
+    }
+
+    /// `change` is the part of an UPDATE after SET.
+    async fn update(&self, client: &Client, records: &[Record], change: &str) -> Result<(), Error> {
+        if records.is_empty() {
+            return Ok(());
+        }
+        let keys: Vec<_> = records.iter().map(|one| &one.message.dedup_key).collect();
+        let ids: Vec<_> = records.iter().map(|one| one.message.message_id.as_str()).collect();
+        let holds: Vec<_> = records.iter().map(|one| &one.reason).collect();
+        let times: Vec<_> = records.iter().map(|one| one.message.not_before_ms).collect();
+        let values: [(&(dyn ToSql + Sync), Type); 5] = [
+            (self.agent, Type::TEXT),
+            (&keys, Type::TEXT_ARRAY),
+            (&ids, Type::TEXT_ARRAY),
+            (&holds, Type::TEXT_ARRAY),
+            (&times, Type::INT8_ARRAY),
+        ];
+        client.execute_typed(&format!("UPDATE onceward.outbox AS row SET {change}"), &values).await.map(drop)
+    }
+}

@@ -1,0 +1,90 @@
+//! Inserts messages as any program does. For the bridge from RabbitMQ, which several hosts can run.
+
+use tokio_postgres::Client;
+use tokio_postgres::error::SqlState;
+use tokio_postgres::types::Type;
+
+use super::{BEGIN, Server};
+use crate::store::db::DbError;
+
+const INSERT: &str = "
+    INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms,
+                                 expires_at_ms, traceparent)
+    SELECT dedup_key, kind, recipient, payload, coalesce(class, 'TRANSACTIONAL'), coalesce(destination, ''), ordering_key,
+           coalesce(priority, 5), not_before_ms, expires_at_ms, traceparent
+      FROM json_populate_recordset(NULL::onceward.outbox, $1::text::json)
+    ON CONFLICT (dedup_key) DO NOTHING";
+
+/// Writes an empty record to the WAL, which needs no table privileges. The lock makes retries time out while an earlier commit still
+/// waits for a standby; otherwise each retry would occupy another server connection.
+const WRITE_WAL_RECORD: &str = "
+    SELECT pg_advisory_xact_lock('onceward.outbox_key'::regclass::oid::bigint);
+    SELECT pg_logical_emit_message(true, 'onceward', ''::text)";
+
+/// Commits an insert that skips duplicates, and returns once the existing rows are as durable as the new ones.
+///
+/// A row is visible without being durable if its writer used asynchronous commit, or if the server restarted while that commit waited
+/// for a standby. A later commit flushes and replicates all earlier WAL, but only if its own transaction wrote to the WAL. Assigning
+/// a transaction ID is not enough.
+pub(super) async fn commit_durably(client: &Client, rows_inserted: u64) -> Result<(), tokio_postgres::Error> {
+    if rows_inserted == 0 {
+        client.batch_execute(WRITE_WAL_RECORD).await?;
+    }
+    client.batch_execute("COMMIT").await
+}
+
+impl Server {
+    /// Which database this is, also after a failover.
+    pub fn id(&mut self) -> Result<String, DbError> {
+        let sql = "SELECT split_part(onceward.server_id(), '/', 1) || '/' || current_database()";
+        Ok(self.ask(sql, &[])?[0].get(0))
+    }
+
+    /// Inserts rows, each a JSON object, and returns the reason for each rejected row. All other rows are durable on return,
+    /// including duplicates, which are not inserted again.
+    pub fn insert(&mut self, rows: &[String]) -> Result<Vec<Option<String>>, DbError> {
+        if rows.is_empty() {
+            return Ok(Vec::new());
+        }
+        let drift = self.recent_drift()?;
+        if drift.stops_sending() {
+            // ON CONFLICT would drop different content under a known key.
+            return Err(self.error(format!(
+                "its schema has drifted: {drift}. Run `onceward migrate` on an agent's host"
+            )));
+        }
+        let json = format!("[{}]", rows.join(","));
+        let refused = self.run(async |client| {
+            client.batch_execute(BEGIN).await?;
+            match client.execute_typed(INSERT, &[(&json, Type::TEXT)]).await {
+                Ok(inserted) => commit_durably(client, inserted).await.map(|()| None),
+                Err(error) => {
+                    let reason = refusal(&error).ok_or(error)?;
+                    client.batch_execute("ROLLBACK").await?;
+                    Ok(Some(reason))
+                }
+            }
+        })?;
+        if refused.is_none() || rows.len() == 1 {
+            return Ok(vec![refused; rows.len()]);
+        }
+        // One of them was refused, and the server does not say which.
+        let (first, rest) = rows.split_at(rows.len() / 2);
+        Ok([self.insert(first)?, self.insert(rest)?].concat())
+    }
+}
+
+/// Why a row can never be stored, if that is what went wrong. Other words than ours may repeat what is in it.
+fn refusal(error: &tokio_postgres::Error) -> Option<String> {
+    let error = error.as_db_error()?;
+    match error.code() {
+        &SqlState::CHECK_VIOLATION => Some(error.message().trim_start_matches("onceward: ").to_owned()),
+        // Also the refusal of all writes before a transaction ID wraparound. The trigger limits every indexed value.
+        &SqlState::PROGRAM_LIMIT_EXCEEDED => None,
+        // It does not fit its column, or is nested too deeply.
+        code if code.code().starts_with("22") || code.code().starts_with("54") => {
+            Some(format!("PostgreSQL cannot store the message (SQLSTATE {})", code.code()))
+        }
+        _ => None,
+    }
+}

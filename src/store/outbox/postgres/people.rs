@@ -1,0 +1,279 @@
+//! What people ask and do about a shared outbox.
+
+use tokio_postgres::types::{ToSql, Type};
+
+use super::erase::may_match;
+use super::{BEGIN, MESSAGE, Server, like, patterns, read};
+use crate::config::Route;
+use crate::model::lifecycle::Status;
+use crate::model::reason;
+use crate::model::reason::ReasonCode;
+use crate::store::db::DbError;
+use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::{Filter, Load, Record};
+use crate::store::outbox::shared::SearchPage;
+pub use crate::store::outbox::shared::{Among, Reassigned, SharedRow, SharingAgent};
+use crate::store::outbox::sqlite::waiting::OutboxPage;
+
+/// Begins the reason of a row that another agent may have sent.
+pub const REASSIGNED: &str = "REASSIGNED:";
+
+/// How a message stands, as far as its row tells: see [`reason_in_outbox`](crate::store::inbox::reason_in_outbox).
+pub(super) const STATUS: &str = "CASE WHEN status NOT IN ('PUBLISHING', 'PUBLISHED') THEN status
+                           WHEN status = 'PUBLISHING' OR reason IS NULL THEN 'PENDING'
+                           WHEN reason ~ '^(HOLD|LIMIT_[A-Z_]+|ROW_CHANGED|OTHER_CONTENT|ADOPTED|MAY_BE_SENT):' THEN 'HELD' ELSE 'PARKED' END";
+
+/// No agent has it, or it is on its way to this one. (Written so that it fits the indexes.)
+const FREE: &str = "(status = 'PENDING' AND NOT is_aside OR status = 'PENDING' AND is_aside OR status = 'PUBLISHING' AND claimed_by = $1)";
+
+/// The endings of recipients that are not four digits, with one index lookup for each distinct ending.
+const ODD_TAILS: &str = "WITH RECURSIVE known (tail) AS (
+    SELECT min(right(recipient, 4)) FROM onceward.outbox WHERE recipient <> ''
+    UNION ALL SELECT (SELECT min(right(recipient, 4)) FROM onceward.outbox WHERE recipient <> '' AND right(recipient, 4) > tail)
+                FROM known WHERE tail IS NOT NULL)
+  SELECT tail FROM known WHERE tail !~ '^[0-9]{4}$'";
+
+impl Server {
+    /// What no agent has yet. Of each kind at most so many are counted.
+    pub fn waiting(&mut self, most: u32) -> Result<Load, DbError> {
+        let rows = self.ask(
+            "SELECT count(*) FILTER (WHERE due_ms <= now_ms) AS waiting, min(due_ms) FILTER (WHERE due_ms <= now_ms) AS oldest_ms,
+                    count(*) FILTER (WHERE due_ms > now_ms) AS later, min(due_ms) FILTER (WHERE due_ms > now_ms) AS next_ms
+               FROM onceward.now_ms(), (
+                 SELECT row.* FROM onceward.waiting AS kind CROSS JOIN LATERAL (
+                   SELECT coalesce(not_before_ms, created_at_ms, 0) AS due_ms FROM onceward.outbox AS row
+                    WHERE row.status = 'PENDING' AND NOT row.is_aside
+                      AND (row.kind, row.destination, row.class, row.priority) = (kind.kind, kind.destination, kind.class, kind.priority)
+                    ORDER BY coalesce(not_before_ms, 0), id LIMIT $1) AS row
+                 UNION ALL (SELECT coalesce(not_before_ms, created_at_ms, 0) FROM onceward.outbox WHERE is_aside LIMIT $1)) AS row",
+            &[(&i64::from(most), Type::INT8)],
+        )?;
+        let count = |row: &tokio_postgres::Row, column: &str| row.get::<_, i64>(column) as u32;
+        let load = |row| Load {
+            waiting: count(row, "waiting"),
+            oldest_ms: row.get("oldest_ms"),
+            later: count(row, "later"),
+            next_ms: row.get("next_ms"),
+            ..Load::default()
+        };
+        Ok(rows.first().map(load).unwrap_or_default())
+    }
+
+    /// Some rows whose due time has too many digits for epoch milliseconds. No agent ever claims and validates them.
+    pub(crate) fn never_due(&mut self) -> Result<Vec<String>, DbError> {
+        let sql = "SELECT row.id::text FROM onceward.waiting AS kind JOIN onceward.outbox AS row USING (kind, destination, class, priority)
+                    WHERE row.status = 'PENDING' AND NOT row.is_aside AND coalesce(row.not_before_ms, 0) BETWEEN 19000000000000 AND 32471999999999 LIMIT 10";
+        Ok(self.ask(sql, &[])?.iter().map(|row| row.get("id")).collect())
+    }
+
+    /// The keys of rows that `this` agent has claimed and may not have stored yet.
+    pub(crate) fn claimed_keys(&mut self, this: &str, limit: u32) -> Result<Vec<String>, DbError> {
+        let sql =
+            "SELECT dedup_key FROM onceward.outbox WHERE claimed_by = $1 AND status = 'PUBLISHING' LIMIT $2";
+        let rows = self.ask(sql, &[(&this, Type::TEXT), (&i64::from(limit), Type::INT8)])?;
+        Ok(rows.iter().map(|row| row.get("dedup_key")).collect())
+    }
+
+    /// The message with this id or key.
+    pub fn find(&mut self, name: &str, this: &str) -> Result<Option<SharedRow>, DbError> {
+        let sql = "message_id = $1 OR dedup_key = $1 ORDER BY message_id = $1 DESC LIMIT 1";
+        Ok(self.rows(sql, &[(&name, Type::TEXT)], this)?.pop())
+    }
+
+    /// Of messages that a person names, those that no agent has.
+    pub fn free(&mut self, names: &[String], this: &str) -> Result<Vec<SharedRow>, DbError> {
+        let sql = format!("{FREE} AND (message_id = ANY ($2) OR dedup_key = ANY ($2))");
+        self.rows(&sql, &[(&this, Type::TEXT), (&names, Type::TEXT_ARRAY)], this)
+    }
+
+    /// Messages that a filter leaves and that `this` agent does not have, at most so many. (It may just have got some of them.)
+    pub fn search(
+        &mut self,
+        filter: &Filter,
+        routes: &[Route],
+        this: &str,
+        most: u32,
+        among: Among,
+    ) -> Result<Vec<SharedRow>, DbError> {
+        let rows =
+            self.search_page(filter, routes, this, SearchPage { among, before: i64::MAX, limit: most })?;
+        Ok(rows.into_iter().map(|(_, row)| row).collect())
+    }
+
+    pub(crate) fn search_page(
+        &mut self,
+        filter: &Filter,
+        routes: &[Route],
+        this: &str,
+        page: SearchPage,
+    ) -> Result<Vec<(i64, SharedRow)>, DbError> {
+        let SearchPage { among, before, limit: most } = page;
+        let search = filter.recipient(self.region);
+        let (tail, needle) = search.as_ref().map(|search| (search.tail(), search.needle())).unzip();
+        // SQL only narrows the recipients, so the limit applies afterwards.
+        let (may_match, limit) = (may_match("recipient", "$3"), search.is_none().then_some(i64::from(most)));
+        let key = like(filter.key.as_deref().unwrap_or("*"));
+        // Other content under that key has its own fingerprint, too.
+        let other = if filter.key.as_ref().is_some_and(|key| !key.contains('*')) { "#_:%" } else { "" };
+        let kind = like(filter.kind.as_deref().unwrap_or("*"));
+        let states = filter.states().unwrap_or(Status::ALL.to_vec());
+        let states: Vec<&str> = states.into_iter().map(Status::as_str).collect();
+        let (free, order) = match among {
+            Among::All => ("true", "id DESC"),
+            Among::Waiting => (FREE, "id DESC"),
+            Among::WaitingInLine => (FREE, "id"),
+        };
+        let (kinds, destinations) = patterns(routes);
+        let mut rows = self.rows_with_ids(
+            &format!("{free} AND ($2 IS NULL OR recipient <> '' AND right(recipient, 4) = ANY (ARRAY({ODD_TAILS}) || $2) AND {may_match})
+             AND (dedup_key LIKE $4 OR dedup_key LIKE $5) AND kind LIKE $6 AND (created_at_ms < $7) IS NOT TRUE
+             AND {STATUS} = ANY ($8) AND (NOT $10 OR reason LIKE 'UNDELIVERED:%')
+             AND ($11 = '' OR onceward.goes_to(destination, kind, $12, $13) = $11)
+             AND (claimed_by IS DISTINCT FROM $1 OR status = 'PUBLISHING') AND id < $14 ORDER BY {order} LIMIT $9"),
+            &[
+                (&this, Type::TEXT),
+                (&tail, Type::TEXT),
+                (&needle, Type::TEXT),
+                (&key, Type::TEXT),
+                (&format!("{key}{other}"), Type::TEXT),
+                (&kind, Type::TEXT),
+                (&filter.since_ms.unwrap_or(0), Type::INT8),
+                (&states, Type::TEXT_ARRAY),
+                (&limit, Type::INT8),
+                (&filter.undelivered, Type::BOOL),
+                (&filter.destination.as_deref().unwrap_or_default(), Type::TEXT),
+                (&kinds, Type::TEXT_ARRAY),
+                (&destinations, Type::TEXT_ARRAY),
+                (&before, Type::INT8),
+            ],
+            this,
+        )?;
+        if let Some(search) = search {
+            rows.retain(|(_, row)| {
+                search.matches(&row.record.message.recipient, &row.record.message.payload)
+            });
+            rows.truncate(most as usize);
+        }
+        Ok(rows)
+    }
+
+    /// Gives rows that wait to `this` agent, which puts them on hold for that reason. Returns the ids of all that are on their way to it
+    /// then; none if it may not take any now.
+    pub fn fetch(&mut self, ids: &[String], this: &str, reason: &str) -> Result<Vec<String>, DbError> {
+        self.run(async |client| {
+            client.batch_execute(&format!("{BEGIN}; SELECT FROM onceward.server FOR UPDATE")).await?;
+            let rows = client
+                .query_typed(
+                    "WITH fetched AS (
+                       UPDATE onceward.outbox SET status = 'PUBLISHING', reason = coalesce(reason, $3), claimed_by = $2,
+                                                  claimed_at_ms = onceward.now_ms(), is_aside = false
+                        WHERE id IN (SELECT id FROM onceward.outbox WHERE message_id = ANY ($1) AND status = 'PENDING' FOR UPDATE SKIP LOCKED)
+                          AND onceward.all_known()
+                          AND EXISTS (SELECT FROM onceward.agent WHERE id = $2 AND seen_at > clock_timestamp() - interval '25 s')
+                       RETURNING message_id)
+                     SELECT message_id FROM fetched UNION ALL
+                     SELECT message_id FROM onceward.outbox WHERE message_id = ANY ($1) AND status = 'PUBLISHING' AND claimed_by = $2",
+                    &[(&ids, Type::TEXT_ARRAY), (&this, Type::TEXT), (&reason, Type::TEXT)],
+                )
+                .await?;
+            client.batch_execute("COMMIT").await?;
+            Ok(rows.iter().map(|row| row.get(0)).collect())
+        })
+    }
+
+    /// The next rows of `this` agent after that one, for comparing.
+    pub fn page(&mut self, this: &str, after: i64, most: u32) -> Result<OutboxPage, DbError> {
+        let rows = self.ask(
+            "SELECT id, dedup_key, message_id, status, (SELECT told FROM onceward.agent WHERE id = $1) AS told FROM onceward.outbox
+              WHERE claimed_by = $1 AND id > $2 ORDER BY id LIMIT $3",
+            &[(&this, Type::TEXT), (&after, Type::INT8), (&i64::from(most), Type::INT8)],
+        )?;
+        let last_change = rows.first().and_then(|row| row.get("told")).unwrap_or(0);
+        let rows = rows
+            .iter()
+            .map(|row| (row.get("id"), row.get("dedup_key"), row.get("message_id"), row.get("status")))
+            .collect();
+        Ok(OutboxPage { last_change, rows })
+    }
+
+    pub(super) fn rows(
+        &mut self,
+        condition: &str,
+        values: &[(&(dyn ToSql + Sync), Type)],
+        this: &str,
+    ) -> Result<Vec<SharedRow>, DbError> {
+        Ok(self.rows_with_ids(condition, values, this)?.into_iter().map(|(_, row)| row).collect())
+    }
+
+    fn rows_with_ids(
+        &mut self,
+        condition: &str,
+        values: &[(&(dyn ToSql + Sync), Type)],
+        this: &str,
+    ) -> Result<Vec<(i64, SharedRow)>, DbError> {
+        let sql = format!(
+            "SELECT {MESSAGE}, {STATUS} AS inbox_status, claimed_by, claimed_at_ms, updated_at_ms, status = 'PUBLISHING' AS is_claimed
+               FROM onceward.outbox WHERE {condition}"
+        );
+        let rows = self.ask(&sql, values)?;
+        let read =
+            |row| shared_row(row, &self.settings.name, this).map_err(|error| self.error(error.to_string()));
+        rows.iter().map(read).collect()
+    }
+
+    /// Tries a transaction as the agent needs it, and returns what could make a failover forget messages.
+    pub fn check(&mut self) -> Result<Vec<&'static str>, DbError> {
+        self.run(async |client| {
+            client.batch_execute(BEGIN).await?;
+            let row = client
+                .query_typed_one(
+                    "SELECT current_setting('fsync') = 'off' AS is_unsynced, current_setting('synchronous_standby_names') = ''
+                            AND EXISTS (SELECT FROM pg_stat_replication) AS is_asynchronous, onceward.server_id()",
+                    &[],
+                )
+                .await?;
+            client.batch_execute("COMMIT").await?;
+            let warnings = [
+                ("is_unsynced", "fsync is off: a power failure can corrupt the database and cause duplicate messages"),
+                ("is_asynchronous", "replication is asynchronous (synchronous_standby_names is empty), so a failover can lose recent commits. \
+                 Agents restore the messages that they have ingested, but newly inserted ones may be lost"),
+            ];
+            Ok(warnings.into_iter().filter(|(column, _)| row.get(*column)).map(|(_, text)| text).collect())
+        })
+    }
+}
+
+/// Reads [`MESSAGE`] and what follows it.
+fn shared_row(
+    row: &tokio_postgres::Row,
+    source: &str,
+    this: &str,
+) -> Result<(i64, SharedRow), tokio_postgres::Error> {
+    let message = read(row)?.message;
+    let (status, agent): (&str, Option<String>) = (row.get("inbox_status"), row.get("claimed_by"));
+    let (reason, is_claimed): (Option<String>, bool) = (row.get("reason"), row.get("is_claimed"));
+    let did_not_arrive = status == "SENT" && reason::code(reason.as_deref()) == Some(ReasonCode::Undelivered);
+    let taken_at_ms = row.get::<_, Option<i64>>("claimed_at_ms").unwrap_or(message.created_at_ms);
+    let record = Record {
+        doubt: reason::code(row.get("reason")).filter(|code| code.implies_doubt()).map(|_| Cause::Unrecorded),
+        id: 0,
+        source: source.to_owned(),
+        status: Status::parse(status).unwrap_or(Status::Pending),
+        behind: false,
+        due_ms: message.not_before_ms,
+        taken_at_ms,
+        updated_at_ms: row.get::<_, Option<i64>>("updated_at_ms").unwrap_or(taken_at_ms),
+        asked_at_ms: None,
+        attempts: 0,
+        reason: reason.filter(|_| !did_not_arrive),
+        vendor_code: None,
+        vendor_ref: None,
+        delivery: did_not_arrive.then(|| "UNDELIVERED".into()),
+        rendered: None,
+        wiped: message.recipient.is_empty(),
+        message,
+    };
+    // This agent is about to write it down.
+    let is_on_its_way = is_claimed && agent.as_deref() == Some(this);
+    Ok((row.try_get("id")?, SharedRow { record, agent: agent.filter(|_| !is_on_its_way) }))
+}

@@ -1,0 +1,65 @@
+//! Writes the PL/pgSQL that restores a drifted shared outbox to the schema of its format version. No row is deleted.
+
+use super::shape::{self, Expected};
+use crate::store::outbox::drift::{Drift, Kind, Object};
+
+/// Without both triggers, a sent row can be deleted and inserted again with no trace but its older key. Only the agent that sent the
+/// message would recognize it. This runs first, because the repair changes `xmin`.
+const HOLD_REINSERTED: &str = "\
+UPDATE onceward.outbox AS o SET reason = 'MAY_BE_SENT: its dedup_key may have been used before the schema drifted'
+  FROM onceward.outbox_key AS k
+ WHERE k.dedup_key = o.dedup_key AND o.status IN ('PENDING', 'PUBLISHING') AND o.reason IS NULL AND NOT k.xmin = o.xmin";
+
+/// What the triggers would have done meanwhile.
+const RESTORE_ROWS: &str = include_str!("repair.sql");
+
+/// A request names its message by an id that it may lack, or that the repair may have replaced.
+const RELINK_REQUESTS: &str = "\
+UPDATE onceward.outbox_request AS r SET request_id = coalesce(nullif(request_id, ''), gen_random_uuid()::text),
+       message_id = (SELECT message_id FROM onceward.outbox WHERE dedup_key = r.dedup_key)
+ WHERE result IS NULL AND (coalesce(request_id, '') = '' OR message_id IS NOT NULL);
+";
+
+pub(super) fn statements(drift: &Drift) -> String {
+    let objects = shape::objects(drift.version);
+    let of_kind = |kind: Kind| objects.iter().filter(move |one| one.object.kind == kind);
+    let is_damaged = |one: &&Expected| {
+        let comes_with_table =
+            matches!(one.object.kind, Kind::Column | Kind::Unique) && drift.lacks_table(&one.object.table);
+        !comes_with_table && drift.objects().any(|object| *object == one.object)
+    };
+    let repair = |one: &Expected| format!("{};\n", one.repair);
+    let indexes: String = of_kind(Kind::Index).filter(is_damaged).map(repair).collect();
+    if !drift.stops_sending() {
+        return indexes;
+    }
+    // Triggers would refuse the corrections, and they prevent changes of a column's type.
+    let mut script = String::from("SET LOCAL check_function_bodies = off;\n");
+    for Expected { object: Object { table, name, .. }, .. } in of_kind(Kind::Trigger) {
+        script += &format!("DROP TRIGGER IF EXISTS {name} ON onceward.{table};\n");
+    }
+    if ["outbox_insert", "outbox_delete"]
+        .iter()
+        .all(|name| drift.objects().any(|object| object.name == *name))
+        && !drift.differences.iter().any(|one| one.is_missing && one.object.kind == Kind::Column)
+    {
+        script += &format!("{HOLD_REINSERTED};\n");
+    }
+    let is_structure =
+        |one: &&Expected| matches!(one.object.kind, Kind::Table | Kind::Column | Kind::Function | Kind::View);
+    script.extend(objects.iter().filter(is_structure).filter(is_damaged).map(repair));
+    script += RESTORE_ROWS;
+    let has_table = |name| objects.iter().any(|one| one.object == Object::table(name));
+    if has_table("outbox_request") {
+        script += RELINK_REQUESTS;
+    }
+    if has_table("schema_version") {
+        script += &format!(
+            "INSERT INTO onceward.schema_version SELECT {}, '0.1.0' WHERE NOT EXISTS (SELECT FROM onceward.schema_version);\n\
+             GRANT SELECT ON onceward.schema_version TO PUBLIC;\n",
+            drift.version
+        );
+    }
+    script.extend(of_kind(Kind::Unique).filter(is_damaged).chain(of_kind(Kind::Trigger)).map(repair));
+    script + &indexes
+}

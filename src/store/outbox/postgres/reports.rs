@@ -1,0 +1,129 @@
+//! The table `onceward.report`: a log of delivery reports that every agent reads.
+
+use std::collections::HashSet;
+
+use ring::digest::{SHA256, digest};
+use tokio_postgres::error::SqlState;
+use tokio_postgres::types::Type;
+use tokio_postgres::{Client, Error, Row};
+
+use super::insert::commit_durably;
+use super::opt_outs::opt_out_recipient;
+use super::{BEGIN, Server};
+use crate::model::fingerprint;
+use crate::store::db::DbError;
+use crate::store::inbox::shared::report_exchange::{RETENTION_MS, ReportPage, SharedReport};
+use crate::store::outbox::shared::ReportLog;
+use crate::store::outbox::shared::report_log::{LogEntry, new_opt_outs};
+
+/// Ids are committed in order, so that an agent reading by id misses no row.
+const LOCK: &str = "SELECT pg_advisory_xact_lock('onceward.report'::regclass::oid::bigint)";
+
+const DELETE_EXPIRED: &str = "
+    DELETE FROM onceward.report WHERE id = ANY (ARRAY(SELECT id FROM onceward.report ORDER BY id LIMIT $1)) AND at_ms < onceward.now_ms() - $2";
+
+pub(super) fn report_log(server: &mut Server) -> Result<Option<ReportLog>, DbError> {
+    if !server.has_table("report")? {
+        return Ok(None);
+    }
+    let sql = "SELECT concat_ws('/', id, extract(epoch FROM since), 'onceward.report'::regclass::oid) AS epoch,
+                      (SELECT coalesce(max(id), 0) FROM onceward.report) AS last_id, onceward.all_known() FROM onceward.server LIMIT 1";
+    let row = server
+        .query(sql, &[])?
+        .pop()
+        .ok_or_else(|| server.error("onceward.server is empty. Run `onceward migrate`"))?;
+    Ok(Some(ReportLog {
+        epoch: row.get("epoch"),
+        end: row.get("last_id"),
+        is_complete: row.get("all_known"),
+    }))
+}
+
+pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), DbError> {
+    let column = |value: fn(&LogEntry) -> String| entries.iter().map(value).collect::<Vec<_>>();
+    let digests = column(|entry| hash(&entry.identity()));
+    let subjects = column(|entry| hash(entry.subject()));
+    let bodies = column(|entry| serde_json::json!(entry).to_string());
+    let insert = "INSERT INTO onceward.report (digest, subject, body) SELECT * FROM unnest($1, $2, $3)
+                  ON CONFLICT DO NOTHING RETURNING digest";
+    let region = server.region;
+    server.run(async |client| {
+        // An application's uncommitted opt-out must not keep the other agents' reports waiting.
+        client.batch_execute(&format!("{BEGIN}; {LOCK}; SET LOCAL lock_timeout = '200ms'")).await?;
+        let columns = [&digests, &subjects, &bodies].map(|column| (column as _, Type::TEXT_ARRAY));
+        let inserted = client.query_typed(insert, &columns).await?;
+        let inserted: HashSet<&str> = inserted.iter().map(|row| row.get("digest")).collect();
+        let added: Vec<&LogEntry> = entries
+            .iter()
+            .zip(&digests)
+            .filter_map(|(entry, digest)| inserted.contains(digest.as_str()).then_some(entry))
+            .collect();
+        for opt_out in new_opt_outs(&added, &related(client, &added).await?) {
+            client.batch_execute("SAVEPOINT opt_out").await?;
+            match opt_out_recipient(client, opt_out.message_id, &opt_out.scope, region).await {
+                Err(error) if opt_out.is_own && error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) => {
+                    client.batch_execute("ROLLBACK TO opt_out").await?;
+                }
+                result => result?,
+            }
+        }
+        let added = inserted.len() as u64;
+        // Retention keeps pace even if no relay is ever idle.
+        client
+            .execute_typed(DELETE_EXPIRED, &[(&(2 * added as i64), Type::INT8), (&RETENTION_MS, Type::INT8)])
+            .await?;
+        commit_durably(client, added).await
+    })
+}
+
+/// See [`new_opt_outs`]. Readers of the log report a damaged row.
+async fn related(client: &Client, added: &[&LogEntry]) -> Result<Vec<LogEntry>, Error> {
+    let subjects: Vec<String> =
+        added.iter().filter(|entry| entry.can_cause_opt_out()).map(|entry| hash(entry.subject())).collect();
+    if subjects.is_empty() {
+        return Ok(Vec::new());
+    }
+    // The limit matters only if a vendor gives the same id to every message.
+    let sql = "SELECT body FROM (SELECT DISTINCT unnest($1) AS subject) AS wanted,
+                                LATERAL (SELECT body FROM onceward.report WHERE subject = wanted.subject LIMIT 100) AS found";
+    let rows = client.query_typed(sql, &[(&subjects, Type::TEXT_ARRAY)]).await?;
+    Ok(rows.iter().filter_map(|row| serde_json::from_str(row.get("body")).ok()).collect())
+}
+
+pub(super) fn reports_after(server: &mut Server, position: i64) -> Result<ReportPage, DbError> {
+    let sql = "SELECT id, body FROM onceward.report WHERE id > $1 ORDER BY id LIMIT 200";
+    let rows = server.ask(sql, &[(&position, Type::INT8)])?;
+    Ok(ReportPage { reports: parse(server, &rows)?, last: rows.last().map(|row| row.get("id")) })
+}
+
+pub(super) fn reports_about(server: &mut Server, ids: &[&str]) -> Result<Vec<SharedReport>, DbError> {
+    let subjects: Vec<String> = ids.iter().copied().map(hash).collect();
+    let sql = "SELECT id, body FROM onceward.report WHERE subject = ANY ($1) ORDER BY id";
+    let rows = server.ask(sql, &[(&subjects, Type::TEXT_ARRAY)])?;
+    parse(server, &rows)
+}
+
+/// True if there may be more.
+pub(super) fn delete_expired(server: &mut Server) -> Result<bool, DbError> {
+    if !server.has_table("report")? {
+        return Ok(false);
+    }
+    server.run(async |client| {
+        client.batch_execute(&format!("{BEGIN}; {LOCK}")).await?;
+        let deleted = client
+            .execute_typed(DELETE_EXPIRED, &[(&1_000_i64, Type::INT8), (&RETENTION_MS, Type::INT8)])
+            .await?;
+        client.batch_execute("COMMIT").await.map(|()| deleted > 0)
+    })
+}
+
+fn parse(server: &Server, rows: &[Row]) -> Result<Vec<SharedReport>, DbError> {
+    let damaged = |id: i64| server.error(format!("row {id} of onceward.report is damaged. Delete it"));
+    let entry = |row: &Row| serde_json::from_str(row.get("body")).map_err(|_| damaged(row.get("id")));
+    rows.iter().filter_map(|row| entry(row).map(LogEntry::into_report).transpose()).collect()
+}
+
+/// A vendor's id may be too long for an index, or contain NUL.
+fn hash(text: &str) -> String {
+    fingerprint::hex(&digest(&SHA256, text.as_bytes()).as_ref()[..16])
+}

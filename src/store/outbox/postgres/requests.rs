@@ -1,0 +1,259 @@
+//! The table `onceward.outbox_request`. The agent that owns a message applies its requests. Any agent handles the others, with
+//! `onceward.handle_unowned_requests`.
+
+use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::{Client, Error, Row};
+
+use super::{BEGIN, POLL, PostgresOutbox, Server};
+use crate::base::clock;
+use crate::store::db::DbError;
+use crate::store::inbox::Record;
+use crate::store::inbox::actions::requests::{
+    Answer, AnsweredCancel, Decision, OutboxRequest, RequestedAction, Revision,
+};
+use crate::store::outbox::requests::{RequestTable, Selection};
+
+/// The requests for the messages of the agent `$1`. `LIMIT 1` forces one index lookup per request, whatever the statistics.
+const OWN: &str = "
+    FROM onceward.outbox_request AS request
+    CROSS JOIN LATERAL (SELECT status, claimed_by, message_id FROM onceward.outbox WHERE dedup_key = request.dedup_key LIMIT 1) AS row
+   WHERE claimed_by = $1";
+const AWAITS_INGESTION: &str = "(status = 'PUBLISHING' AND row.message_id = request.message_id)";
+/// The outbox row does not show such a cancellation, so each agent that ingests the message applies it again.
+const IS_LATE_CANCEL: &str = "action = 'cancel' AND result = 'TOO_LATE'";
+
+impl RequestTable for PostgresOutbox {
+    fn unanswered(&mut self, selection: Selection<'_>) -> Result<Vec<OutboxRequest>, DbError> {
+        if !self.has_request_table()? {
+            return Ok(Vec::new());
+        }
+        match selection {
+            Selection::Keys(keys) => self.requests_of_claimed(keys),
+            Selection::Oldest(limit) => self.oldest_requests(limit),
+        }
+    }
+
+    fn write_back(&mut self, answers: &[Answer], revisions: &[Revision]) -> Result<usize, DbError> {
+        let keys = answers.iter().map(|answer| &answer.request.dedup_key);
+        let keys: Vec<&String> = keys.chain(revisions.iter().map(|revision| &revision.dedup_key)).collect();
+        let agent = &self.agent;
+        self.server.run(async |client| {
+            client.batch_execute(BEGIN).await?;
+            // A request stays unanswered while an application locks its message's row, or if that row was reassigned.
+            let lock = "SELECT dedup_key FROM onceward.outbox WHERE dedup_key = ANY ($2) AND claimed_by = $1 FOR UPDATE SKIP LOCKED";
+            let rows = client.query_typed(lock, &[(agent, Type::TEXT), (&keys, Type::TEXT_ARRAY)]).await?;
+            let ours: Vec<String> = rows.iter().map(|row| row.get("dedup_key")).collect();
+            let revisions: Vec<_> = revisions.iter().filter(|revision| ours.contains(&revision.dedup_key)).collect();
+            let answers: Vec<_> = answers.iter().filter(|answer| ours.contains(&answer.request.dedup_key)).collect();
+            revise(client, &revisions).await?;
+            write_answers(client, &answers).await?;
+            client.batch_execute("COMMIT").await?;
+            Ok(answers.len())
+        })
+    }
+
+    fn delete_answered(&mut self, before_ms: i64) -> Result<bool, DbError> {
+        let delete = "DELETE FROM onceward.outbox_request WHERE id IN (
+                        SELECT id FROM onceward.outbox_request
+                         WHERE id IN (SELECT id FROM onceward.outbox_request ORDER BY id LIMIT 500) AND answered_at_ms < $1
+                           FOR UPDATE SKIP LOCKED)";
+        Ok(self.has_request_table()? && self.server.commit(delete, (&before_ms, Type::INT8))? > 0)
+    }
+}
+
+type Parameter<'a> = (&'a (dyn ToSql + Sync), Type);
+
+impl PostgresOutbox {
+    /// Asks each time until the table exists: a request can follow the migration at once.
+    fn has_request_table(&mut self) -> Result<bool, DbError> {
+        self.has_requests = self.has_requests || self.server.run(has_table)?;
+        Ok(self.has_requests)
+    }
+
+    fn requests_of_claimed(&mut self, keys: &[&str]) -> Result<Vec<OutboxRequest>, DbError> {
+        let any = "SELECT FROM unnest($1) AS key, LATERAL (SELECT FROM onceward.outbox_request WHERE dedup_key = key LIMIT 1) AS request LIMIT 1";
+        if self.server.query(any, &[(&keys, Type::TEXT_ARRAY)])?.is_empty() {
+            return Ok(Vec::new());
+        }
+        let condition =
+            format!("dedup_key = ANY ($2) AND (result IS NULL OR {IS_LATE_CANCEL} AND {AWAITS_INGESTION})");
+        self.select_own(&condition, (&keys, Type::TEXT_ARRAY))
+    }
+
+    fn oldest_requests(&mut self, limit: u32) -> Result<Vec<OutboxRequest>, DbError> {
+        let any = "SELECT id FROM onceward.outbox_request WHERE result IS NULL ORDER BY id LIMIT 1";
+        if self.server.query(any, &[])?.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.handle_unowned()?;
+        let keys = format!("ARRAY(SELECT dedup_key {OWN} AND result IS NULL ORDER BY id LIMIT $2)");
+        self.select_own(
+            &format!("dedup_key = ANY ({keys}) AND result IS NULL"),
+            (&i64::from(limit), Type::INT8),
+        )
+    }
+
+    /// Leaves time between batches, because an agent claims no new messages while it ingests rows to cancel.
+    fn handle_unowned(&mut self) -> Result<(), DbError> {
+        if self.has_right_clock && self.next_unowned_requests <= clock::mono() {
+            self.server.commit("SELECT onceward.handle_unowned_requests($1)", (&self.agent, Type::TEXT))?;
+            self.next_unowned_requests = clock::mono() + POLL;
+        }
+        Ok(())
+    }
+
+    /// `condition` refers to `parameter` as `$2`.
+    fn select_own(
+        &mut self,
+        condition: &str,
+        parameter: Parameter<'_>,
+    ) -> Result<Vec<OutboxRequest>, DbError> {
+        let sql = format!(
+            "SELECT id, coalesce(request_id, id::text) AS request_id, dedup_key, action, not_before_ms,
+                    {AWAITS_INGESTION} IS TRUE AS awaits_ingestion
+             {OWN} AND {condition} ORDER BY id"
+        );
+        let rows = self.server.ask(&sql, &[(&self.agent, Type::TEXT), parameter])?;
+        rows.iter().map(read).collect::<Result<_, _>>().map_err(|error| self.server.error(error.to_string()))
+    }
+}
+
+impl Server {
+    /// Inserts a request as an application would, and returns its row. `None` if the outbox needs a migration.
+    pub(crate) fn request_reschedule(
+        &mut self,
+        key: &str,
+        not_before_ms: i64,
+    ) -> Result<Option<i64>, DbError> {
+        self.run(async |client| {
+            if !has_table(client).await? {
+                return Ok(None);
+            }
+            client.batch_execute(BEGIN).await?;
+            let insert = "INSERT INTO onceward.outbox_request (dedup_key, action, not_before_ms) VALUES ($1, 'reschedule', $2) RETURNING id";
+            let row = client.query_typed_one(insert, &[(&key, Type::TEXT), (&not_before_ms, Type::INT8)]).await?;
+            client.batch_execute("COMMIT").await?;
+            row.try_get("id")
+        })
+    }
+
+    /// `None` until an agent has answered.
+    pub(crate) fn decision(&mut self, request: i64) -> Result<Option<Decision>, DbError> {
+        let sql = "SELECT result, reason FROM onceward.outbox_request WHERE id = $1 AND result IS NOT NULL";
+        let rows = self.ask(sql, &[(&request, Type::INT8)])?;
+        Ok(rows.first().map(|row| Decision::from_columns(row.get("result"), row.get("reason"))))
+    }
+
+    pub(crate) fn answered_cancels(
+        &mut self,
+        after: i64,
+        limit: u32,
+    ) -> Result<Vec<AnsweredCancel>, DbError> {
+        if !self.run(has_table)? {
+            return Ok(Vec::new());
+        }
+        let sql = "SELECT id, coalesce(request_id, id::text) AS request_id, dedup_key, message_id, answered_at_ms
+                     FROM onceward.outbox_request
+                    WHERE id > $1 AND action = 'cancel' AND result IN ('APPLIED', 'TOO_LATE') ORDER BY id LIMIT $2";
+        let read = |row: &Row| AnsweredCancel {
+            row: row.get("id"),
+            request_id: row.get("request_id"),
+            dedup_key: row.get("dedup_key"),
+            message_id: row.get("message_id"),
+            answered_at_ms: row.get::<_, Option<i64>>("answered_at_ms").unwrap_or(0),
+        };
+        Ok(self
+            .ask(sql, &[(&after, Type::INT8), (&i64::from(limit), Type::INT8)])?
+            .iter()
+            .map(read)
+            .collect())
+    }
+
+    fn commit(&mut self, sql: &str, parameter: Parameter<'_>) -> Result<u64, DbError> {
+        self.run(async |client| {
+            client.batch_execute(BEGIN).await?;
+            let count = client.execute_typed(sql, &[parameter]).await?;
+            client.batch_execute("COMMIT").await?;
+            Ok(count)
+        })
+    }
+}
+
+/// Before an agent reclaims waiting messages whose rows are free or lost. Another agent may have answered their requests from the
+/// database alone, so those have to be applied in this agent's inbox too.
+pub(super) async fn reopen(client: &Client, mine: &[Record]) -> Result<(), Error> {
+    let keys: Vec<&String> =
+        mine.iter().filter(|one| !one.status.is_finished()).map(|one| &one.message.dedup_key).collect();
+    if keys.is_empty() || !has_table(client).await? {
+        return Ok(());
+    }
+    let reopen = format!("
+        UPDATE onceward.outbox_request AS request SET result = NULL, reason = NULL, answered_at_ms = NULL
+         WHERE dedup_key = ANY ($1) AND (SELECT claimed_by FROM onceward.outbox WHERE dedup_key = request.dedup_key) IS NULL
+           AND (id = (SELECT max(id) FROM onceward.outbox_request WHERE dedup_key = request.dedup_key AND result = 'APPLIED')
+                OR {IS_LATE_CANCEL} AND message_id = (SELECT message_id FROM onceward.outbox WHERE dedup_key = request.dedup_key)
+                OR result = 'UNKNOWN_KEY' AND to_timestamp(answered_at_ms / 1000.0) > (SELECT since FROM onceward.server)
+                   AND NOT EXISTS (SELECT FROM onceward.outbox WHERE dedup_key = request.dedup_key))");
+    client.execute_typed(&reopen, &[(&keys, Type::TEXT_ARRAY)]).await.map(drop)
+}
+
+pub(super) async fn has_table(client: &Client) -> Result<bool, Error> {
+    client
+        .query_typed_one("SELECT pg_catalog.to_regclass('onceward.outbox_request') IS NOT NULL", &[])
+        .await?
+        .try_get(0)
+}
+
+fn read(row: &Row) -> Result<OutboxRequest, Error> {
+    Ok(OutboxRequest {
+        row: row.try_get("id")?,
+        request_id: row.try_get("request_id")?,
+        dedup_key: row.try_get("dedup_key")?,
+        action: RequestedAction::parse(row.try_get("action")?, row.try_get("not_before_ms")?),
+        awaits_ingestion: row.try_get("awaits_ingestion")?,
+        last_conflict_id: None,
+    })
+}
+
+async fn revise(client: &Client, revisions: &[&Revision]) -> Result<(), Error> {
+    let keys: Vec<_> = revisions.iter().map(|one| &one.dedup_key).collect();
+    let times: Vec<_> = revisions.iter().map(|one| one.not_before_ms).collect();
+    let reasons: Vec<_> = revisions.iter().map(|one| &one.cancel_reason).collect();
+    // In every format version, a trigger refuses to change the time of a claimed row. No reader sees the status in between.
+    let unlock =
+        "UPDATE onceward.outbox SET status = 'PENDING' WHERE dedup_key = ANY ($1) AND status = 'PUBLISHED'";
+    client.execute_typed(unlock, &[(&keys, Type::TEXT_ARRAY)]).await?;
+    let write = "
+        UPDATE onceward.outbox AS row SET status = CASE WHEN cancel_reason IS NULL THEN 'PUBLISHED' ELSE 'CANCELLED' END,
+               reason = coalesce(cancel_reason, reason), not_before_ms = coalesce(new.not_before_ms, row.not_before_ms)
+          FROM unnest($1, $2, $3) AS new (dedup_key, not_before_ms, cancel_reason)
+         WHERE row.dedup_key = new.dedup_key AND status = 'PENDING'";
+    client
+        .execute_typed(
+            write,
+            &[(&keys, Type::TEXT_ARRAY), (&times, Type::INT8_ARRAY), (&reasons, Type::TEXT_ARRAY)],
+        )
+        .await
+        .map(drop)
+}
+
+async fn write_answers(client: &Client, answers: &[&Answer]) -> Result<(), Error> {
+    if answers.is_empty() {
+        return Ok(()); // the table may not exist
+    }
+    let rows: Vec<_> = answers.iter().map(|one| one.request.row).collect();
+    let ids: Vec<_> = answers.iter().map(|one| &one.request.request_id).collect();
+    let results: Vec<_> = answers.iter().map(|one| one.decision.result()).collect();
+    let reasons: Vec<_> = answers.iter().map(|one| one.decision.reason()).collect();
+    let write = "
+        UPDATE onceward.outbox_request AS request SET result = new.result, reason = new.reason, answered_at_ms = onceward.now_ms()
+          FROM unnest($1, $2, $3, $4) AS new (id, request_id, result, reason)
+         WHERE request.id = new.id AND (request.request_id = new.request_id) IS NOT FALSE";
+    let values: [Parameter<'_>; 4] = [
+        (&rows, Type::INT8_ARRAY),
+        (&ids, Type::TEXT_ARRAY),
+        (&results, Type::TEXT_ARRAY),
+        (&reasons, Type::TEXT_ARRAY),
+    ];
+    client.execute_typed(write, &values).await.map(drop)
+}

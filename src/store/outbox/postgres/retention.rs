@@ -1,0 +1,50 @@
+//! Deletes old rows and keys in small steps.
+
+use tokio_postgres::types::Type;
+
+use super::{BEGIN, PostgresOutbox};
+use crate::base::clock;
+use crate::store::db::DbError;
+
+impl PostgresOutbox {
+    pub(super) fn delete_page(
+        &mut self,
+        before_ms: i64,
+        is_retained: &dyn Fn(&str) -> bool,
+    ) -> Result<bool, DbError> {
+        let (after, keys_ms) = (self.cleaned_to, clock::ms(self.keys));
+        let (next, keys) = self.server.run(async |client| {
+            client.batch_execute(BEGIN).await?;
+            // The time of the claim is by the server's clock, which covers other agents' rows.
+            let page = client
+                .query_typed_one(
+                    "WITH page AS MATERIALIZED (SELECT id, message_id, status, updated_at_ms, claimed_at_ms FROM onceward.outbox
+                                                 WHERE id > $2 ORDER BY id LIMIT 10000),
+                     old AS (SELECT id, message_id FROM page WHERE greatest(updated_at_ms, claimed_at_ms) < $1
+                                AND status IN ('SENT', 'FAILED', 'SKIPPED', 'EXPIRED', 'CANCELLED') ORDER BY id LIMIT 500)
+                     SELECT coalesce(array_agg(id), '{}') AS ids, coalesce(array_agg(message_id), '{}') AS message_ids,
+                            CASE WHEN count(*) = 500 THEN max(id) ELSE (SELECT max(id) FROM page HAVING count(*) = 10000) END AS next
+                       FROM old",
+                    &[(&before_ms, Type::INT8), (&after, Type::INT8)],
+                )
+                .await?;
+            let old = page.try_get::<_, Vec<i64>>("ids")?.into_iter().zip(page.try_get::<_, Vec<&str>>("message_ids")?);
+            let ids: Vec<i64> = old.filter(|(_, message_id)| !is_retained(message_id)).map(|(id, _)| id).collect();
+            // Their keys stay. What a program has locked stays, too, until the next time.
+            let delete = "DELETE FROM onceward.outbox WHERE id IN (SELECT id FROM onceward.outbox WHERE id = ANY ($1) FOR UPDATE SKIP LOCKED)";
+            client.execute_typed(delete, &[(&ids, Type::INT8_ARRAY)]).await?;
+            let keys = client
+                .execute_typed(
+                    "DELETE FROM onceward.outbox_key WHERE dedup_key IN (
+                       SELECT dedup_key FROM onceward.outbox_key WHERE deleted_ms < onceward.now_ms() - $1 LIMIT 500
+                          FOR UPDATE SKIP LOCKED)",
+                    &[(&keys_ms, Type::INT8)],
+                )
+                .await?;
+            client.batch_execute("COMMIT").await?;
+            Ok((page.try_get::<_, Option<i64>>("next")?, keys))
+        })?;
+        self.cleaned_to = next.unwrap_or(0);
+        Ok(super::reports::delete_expired(&mut self.server)? || next.is_some() || keys > 0)
+    }
+}

@@ -1,0 +1,233 @@
+//! The connection to a PostgreSQL server. Gives up on one that does not answer, and connects anew after every error.
+
+mod connect;
+mod errors;
+mod stagger;
+mod tls;
+mod verifier;
+
+use std::net::IpAddr;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use futures_util::future::join3;
+use tokio::runtime::{Builder, Runtime};
+use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::{Client, Row};
+
+use self::connect::{Session, connect};
+use self::errors::{in_words, no_response};
+use crate::base::clock;
+use crate::config::SourceSettings;
+use crate::model::recipient::Region;
+use crate::net::client::date::is_own_address;
+use crate::store::db::DbError;
+use crate::store::db::migrate::POSTGRES;
+
+/// Longest time of one piece of work, with connecting.
+const PATIENCE: Duration = Duration::from_secs(15);
+
+/// How often an open connection checks whether the schema has been migrated.
+const VERSION_EVERY: Duration = Duration::from_secs(1);
+
+/// A server, connected or not.
+pub struct Server {
+    pub(super) settings: SourceSettings,
+    pub(super) patience: Duration,
+    /// For searches by recipient.
+    pub(super) region: Region,
+    runtime: Option<Runtime>,
+    session: Option<Session>,
+    /// Whether the database runs on another machine, as of the last version check.
+    pub(super) has_own_clock: bool,
+    /// The format version, as of the last successful check.
+    version: u32,
+    next_version_check: Instant,
+    pub(super) last_comparison: Option<super::drift::LastComparison>,
+}
+
+impl Drop for Server {
+    /// The system may still look up a name, for half a minute. Nobody waits for that.
+    fn drop(&mut self) {
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
+        }
+    }
+}
+
+impl Server {
+    /// Connects to nothing yet.
+    pub fn new(settings: &SourceSettings) -> Self {
+        Self {
+            settings: settings.clone(),
+            patience: PATIENCE,
+            region: Region::KOREA,
+            runtime: None,
+            session: None,
+            has_own_clock: false,
+            version: 0,
+            next_version_check: clock::mono(),
+            last_comparison: None,
+        }
+    }
+
+    pub(crate) fn in_region(mut self, region: Region) -> Self {
+        self.region = region;
+        self
+    }
+
+    /// The same for somebody who does not wait so long.
+    pub fn with_patience(mut self, patience: Duration) -> Self {
+        self.patience = patience;
+        self
+    }
+
+    /// Asks one question, which ends on the server, too, before nobody waits for it any more.
+    pub(super) fn ask(
+        &mut self,
+        sql: &str,
+        values: &[(&(dyn ToSql + Sync), Type)],
+    ) -> Result<Vec<Row>, DbError> {
+        let longest = self.patience.as_millis() / 2;
+        self.run(async |client| {
+            client
+                .batch_execute(&format!(
+                    "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY; SET LOCAL statement_timeout = {longest}; SET LOCAL jit = off"
+                ))
+                .await?;
+            let rows = client.query_typed(sql, values).await?;
+            client.batch_execute("COMMIT").await?;
+            Ok(rows)
+        })
+    }
+
+    /// Runs one statement in its own transaction, in one round trip.
+    pub(super) fn query(
+        &mut self,
+        sql: &str,
+        values: &[(&(dyn ToSql + Sync), Type)],
+    ) -> Result<Vec<Row>, DbError> {
+        self.run(async |client| statement(client, sql, values).await)
+    }
+
+    /// Does a piece of work on the connection. After an error nothing of an open transaction stays.
+    ///
+    /// Unless it reads only the system catalogs, `work` must start with [`super::BEGIN`], which sets the isolation level.
+    pub(super) fn run<T>(
+        &mut self,
+        work: impl AsyncFnOnce(&Client) -> Result<T, tokio_postgres::Error>,
+    ) -> Result<T, DbError> {
+        let runtime = match self.runtime.take() {
+            Some(runtime) => runtime,
+            None => Builder::new_current_thread()
+                .enable_all()
+                .build()
+                .map_err(|error| self.error(error.to_string()))?,
+        };
+        let done = runtime.block_on(self.run_in_session(work));
+        self.runtime = Some(runtime);
+        // Drift may be the cause of an error.
+        self.last_comparison.take_if(|_| done.is_err());
+        done.map_err(|what| self.error(what))
+    }
+
+    async fn run_in_session<T>(
+        &mut self,
+        work: impl AsyncFnOnce(&Client) -> Result<T, tokio_postgres::Error>,
+    ) -> Result<T, String> {
+        let timeout = self.patience;
+        let deadline = tokio::time::Instant::now() + timeout;
+        let open = self.session.take().filter(|session| !session.client.is_closed());
+        let is_check_due = open.is_none() || self.next_version_check <= clock::mono();
+        let session = match open {
+            Some(session) => session,
+            None => connect(&self.settings, timeout).await?,
+        };
+        let work = async {
+            if is_check_due {
+                self.inspect(&session).await?;
+            }
+            work(&session.client).await.map_err(|error| in_words(&error))
+        };
+        let done = tokio::time::timeout_at(deadline, work).await.map_err(|_| no_response(timeout))??;
+        self.session = Some(session);
+        Ok(done)
+    }
+
+    /// Reads the format version and the server's address. Behind a pooler, even the address can change within a session.
+    async fn inspect(&mut self, session: &Session) -> Result<(), String> {
+        let sql = "SELECT pg_catalog.to_regclass('onceward.schema_version') IS NOT NULL AS has_version,
+                          pg_catalog.inet_server_addr() AS address";
+        let row = statement(&session.client, sql, &[]).await.map_err(|error| in_words(&error))?.remove(0);
+        self.has_own_clock =
+            is_another_machine(session.peer, row.get("address"), is_own_address) || clock::is_set_by_a_test();
+        let stored: String = if row.get("has_version") {
+            // Version 2 added the table. If it is empty, that is reported as drift.
+            let sql = "SELECT coalesce(pg_catalog.max(version), 2)::text FROM onceward.schema_version";
+            statement(&session.client, sql, &[]).await.map_err(|error| in_words(&error))?[0].get(0)
+        } else {
+            "1".into()
+        };
+        self.version = POSTGRES.supported(Some(stored.as_str()))?;
+        self.next_version_check = clock::mono() + VERSION_EVERY;
+        Ok(())
+    }
+
+    /// The format version of the shared outbox.
+    pub(crate) fn format_version(&mut self) -> Result<u32, DbError> {
+        self.next_version_check = clock::mono();
+        self.ask("SELECT 'onceward'::regnamespace::oid", &[])?; // fails if there is no outbox at all
+        Ok(self.version)
+    }
+
+    /// An error with the server's name.
+    pub(super) fn error(&self, what: impl Into<String>) -> DbError {
+        DbError::unusable(Path::new(&self.settings.url), what)
+    }
+}
+
+/// Runs one statement at READ COMMITTED, whatever the database's default. A pooler would not keep a session setting, so the statement
+/// gets a transaction, which is pipelined: the driver sends requests in the order in which they are first polled.
+pub(super) async fn statement(
+    client: &Client,
+    sql: &str,
+    values: &[(&(dyn ToSql + Sync), Type)],
+) -> Result<Vec<Row>, tokio_postgres::Error> {
+    let begin = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '10s'";
+    let (begun, rows, committed) =
+        join3(client.batch_execute(begin), client.query_typed(sql, values), client.batch_execute("COMMIT"))
+            .await;
+    let rows = begun.and(rows)?;
+    committed.map(|()| rows)
+}
+
+/// `peer` is where the agent connected, and `server` is where PostgreSQL accepted the connection. A pooler may be between them.
+/// A local peer may lead to a container, which reads this machine's clock.
+fn is_another_machine(peer: Option<IpAddr>, server: Option<IpAddr>, is_own: fn(IpAddr) -> bool) -> bool {
+    let leads_back_here = server.is_some_and(|address| !address.is_loopback() && is_own(address));
+    peer.is_some_and(|address| !is_own(address)) && !leads_back_here
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pooler_does_not_hide_where_the_database_runs() {
+        let is_own = |address: IpAddr| address.is_loopback() || address == IpAddr::from([192, 0, 2, 1]);
+        for (peer, server, expected) in [
+            ("192.0.2.2", "192.0.2.2", true),
+            ("192.0.2.2", "127.0.0.1", true), // a pooler beside the database
+            ("192.0.2.2", "socket", true),
+            ("192.0.2.2", "192.0.2.1", false), // a remote pooler, and the database on this machine
+            ("127.0.0.1", "192.0.2.2", false),
+            ("socket", "socket", false),
+        ] {
+            assert_eq!(
+                is_another_machine(peer.parse().ok(), server.parse().ok(), is_own),
+                expected,
+                "{peer} {server}"
+            );
+        }
+    }
+}

@@ -1,0 +1,189 @@
+//! The expected schema of a shared outbox, read from the migration files. An agent may lack the privileges to create a reference
+//! schema on the server. The functions that normalize definitions apply to both these files and the catalog.
+
+use crate::store::db::migrate::{POSTGRES, POSTGRES_INITIAL};
+use crate::store::db::sql_text;
+use crate::store::db::sql_text::{Token, source, tokens, words};
+use crate::store::outbox::drift::{Kind, Object, Shape};
+
+pub(super) struct Expected {
+    pub(super) object: Object,
+    definition: String,
+    /// The SQL that creates or corrects the object.
+    pub(super) repair: String,
+}
+
+/// The objects of a format version, in the order of their creation.
+pub(super) fn objects(version: u32) -> Vec<Expected> {
+    let migrations = POSTGRES.after(1).take_while(|(next, _)| *next <= version).map(|(_, sql)| sql);
+    read_scripts(std::iter::once(POSTGRES_INITIAL).chain(migrations))
+}
+
+pub(super) fn of(objects: Vec<Expected>) -> Shape {
+    objects.into_iter().map(|one| (one.object, one.definition)).collect()
+}
+
+fn read_scripts<'a>(scripts: impl Iterator<Item = &'a str>) -> Vec<Expected> {
+    let mut objects: Vec<Expected> = Vec::new();
+    for sql in scripts {
+        for new in
+            tokens(sql).split(|token| token.text == ";").flat_map(|statement| read_statement(sql, statement))
+        {
+            match objects.iter_mut().find(|old| old.object == new.object) {
+                Some(old) => *old = new,
+                None => objects.push(new),
+            }
+        }
+    }
+    objects
+}
+
+fn read_statement(sql: &str, statement: &[Token]) -> Vec<Expected> {
+    let all = words(statement);
+    let (rest, text) = match &all[..] {
+        ["create", "or", "replace", rest @ ..] | ["create", rest @ ..] => {
+            (rest, source(sql, &statement[all.len() - rest.len()..]))
+        }
+        ["alter", "table", "onceward", ".", table, "add", "column", ..] => {
+            return read_column(sql, table, &statement[7..]);
+        }
+        _ => return Vec::new(),
+    };
+    let table = rest.windows(4).find(|part| part[..2] == ["on", "onceward"]).map_or("", |part| part[3]);
+    let one = |kind, table, name, definition, repair| {
+        vec![Expected { object: Object::new(kind, table, name), definition, repair }]
+    };
+    match *rest {
+        ["table", "onceward", ".", name, ..] => {
+            let mut objects = one(Kind::Table, name, name, String::new(), format!("CREATE {text}"));
+            objects
+                .extend(sql_text::list_items(statement).iter().flat_map(|item| read_column(sql, name, item)));
+            objects
+        }
+        ["view", "onceward", ".", name, ..] => {
+            one(Kind::View, "", name, String::new(), format!("CREATE OR REPLACE {text}"))
+        }
+        ["function", "onceward", ".", name, ..] => {
+            let body =
+                rest.iter().find(|word| word.starts_with("$$")).map_or("", |body| body.trim_matches('$'));
+            one(
+                Kind::Function,
+                "",
+                name,
+                function(body, rest.contains(&"definer")),
+                format!("CREATE OR REPLACE {text}"),
+            )
+        }
+        ["index", name, ..] => one(
+            Kind::Index,
+            table,
+            name,
+            index(text),
+            format!("DROP INDEX IF EXISTS onceward.{name};\nCREATE {text}"),
+        ),
+        ["trigger", name, ..] => {
+            one(Kind::Trigger, table, name, trigger(&format!("CREATE {text}")), format!("CREATE {text}"))
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// A column, and its uniqueness. DEFAULT must be the last clause before any CHECK or UNIQUE.
+fn read_column(sql: &str, table: &str, item: &[Token]) -> Vec<Expected> {
+    let mut all = words(item);
+    all.truncate(all.iter().position(|word| matches!(*word, "check" | "constraint")).unwrap_or(all.len()));
+    let [name, data_type, ..] = all[..] else { return Vec::new() };
+    let is_required = all.contains(&"primary") || all.contains(&"not");
+    let end = all.len() - usize::from(all.last() == Some(&"unique"));
+    let default =
+        all.iter().position(|word| *word == "default").map_or("NULL", |at| source(sql, &item[at + 1..end]));
+    let is_identity = all.contains(&"identity");
+
+    let alter = format!("ALTER TABLE onceward.{table} ALTER {name}");
+    let attribute =
+        format!("FROM pg_attribute WHERE attrelid = 'onceward.{table}'::regclass AND attname = '{name}'");
+    let mut repair = format!(
+        "ALTER TABLE onceward.{table} ADD COLUMN IF NOT EXISTS {};\n\
+         IF (SELECT atttypid <> '{data_type}'::regtype {attribute}) THEN\n  \
+           {alter} DROP DEFAULT, ALTER {name} TYPE {data_type} USING {name}::{data_type};\nEND IF;\n",
+        source(sql, item)
+    );
+    repair += &if is_identity {
+        format!(
+            "IF (SELECT attidentity = '' {attribute}) THEN\n  \
+               {alter} DROP DEFAULT, ALTER {name} SET NOT NULL;\n  {alter} ADD GENERATED ALWAYS AS IDENTITY;\n  \
+               PERFORM setval(pg_get_serial_sequence('onceward.{table}', '{name}'), max({name})) FROM onceward.{table};\nEND IF"
+        )
+    } else if is_required {
+        let filler = if default == "NULL" && data_type == "text" { "''" } else { default };
+        format!(
+            "UPDATE onceward.{table} SET {name} = {filler} WHERE {name} IS NULL;\n{alter} SET DEFAULT {default}, ALTER {name} SET NOT NULL"
+        )
+    } else {
+        format!("{alter} SET DEFAULT {default}, ALTER {name} DROP NOT NULL")
+    };
+    let definition = column(data_type, is_required, if is_identity { "nextval()" } else { default });
+    let mut objects = vec![Expected { object: Object::new(Kind::Column, table, name), definition, repair }];
+    if all.contains(&"primary") || all.contains(&"unique") {
+        let constraint = if all.contains(&"primary") { "PRIMARY KEY" } else { "UNIQUE" };
+        let repair = format!("ALTER TABLE onceward.{table} ADD {constraint} ({name})");
+        objects.push(Expected {
+            object: Object::new(Kind::Unique, table, name),
+            definition: String::new(),
+            repair,
+        });
+    }
+    objects
+}
+
+/// The server adds casts and parentheses to a default, so a computed one is described by the functions that it calls.
+pub(super) fn column(data_type: &str, is_required: bool, default: &str) -> String {
+    let data_type = match data_type {
+        "character varying" => "text",
+        "timestamp with time zone" => "timestamptz",
+        other => other,
+    };
+    let default = tokens(default);
+    let default = words(&default);
+    let calls: Vec<&str> = default
+        .windows(2)
+        .filter(|pair| pair[1] == "(" && pair[0].starts_with(char::is_alphabetic))
+        .map(|pair| pair[0])
+        .collect();
+    let constant = default.first().filter(|_| calls.is_empty()).map_or("", |value| value.trim_matches('\''));
+    format!("{data_type} {is_required} {constant}{}", calls.join(" "))
+}
+
+pub(super) fn function(body: &str, is_security_definer: bool) -> String {
+    format!("{is_security_definer} {}", sql_text::normalize(body))
+}
+
+/// The server rewrites a predicate, so only its presence is compared.
+pub(super) fn index(sql: &str) -> String {
+    words(&tokens(sql)).contains(&"where").to_string()
+}
+
+/// The server reorders the events, and adds casts and parentheses to a condition.
+pub(super) fn trigger(sql: &str) -> String {
+    let tokens = tokens(sql);
+    let mut words = words(&tokens);
+    words.retain(|word| !matches!(*word, "(" | ")" | "." | ":" | "text" | "onceward"));
+    words.sort_unstable();
+    words.join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Also fails for a migration whose statements `read_statement` does not understand yet.
+    #[test]
+    fn the_migrations_describe_the_current_schema() {
+        let sql = include_str!("../../../../schema.postgres.sql");
+        let fresh = of(read_scripts([sql].into_iter()));
+        assert_eq!(of(objects(POSTGRES.latest())), fresh);
+        let created =
+            fresh.keys().filter(|object| !matches!(object.kind, Kind::Column | Kind::Unique)).count();
+        assert_eq!(created, sql.matches("\nCREATE ").count() - sql.matches("\nCREATE SCHEMA").count());
+    }
+}

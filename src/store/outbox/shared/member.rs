@@ -1,0 +1,23 @@
+//! What a relay needs of a shared outbox beyond [`Outbox`](crate::store::outbox::Outbox).
+
+use std::time::Duration;
+
+use super::{OptOutReplica, SharedStore};
+use crate::store::db::DbError;
+
+/// A relay's connection, the name of its agent in the outbox, and its copy of the shared opt-outs.
+pub struct Session<'a> {
+    pub(crate) store: &'a mut dyn SharedStore,
+    pub(crate) this: &'a str,
+    pub(crate) opt_outs: &'a mut OptOutReplica,
+}
+
+/// One agent's view of a shared outbox.
+pub trait SharedOutbox {
+    /// The connection, for everything but messages.
+    fn session(&mut self) -> Session<'_>;
+    /// Shortens the timeout, and makes the next look return the cursor that the database has committed.
+    fn prepare_to_stop(&mut self, timeout: Duration);
+    /// After the last reconciliation: passes on the rows that this agent has claimed but not ingested, and ends its lease.
+    fn leave(&mut self) -> Result<(), DbError>;
+}

@@ -1,0 +1,35 @@
+//! The interface to a database that several agents share. To support another database, implement [`SharedStore`] in a folder beside
+//! `postgres/`, and add its URL scheme to [`SharedDatabase`]. The compiler then names the two places that select it.
+
+mod member;
+mod opt_outs;
+pub(crate) mod report_log;
+mod reports;
+mod store;
+mod types;
+
+pub(crate) use self::member::{Session, SharedOutbox};
+pub(crate) use self::opt_outs::{OptOutReplica, open_for_sharing};
+pub(crate) use self::reports::ReportExchange;
+pub(crate) use self::store::SharedStore;
+pub use self::types::{Among, Reassigned, SharedRow, SharingAgent};
+pub(crate) use self::types::{ImportCounts, OptOutChange, PauseOrders, ReportLog, SearchPage};
+use crate::config::{SharedDatabase, SourceSettings};
+use crate::store::db::DbError;
+
+/// The store of a `[[source]]`, which connects on first use. Fails only if this build does not support its database.
+pub(crate) fn connect(source: &SourceSettings) -> Result<Box<dyn SharedStore>, DbError> {
+    let unusable = |reason| Err(DbError::unusable(source.name.as_ref(), reason));
+    match source.database() {
+        #[cfg(feature = "postgres")]
+        Some(SharedDatabase::Postgres) => Ok(Box::new(super::postgres::Server::new(source))),
+        #[cfg(not(feature = "postgres"))]
+        Some(SharedDatabase::Postgres) => unusable("this program was built without PostgreSQL support"),
+        None => unusable("its URL names no supported database"),
+    }
+}
+
+/// How an agent is called there. Two names for one database, by mistake, are two agents: else each message would go twice.
+pub fn name_there(agent: &str, source: &str) -> String {
+    format!("{agent}:{source}")
+}

@@ -1,0 +1,184 @@
+//! Applies a shared outbox's log of opt-outs and removals to `suppress` in this agent's `outbox.db`. `relay/shared/opt_outs.rs` has the
+//! other direction.
+
+use std::collections::{BTreeMap, HashSet};
+use std::hash::{BuildHasher, RandomState};
+use std::path::{Path, PathBuf};
+
+use rusqlite::{Connection, OptionalExtension, TransactionBehavior};
+
+use super::{OptOutChange, SharedStore};
+use crate::config::AgentSettings;
+use crate::model::recipient;
+use crate::model::recipient::Region;
+use crate::store::db::migrate::OUTBOX;
+use crate::store::db::{DbError, Use};
+use crate::store::inbox;
+use crate::store::inbox::Inbox;
+use crate::store::inbox::opt_outs::{Identity, OptOutRow};
+use crate::store::outbox::suppress::rows;
+use crate::store::outbox::suppress::search::Matches;
+
+/// Repeating an opt-out gives its row the later time, even if the insert is ignored. Otherwise an earlier removal that is still on its
+/// way would lift it. A value that is too large for milliseconds is replaced too, because no removal could lift that row. This
+/// does not depend on the local clock, which may be wrong. Programs may write seconds, and use a SQLite without `iif`.
+const RENEW_ON_INSERT: &str = "
+    CREATE TRIGGER IF NOT EXISTS suppress_renew BEFORE INSERT ON suppress
+    BEGIN
+      UPDATE suppress SET at_ms = NEW.at_ms
+       WHERE (recipient, destination, channel, class) = (NEW.recipient, NEW.destination, NEW.channel, NEW.class)
+         AND NEW.at_ms IS NOT NULL
+         AND (at_ms >= 1e13 OR CASE WHEN at_ms < 1e11 THEN at_ms * 1000 ELSE at_ms END
+                               < CASE WHEN NEW.at_ms < 1e11 THEN NEW.at_ms * 1000 ELSE NEW.at_ms END);
+    END";
+
+/// Opens this agent's `outbox.db`, and makes it record repeated opt-outs.
+pub(crate) fn open_for_sharing(path: &Path) -> Result<Connection, DbError> {
+    let outbox = OUTBOX.open(path, Use::Own)?;
+    outbox.execute_batch(RENEW_ON_INSERT).map_err(|error| DbError::new(path, error))?;
+    Ok(outbox)
+}
+
+/// This agent's copy of one log.
+pub(crate) struct OptOutReplica {
+    /// The key of the cursor in `outbox_meta`.
+    cursor_key: String,
+    outbox: PathBuf,
+    /// `inbox.db`, whose index finds the rows that a removal lifts.
+    inbox: Option<PathBuf>,
+    region: Region,
+    /// Changes whenever the database may have lost commits. The log is then read from its beginning.
+    epoch: String,
+    /// The last applied position in this epoch, once it is known.
+    position: Option<i64>,
+    /// Hashes of the opt-outs that came from the log, so that they are not published again.
+    received: HashSet<u64>,
+    hasher: RandomState,
+    /// Opt-outs that are newer than a removal in the log, and therefore have to be published again. The stored cursor stays before
+    /// that removal until they are.
+    renewed: BTreeMap<Identity, OptOutRow>,
+}
+
+impl OptOutReplica {
+    pub(crate) fn new(source: &str, outbox: PathBuf) -> Self {
+        Self {
+            cursor_key: format!("opt_outs of {source}"),
+            outbox,
+            inbox: None,
+            region: Region::KOREA,
+            epoch: String::new(),
+            position: None,
+            received: HashSet::new(),
+            hasher: RandomState::new(),
+            renewed: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn use_index(&mut self, agent: &AgentSettings) {
+        (self.region, self.inbox) = (agent.region, Some(inbox::path(&agent.state_dir)));
+    }
+
+    pub(crate) fn epoch(&self) -> &str {
+        &self.epoch
+    }
+
+    pub(crate) fn enter_epoch(&mut self, epoch: String) {
+        if epoch != self.epoch {
+            (self.epoch, self.position) = (epoch, None);
+            self.forget_received();
+            self.renewed.clear();
+        }
+    }
+
+    pub(crate) fn has_received(&self, opt_out: &Identity) -> bool {
+        self.received.contains(&self.hasher.hash_one(opt_out))
+    }
+
+    pub(crate) fn forget_received(&mut self) {
+        self.received = HashSet::new();
+    }
+
+    /// Returns false if another transaction blocks it.
+    pub(crate) fn publish_renewed(&mut self, store: &mut dyn SharedStore) -> Result<bool, DbError> {
+        let rows: Vec<OptOutRow> = self.renewed.values().cloned().collect();
+        if !rows.is_empty() && !store.publish_opt_outs(&rows)? {
+            return Ok(false);
+        }
+        self.renewed.clear();
+        Ok(true)
+    }
+
+    /// Applies the log up to the position `end` at least. Idempotent.
+    pub(crate) fn follow(&mut self, store: &mut dyn SharedStore, end: i64) -> Result<(), DbError> {
+        if self.position.unwrap_or(0) >= end {
+            return Ok(());
+        }
+        let path = self.outbox.clone();
+        let failed = |error| DbError::new(&path, error);
+        let mut outbox = open_for_sharing(&path)?;
+        let inbox = self.inbox.as_deref().map(Inbox::open_reader).transpose()?;
+        let mut position = self.position.map_or_else(|| self.stored_position(&outbox), Ok).map_err(failed)?;
+        while position < end {
+            let changes = store.opt_outs_after(position)?;
+            let Some(last) = changes.last() else { break };
+            position = last.position;
+            self.apply(&mut outbox, inbox.as_ref(), &changes, position).map_err(failed)?;
+        }
+        self.position = Some(position);
+        Ok(())
+    }
+
+    fn stored_position(&self, outbox: &Connection) -> rusqlite::Result<i64> {
+        let cursor: Option<String> = outbox
+            .query_row("SELECT value FROM outbox_meta WHERE key = ?1", [&self.cursor_key], |row| row.get(0))
+            .optional()?;
+        let in_this_epoch =
+            |cursor: String| cursor.strip_prefix(&self.epoch)?.strip_prefix(' ')?.parse().ok();
+        Ok(cursor.and_then(in_this_epoch).unwrap_or(0))
+    }
+
+    /// Uses one transaction, so that no request falls between a removal and the opt-out that follows it.
+    fn apply(
+        &mut self,
+        outbox: &mut Connection,
+        inbox: Option<&Connection>,
+        changes: &[OptOutChange],
+        position: i64,
+    ) -> rusqlite::Result<()> {
+        let removed: Vec<&str> =
+            changes.iter().filter(|change| change.is_removal).map(|change| &*change.recipient).collect();
+        let mut matches = Matches::of_recipients(outbox, inbox, self.region, &removed)?;
+        let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        for change in changes {
+            if change.is_removal {
+                for lifted in matches.delete(&tx, &change.recipient, &change.scope, change.at_ms)? {
+                    self.received.remove(&self.hasher.hash_one(&lifted));
+                    self.renewed.remove(&lifted);
+                }
+                let newer = matches.exact(&change.recipient, &change.scope);
+                self.renewed.extend(newer.into_iter().map(|row| (row.identity.clone(), row)));
+            } else {
+                let row = self.local_row(&tx, change)?;
+                rows::insert(&tx, &row)?;
+                self.received.insert(self.hasher.hash_one(&row.identity));
+                self.renewed.remove(&row.identity);
+                matches.add(row);
+            }
+        }
+        if self.renewed.is_empty() {
+            let cursor = format!("{} {position}", self.epoch);
+            tx.execute("INSERT OR REPLACE INTO outbox_meta VALUES (?1, ?2)", [&self.cursor_key, &cursor])?;
+        }
+        tx.commit()
+    }
+
+    fn local_row(&self, outbox: &Connection, change: &OptOutChange) -> rusqlite::Result<OptOutRow> {
+        let row = |text| OptOutRow::new(text, &change.scope, change.note.as_deref(), change.at_ms);
+        let (verbatim, stored) =
+            (row(&change.recipient), recipient::stored_form(&change.recipient, self.region));
+        // A program's own row must not come back in a second spelling, which its DELETE would miss. The table refuses an empty
+        // recipient; a blank one is stored, so that `check` reports it.
+        let keeps_spelling = stored.is_empty() || rows::exists(outbox, &verbatim.identity)?;
+        Ok(if keeps_spelling { verbatim } else { row(&stored) })
+    }
+}

@@ -1,0 +1,112 @@
+//! The entries of a shared outbox's report log, and the opt-outs that follow from them. Whoever appends an entry also publishes its
+//! opt-out, because the agent that sent the message may be gone.
+
+use serde::{Deserialize, Serialize};
+
+use crate::policy::consent::OptOut;
+use crate::store::inbox::shared::report_exchange::{SharedReport, VendorId};
+
+/// This is a stored format.
+#[derive(PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub(crate) enum LogEntry {
+    Report(SharedReport),
+    VendorId(VendorId),
+}
+
+impl LogEntry {
+    /// The log keeps one entry for each identity.
+    pub(crate) fn identity(&self) -> String {
+        match self {
+            Self::Report(report) => [&report.account, &report.item, report.subject()].join("\n"),
+            Self::VendorId(id) => [&id.account, id.message_id.as_str(), &id.vendor_ref].join("\t"),
+        }
+    }
+
+    /// The id by which the log finds this entry.
+    pub(crate) fn subject(&self) -> &str {
+        match self {
+            Self::Report(report) => report.subject(),
+            Self::VendorId(id) => &id.vendor_ref,
+        }
+    }
+
+    pub(crate) fn into_report(self) -> Option<SharedReport> {
+        match self {
+            Self::Report(report) => Some(report),
+            Self::VendorId(_) => None,
+        }
+    }
+
+    /// Whether [`new_opt_outs`] has to see the entries with this one's subject.
+    pub(crate) fn can_cause_opt_out(&self) -> bool {
+        match self {
+            Self::Report(report) => report.opt_out().is_some(),
+            Self::VendorId(_) => true,
+        }
+    }
+}
+
+/// An opt-out of the recipient of a message.
+pub(crate) struct MessageOptOut<'a> {
+    pub(crate) message_id: &'a str,
+    pub(crate) scope: OptOut,
+    /// The agent that appends is the message's sender. It also reads the report, and so has a second way to share the opt-out.
+    pub(crate) is_own: bool,
+}
+
+/// The opt-outs that the `added` entries complete. `related` has the log's entries with their subjects, the added ones included. A report
+/// that names only the vendor's id can enter the log before or after that id.
+pub(crate) fn new_opt_outs<'a>(added: &[&LogEntry], related: &'a [LogEntry]) -> Vec<MessageOptOut<'a>> {
+    let opt_out = |entry: &'a LogEntry| {
+        let LogEntry::Report(report) = entry else { return None };
+        let scope = report.opt_out()?;
+        let (message_id, named_by) = match report.message_id() {
+            Some(message_id) => (message_id, entry),
+            None => only_message(report, related)?,
+        };
+        let (is_new_report, is_new_id) = (added.contains(&entry), added.contains(&named_by));
+        // Only a message's sender appends its vendor id.
+        (is_new_report || is_new_id).then_some(MessageOptOut { message_id, scope, is_own: !is_new_report })
+    };
+    related.iter().filter_map(opt_out).collect()
+}
+
+/// `None` unless exactly one message has the report's vendor id. Also returns the entry that says so.
+fn only_message<'a>(report: &SharedReport, entries: &'a [LogEntry]) -> Option<(&'a str, &'a LogEntry)> {
+    let mut found = entries.iter().filter_map(|entry| match entry {
+        LogEntry::VendorId(id) if id.account == report.account && id.vendor_ref == report.subject() => {
+            Some((id.message_id.as_str(), entry))
+        }
+        _ => None,
+    });
+    found.next().filter(|_| found.next().is_none())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn an_opt_out_is_published_once_when_its_message_is_known() {
+        let id = |account: &str, message_id: &str| json!({"account": account, "message_id": message_id, "vendor_ref": "v"});
+        let report = |message_id: &str, opt_out: Option<&str>| json!({"account": "a", "item": "i", "message_id": message_id, "vendor_ref": "v", "account_trouble": false, "opt_out": opt_out});
+        let stop = Some(r#"{"destination": "", "channel": "", "class": ""}"#);
+        for (case, earlier, new, expected) in [
+            ("the report names the message", vec![], report("m", stop), vec!["m"]),
+            ("the id came first", vec![id("a", "m")], report("", stop), vec!["m"]),
+            ("the report came first", vec![report("", stop)], id("a", "m"), vec!["m"]),
+            ("no opt-out", vec![id("a", "m")], report("", None), vec![]),
+            ("published before", vec![id("a", "m"), report("", stop)], id("b", "n"), vec![]),
+            ("another account", vec![id("b", "m")], report("", stop), vec![]),
+            ("an ambiguous id", vec![id("a", "m"), id("a", "n")], report("", stop), vec![]),
+        ] {
+            let parse = |body: Value| serde_json::from_value(body).expect("an entry");
+            let related: Vec<LogEntry> = earlier.into_iter().chain([new]).map(parse).collect();
+            let found = new_opt_outs(&[related.last().expect("the new one")], &related);
+            assert_eq!(found.iter().map(|one| one.message_id).collect::<Vec<_>>(), expected, "{case}");
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! Passes delivery reports to the other agents, before the vendor is told that they have arrived.
+
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use super::report_log::LogEntry;
+use super::{ReportLog, SharedStore, connect};
+use crate::base::clock;
+use crate::config::Settings;
+use crate::model::message::DestinationName;
+use crate::model::reports::VendorReport;
+use crate::store::db::DbError;
+use crate::store::inbox::shared::report_exchange;
+use crate::store::inbox::shared::report_exchange::SharedReport;
+use crate::store::inbox::{ReportsTaken, Turn};
+
+/// A vendor's webhook request waits for the database.
+const TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The report logs of all shared outboxes. Without any, it does nothing.
+#[derive(Default)]
+pub(crate) struct ReportExchange {
+    logs: Vec<Mutex<Log>>,
+    /// The same for all agents that use the same databases.
+    group: String,
+}
+
+struct Log {
+    store: Box<dyn SharedStore>,
+    /// The last failure. Callers that were waiting for the lock by then do not each wait for a timeout.
+    failure: Option<(Instant, String)>,
+}
+
+/// Reports that are in the inbox, and still have to be passed to [`ReportExchange::pass_on`].
+pub(crate) struct Stored {
+    taken: ReportsTaken,
+    foreign: Vec<SharedReport>,
+}
+
+impl ReportExchange {
+    pub(crate) fn new(settings: &Settings) -> Result<Self, DbError> {
+        let mut exchange = Self::default();
+        for source in &settings.sources {
+            let store = connect(source)?.with_patience(TIMEOUT).in_region(settings.agent.region);
+            exchange.logs.push(Mutex::new(Log { store, failure: None }));
+            let without_options = source.url.split('?').next();
+            exchange.group += without_options.and_then(|url| url.rsplit('@').next()).unwrap_or_default();
+        }
+        Ok(exchange)
+    }
+
+    pub(crate) fn group(&self) -> &str {
+        &self.group
+    }
+
+    /// Whether any outbox has a report log.
+    pub(crate) fn is_available(&self) -> Result<bool, String> {
+        Ok(!self.with_each(|_, _| Ok(()))?.is_empty())
+    }
+
+    /// The write that stores these reports.
+    pub(crate) fn storing(
+        &self,
+        reports: Vec<VendorReport>,
+    ) -> impl Fn(&Turn<'_>, &DestinationName) -> rusqlite::Result<Stored> + Send + use<> {
+        let is_shared = !self.logs.is_empty();
+        move |turn, destination| {
+            let taken = turn.take_vendor_reports(destination, &reports)?;
+            let foreign =
+                if is_shared { report_exchange::foreign(turn, destination, &reports)? } else { Vec::new() };
+            Ok(Stored { taken, foreign })
+        }
+    }
+
+    /// Makes the reports durable for their owners.
+    pub(crate) fn pass_on(&self, Stored { mut taken, foreign }: Stored) -> Result<ReportsTaken, String> {
+        if !foreign.is_empty() {
+            let entries: Vec<LogEntry> = foreign.into_iter().map(LogEntry::Report).collect();
+            let logs = self.with_each(|store, _| store.append_to_report_log(&entries));
+            if !logs
+                .map_err(|why| format!("cannot pass delivery reports to the other agents: {why}"))?
+                .is_empty()
+            {
+                taken.strange = 0;
+            }
+        }
+        Ok(taken)
+    }
+
+    /// Every report that an agent has received about these message ids or vendor ids.
+    pub(crate) fn about(&self, ids: &[&str]) -> Result<Vec<SharedReport>, String> {
+        let found =
+            self.with_each(|store, log| log.is_complete.then(|| store.reports_about(ids)).transpose())?;
+        let found: Option<Vec<_>> = found.into_iter().collect();
+        Ok(found.ok_or("the agents are still reconciling after a database failover")?.concat())
+    }
+
+    /// Skips the outboxes that need a migration.
+    fn with_each<T>(
+        &self,
+        call: impl Fn(&mut dyn SharedStore, ReportLog) -> Result<T, DbError>,
+    ) -> Result<Vec<T>, String> {
+        let (began, mut results) = (clock::mono(), Vec::new());
+        for log in &self.logs {
+            let Log { store, failure } = &mut *log.lock().unwrap_or_else(PoisonError::into_inner);
+            if let Some((_, why)) = failure.as_ref().filter(|(at, _)| *at > began) {
+                return Err(why.clone());
+            }
+            // The server may have closed an idle connection.
+            let state = store.report_log().or_else(|_| store.report_log());
+            let result = state.and_then(|state| state.map(|state| call(store.as_mut(), state)).transpose());
+            results.extend(
+                result.map_err(|error| failure.insert((clock::mono(), error.to_string())).1.clone())?,
+            );
+        }
+        Ok(results)
+    }
+}

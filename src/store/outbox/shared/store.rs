@@ -1,0 +1,157 @@
+//! Everything that the rest of the program asks of a shared database.
+
+use std::time::Duration;
+
+use super::report_log::LogEntry;
+use super::{
+    Among, ImportCounts, OptOutChange, PauseOrders, Reassigned, ReportLog, SearchPage, SharedRow,
+    SharingAgent,
+};
+use crate::config::{Route, Settings};
+use crate::model::message::Message;
+use crate::model::recipient::{RecipientSearch, Region};
+use crate::policy::consent::OptOut;
+use crate::store::db::DbError;
+use crate::store::db::migrate::Migrations;
+use crate::store::inbox::actions::requests::{AnsweredCancel, Decision};
+use crate::store::inbox::admin::batches::{Member, MemberQuery};
+use crate::store::inbox::opt_outs::OptOutRow;
+use crate::store::inbox::shared::pauses::PauseOrder;
+use crate::store::inbox::shared::report_exchange::{ReportPage, SharedReport};
+use crate::store::inbox::{Filter, Load, Record};
+use crate::store::outbox::Outbox;
+use crate::store::outbox::drift::Drift;
+use crate::store::outbox::sqlite::waiting::OutboxPage;
+use crate::store::outbox::waker::Waker;
+
+/// A connection to a shared outbox. Each change is one durable transaction. `this` is the caller's [`name_there`](super::name_there).
+pub(crate) trait SharedStore: Send {
+    /// Sets the timeout of each call.
+    fn with_patience(self: Box<Self>, timeout: Duration) -> Box<dyn SharedStore>;
+    /// Sets the region in which searches read phone numbers.
+    fn in_region(self: Box<Self>, region: Region) -> Box<dyn SharedStore>;
+    /// The view of the relay of the agent with this id.
+    fn into_outbox(self: Box<Self>, agent: &str, settings: &Settings, waker: Waker) -> Box<dyn Outbox>;
+
+    /// False after a failover or restore, until every agent has put back the keys that the database lost.
+    fn has_all_keys(&mut self) -> Result<bool, DbError>;
+    /// The definitions of all batches, as JSON.
+    fn batch_definitions(&mut self) -> Result<Vec<String>, DbError>;
+    /// Stores definitions by their keys. The first definition of a batch stays.
+    fn define_batches(&mut self, definitions: &[(String, String)]) -> Result<(), DbError>;
+    /// Visits every key of a batch, including those whose rows were deleted.
+    fn batch_members(&mut self, query: MemberQuery<'_>, visit: &mut dyn FnMut(Member))
+    -> Result<(), DbError>;
+    /// Inserts the messages whose keys are new, and counts them. A known key never becomes a conflict.
+    fn insert_into_batch(&mut self, messages: &[Message]) -> Result<u32, DbError>;
+
+    /// The format versions of this kind of database.
+    fn migrations(&self) -> &'static Migrations;
+    /// The SQL that [`Self::migrate`], and optionally [`Self::refuse_old_agents`], would run.
+    fn migration_script(&mut self, refuses_old_agents: bool) -> Result<String, DbError>;
+
+    /// How the schema differs from the expected one.
+    fn drift(&mut self) -> Result<Drift, DbError>;
+    /// Repairs drift and migrates to the latest version.
+    fn migrate(&mut self, drift: &Drift) -> Result<(), DbError>;
+    /// Refuses agents older than this one from now on. Fails while one is registered.
+    fn refuse_old_agents(&mut self) -> Result<(), DbError>;
+    /// Tries a transaction, and returns warnings about durability.
+    fn check(&mut self) -> Result<Vec<&'static str>, DbError>;
+
+    /// Counts unclaimed messages, up to `most` of each kind.
+    fn waiting(&mut self, most: u32) -> Result<Load, DbError>;
+    /// Some rows whose due time is not in epoch milliseconds.
+    fn never_due(&mut self) -> Result<Vec<String>, DbError>;
+    /// The keys that this agent has claimed and may not have ingested yet.
+    fn claimed_keys(&mut self, this: &str, limit: u32) -> Result<Vec<String>, DbError>;
+    /// The message with this id or key.
+    fn find(&mut self, name: &str, this: &str) -> Result<Option<SharedRow>, DbError>;
+    /// The unclaimed messages with these ids or keys.
+    fn free(&mut self, names: &[String], this: &str) -> Result<Vec<SharedRow>, DbError>;
+    /// The matching messages that this agent does not have.
+    fn search(
+        &mut self,
+        filter: &Filter,
+        routes: &[Route],
+        this: &str,
+        most: u32,
+        among: Among,
+    ) -> Result<Vec<SharedRow>, DbError>;
+    /// The same in pages, with the id of each row.
+    fn search_page(
+        &mut self,
+        filter: &Filter,
+        routes: &[Route],
+        this: &str,
+        page: SearchPage,
+    ) -> Result<Vec<(i64, SharedRow)>, DbError>;
+    /// The next page of this agent's rows.
+    fn page(&mut self, this: &str, after: i64, most: u32) -> Result<OutboxPage, DbError>;
+
+    /// Claims rows so that this agent ingests them on hold. Returns the ids that are on their way to it.
+    fn fetch(&mut self, ids: &[String], this: &str, reason: &str) -> Result<Vec<String>, DbError>;
+    /// Inserts a request, and returns its row. `None` if the outbox needs a migration.
+    fn request_reschedule(&mut self, key: &str, not_before_ms: i64) -> Result<Option<i64>, DbError>;
+    /// The answer to that request, once there is one.
+    fn decision(&mut self, request: i64) -> Result<Option<Decision>, DbError>;
+    /// The next cancellations after a row of `outbox_request`.
+    fn answered_cancels(&mut self, after: i64, limit: u32) -> Result<Vec<AnsweredCancel>, DbError>;
+    /// Adds the keys of another source.
+    fn import_keys(&mut self, records: &[Record], counts: &mut ImportCounts) -> Result<(), DbError>;
+
+    /// Publishes opt-outs, or with `opt_in` their removal. Returns the database's time.
+    fn tell_opt_outs(
+        &mut self,
+        recipients: &[&str],
+        covers: &OptOut,
+        note: Option<&str>,
+        opt_in: bool,
+    ) -> Result<i64, DbError>;
+    /// Publishes existing opt-outs with their own times. Returns false, without waiting long, if another transaction blocks that.
+    fn publish_opt_outs(&mut self, rows: &[OptOutRow]) -> Result<bool, DbError>;
+    /// The next page of the log of opt-outs.
+    fn opt_outs_after(&mut self, position: i64) -> Result<Vec<OptOutChange>, DbError>;
+
+    /// The agents that share the outbox.
+    fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError>;
+    /// The last change of `this` agent that the outbox has applied. `None` if the agent is not registered.
+    fn last_applied_change(&mut self, this: &str) -> Result<Option<i64>, DbError>;
+    /// Gives the messages of a lost agent to another one. `longest` is the longest request timeout.
+    fn reassign(
+        &mut self,
+        from: &str,
+        to: &str,
+        last_seen: &str,
+        longest: Duration,
+    ) -> Result<Reassigned, DbError>;
+
+    /// Every row of one customer.
+    fn rows_of_customer(&mut self, customer: &RecipientSearch, this: &str)
+    -> Result<Vec<SharedRow>, DbError>;
+    /// Asks the owners of these keys to cancel their messages, copies and retries. Returns the row of each request by its key, or nothing
+    /// if the outbox needs a migration or has an agent that ignores requests.
+    fn request_cancels(&mut self, keys: &[&str]) -> Result<Vec<(String, i64)>, DbError>;
+    /// Writes the final status of one of this agent's rows.
+    fn finish_own(&mut self, record: &Record, this: &str) -> Result<(), DbError>;
+    /// Cancels those of these rows that are unclaimed, and redacts the finished ones.
+    fn wipe(&mut self, rows: &[SharedRow]) -> Result<(), DbError>;
+
+    /// Stores a pause or its end under a new revision, which it returns. `None` if the outbox needs a migration.
+    fn order_pause(&mut self, order: &PauseOrder) -> Result<Option<i64>, DbError>;
+    /// The last order of each destination. `None` if the outbox needs a migration.
+    fn pause_orders(&mut self, this: &str) -> Result<Option<PauseOrders>, DbError>;
+    /// Records that this agent has applied these orders, and restores those that the database has lost.
+    fn confirm_pauses(&mut self, this: &str, orders: &[PauseOrder]) -> Result<(), DbError>;
+    /// The registered agents that have not applied this revision.
+    fn unconfirmed_agents(&mut self, revision: i64) -> Result<Vec<String>, DbError>;
+
+    /// The state of the report log. `None` if the outbox needs a migration, in which case the next three calls fail.
+    fn report_log(&mut self) -> Result<Option<ReportLog>, DbError>;
+    /// Appends the entries that the log does not have yet, and publishes their [opt-outs](super::report_log::new_opt_outs).
+    fn append_to_report_log(&mut self, entries: &[LogEntry]) -> Result<(), DbError>;
+    /// The reports in the next page of the log.
+    fn reports_after(&mut self, position: i64) -> Result<ReportPage, DbError>;
+    /// The reports that name one of these message ids, or only one of these vendor ids.
+    fn reports_about(&mut self, ids: &[&str]) -> Result<Vec<SharedReport>, DbError>;
+}

@@ -1,0 +1,103 @@
+//! Batches in `outbox.db`.
+
+use rusqlite::types::Value;
+use rusqlite::{Connection, TransactionBehavior, params, params_from_iter};
+
+use super::{MESSAGE, read};
+use crate::model::message::Message;
+use crate::model::recipient::Region;
+use crate::store::db::Lossy;
+use crate::store::inbox::Filter;
+use crate::store::inbox::admin::batches::{Member, MemberQuery};
+use crate::store::outbox::batches::Definition;
+use crate::store::outbox::{Place, Row};
+
+pub(crate) fn definitions(outbox: &Connection) -> rusqlite::Result<Vec<String>> {
+    outbox
+        .prepare("SELECT value FROM outbox_meta WHERE key > 'batch:' AND key < 'batch;'")?
+        .query_map([], |row| row.lossy(0))?
+        .collect()
+}
+
+pub(crate) fn define(outbox: &Connection, batch: &Definition) -> rusqlite::Result<()> {
+    outbox
+        .execute(
+            "INSERT OR REPLACE INTO outbox_meta (key, value) VALUES (?1, ?2)",
+            [batch.key(), batch.to_json()],
+        )
+        .map(drop)
+}
+
+pub(crate) fn members(
+    outbox: &Connection,
+    query: MemberQuery<'_>,
+    visit: &mut dyn FnMut(Member),
+) -> rusqlite::Result<()> {
+    outbox
+        .prepare(
+            "SELECT dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms, FALSE AS is_undelivered
+               FROM outbox WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'",
+        )?
+        .query_map((query.batch_key, query.with_payloads), Member::read)?
+        .try_for_each(|member| member.map(&mut *visit))
+}
+
+/// Inserts the messages whose keys are new, in one transaction, and counts them. A known key never becomes a conflict.
+pub(crate) fn insert(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<u32> {
+    let transaction = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    let mut inserted = 0;
+    for message in messages {
+        if transaction
+            .prepare_cached("SELECT 1 FROM outbox WHERE dedup_key = ?1")?
+            .exists([&message.dedup_key])?
+        {
+            continue;
+        }
+        transaction
+            .prepare_cached(
+                "INSERT INTO outbox (dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, created_at_ms)
+                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, nullif(?8, 0), ?9)",
+            )?
+            .execute(params![
+                message.dedup_key,
+                message.kind,
+                message.recipient,
+                message.payload,
+                message.class.as_str(),
+                message.destination,
+                message.priority,
+                message.not_before_ms,
+                message.created_at_ms,
+            ])?;
+        inserted += 1;
+    }
+    transaction.commit().map(|()| inserted)
+}
+
+/// The ids of the matching rows that the agent may not have ingested yet.
+pub(crate) fn waiting_ids(
+    outbox: &Connection,
+    filter: &Filter,
+    region: Region,
+) -> rusqlite::Result<Vec<i64>> {
+    filter.prepare(outbox, region)?;
+    let mut values: Vec<Value> = vec![filter.since_ms.unwrap_or(i64::MIN).into()];
+    let conditions = filter.conditions(&mut values);
+    outbox
+        .prepare(&format!(
+            "SELECT id FROM outbox WHERE (status = 'PENDING' OR status = 'PUBLISHING') AND created_at_ms >= ?1 {conditions} ORDER BY id"
+        ))?
+        .query_map(params_from_iter(values), |row| row.get(0))?
+        .collect()
+}
+
+pub(crate) fn rows(outbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Row>> {
+    outbox
+        .prepare_cached(&format!(
+            "SELECT id, message_id, {MESSAGE} FROM outbox WHERE id IN (SELECT value FROM json_each(?1))"
+        ))?
+        .query_map([serde_json::Value::from(ids).to_string()], |row| {
+            read(row, Place::Outbox(row.get("id")?))
+        })?
+        .collect()
+}

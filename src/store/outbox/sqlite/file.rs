@@ -1,0 +1,134 @@
+//! A connection that runs SQL written for the table `outbox` on whatever that table is called in this file.
+//!
+//! It does not dereference to [`Connection`], so a statement cannot reach an application's own `outbox` by accident.
+
+use std::ops::Deref;
+use std::path::Path;
+
+use onceward_client::TableName;
+use rusqlite::{
+    CachedStatement, Connection, Params, Result, Row, Statement, Transaction, TransactionBehavior,
+};
+
+use crate::store::db;
+use crate::store::db::migrate::OUTBOX;
+use crate::store::db::{DbError, Use};
+
+pub(crate) struct OutboxFile {
+    connection: Connection,
+    table: TableName,
+}
+
+/// Rolls back when dropped.
+pub(crate) struct OutboxTransaction<'a> {
+    file: &'a OutboxFile,
+    transaction: Transaction<'a>,
+}
+
+impl OutboxFile {
+    pub(crate) fn new(connection: Connection, table: TableName) -> Self {
+        Self { connection, table }
+    }
+
+    /// Opens a file of any supported format version.
+    pub(crate) fn open(path: &Path, purpose: Use) -> Result<Self, DbError> {
+        if purpose == Use::Own {
+            return Ok(Self::new(OUTBOX.open(path, purpose)?, TableName::default()));
+        }
+        let failed = |error| DbError::new(path, error);
+        let connection = db::open(path, purpose)?;
+        let table = TableName::find(&connection).map_err(failed)?.unwrap_or_default();
+        let file = Self::new(connection, table);
+        file.version().map_err(failed)?;
+        Ok(file)
+    }
+
+    /// The format version. Fails if this program does not support it.
+    pub(crate) fn version(&self) -> Result<u32> {
+        OUTBOX.version_of(&self.connection, &self.table).or_else(|error| {
+            if !db::is_about_the_file(&error) && !self.has_columns("outbox_meta", &["key", "value"])? {
+                return Ok(1); // reported as drift
+            }
+            db::skip_checkpoint_on_close(&self.connection);
+            Err(error)
+        })
+    }
+
+    /// See [`db::wal::try_make_durable`].
+    pub(crate) fn try_make_durable(&mut self) -> Result<()> {
+        Ok(db::wal::try_make_durable(&mut self.connection)?)
+    }
+
+    pub(crate) fn has_columns(&self, table: &str, names: &[&str]) -> Result<bool> {
+        let mut select = self.prepare("SELECT 1 FROM pragma_table_info(?1) WHERE lower(name) = ?2")?;
+        names.iter().try_fold(true, |all, name| Ok(all && select.exists([&*self.table.rename(table), name])?))
+    }
+
+    /// A number that changes with the schema, as long as this connection is open.
+    pub(crate) fn schema_cookie(&self) -> Result<i64> {
+        self.prepare_cached("PRAGMA schema_version")?.query_row([], |row| row.get(0))
+    }
+
+    pub(crate) fn table(&self) -> &TableName {
+        &self.table
+    }
+
+    /// For pragmas, and for SQL that has the real names already.
+    pub(crate) fn connection(&self) -> &Connection {
+        &self.connection
+    }
+
+    pub(crate) fn prepare(&self, sql: &str) -> Result<Statement<'_>> {
+        self.connection.prepare(&self.table.rename(sql))
+    }
+
+    pub(crate) fn prepare_cached(&self, sql: &str) -> Result<CachedStatement<'_>> {
+        self.connection.prepare_cached(&self.table.rename(sql))
+    }
+
+    pub(crate) fn execute(&self, sql: &str, values: impl Params) -> Result<usize> {
+        self.prepare(sql)?.execute(values)
+    }
+
+    pub(crate) fn execute_batch(&self, sql: &str) -> Result<()> {
+        self.connection.execute_batch(&self.table.rename(sql))
+    }
+
+    pub(crate) fn query_row<T>(
+        &self,
+        sql: &str,
+        values: impl Params,
+        read: impl FnOnce(&Row<'_>) -> Result<T>,
+    ) -> Result<T> {
+        self.prepare(sql)?.query_row(values, read)
+    }
+
+    pub(crate) fn transaction_with_behavior(
+        &self,
+        behavior: TransactionBehavior,
+    ) -> Result<OutboxTransaction<'_>> {
+        Ok(OutboxTransaction {
+            file: self,
+            transaction: Transaction::new_unchecked(&self.connection, behavior)?,
+        })
+    }
+
+    /// A transaction for several reads that must agree.
+    pub(crate) fn snapshot(&self) -> Result<OutboxTransaction<'_>> {
+        self.transaction_with_behavior(TransactionBehavior::Deferred)
+    }
+}
+
+impl OutboxTransaction<'_> {
+    pub(crate) fn commit(self) -> Result<()> {
+        self.transaction.commit()
+    }
+}
+
+impl Deref for OutboxTransaction<'_> {
+    type Target = OutboxFile;
+
+    fn deref(&self) -> &OutboxFile {
+        self.file
+    }
+}

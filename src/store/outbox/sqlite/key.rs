@@ -1,0 +1,41 @@
+//! Keys that are not UTF-8 text, such as CP949 bytes from an old application. The inbox stores them in a reversible text form, so that
+//! the same bytes are always the same event, and the row can be found again for its status.
+
+use rusqlite::types::{ToSqlOutput, ValueRef};
+
+use super::OutboxFile;
+use crate::model::fingerprint::hex;
+use crate::model::message::MessageId;
+use crate::store::inbox::BINARY_KEY_PREFIX;
+
+/// A `dedup_key` as the inbox stores it; `None` if the value is neither text nor bytes.
+pub(super) fn read(value: ValueRef<'_>) -> Option<String> {
+    match value.as_str() {
+        Ok(text) => Some(text.to_owned()),
+        Err(_) => value.as_bytes().ok().map(|bytes| format!("{BINARY_KEY_PREFIX}{}", hex(bytes))),
+    }
+}
+
+pub(super) fn original_bytes(key: &str) -> Option<Vec<u8>> {
+    let digits = key.strip_prefix(BINARY_KEY_PREFIX)?.split('#').next()?;
+    (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok()).collect()
+}
+
+/// Whether the outbox certainly spells this key as the inbox does.
+pub(super) fn is_verbatim(key: &str) -> bool {
+    !key.contains('#') && !key.starts_with(BINARY_KEY_PREFIX)
+}
+
+/// The outbox rows that stand for a message and that the agent has taken over.
+pub(super) fn rows_of(outbox: &OutboxFile, key: &str, message_id: &MessageId) -> rusqlite::Result<Vec<i64>> {
+    // A message that was set aside for its other content is known as KEY#FINGERPRINT.
+    let without_fingerprint = key.rsplit_once('#').map(|(key, _)| key);
+    let bytes = original_bytes(key);
+    let as_text = bytes.as_deref().map(|bytes| ToSqlOutput::Borrowed(ValueRef::Text(bytes)));
+    outbox
+        .prepare_cached(
+            "SELECT id FROM outbox WHERE dedup_key IN (?1, ?2, ?3, ?4) AND message_id = ?5 AND status <> 'PENDING' AND status <> 'PUBLISHING'",
+        )?
+        .query_map((key, without_fingerprint, as_text, &bytes, message_id), |row| row.get(0))?
+        .collect()
+}

@@ -1,0 +1,150 @@
+//! Migrates or repairs a SQLite outbox. `onceward migrate` runs exactly what `--sql` prints.
+
+use std::path::Path;
+
+use onceward_client::TableName;
+use rusqlite::{Result, TransactionBehavior};
+
+use super::drift::Detector;
+use super::{OutboxFile, install, key, meta, repair, shape};
+use crate::base::kill;
+use crate::store::db;
+use crate::store::db::migrate::{INHERITED_DRIFT, OUTBOX};
+use crate::store::db::sql_text::quote_literal;
+use crate::store::db::{DbError, Use};
+use crate::store::outbox::OWN;
+use crate::store::outbox::drift::Drift;
+
+/// Otherwise, rebuilding a table would delete the application's rows that refer to it.
+const NO_CASCADE: &str = "PRAGMA foreign_keys = OFF;\n";
+
+/// The migration to this version recreates `outbox_conflict` and `outbox_meta`.
+const COLUMN_TYPES_VERSION: u32 = 5;
+
+/// A file, and what the agent knows about it in case the file has lost it.
+pub(crate) struct Migration<'a> {
+    pub(crate) path: &'a Path,
+    pub(crate) source: &'a str,
+    pub(crate) agent: &'a str,
+    pub(crate) table: TableName,
+    /// Whether the inbox has a message with this key.
+    pub(crate) is_known: &'a dyn Fn(&str) -> Result<bool>,
+}
+
+impl Migration<'_> {
+    /// Empty if there is nothing to do.
+    pub(crate) fn script(&self) -> Result<String, DbError> {
+        let (_, statements) = self.with_file(|file| self.plan(&*file.snapshot()?))?;
+        Ok(if statements.is_empty() {
+            statements
+        } else {
+            format!("{NO_CASCADE}BEGIN IMMEDIATE;\n{statements}COMMIT;\n")
+        })
+    }
+
+    /// Applies the script in one transaction. Returns the previous version and what was repaired.
+    pub(crate) fn run(&self) -> Result<Drift, DbError> {
+        self.with_file(|file| {
+            let (drift, statements) = self.plan(&*file.snapshot()?)?;
+            if statements.is_empty() {
+                return Ok(drift);
+            }
+            file.execute_batch(NO_CASCADE)?;
+            let tx = file.transaction_with_behavior(TransactionBehavior::Immediate)?;
+            // Another process may have changed the file before we had the lock.
+            let (drift, statements) = self.plan(&tx)?;
+            tx.connection().execute_batch(&statements).map_err(explain)?;
+            let left = Detector::default().inspect(&tx)?;
+            if !left.is_empty() {
+                return Err(explain(db::other(left.to_string())));
+            }
+            kill::point("migrate-before-commit").map_err(|_| db::simulated_disk_full())?;
+            tx.commit()?;
+            kill::point("migrate-after-commit").map_err(|_| db::simulated_disk_full())?;
+            Ok(drift)
+        })
+    }
+
+    fn with_file<T>(&self, work: impl FnOnce(&OutboxFile) -> Result<T>) -> Result<T, DbError> {
+        let connection = db::open(self.path, Use::Application)?;
+        TableName::find(&connection)
+            .and_then(|found| work(&OutboxFile::new(connection, found.unwrap_or_else(|| self.table.clone()))))
+            .map_err(|error| DbError::new(self.path, error))
+    }
+
+    fn plan(&self, file: &OutboxFile) -> Result<(Drift, String)> {
+        let drift = Detector::default().inspect(file)?;
+        if drift.is_empty()
+            && drift.version == file.version()?
+            && !self.would_drop_additions(file, drift.version)?
+        {
+            let statements = OUTBOX.statements(drift.version, self.source == OWN);
+            return Ok((drift, file.table().rename(&statements).into_owned()));
+        }
+        if !install::has_outbox(file)? {
+            install::check_names_are_free(file)?;
+        }
+        let statements = repair::statements(file)? + &self.meta_rows(file, &drift)?;
+        Ok((drift, statements))
+    }
+
+    /// Whether the numbered migrations would drop a column, index or trigger of the application. A repair keeps them.
+    fn would_drop_additions(&self, file: &OutboxFile, version: u32) -> Result<bool> {
+        if self.source == OWN || version >= COLUMN_TYPES_VERSION {
+            return Ok(false);
+        }
+        let ours = shape::of(&shape::reference(file.table(), version)?)?;
+        let recreated = ["outbox_conflict", "outbox_meta"].map(|name| file.table().rename(name).into_owned());
+        Ok(shape::of(file)?
+            .keys()
+            .any(|object| recreated.contains(&object.table) && !ours.contains_key(object)))
+    }
+
+    fn meta_rows(&self, file: &OutboxFile, drift: &Drift) -> Result<String> {
+        let mut rows = format!("('told', 0), ('name', {})", quote_literal(self.source));
+        if self.may_claim(file)? {
+            rows += &format!(", ('served_by', {})", quote_literal(self.agent));
+        }
+        if drift.needs_repair() {
+            rows += ", ('repaired', 1)";
+        }
+        let (table, latest) = (file.table(), OUTBOX.migrations.latest());
+        Ok(format!(
+            "INSERT OR IGNORE INTO {table}_meta (key, value) VALUES {rows};\n\
+             INSERT OR REPLACE INTO {table}_meta (key, value) VALUES ('schema', {latest});\n\
+             DELETE FROM {table}_meta WHERE key = '{INHERITED_DRIFT}';\n\
+             UPDATE {table}_meta SET value = CAST(value AS INTEGER) WHERE key = 'told';\n\
+             UPDATE {table}_meta SET value = CAST(value AS TEXT) WHERE key = 'name';\n"
+        ))
+    }
+
+    /// Whether the file has lost its owner, and nothing suggests another agent. Otherwise only `adopt` may take it.
+    fn may_claim(&self, file: &OutboxFile) -> Result<bool> {
+        if file.has_columns("outbox_meta", &["key", "value"])? && meta(file, "served_by")?.is_some() {
+            return Ok(false);
+        }
+        claimed_keys(file)?.iter().try_fold(true, |all, key| Ok(all && (self.is_known)(key)?))
+    }
+}
+
+/// The keys of the rows that some agent has claimed and not finished.
+pub(super) fn claimed_keys(file: &OutboxFile) -> Result<Vec<String>> {
+    if !file.has_columns("outbox", &["dedup_key", "status"])? {
+        return Ok(Vec::new());
+    }
+    file.prepare("SELECT dedup_key FROM outbox WHERE status IN ('PUBLISHING', 'PUBLISHED')")?
+        .query_map([], |row| Ok(key::read(row.get_ref(0)?).unwrap_or_default()))?
+        .collect()
+}
+
+/// Leaves out the rest of the script, which SQLite's errors quote.
+fn explain(error: rusqlite::Error) -> rusqlite::Error {
+    let cause = match error {
+        rusqlite::Error::SqlInputError { msg, .. } => msg,
+        error if db::is_busy(&error) => return error,
+        error => error.to_string(),
+    };
+    db::other(format!(
+        "the migration failed: {cause}. No data is lost: fix the cause and try again. --sql prints its statements"
+    ))
+}

@@ -1,0 +1,298 @@
+//! An outbox in SQLite: `outbox.db`, or the same tables in an application's own file.
+//!
+//! An application's file is open only while the relay works in it: an idle connection would damage the file when somebody
+//! copies a backup over it. Its journal mode stays as the application has it.
+
+pub mod adopt;
+pub(crate) mod batches;
+mod claim;
+pub(crate) mod drift;
+pub(crate) mod erase;
+mod file;
+pub(crate) mod install;
+mod key;
+pub(crate) mod migrate;
+mod pace;
+pub mod put;
+mod repair;
+mod requests;
+mod retention;
+pub(crate) mod retirement;
+mod row;
+mod shape;
+pub mod waiting;
+mod watch;
+mod write_back;
+
+use std::collections::HashSet;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rusqlite::{Connection, OptionalExtension, TransactionBehavior};
+
+pub(crate) use self::file::OutboxFile;
+pub use self::install::install;
+use self::pace::Pace;
+use self::row::{MESSAGE, read};
+use self::watch::Watch;
+use self::write_back::{mark_published, write_changes};
+use super::drift::Drift;
+use super::requests::RequestTable;
+use super::waker::Waker;
+use super::{Look, OWN, Outbox, Row, Source, Taken, Wanted};
+use crate::base::clock;
+use crate::store::db;
+use crate::store::db::{DbError, FilePlace, Use};
+use crate::store::inbox::StatusChange;
+
+const BIND: &str =
+    "INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('name', ?1), ('served_by', ?2), ('told', 0)";
+
+/// One file.
+pub struct SqliteOutbox {
+    source: Source,
+    /// The agent that this outbox belongs to.
+    agent: String,
+    connection: Option<OutboxFile>,
+    /// Of `outbox.db`: a sync of its WAL may have failed before it was opened. See [`db::wal`].
+    wal_in_doubt: bool,
+    /// Of `outbox.db`, which must not be replaced under the agent. Applications do so with their files.
+    place: Option<FilePlace>,
+    watch: Watch,
+    detector: drift::Detector,
+    /// As of the time when the file was opened.
+    drift: Drift,
+    schema_cookie: i64,
+    pace: Pace,
+    /// Old rows are looked for after this one.
+    cleaned_to: i64,
+    /// The ids of the last requests that this agent made durable.
+    synced_requests: HashSet<String>,
+}
+
+impl SqliteOutbox {
+    /// Opens nothing yet.
+    pub fn new(source: Source, agent: &str, waker: Waker) -> Self {
+        let watch = Watch::new(&source.path, waker);
+        Self {
+            source,
+            agent: agent.to_owned(),
+            connection: None,
+            wal_in_doubt: false,
+            place: None,
+            watch,
+            detector: drift::Detector::default(),
+            drift: Drift::default(),
+            schema_cookie: 0,
+            pace: Pace::default(),
+            cleaned_to: 0,
+            synced_requests: HashSet::new(),
+        }
+    }
+
+    fn is_own(&self) -> bool {
+        self.source.name == OWN
+    }
+
+    /// Opens the file and checks its schema. A file that has drifted too far to be used stays closed.
+    fn connect(&mut self) -> Result<(), DbError> {
+        if self.connection.is_some() {
+            return Ok(());
+        }
+        let path = &self.source.path;
+        let failed = |error| DbError::new(path, error);
+        let in_place = self.place.as_ref().map_or(Ok(()), FilePlace::check);
+        in_place.map_err(|why| DbError::unusable(path, why))?;
+        let file = OutboxFile::open(path, if self.is_own() { Use::Own } else { Use::Application })?;
+        let snapshot = file.snapshot().map_err(failed)?;
+        self.schema_cookie = snapshot.schema_cookie().map_err(failed)?;
+        self.drift = self.detector.inspect(&snapshot).map_err(failed)?;
+        if self.drift.stops_sending() {
+            return Ok(());
+        }
+        check_owner(&snapshot, &self.source, &self.agent)?;
+        drop(snapshot);
+        keep_log_short(file.connection()).map_err(failed)?;
+        self.place = self.is_own().then(|| FilePlace::of(path));
+        self.connection = Some(file);
+        self.wal_in_doubt = self.is_own();
+        self.pace.reconnected(clock::mono());
+        Ok(())
+    }
+
+    /// Runs `work` on the open file, and gives its errors the file's name.
+    fn with<T>(&mut self, work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>) -> Result<T, DbError> {
+        self.connect()?;
+        let Some(connection) = &mut self.connection else {
+            return Err(DbError::unusable(
+                &self.source.path,
+                format!("its schema has drifted: {}", self.drift),
+            ));
+        };
+        let mut done = Ok(());
+        if self.wal_in_doubt {
+            done = connection.try_make_durable();
+            self.wal_in_doubt = done.is_err();
+        }
+        // No send depends on this file's durability, so a producer's lock postpones only the rewrite.
+        let done = match done {
+            Err(error) if !db::is_busy(&error) => Err(error),
+            _ => work(connection),
+        };
+        done.map_err(|error| {
+            self.connection = None;
+            DbError::new(&self.source.path, error)
+        })
+    }
+}
+
+impl Outbox for SqliteOutbox {
+    fn look(&mut self) -> Result<Look, DbError> {
+        self.watch.before_look();
+        if self.watch.was_replaced() {
+            self.connection = None;
+        }
+        self.with(|connection| {
+            let mut statement = connection.prepare_cached(
+                "SELECT (SELECT value FROM outbox_meta WHERE key = 'told') AS told,
+                        (SELECT count(*) FROM (SELECT 1 FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING' LIMIT 1000))
+                        + (SELECT count(*) FROM (SELECT 1 FROM outbox_conflict LIMIT 1000)) AS waiting",
+            )?;
+            statement.query_row([], |row| Ok(Look { last_change: row.get("told")?, waiting: row.get("waiting")?, permission: None }))
+        })
+    }
+
+    fn exchange(
+        &mut self,
+        taken: &[Taken],
+        changes: &[StatusChange],
+        wanted: &Wanted<'_>,
+    ) -> Result<Vec<Row>, DbError> {
+        let most = wanted.most;
+        let (own, agent) = (self.is_own(), self.agent.clone());
+        std::thread::sleep(self.pace.pause(clock::mono()));
+        let (rows, data_version, commit_began) = self.with(|connection| {
+            if own {
+                // What only tells a status may be lost in a power cut: it is told again.
+                connection.execute_batch(if most > 0 {
+                    "PRAGMA synchronous = FULL"
+                } else {
+                    "PRAGMA synchronous = NORMAL"
+                })?;
+            }
+            let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+            if meta(&tx, "served_by")? != Some(agent) {
+                return Err(db::other("another agent has just adopted this outbox"));
+            }
+            let version = tx.version()?;
+            let data_version = tx.prepare_cached("PRAGMA data_version")?.query_row([], |row| row.get(0))?;
+            mark_published(&tx, taken)?;
+            write_changes(&tx, changes)?;
+            let rows = if most > 0 { claim::claim(&tx, version, most)? } else { Vec::new() };
+            let commit_began = clock::mono();
+            tx.commit()?;
+            Ok((rows, data_version, commit_began))
+        })?;
+        self.watch.after_commit(!rows.is_empty());
+        let now = clock::mono();
+        self.pace.record(data_version, rows.len().max(changes.len()), now - commit_began, now);
+        Ok(rows)
+    }
+
+    fn batch_limit(&self) -> Option<u32> {
+        self.pace.batch_limit(clock::mono())
+    }
+
+    fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError> {
+        self.delete_old_except(before_ms, &|_| false)
+    }
+
+    fn delete_old_except(
+        &mut self,
+        before_ms: i64,
+        is_retained: &dyn Fn(&str) -> bool,
+    ) -> Result<bool, DbError> {
+        self.delete_page(before_ms, is_retained)
+    }
+
+    fn requests(&mut self) -> Option<&mut dyn RequestTable> {
+        Some(self)
+    }
+
+    fn drift(&mut self) -> Result<Drift, DbError> {
+        if self.connection.is_some() && self.with(OutboxFile::schema_cookie)? != self.schema_cookie {
+            self.connection = None;
+        }
+        self.connect().map(|()| self.drift.clone())
+    }
+
+    fn rows_with_keys(&mut self, keys: &[&str]) -> Result<Vec<Row>, DbError> {
+        self.with(|file| drift::rows_with_keys(file, keys))
+    }
+
+    fn acknowledge_repair(&mut self) -> Result<(), DbError> {
+        self.with(|file| file.execute_batch("DELETE FROM outbox_meta WHERE key = 'repaired'"))?;
+        self.drift.was_repaired = false;
+        Ok(())
+    }
+
+    fn wait(&mut self, longest: Duration) {
+        if !self.is_own() {
+            self.connection = None;
+        }
+        self.watch.wait(longest);
+    }
+}
+
+fn meta(connection: &OutboxFile, key: &str) -> rusqlite::Result<Option<String>> {
+    connection
+        .prepare_cached("SELECT value FROM outbox_meta WHERE key = ?1")?
+        .query_row([key], |row| row.get(0))
+        .optional()
+}
+
+/// We write far more into the log than the programs do. Copying it back is our work, before it is long enough for SQLite to
+/// let a program do it in the middle of its own commit.
+fn keep_log_short(connection: &Connection) -> rusqlite::Result<()> {
+    connection.query_row("PRAGMA wal_autocheckpoint = 500", [], |_| Ok(()))
+}
+
+/// Fails if the file was added under another name, or serves another agent.
+fn check_owner(connection: &OutboxFile, source: &Source, agent: &str) -> Result<(), DbError> {
+    let (name, served_by) = meta(connection, "name")
+        .and_then(|name| Ok((name, meta(connection, "served_by")?)))
+        .map_err(|error| DbError::new(&source.path, error))?;
+    if name.as_deref() != Some(source.name.as_str()) {
+        let name = name.as_deref().unwrap_or("-");
+        return Err(DbError::unusable(
+            &source.path,
+            format!("belongs to the source {name:?}, not to {:?}", source.name),
+        ));
+    }
+    if served_by.as_deref() != Some(agent) {
+        let other = served_by.as_deref().unwrap_or("nobody");
+        let what = format!(
+            "belongs to another agent ({other}). Run `onceward adopt` to transfer it to this agent and put its unfinished messages on hold"
+        );
+        return Err(DbError::unusable(&source.path, what));
+    }
+    Ok(())
+}
+
+/// Writes under which name, and for which agent, this file is served. `told` begins anew: this agent's numbers are its own.
+pub fn bind(connection: &Connection, name: &str, agent: &str) -> rusqlite::Result<()> {
+    connection.execute(BIND, [name, agent]).map(drop)
+}
+
+/// Commits something that changes nothing.
+pub fn prove(connection: &Connection) -> rusqlite::Result<()> {
+    connection.execute("UPDATE outbox_meta SET value = value WHERE key = 'schema'", []).map(drop)
+}
+
+/// Where `outbox.db` lies.
+pub fn own_path(state_dir: &Path) -> PathBuf {
+    state_dir.join("outbox/outbox.db")
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,102 @@
+//! Puts messages into `outbox.db`, as any program does.
+
+use rusqlite::{Connection, Error, OptionalExtension, TransactionBehavior, params};
+
+use super::MESSAGE;
+use crate::model::fingerprint;
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+
+/// What became of a message.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Inserted {
+    /// It is new; this is its id.
+    New(String),
+    /// It is there already, under this id.
+    Same(String),
+    /// Its key stands for another content, which has this id.
+    OtherContent(String),
+    /// The outbox refuses it: `priority must be 0 to 9`.
+    Refused(String),
+}
+
+/// Inserts messages in one transaction, skipping invalid ones. All others are durable on return, including duplicates.
+pub fn put(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
+    let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    let done: Vec<_> =
+        messages.iter().map(|message| put_one(&tx, message)).collect::<rusqlite::Result<_>>()?;
+    if done.iter().any(|inserted| matches!(inserted, Inserted::Same(_) | Inserted::OtherContent(_))) {
+        force_sync_on_commit(&tx)?;
+    }
+    tx.commit()?;
+    Ok(done)
+}
+
+/// Like [`put`], but rolls the transaction back.
+pub(crate) fn preview(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<Vec<Inserted>> {
+    let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    messages.iter().map(|message| put_one(&tx, message)).collect()
+}
+
+/// The status of a known key. A message that has not ended counts as PENDING.
+pub(crate) fn status(outbox: &Connection, key: &str) -> rusqlite::Result<Status> {
+    let status: String = outbox
+        .prepare_cached("SELECT status FROM outbox WHERE dedup_key = ?1")?
+        .query_row([key], |row| row.get(0))?;
+    Ok(Status::parse(&status).unwrap_or(Status::Pending))
+}
+
+/// Makes the commit sync the write-ahead log, and with it any rows that a producer committed without a sync.
+///
+/// SQLite syncs only if the transaction wrote a page. It skips an UPDATE that changes nothing, but always writes a header field.
+pub(crate) fn force_sync_on_commit(tx: &Connection) -> rusqlite::Result<()> {
+    let version: i32 = tx.pragma_query_value(None, "user_version", |row| row.get(0))?;
+    tx.pragma_update(None, "user_version", version)
+}
+
+fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
+    let first = tx
+        .prepare_cached("SELECT message_id, kind, recipient, payload FROM outbox WHERE dedup_key = ?1")?
+        .query_row([&message.dedup_key], |row| {
+            let text = |column: &str| row.get_ref(column)?.as_str().map_err(Error::from);
+            let (kind, recipient, payload) = (text("kind")?, text("recipient")?, text("payload")?);
+            Ok((row.get("message_id")?, fingerprint::of_parts(kind, recipient, payload)))
+        })
+        .optional()?;
+    if let Some((id, known)) = &first
+        && !fingerprint::tells_apart(known, &fingerprint::of(message))
+    {
+        return Ok(Inserted::Same(String::clone(id))); // the same content in other words is no conflict
+    }
+    let scheduled = message.not_before_ms > 0;
+    let inserted = tx
+        .prepare_cached(&format!(
+            "INSERT INTO outbox ({MESSAGE}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12) RETURNING message_id"
+        ))?
+        .query_row(
+            params![
+                message.dedup_key,
+                message.kind,
+                message.recipient,
+                message.payload,
+                message.class.as_str(),
+                message.destination,
+                message.ordering_key,
+                message.priority,
+                scheduled.then_some(message.not_before_ms),
+                message.expires_at_ms,
+                message.traceparent,
+                message.created_at_ms,
+            ],
+            |row| row.get("message_id"),
+        )
+        .optional();
+    match (inserted, first) {
+        (Ok(Some(id)), _) => Ok(Inserted::New(id)),
+        (Ok(None), first) => Ok(Inserted::OtherContent(first.map(|(id, _)| id).unwrap_or_default())),
+        (Err(Error::SqliteFailure(_, Some(text))), _) if text.starts_with("onceward: ") => {
+            Ok(Inserted::Refused(text["onceward: ".len()..].to_owned()))
+        }
+        (Err(error), _) => Err(error),
+    }
+}

@@ -1,0 +1,193 @@
+//! Writes the SQL that turns a drifted SQLite outbox into the current schema.
+//!
+//! SQLite cannot alter a column or a constraint, so such a table is copied, dropped and created again. It is never renamed, because
+//! the application's views and foreign keys would follow. The application's own columns, indexes and triggers are kept.
+
+use rusqlite::Result;
+
+use super::shape::{self, Column, Definition};
+use super::{MESSAGE, OutboxFile};
+use crate::store::db::migrate::OUTBOX;
+use crate::store::db::sql_text;
+use crate::store::db::sql_text::quote_identifier;
+use crate::store::outbox::drift::{Drift, Kind, Object, Shape};
+
+/// Holds the rows of a table while it is rebuilt.
+const COPY: &str = "onceward_repair";
+
+pub(super) fn statements(file: &OutboxFile) -> Result<String> {
+    let latest = OUTBOX.migrations.latest();
+    let fresh = shape::reference(file.table(), latest)?;
+    let drift = Drift::between(latest, &shape::of(&fresh)?, &shape::of(file)?);
+    let mut ours = Shape::new();
+    for version in 1..=latest {
+        ours.extend(shape::of(&shape::reference(file.table(), version)?)?);
+    }
+    // An untyped column of an earlier format behaves like a BLOB column, so it is not among the differences.
+    let meta = file.table().rename("outbox_meta");
+    let is_meta_untyped = shape::columns(file, &meta)?.iter().any(|column| column.declared_type.is_empty());
+    let needs_rebuild = |table: &str| {
+        (is_meta_untyped && table == meta)
+            || drift
+                .objects()
+                .any(|one| one.table == table && matches!(one.kind, Kind::Column | Kind::Unique))
+    };
+    let is_table = |one: &Definition| one.object.kind == Kind::Table;
+    let (tables, attached): (Vec<_>, Vec<_>) = shape::definitions(&fresh)?.into_iter().partition(is_table);
+    let (old_tables, old_attached): (Vec<_>, Vec<_>) =
+        shape::definitions(file)?.into_iter().partition(is_table);
+
+    // Triggers run in an order that depends on their creation, so all of them are created again.
+    let mut script: Vec<String> = ours.keys().filter_map(drop_statement).collect();
+    // The outbox table comes last, because its duplicates move to the conflict table.
+    for table in tables.iter().rev().filter(|table| needs_rebuild(&table.object.name)) {
+        match old_tables.iter().find(|old| old.object == table.object) {
+            Some(old) => {
+                script.extend(rebuild(file, old, table, &shape::columns(&fresh, &table.object.name)?)?)
+            }
+            None => script.push(table.sql.clone()),
+        }
+    }
+    if drift.needs_repair() {
+        script.extend(restore_defaults(file, &fresh)?);
+    }
+    let theirs = old_attached
+        .into_iter()
+        .filter(|old| needs_rebuild(&old.object.table) && !ours.contains_key(&old.object));
+    // A stored definition can end with a comment, which would swallow the semicolon.
+    script.extend(
+        attached
+            .into_iter()
+            .chain(theirs)
+            .map(|one| sql_text::source(&one.sql, &sql_text::tokens(&one.sql)).to_owned()),
+    );
+    Ok(script.join(";\n") + ";\n")
+}
+
+fn drop_statement(object: &Object) -> Option<String> {
+    match object.kind {
+        Kind::Trigger => Some(format!("DROP TRIGGER IF EXISTS {}", object.name)),
+        Kind::Index => Some(format!("DROP INDEX IF EXISTS {}", object.name)),
+        _ => None,
+    }
+}
+
+fn rebuild(file: &OutboxFile, old: &Definition, new: &Definition, columns: &[Column]) -> Result<Vec<String>> {
+    let table = &new.object.name;
+    let old_columns = shape::columns(file, table)?;
+    let has = |columns: &[Column], name: &str| columns.iter().any(|column| column.name == name);
+    if 2 * old_columns.iter().filter(|old| has(columns, &old.name)).count() <= old_columns.len() {
+        return Err(crate::store::db::other(format!(
+            "the table {table} seems to belong to the application. Rename it, and try again"
+        )));
+    }
+    let mut names: Vec<String> = columns.iter().map(|column| column.name.clone()).collect();
+    let mut values: Vec<String> =
+        columns.iter().map(|column| copied_value(column, has(&old_columns, &column.name))).collect();
+    for theirs in old_columns.iter().filter(|column| !has(columns, &column.name)) {
+        names.push(quote_identifier(&theirs.name));
+        values.push(quote_identifier(&theirs.name));
+    }
+    let (names, values) = (names.join(", "), values.join(", "));
+    let mut script = vec![
+        format!("CREATE TABLE {COPY} AS SELECT {values} FROM {table}"),
+        format!("DROP TABLE {table}"),
+        with_their_columns(new, old, columns),
+    ];
+    if *table == file.table().to_string() {
+        script.extend(separate_duplicates(table));
+        if !has(&old_columns, "message_id") {
+            // The agent writes the id when it ingests a row, also a known one.
+            script.push(format!("UPDATE {COPY} SET status = 'PUBLISHING' WHERE status = 'PUBLISHED'"));
+        }
+    }
+    if columns.iter().any(Column::is_rowid) {
+        script.push(format!(
+            "UPDATE {COPY} SET id = NULL WHERE CAST(id AS INTEGER) <> id OR rowid NOT IN (SELECT min(rowid) FROM {COPY} GROUP BY id)"
+        ));
+        script.push(format!(
+            "INSERT INTO {table} ({names}) SELECT {names} FROM {COPY} ORDER BY id IS NULL, rowid"
+        ));
+    } else {
+        // The meta table, in which the last value of a key counts.
+        script.push(format!(
+            "INSERT OR REPLACE INTO {table} ({names}) SELECT {names} FROM {COPY} ORDER BY rowid"
+        ));
+    }
+    script.push(format!("DROP TABLE {COPY}"));
+    Ok(script)
+}
+
+/// A required value that is missing becomes empty text, for which the agent parks the message.
+fn copied_value(column: &Column, exists: bool) -> String {
+    let name = &column.name;
+    let default = column.default.as_deref().unwrap_or(if column.is_required { "''" } else { "NULL" });
+    match (exists, column.is_required) {
+        (false, _) => format!("{default} AS {name}"),
+        (true, true) => format!("ifnull({name}, {default}) AS {name}"),
+        (true, false) => name.clone(),
+    }
+}
+
+/// Our CREATE TABLE, with the columns and table constraints that the application has added.
+fn with_their_columns(new: &Definition, old: &Definition, columns: &[Column]) -> String {
+    let is_theirs = |item: &&[sql_text::Token]| match sql_text::words(item)[..] {
+        [] | ["primary", "key", ..] | ["constraint", _, "primary", ..] => false,
+        [name, ..] => columns.iter().all(|column| column.name != name.trim_matches('\'')),
+    };
+    let theirs: String = sql_text::list_items(&sql_text::tokens(&old.sql))
+        .into_iter()
+        .filter(is_theirs)
+        .map(|item| format!(", {}\n", sql_text::source(&old.sql, item)))
+        .collect();
+    let (list, end) = new.sql.split_at(new.sql.rfind(')').unwrap_or(0));
+    format!("{list}{theirs}{end}")
+}
+
+/// Of rows with the same key, the one that the agent took first keeps it. Unfinished others go where the trigger would have put them,
+/// so that the agent ignores a repeat and holds different content. Finished others stay under a derived key.
+fn separate_duplicates(table: &str) -> [String; 3] {
+    let is_duplicate = format!(
+        "rowid IN (SELECT at FROM (
+    SELECT rowid AS at, row_number() OVER (PARTITION BY dedup_key ORDER BY status = 'PENDING', rowid) AS nth FROM {COPY}) WHERE nth > 1)"
+    );
+    [
+        format!(
+            "UPDATE {COPY} SET dedup_key = dedup_key || '#duplicate:' || lower(hex(randomblob(8)))
+  WHERE status IN ('SENT', 'FAILED', 'ERROR', 'SKIPPED', 'EXPIRED', 'CANCELLED') AND {is_duplicate}"
+        ),
+        format!(
+            "INSERT INTO {table}_conflict ({MESSAGE})\n  SELECT {MESSAGE} FROM {COPY} WHERE {is_duplicate} ORDER BY rowid"
+        ),
+        format!("DELETE FROM {COPY} WHERE {is_duplicate}"),
+    ]
+}
+
+/// Corrects new rows that got a constant instead of a computed default. A vendor must never see one id for two messages.
+fn restore_defaults(file: &OutboxFile, fresh: &OutboxFile) -> Result<[String; 4]> {
+    let table = file.table().to_string();
+    let default = |file, name: &str| -> Result<String> {
+        let column = shape::columns(file, &table)?.into_iter().find(|column| column.name == name);
+        Ok(column.and_then(|column| column.default).unwrap_or_else(|| "NULL".into()))
+    };
+    let (new_id, now_ms) = (default(fresh, "message_id")?, default(fresh, "created_at_ms")?);
+    let constant_id =
+        Some(default(file, "message_id")?).filter(|id| id.starts_with('\'')).unwrap_or_else(|| "''".into());
+    let needs_id = format!(
+        "status = 'PENDING' AND (length(message_id) NOT BETWEEN 1 AND 32 OR message_id GLOB '*[^!-~]*' OR message_id = {constant_id}
+     OR message_id IN (SELECT message_id FROM {table} GROUP BY message_id HAVING count(*) > 1))"
+    );
+    Ok([
+        format!("UPDATE {table} SET status = 'PENDING' WHERE status IN ('', 'pending')"),
+        format!(
+            "UPDATE {table} SET created_at_ms = {now_ms}
+  WHERE status = 'PENDING' AND (typeof(created_at_ms) <> 'integer' OR created_at_ms = 0)"
+        ),
+        // The agent then links these requests to their rows again.
+        format!(
+            "UPDATE {table}_request SET request_id = NULL
+  WHERE result IS NULL AND (dedup_key, message_id) IN (SELECT dedup_key, message_id FROM {table} WHERE {needs_id})"
+        ),
+        format!("UPDATE {table} SET message_id = {new_id}\n  WHERE {needs_id}"),
+    ])
+}

@@ -1,0 +1,50 @@
+//! Reads a row of `outbox` or `outbox_conflict`.
+
+use rusqlite::Row as SqlRow;
+
+use super::key;
+use crate::ingest::row::{Key, ParsedRow, RawRow};
+use crate::ingest::validate::FieldError;
+use crate::model::message::MessageId;
+use crate::store::db;
+use crate::store::inbox::InitialStatus;
+use crate::store::outbox::{Place, Row};
+
+/// The columns of a message, which `outbox` and `outbox_conflict` share.
+pub(super) const MESSAGE: &str =
+    "dedup_key, kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms,
+                       expires_at_ms, traceparent, created_at_ms";
+
+/// Reads a row as far as it can be read. Only a damaged file, or a careless hand, puts text into a number.
+pub(super) fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
+    let row = db::NamedRow::new(row)?;
+    let unreadable = std::cell::Cell::new(None);
+    let note = |name: &str, problem: &str| unreadable.set(Some(FieldError::new(name, problem)));
+    let text = |name: &str| {
+        row.get::<Option<String>>(name).inspect_err(|_| note(name, "is not readable text")).ok()?
+    };
+    let number = |name: &str| {
+        row.get::<Option<i64>>(name).inspect_err(|_| note(name, "is not a whole number")).ok()?
+    };
+    let message_id = text("message_id").map_or_else(crate::store::inbox::new_message_id, MessageId::new);
+    let raw_key = row.get_ref("dedup_key")?;
+    let key = key::read(raw_key).unwrap_or_else(|| message_id.to_string());
+    let raw = RawRow {
+        message_id,
+        dedup_key: if raw_key.as_str().is_ok() { Key::Text(key) } else { Key::Encoded(key) },
+        kind: text("kind"),
+        recipient: text("recipient"),
+        payload: text("payload"),
+        class: text("class"),
+        destination: text("destination"),
+        ordering_key: text("ordering_key"),
+        traceparent: text("traceparent"),
+        priority: number("priority"),
+        not_before_ms: number("not_before_ms"),
+        expires_at_ms: number("expires_at_ms"),
+        created_at_ms: number("created_at_ms"),
+        unreadable: unreadable.take(),
+    };
+    let ParsedRow { message, damage } = raw.parse();
+    Ok(Row { place, message, initial: damage.map(InitialStatus::Park) })
+}

@@ -1,0 +1,150 @@
+//! Notices that a program has committed, without polling.
+//!
+//! inotify tells that somebody wrote to the database's files. In WAL mode that is shortly *before* the commit can be seen,
+//! so the relay looks again a few times, with growing pauses.
+
+use std::os::fd::OwnedFd;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::fs::inotify;
+
+use crate::store::db;
+use crate::store::outbox::waker::Waker;
+
+/// Bounds of the pause between a hint and the first look. Within them, the pause adapts to how long commits take to become visible.
+const FIRST_PAUSE: (Duration, Duration) = (Duration::from_micros(100), Duration::from_millis(1));
+/// The first pause after the relay's own commit, whose events may have hidden those of another program.
+const PAUSE_AFTER_COMMIT: Duration = Duration::from_millis(60);
+
+/// The pause that follows a look which found nothing. The looks cover more than a second, after which the regular poll takes over.
+fn next_pause(pause: Duration) -> Option<Duration> {
+    let next = if pause < Duration::from_millis(8) { pause * 4 } else { pause * 3 / 2 };
+    (next < Duration::from_millis(600)).then_some(next)
+}
+
+/// The watch over one database.
+#[derive(Debug)]
+pub(super) struct Watch {
+    path: PathBuf,
+    name: Vec<u8>,
+    /// The folder's events. None where inotify is not to be had; then the relay polls.
+    events: Option<OwnedFd>,
+    waker: Waker,
+    place: Option<(u64, u64)>,
+    /// After a hint: the pause before the next look.
+    next_look: Option<Duration>,
+    first_pause: Duration,
+    /// Whether the relay has looked only once since the last hint.
+    is_first_look: bool,
+}
+
+impl Watch {
+    pub(super) fn new(path: &Path, waker: Waker) -> Self {
+        let name = path.file_name().unwrap_or_default().as_encoded_bytes().to_vec();
+        Self {
+            path: path.to_owned(),
+            name,
+            events: None,
+            waker,
+            place: None,
+            next_look: None,
+            first_pause: FIRST_PAUSE.0,
+            is_first_look: false,
+        }
+    }
+
+    /// Whether another file lies there than at the last call.
+    pub(super) fn was_replaced(&mut self) -> bool {
+        let place = db::place(&self.path);
+        std::mem::replace(&mut self.place, place) != place
+    }
+
+    /// The relay is about to look. What was written since its last look may become visible only shortly after.
+    pub(super) fn before_look(&mut self) {
+        if self.events.is_none() {
+            self.events = self.watch_folder().ok();
+        }
+        if self.has_hint() {
+            self.next_look = Some(self.first_pause);
+        }
+    }
+
+    /// Discards the events of the relay's own commit.
+    pub(super) fn after_commit(&mut self, found_rows: bool) {
+        self.has_hint();
+        self.next_look = Some(PAUSE_AFTER_COMMIT);
+        if found_rows {
+            // This settles where about four in five first looks succeed.
+            let factor = if self.is_first_look { 0.97 } else { 1.12 };
+            self.first_pause = self.first_pause.mul_f32(factor).clamp(FIRST_PAUSE.0, FIRST_PAUSE.1);
+        }
+    }
+
+    fn watch_folder(&self) -> rustix::io::Result<OwnedFd> {
+        let events = inotify::init(inotify::CreateFlags::CLOEXEC | inotify::CreateFlags::NONBLOCK)?;
+        // A commit writes to the -wal, or it writes to the database and then deletes the -journal.
+        let kinds = inotify::WatchFlags::MODIFY | inotify::WatchFlags::DELETE | inotify::WatchFlags::MOVED_TO;
+        inotify::add_watch(&events, self.path.parent().unwrap_or(Path::new(".")), kinds)?;
+        Ok(events)
+    }
+
+    /// Waits for a hint, for the next look after one, for the waker, or until the time is over.
+    pub(super) fn wait(&mut self, longest: Duration) {
+        let wait = self.next_look.map_or(longest, |pause| pause.min(longest));
+        let timeout = Timespec { tv_sec: wait.as_secs() as i64, tv_nsec: i64::from(wait.subsec_nanos()) };
+        let mut fds = vec![PollFd::new(self.waker.fd(), PollFlags::IN)];
+        fds.extend(self.events.as_ref().map(|events| PollFd::new(events, PollFlags::IN)));
+        let woken = poll(&mut fds, Some(&timeout)).unwrap_or(0) > 0;
+        if !fds[0].revents().is_empty() {
+            self.waker.drain();
+        }
+        drop(fds);
+        self.is_first_look = woken && self.has_hint();
+        if self.is_first_look {
+            std::thread::sleep(self.first_pause);
+            self.next_look = Some(self.first_pause);
+        } else if !woken {
+            self.next_look = self.next_look.and_then(next_pause);
+        }
+    }
+
+    /// Reads the folder's events; true if one was about our database.
+    fn has_hint(&self) -> bool {
+        let Some(events) = &self.events else { return false };
+        let mut buffer = [std::mem::MaybeUninit::uninit(); 4096];
+        let mut reader = inotify::Reader::new(events, &mut buffer);
+        let mut hint = false;
+        while let Ok(event) = reader.next() {
+            let about = event.file_name().map(|name| name.to_bytes());
+            let rest = about.and_then(|name| name.strip_prefix(self.name.as_slice()));
+            let deleted = event.events().contains(inotify::ReadFlags::DELETE);
+            hint |= match rest {
+                Some(b"" | b"-wal") => !deleted,
+                Some(b"-journal") => deleted,
+                _ => event.events().contains(inotify::ReadFlags::QUEUE_OVERFLOW),
+            };
+        }
+        hint
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slow_commit_is_seen_within_twice_its_sync_time() {
+        for first in [FIRST_PAUSE.0, Duration::from_micros(490), FIRST_PAUSE.1] {
+            for sync in (20..=1_000).map(Duration::from_millis) {
+                let mut elapsed = Duration::ZERO;
+                let is_seen = std::iter::successors(Some(first), |pause| next_pause(*pause)).any(|pause| {
+                    elapsed += pause;
+                    elapsed >= sync
+                });
+                assert!(is_seen && elapsed - sync <= 2 * sync, "{sync:?} after {elapsed:?}");
+            }
+        }
+    }
+}

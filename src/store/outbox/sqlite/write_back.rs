@@ -1,0 +1,61 @@
+//! Writes statuses to the outbox rows.
+
+use rusqlite::params;
+
+use super::{OutboxFile, key};
+use crate::base::clock::wall_ms;
+use crate::store::inbox::StatusChange;
+use crate::store::outbox::{Place, Taken};
+
+/// Tells rows what became of their messages. A row that the agent has not taken over yet may be another event under a key
+/// that was used before (the application put an old copy of its file back, say): it hears nothing, and is taken over first.
+pub(super) fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> rusqlite::Result<()> {
+    let Some(last) = changes.last() else { return Ok(()) };
+    let mut update =
+        tx.prepare_cached("UPDATE outbox SET status = ?2, reason = ?3, updated_at_ms = ?4 WHERE id = ?1")?;
+    // After the status: a trigger keeps what is not finished from being changed.
+    let mut wipe = tx.prepare_cached("UPDATE outbox SET recipient = '', payload = ?2 WHERE id = ?1")?;
+    let mut update_by_key = tx.prepare_cached(
+        "UPDATE outbox SET status = ?3, reason = ?4, updated_at_ms = ?5
+          WHERE dedup_key = ?1 AND message_id = ?2 AND status <> 'PENDING' AND status <> 'PUBLISHING'",
+    )?;
+    for one in changes {
+        if one.fingerprint.is_none() && key::is_verbatim(&one.dedup_key) {
+            update_by_key.execute(params![
+                one.dedup_key,
+                one.message_id,
+                one.status.in_outbox(),
+                one.reason,
+                one.at_ms
+            ])?;
+            continue;
+        }
+        for id in key::rows_of(tx, &one.dedup_key, &one.message_id)? {
+            update.execute(params![id, one.status.in_outbox(), one.reason, one.at_ms])?;
+            if one.fingerprint.is_some() && one.status.is_finished() {
+                wipe.execute(params![id, one.fingerprint])?;
+            }
+        }
+    }
+    tx.prepare_cached("UPDATE outbox_meta SET value = max(value, ?1) WHERE key = 'told'")?
+        .execute([last.change])?;
+    Ok(())
+}
+
+pub(super) fn mark_published(tx: &OutboxFile, taken: &[Taken]) -> rusqlite::Result<()> {
+    let now_ms = wall_ms();
+    for Taken { place, message_id } in taken {
+        match place {
+            Place::Outbox(id) => tx
+                .prepare_cached(
+                    "UPDATE outbox SET status = 'PUBLISHED', message_id = ?2, updated_at_ms = ?3
+                      WHERE id = ?1 AND status = 'PUBLISHING'",
+                )?
+                .execute(params![id, message_id, now_ms])?,
+            Place::Conflict(id) => {
+                tx.prepare_cached("DELETE FROM outbox_conflict WHERE id = ?1")?.execute([id])?
+            }
+        };
+    }
+    Ok(())
+}

@@ -1,0 +1,99 @@
+//! `suppress_log`: every change of `suppress`, written by triggers in the same transaction.
+//!
+//! Each entry has a random token. If the log contains the index's cursor, all later entries are newer than the index. If not, one of
+//! the files was restored, and the log's removals are not trusted.
+
+use rusqlite::{Connection, OptionalExtension};
+
+use super::BATCH;
+use crate::model::message::LogPosition;
+use crate::model::recipient::Region;
+use crate::store::db::Lossy;
+use crate::store::inbox::opt_outs::{Change, Entry, OptOutRow};
+
+/// Consecutive entries.
+pub(crate) struct Batch {
+    pub changes: Vec<Change>,
+    /// The last entry. `None` if the log is incomplete, and the two lists have to be merged.
+    pub cursor: Option<LogPosition>,
+    pub has_more: bool,
+}
+
+/// False before the migration, and after a program has recreated `suppress` without its triggers.
+pub(crate) fn is_installed(outbox: &Connection) -> rusqlite::Result<bool> {
+    outbox
+        .prepare_cached(
+            "SELECT count(*) = 4 FROM sqlite_schema WHERE tbl_name IN ('suppress', 'suppress_log')
+                AND name IN ('suppress_log', 'suppress_log_insert', 'suppress_log_update', 'suppress_log_delete')",
+        )?
+        .query_row([], |row| row.get(0))
+}
+
+/// The latest entry.
+pub(crate) fn head(outbox: &Connection) -> rusqlite::Result<Option<LogPosition>> {
+    outbox
+        .prepare_cached("SELECT seq, token FROM suppress_log ORDER BY seq DESC LIMIT 1")?
+        .query_row([], position)
+        .optional()
+}
+
+/// The entries after `cursor`.
+pub(crate) fn read(outbox: &Connection, cursor: LogPosition, regions: &[Region]) -> rusqlite::Result<Batch> {
+    let mut select = outbox.prepare_cached("SELECT * FROM suppress_log WHERE seq >= ?1 ORDER BY seq")?;
+    let mut rows = select.query([cursor.seq])?;
+    let first = rows.next()?.map(position).transpose()?;
+    let mut batch =
+        Batch { changes: Vec::new(), cursor: first.filter(|first| *first == cursor), has_more: false };
+    while let Some(previous) = batch.cursor
+        && !batch.has_more
+        && let Some(row) = rows.next()?
+    {
+        batch.cursor = Some(position(row)?).filter(|next| next.seq == previous.seq + 1);
+        let (action, row) = (row.lossy::<Option<String>>("action")?, OptOutRow::read(row)?);
+        match action.as_deref() {
+            Some("ADD") => batch.changes.push(Change::Add(Entry::new(row, regions))),
+            Some("DELETE") => batch.changes.push(Change::Remove { row, is_audited: false }),
+            Some("REMOVE") => batch.changes.push(Change::Remove { row, is_audited: true }),
+            _ => batch.cursor = None,
+        }
+        batch.has_more = batch.changes.len() >= BATCH as usize;
+    }
+    Ok(batch)
+}
+
+/// Marks the last `count` removals, which this transaction has made, as recorded in the audit log by a command.
+pub(crate) fn mark_audited(outbox: &Connection, count: usize) -> rusqlite::Result<()> {
+    let sql = "UPDATE suppress_log SET action = 'REMOVE' WHERE action = 'DELETE' AND seq > (SELECT max(seq) FROM suppress_log) - ?1";
+    if is_installed(outbox)? {
+        outbox.execute(sql, [count as i64])?;
+    }
+    Ok(())
+}
+
+/// Deletes a bounded number of entries that the index contains. Of the cursor's entry only the position is kept.
+pub(crate) fn trim(outbox: &Connection, cursor: LogPosition) -> rusqlite::Result<()> {
+    let limit = 25 * BATCH;
+    outbox.execute(
+        "DELETE FROM suppress_log WHERE seq < min((SELECT seq FROM suppress_log WHERE seq = ?1 AND token = ?2),
+                                                  (SELECT min(seq) FROM suppress_log) + ?3)",
+        [cursor.seq, cursor.token, limit.into()],
+    )?;
+    outbox.execute(
+        "UPDATE suppress_log SET action = NULL, recipient = NULL, note = NULL WHERE seq = ?1 AND token = ?2",
+        [cursor.seq, cursor.token],
+    )?;
+    Ok(())
+}
+
+/// Whether [`trim`] has anything to do.
+pub(crate) fn needs_trim(outbox: &Connection, cursor: LogPosition) -> rusqlite::Result<bool> {
+    outbox
+        .prepare_cached(
+            "SELECT EXISTS (SELECT 1 FROM suppress_log WHERE seq <= ?1 AND recipient IS NOT NULL)",
+        )?
+        .query_row([cursor.seq], |row| row.get(0))
+}
+
+fn position(row: &rusqlite::Row<'_>) -> rusqlite::Result<LogPosition> {
+    Ok(LogPosition { seq: row.get("seq")?, token: row.lossy("token")? })
+}

@@ -1,0 +1,111 @@
+//! The table `suppress` in `outbox.db`.
+//!
+//! The public functions need only that file: they assume region KR, and scan the table to find a recipient. The agent uses the
+//! submodules, which work with the index in `inbox.db`.
+
+pub(crate) mod head;
+pub(crate) mod log;
+pub(crate) mod rows;
+pub(crate) mod search;
+
+use rusqlite::{Connection, TransactionBehavior};
+use serde::{Deserialize, Serialize};
+
+use self::search::Matches;
+use crate::model::recipient;
+use crate::model::recipient::Region;
+use crate::policy::consent::OptOut;
+use crate::store::inbox::opt_outs::OptOutRow;
+
+/// Rows per page, and per write to the index.
+pub(crate) const BATCH: u32 = 2_000;
+
+/// A row of the list.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[schemars(rename = "OptOut")]
+pub struct Listed {
+    /// The row id.
+    pub id: i64,
+    /// The recipient as it was written.
+    pub recipient: String,
+    /// The scope.
+    pub covers: OptOut,
+    /// The reason or origin.
+    pub note: Option<String>,
+    /// When it was added, UTC milliseconds.
+    pub at_ms: i64,
+}
+
+impl Listed {
+    fn new(OptOutRow { id, identity, note, at_ms }: OptOutRow) -> Self {
+        Self { id, recipient: identity.recipient.lossy().into(), covers: identity.scope(), note, at_ms }
+    }
+}
+
+/// Adds opt-outs in one transaction. Returns the number of new rows.
+pub fn add(
+    outbox: &mut Connection,
+    recipients: &[&str],
+    opt_out: &OptOut,
+    note: Option<&str>,
+    at_ms: i64,
+) -> rusqlite::Result<usize> {
+    let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    let mut added = 0;
+    for text in recipients {
+        let row = OptOutRow::new(&recipient::stored_form(text, Region::KOREA), opt_out, note, at_ms);
+        added += usize::from(rows::insert(&tx, &row)?);
+    }
+    tx.commit().map(|()| added)
+}
+
+/// Removes the opt-outs with exactly this scope that are not newer than `until_ms`. Returns how many recipients had one.
+pub fn remove(
+    outbox: &mut Connection,
+    recipients: &[&str],
+    opt_out: &OptOut,
+    until_ms: i64,
+) -> rusqlite::Result<usize> {
+    let mut matches = Matches::of_recipients(outbox, None, Region::KOREA, recipients)?;
+    let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    let mut removed = 0;
+    for text in recipients {
+        removed += usize::from(!matches.delete(&tx, text, opt_out, until_ms)?.is_empty());
+    }
+    tx.commit().map(|()| removed)
+}
+
+/// The rows with an id below `before`, newest first: all, or those of one recipient.
+pub fn list(
+    outbox: &Connection,
+    recipient: Option<&str>,
+    before: i64,
+    limit: u32,
+) -> rusqlite::Result<Vec<Listed>> {
+    if let Some(text) = recipient {
+        return Ok(newest(&Matches::of_recipients(outbox, None, Region::KOREA, &[text])?, before, limit));
+    }
+    let mut select =
+        outbox.prepare_cached("SELECT * FROM suppress WHERE id < ?1 ORDER BY id DESC LIMIT ?2")?;
+    select.query_map([before, limit.into()], |row| OptOutRow::read(row).map(Listed::new))?.collect()
+}
+
+/// One page of search results, ordered like [`list`].
+pub(crate) fn newest(matches: &Matches, before: i64, limit: u32) -> Vec<Listed> {
+    let mut rows: Vec<Listed> =
+        matches.rows().filter(|row| row.id < before).cloned().map(Listed::new).collect();
+    rows.sort_by_key(|row| std::cmp::Reverse(row.id));
+    rows.truncate(limit as usize);
+    rows
+}
+
+/// Merges one list into another. Returns the number of added rows.
+pub fn copy(from: &Connection, to: &mut Connection) -> rusqlite::Result<usize> {
+    rows::remember_regions(to, &rows::regions(from)?)?;
+    rows::pages(from).map(|page| rows::merge(to, &page?)).sum()
+}
+
+/// The number of rows.
+pub fn count(outbox: &Connection) -> rusqlite::Result<u32> {
+    outbox.query_row("SELECT count(*) FROM suppress", [], |row| row.get(0))
+}

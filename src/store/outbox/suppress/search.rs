@@ -1,0 +1,180 @@
+//! Finds the opt-outs of given recipients without writing anything: in the index, and among the changes that it does not have yet.
+//! Works while the agent is stopped. For files that are unmigrated or restored, it scans `suppress`.
+
+use std::collections::{BTreeMap, HashMap};
+
+use rusqlite::Connection;
+
+use super::{log, rows};
+use crate::model::recipient;
+use crate::model::recipient::{Recipient, RecipientError, Region};
+use crate::policy::consent::OptOut;
+use crate::policy::number;
+use crate::store::inbox::opt_outs as index;
+use crate::store::inbox::opt_outs::alias::Salts;
+use crate::store::inbox::opt_outs::{Change, Entry, Identity, OptOutRow};
+
+/// The opt-outs that have one of the wanted keys.
+pub(crate) struct Matches {
+    by_key: HashMap<String, BTreeMap<Identity, Entry>>,
+    salts: Salts,
+    region: Region,
+    regions: Vec<Region>,
+}
+
+/// The regions in which rows are read: the current one first, then all that either file has been used with.
+pub(crate) fn regions(
+    outbox: &Connection,
+    inbox: Option<&Connection>,
+    current: Region,
+) -> rusqlite::Result<Vec<Region>> {
+    let in_inbox = inbox.map(index::regions).transpose()?.unwrap_or_default();
+    let mut all = vec![current];
+    for region in [rows::regions(outbox)?, in_inbox, vec![Region::KOREA]].concat() {
+        if !all.contains(&region) {
+            all.push(region);
+        }
+    }
+    Ok(all)
+}
+
+impl Matches {
+    pub(crate) fn of_recipients(
+        outbox: &Connection,
+        inbox: Option<&Connection>,
+        region: Region,
+        recipients: &[impl AsRef<str>],
+    ) -> rusqlite::Result<Self> {
+        Self::of_keys(
+            outbox,
+            inbox,
+            region,
+            recipients.iter().flat_map(|text| recipient::keys(text.as_ref(), region)),
+        )
+    }
+
+    pub(crate) fn of_keys(
+        outbox: &Connection,
+        inbox: Option<&Connection>,
+        region: Region,
+        keys: impl IntoIterator<Item = String>,
+    ) -> rusqlite::Result<Self> {
+        let salts = Salts::in_suppress(outbox)?;
+        let keys = salts.expand(keys.into_iter().collect());
+        let by_key = keys.into_iter().map(|key| (key, BTreeMap::new())).collect();
+        let mut matches = Self { by_key, salts, region, regions: regions(outbox, inbox, region)? };
+        let is_complete = match inbox {
+            _ if matches.by_key.is_empty() => true,
+            Some(inbox) if index::has_index(inbox)? => matches.read_index(outbox, inbox)?,
+            _ => false,
+        };
+        if !is_complete {
+            for page in rows::pages(outbox) {
+                page?.into_iter().for_each(|row| matches.add(row));
+            }
+        }
+        Ok(matches)
+    }
+
+    /// Returns false if the log does not continue from the index.
+    fn read_index(&mut self, outbox: &Connection, inbox: &Connection) -> rusqlite::Result<bool> {
+        // The inbox's snapshot is taken first, so that its cursor is never ahead of the log.
+        let (inbox, outbox) = (inbox.unchecked_transaction()?, outbox.unchecked_transaction()?);
+        let mut cursor = index::cursor(&inbox)?;
+        let has_log = log::is_installed(&outbox)?;
+        for (key, entries) in &mut self.by_key {
+            entries.extend(
+                index::with_key(&inbox, key)?.into_iter().map(|entry| (entry.row.identity.clone(), entry)),
+            );
+        }
+        while has_log && let Some(position) = cursor {
+            let batch = log::read(&outbox, position, &self.regions)?;
+            for change in batch.changes {
+                match change {
+                    Change::Add(entry) => self.insert(&entry),
+                    Change::Remove { row, .. } => self.remove(row),
+                }
+            }
+            cursor = batch.cursor;
+            if !batch.has_more {
+                return Ok(cursor.is_some());
+            }
+        }
+        Ok(false)
+    }
+
+    /// Includes a row if it has a wanted key.
+    pub(crate) fn add(&mut self, row: OptOutRow) {
+        self.insert(&Entry::new(row, &self.regions));
+    }
+
+    fn insert(&mut self, entry: &Entry) {
+        for key in &entry.keys {
+            if let Some(entries) = self.by_key.get_mut(key) {
+                let known = entries.entry(entry.row.identity.clone()).or_insert_with(|| entry.clone());
+                known.row = OptOutRow { at_ms: known.row.at_ms.max(entry.row.at_ms), ..entry.row.clone() };
+            }
+        }
+    }
+
+    fn remove(&mut self, row: OptOutRow) {
+        let Entry { row, keys, .. } = Entry::new(row, &self.regions);
+        for key in keys {
+            self.by_key.entry(key).and_modify(|entries| drop(entries.remove(&row.identity)));
+        }
+    }
+
+    /// The scopes of the opt-outs that have one of these keys.
+    pub(crate) fn scopes(&self, keys: &[String]) -> Vec<OptOut> {
+        self.salts
+            .expand(keys.to_vec())
+            .iter()
+            .filter_map(|key| self.by_key.get(key))
+            .flat_map(BTreeMap::keys)
+            .map(Identity::scope)
+            .collect()
+    }
+
+    /// Every match, once.
+    pub(crate) fn rows(&self) -> impl Iterator<Item = &OptOutRow> {
+        self.by_key.values().flatten().collect::<BTreeMap<_, _>>().into_values().map(|entry| &entry.row)
+    }
+
+    /// The opt-outs of exactly this recipient and scope, in any spelling. Excludes rows that may belong to somebody else.
+    pub(crate) fn exact(&self, text: &str, scope: &OptOut) -> Vec<OptOutRow> {
+        let keys = recipient::keys(text, self.region);
+        let is_same_recipient = |entry: &Entry| {
+            let written = entry.row.identity.recipient.lossy();
+            let is_shared = || Recipient::parse(&written, self.region) == Err(RecipientError::SeveralNumbers);
+            written == text
+                || (entry.keys.first() == keys.first() && !is_shared())
+                || (self.region == Region::KOREA && number::canonical(&written) == number::canonical(text))
+        };
+        let candidates: BTreeMap<_, _> =
+            keys.iter().filter_map(|key| self.by_key.get(key)).flatten().collect();
+        let is_exact = |entry: &&Entry| entry.row.identity.scope().is_same(scope) && is_same_recipient(entry);
+        candidates.into_values().filter(is_exact).map(|entry| entry.row.clone()).collect()
+    }
+
+    /// Deletes the [`Self::exact`] matches of a recipient and its aliases that are not newer than `until_ms`, and returns them.
+    pub(crate) fn delete(
+        &mut self,
+        outbox: &Connection,
+        text: &str,
+        scope: &OptOut,
+        until_ms: i64,
+    ) -> rusqlite::Result<Vec<Identity>> {
+        let mut deleted = Vec::new();
+        let mut found = self.exact(text, scope);
+        if let Some(key) = recipient::keys(text, self.region).first() {
+            found.extend(self.salts.aliases(key).iter().flat_map(|alias| self.exact(alias, scope)));
+        }
+        for row in found {
+            if rows::delete(outbox, &row.identity, until_ms)? {
+                deleted.push(row.identity.clone());
+                self.remove(row);
+            }
+        }
+        Ok(deleted)
+    }
+}

@@ -1,0 +1,107 @@
+//! Each module imports only from those before it. `src/lib.rs` declares the top-level modules in that order.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use regex_lite::Regex;
+
+/// The order of a module's children, where they have one.
+const INNER_ORDERS: &[(&str, &[&str])] = &[
+    ("store", &["db", "lock", "inbox", "outbox"]),
+    ("engine", &["destination", "dispatcher", "worker", "relay"]),
+    ("service", &["alert", "event_webhook", "maintenance", "agent"]),
+];
+
+fn source_files(folder: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let files = paths.flat_map(|path| if path.is_dir() { source_files(&path) } else { vec![path] });
+    files.filter(|file| file.extension().is_some_and(|extension| extension == "rs")).collect()
+}
+
+/// Turns `a::{b, c::{d, e}}` into `a::b`, `a::c::d` and `a::c::e`.
+fn expand_groups(code: &str) -> String {
+    let innermost = Regex::new(r"((?:\w+::)+)\{([^{}]*)\}").unwrap();
+    let mut code = code.to_owned();
+    while innermost.is_match(&code) {
+        let expanded = innermost.replace_all(&code, |group: &regex_lite::Captures| {
+            group[2]
+                .split(',')
+                .map(|item| format!("{}{}", &group[1], item.trim()))
+                .collect::<Vec<_>>()
+                .join(",")
+        });
+        code = expanded.into_owned();
+    }
+    code
+}
+
+/// Every path in a module's code that starts with `crate` or `super`, made absolute. Unit tests may import anything.
+fn imports(module: &[&str], code: &str) -> Vec<Vec<String>> {
+    let code = Regex::new(r"(?ms)^#\[cfg\(test\)\]\nmod \w+ \{.*?^\}").unwrap().replace_all(code, "");
+    let code = expand_groups(&Regex::new(r"(?m)^\s*//.*").unwrap().replace_all(&code, ""));
+    let path = Regex::new(r"\b(crate|super)(::(\w+|\*))+").unwrap();
+    let absolute = |found: &str| {
+        let mut path: Vec<String> = module.iter().map(|name| name.to_string()).collect();
+        for segment in found.split("::") {
+            match segment {
+                "crate" => path.clear(),
+                "super" => drop(path.pop()),
+                name => path.push(name.to_owned()),
+            }
+        }
+        path
+    };
+    path.find_iter(&code).map(|found| absolute(found.as_str())).collect()
+}
+
+/// The imports that point to a later module, or that avoid the order through a re-export in `lib.rs`.
+fn violations(order: &[&str], module: &[&str], code: &str) -> Vec<String> {
+    let rank = |order: &[&str], name: &str| order.iter().position(|known| *known == name);
+    let is_allowed = |order: &[&str], from: &str, to: &str| {
+        rank(order, to).is_some_and(|to| rank(order, from).is_some_and(|from| to <= from))
+    };
+    let inner_order = INNER_ORDERS.iter().find(|(parent, _)| *parent == module[0]).map(|(_, order)| order);
+    let is_violation = |path: &Vec<String>| match (inner_order, module.get(1), path.get(1)) {
+        (Some(inner), Some(from), Some(to)) if path[0] == module[0] => !is_allowed(inner, from, to),
+        _ => !is_allowed(order, module[0], &path[0]),
+    };
+    imports(module, code).into_iter().filter(is_violation).map(|path| path.join("::")).collect()
+}
+
+#[test]
+fn each_module_imports_only_from_those_before_it() {
+    let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    let root = fs::read_to_string(src.join("lib.rs")).unwrap();
+    let declaration = Regex::new(r"(?m)^(?:pub )?mod (\w+);").unwrap();
+    let order: Vec<&str> =
+        declaration.captures_iter(&root).map(|found| found.get(1).unwrap().as_str()).collect();
+    assert_eq!((order.first(), order.last()), (Some(&"base"), Some(&"compat")));
+
+    let mut found = Vec::new();
+    for file in source_files(&src) {
+        let name = file.strip_prefix(&src).unwrap().with_extension("").display().to_string();
+        if ["lib", "main"].contains(&name.as_str()) || name.ends_with("tests") {
+            continue;
+        }
+        let module: Vec<&str> = name.split('/').filter(|segment| *segment != "mod").collect();
+        let code = fs::read_to_string(&file).unwrap();
+        assert!(!code.contains("#[path"), "{name} hides where a module belongs");
+        found.extend(violations(&order, &module, &code).iter().map(|path| format!("{name} imports {path}")));
+    }
+    assert!(found.is_empty(), "{}", found.join("\n"));
+}
+
+#[test]
+fn an_upward_import_is_found_however_it_is_written() {
+    let check = |code| violations(&["base", "store", "engine"], &["store", "inbox", "claim"], code);
+    assert_eq!(check("use crate::base::clock; use super::Turn; use crate::store::db;"), [""; 0]);
+    assert_eq!(check("use crate::engine::relay;"), ["engine::relay"]);
+    assert_eq!(
+        check("use crate::{\n base::{clock, disk},\n engine::{relay::Relay}};"),
+        ["engine::relay::Relay"]
+    );
+    assert_eq!(check("fn f() { super::super::super::engine::run() }"), ["engine::run"]);
+    assert_eq!(check("use super::super::outbox::Outbox;"), ["store::outbox::Outbox"]);
+    assert_eq!(check("use crate::relay::Relay;"), ["relay::Relay"]);
+    assert_eq!(check("#[cfg(test)]\nmod tests {\n}\nuse crate::engine;"), ["engine"]);
+}
