@@ -16,6 +16,7 @@ mod handover;
 mod later;
 mod litestream;
 mod open_readers;
+mod pool;
 mod readers;
 mod requests;
 mod restore;

@@ -1,52 +1,102 @@
-//! Read-only connections to one file, kept for whoever asks next.
+//! An r2d2 pool of read-only connections to one file.
 
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, OnceLock};
 
+use r2d2::{ManageConnection, NopErrorHandler, PooledConnection};
 use rusqlite::Connection;
+use scheduled_thread_pool::ScheduledThreadPool;
 
-use super::{DbError, Use};
+use super::{DbError, FilePlace, Use};
 
-/// More are closed after use.
-const KEPT: usize = 4;
+/// Maximum number of idle connections.
+const IDLE_MAX: u32 = 4;
+/// Far more than the server has threads. A thread may hold several readers, so waiting for a free one could deadlock.
+const SIZE_MAX: u32 = 1_024;
 
-/// The connections that nobody uses now.
+/// Read-only connections to one file.
 pub struct Pool {
     path: PathBuf,
-    free: Mutex<Vec<Connection>>,
+    readers: OnceLock<r2d2::Pool<Manager>>,
 }
 
-/// A connection. It goes back when this is dropped.
-pub struct Reader<'a>(&'a Pool, Option<Connection>);
+/// A connection that returns to its pool when it is dropped.
+pub struct Reader<'a>(&'a r2d2::Pool<Manager>, PooledConnection<Manager>);
 
-impl Pool {
-    /// Opens nothing yet.
-    pub fn new(path: &Path) -> Self {
-        Self { path: path.to_owned(), free: Mutex::default() }
+/// Hands out empty slots, which [`Pool::get`] opens. r2d2 would connect on its own thread, retry until a timeout, and reduce the
+/// [`DbError`] to text.
+struct Manager;
+
+impl ManageConnection for Manager {
+    type Connection = Option<(Connection, FilePlace)>;
+    type Error = std::io::Error;
+
+    fn connect(&self) -> std::io::Result<Self::Connection> {
+        Ok(None)
     }
 
-    /// A free connection, or a new one.
+    /// A connection to a replaced file would keep reading the old one.
+    fn is_valid(&self, slot: &mut Self::Connection) -> std::io::Result<()> {
+        slot.as_ref().map_or(Ok(()), |(_, place)| place.check().map_err(std::io::Error::other))
+    }
+
+    /// An open transaction would keep the WAL from shrinking.
+    fn has_broken(&self, slot: &mut Self::Connection) -> bool {
+        slot.as_ref().is_none_or(|(connection, _)| !connection.is_autocommit())
+    }
+}
+
+impl Pool {
+    /// Opens no file and starts no thread.
+    pub fn new(path: &Path) -> Self {
+        Self { path: path.to_owned(), readers: OnceLock::new() }
+    }
+
+    /// An idle connection, or a new one.
     pub fn get(&self) -> Result<Reader<'_>, DbError> {
         super::check_file(&self.path)?;
-        let free = self.free.lock().unwrap_or_else(PoisonError::into_inner).pop();
-        let connection = free.map_or_else(|| super::open(&self.path, Use::Reading), Ok)?;
-        Ok(Reader(self, Some(connection)))
+        let readers = self.readers.get_or_init(|| {
+            r2d2::Pool::builder()
+                .max_size(SIZE_MAX)
+                .min_idle(Some(0))
+                .idle_timeout(None)
+                .max_lifetime(None)
+                .error_handler(Box::new(NopErrorHandler))
+                .thread_pool(Arc::new(
+                    ScheduledThreadPool::builder().num_threads(1).thread_name_pattern("pool").build(),
+                ))
+                .build_unchecked(Manager)
+        });
+        let mut slot = readers.get().map_err(|error| DbError::unusable(&self.path, error.to_string()))?;
+        if slot.is_none() {
+            let place = FilePlace::of(&self.path);
+            *slot = Some((super::open(&self.path, Use::Reading)?, place));
+        }
+        Ok(Reader(readers, slot))
+    }
+}
+
+impl Drop for Pool {
+    /// Closes the connections now. r2d2's thread may keep its pool alive a moment longer.
+    fn drop(&mut self) {
+        while let Some(mut slot) = self.readers.get().and_then(r2d2::Pool::try_get) {
+            *slot = None;
+        }
     }
 }
 
 impl Deref for Reader<'_> {
     type Target = Connection;
     fn deref(&self) -> &Connection {
-        self.1.as_ref().expect("there until the end")
+        &self.1.as_ref().expect("`Pool::get` has opened it").0
     }
 }
 
 impl Drop for Reader<'_> {
     fn drop(&mut self) {
-        let mut free = self.0.free.lock().unwrap_or_else(PoisonError::into_inner);
-        // An open transaction would keep the log from shrinking.
-        free.extend(self.1.take().filter(|one| one.is_autocommit()));
-        free.truncate(KEPT);
+        if self.0.state().idle_connections >= IDLE_MAX {
+            *self.1 = None;
+        }
     }
 }
