@@ -14,7 +14,7 @@ use crate::adapters::http::HttpSettings;
 use crate::model::recipient::Region;
 use crate::settings::content::ContentSettings;
 use crate::settings::reader::{Notes, Section};
-use crate::settings::secret::{Secret, Secrets};
+use crate::settings::secret::{Reading, Secret, Secrets};
 use crate::settings::values::{
     Rate, duration, path, proxy, rate, safe_url, text, unless_empty, whole, yes_or_no,
 };
@@ -73,7 +73,7 @@ impl VendorSettings {
 
     fn unused() -> Self {
         let (notes, empty) = (Notes::default(), DeTable::new());
-        let secrets = Secrets { read: false, beside: Path::new("") };
+        let secrets = Secrets { read: Reading::Nothing, beside: Path::new("") };
         Self::Http(HttpSettings::read(&Section::root(&notes, &empty), secrets))
     }
 }

@@ -47,7 +47,7 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
     }
     // The agent's own outbox is worth a line only if something is unusual.
     if overview.sources.len() > 1
-        || overview.sources.iter().any(|source| source.state != "OK" || source.waiting != Some(0))
+        || overview.sources.iter().any(|source| !source.is_ok() || source.waiting != Some(0))
     {
         outln!();
         print::table(
@@ -179,7 +179,7 @@ pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
             )
         });
         // Nobody knows what waits in an outbox that cannot be read.
-        let unread = overview.sources.iter().find(|one| one.waiting.is_none() && one.state != "OK");
+        let unread = overview.sources.iter().find(|one| one.waiting.is_none() && !one.is_ok());
         let is_empty = total.waiting + total.sending + overview.waiting_for_clock == 0 && unread.is_none();
         if is_empty && total.next_ms.is_none_or(|next_ms| next_ms > end_ms) {
             match later {

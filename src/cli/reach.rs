@@ -91,7 +91,7 @@ fn wait_for_relays(operator: &Operator) -> Result<(), Refusal> {
     let (mut least, mut since) = (u32::MAX, clock::mono());
     loop {
         let sources = status::files(operator, &*operator.read()?)?;
-        let waiting: u32 = sources.iter().filter(|one| one.state == "OK").filter_map(|one| one.waiting).sum();
+        let waiting: u32 = sources.iter().filter(|one| one.is_ok()).filter_map(|one| one.waiting).sum();
         // Programs may go on inserting: more than before is no progress.
         if waiting < least {
             (least, since) = (waiting, clock::mono());

@@ -25,7 +25,7 @@ pub use crate::settings::public_url::PublicUrl;
 pub use crate::settings::reader::{Key, Problem};
 use crate::settings::reader::{Notes, Section};
 pub use crate::settings::secret::Secret;
-use crate::settings::secret::Secrets;
+use crate::settings::secret::{Reading, Secrets};
 pub(crate) use crate::settings::sections::SharedDatabase;
 pub use crate::settings::sections::{
     AgentSettings, AlertSettings, ListenSettings, RelaySettings, Repeat, RetentionSettings, RetrySettings,
@@ -116,18 +116,23 @@ impl Settings {
     /// Reads the settings, and no secrets: every [`Secret`] is empty, only the form of the references is checked. For all
     /// commands but `run`: a systemd credential can be read by the service alone.
     pub fn load(path: &Path) -> Result<Self, SettingsError> {
-        sound(path, read(path, &text(path)?, false))
+        sound(path, read(path, &text(path)?, Reading::Nothing))
     }
 
     /// Reads the settings and every secret that they refer to. For whoever talks to a vendor.
     pub fn load_with_secrets(path: &Path) -> Result<Self, SettingsError> {
-        sound(path, read(path, &text(path)?, true))
+        sound(path, read(path, &text(path)?, Reading::All))
+    }
+
+    /// Whether the settings are valid apart from the secrets that only the service is given.
+    pub(crate) fn is_valid_outside_service(path: &Path) -> bool {
+        text(path).is_ok_and(|text| read(path, &text, Reading::Files).1.is_empty())
     }
 
     /// Like [`Settings::load`], but defaults stand in for mistakes that are not about the databases or the socket. For
     /// commands that a person needs even after a slip of the pen in the settings.
     pub fn load_despite_mistakes(path: &Path) -> Result<(Self, Option<SettingsError>), SettingsError> {
-        let (settings, problems) = read(path, &text(path)?, false);
+        let (settings, problems) = read(path, &text(path)?, Reading::Nothing);
         let vital = ["[agent]", "[listen]"];
         let is_vital =
             |place: &str| place.is_empty() || vital.iter().any(|section| place.starts_with(section));
@@ -155,7 +160,7 @@ impl FromStr for Settings {
     type Err = SettingsError;
     fn from_str(text: &str) -> Result<Self, SettingsError> {
         let path = Path::new("onceward.toml");
-        sound(path, read(path, text, false))
+        sound(path, read(path, text, Reading::Nothing))
     }
 }
 
@@ -170,8 +175,8 @@ fn sound(path: &Path, (settings, problems): (Settings, Vec<Problem>)) -> Result<
     if problems.is_empty() { Ok(settings) } else { Err(SettingsError::Wrong(path.to_owned(), problems)) }
 }
 
-fn read(path: &Path, text: &str, with_secrets: bool) -> (Settings, Vec<Problem>) {
-    let secrets = Secrets { read: with_secrets, beside: path.parent().unwrap_or(Path::new("")) };
+fn read(path: &Path, text: &str, reading: Reading) -> (Settings, Vec<Problem>) {
+    let secrets = Secrets { read: reading, beside: path.parent().unwrap_or(Path::new("")) };
     let (settings, problems) = read_text(text, secrets);
     // The agent reads them again when somebody asks for a check.
     let file = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
@@ -230,7 +235,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         alert: AlertSettings::read(root.table("alert"), secrets),
         events: EventSettings::read(root.table("events"), secrets),
         retention: RetentionSettings::read(root.table("retention")),
-        with_secrets: secrets.read,
+        with_secrets: secrets.read == Reading::All,
     }
 }
 
@@ -242,7 +247,7 @@ pub fn keys() -> Vec<Key> {
     let text = &(destinations.collect::<String>() + "[[route]]\n[[source]]\n[[template]]\nalimtalk = {}\n");
     let document = DeTable::parse(text).expect("TOML");
     let notes = Notes::new(text);
-    all(Section::root(&notes, document.get_ref()), Secrets { read: false, beside: Path::new("") });
+    all(Section::root(&notes, document.get_ref()), Secrets { read: Reading::Nothing, beside: Path::new("") });
     notes.into_parts().1
 }
 

@@ -1,5 +1,6 @@
 //! The vocabulary of all other modules: messages, their states and reasons, recipients and delivery reports. No I/O.
 
+pub(crate) mod condition;
 pub(crate) mod content;
 pub mod fingerprint;
 pub mod lifecycle;

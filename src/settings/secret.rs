@@ -19,7 +19,7 @@ impl Secret {
     }
     /// The secret that is kept in this place, like `file:PATH`.
     pub fn read(place: &str) -> Result<Self, String> {
-        Secrets { read: true, beside: Path::new("") }.get(|_| Ok(()))(&DeValue::String(place.into()))
+        Secrets { read: Reading::All, beside: Path::new("") }.get(|_| Ok(()))(&DeValue::String(place.into()))
     }
     /// The value, for the request that needs it.
     pub fn reveal(&self) -> &str {
@@ -37,13 +37,21 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// How secrets are read while the settings are.
+/// Resolves the references to secrets in a settings file.
 #[derive(Clone, Copy)]
 pub(crate) struct Secrets<'a> {
-    /// If not, only the form of the references is checked, and every secret is empty.
-    pub(crate) read: bool,
-    /// The folder of the settings file: relative paths begin there.
+    pub(crate) read: Reading,
+    /// The folder of the settings file, where relative paths start.
     pub(crate) beside: &'a Path,
+}
+
+/// Which secrets are read. The others are empty, and only the form of their references is checked.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Reading {
+    Nothing,
+    /// Not credentials and environment variables, which only the service is given.
+    Files,
+    All,
 }
 
 const PLACES: &str =
@@ -57,7 +65,7 @@ impl Secrets<'_> {
     ) -> impl Fn(&DeValue<'_>) -> Result<Secret, String> {
         move |value| {
             let place = value.as_str().and_then(place).ok_or(PLACES)?;
-            if !self.read {
+            if self.read == Reading::Nothing || self.read == Reading::Files && place.0 != "file" {
                 return Ok(Secret::default());
             }
             let credentials = std::env::var_os("CREDENTIALS_DIRECTORY");
@@ -115,7 +123,7 @@ mod tests {
     #[test]
     fn a_secret_is_one_line_in_a_file_of_its_owner() {
         let folder = tempfile::tempdir().expect("a folder");
-        let secrets = Secrets { read: true, beside: folder.path() };
+        let secrets = Secrets { read: Reading::All, beside: folder.path() };
         let path = folder.path().join("gateway");
         for (content, mode, expected) in [
             ("hunter2\n", 0o600, Ok("hunter2")),
@@ -142,7 +150,7 @@ mod tests {
     fn a_credential_is_read_in_the_service_only() {
         let folder = tempfile::tempdir().expect("a folder");
         std::fs::write(folder.path().join("gateway"), "hunter2").expect("written");
-        let secrets = Secrets { read: true, beside: Path::new("/") };
+        let secrets = Secrets { read: Reading::All, beside: Path::new("/") };
         let place = ("credential", "gateway");
         assert_eq!(secrets.fetch(place, Some(folder.path())).as_deref(), Ok("hunter2"));
         assert!(secrets.fetch(place, None).expect_err("no service").contains("LoadCredential=gateway"));

@@ -40,6 +40,7 @@ use crate::base::health::Thread;
 use crate::base::{channel, clock, disk};
 use crate::config::{LimitSettings, RetentionSettings, RetrySettings, Settings};
 use crate::engine::destination::{Destination, Permit};
+use crate::model::condition::Scope;
 use crate::model::message::{Message, MessageId, Sending};
 use crate::policy::Policy;
 use crate::store::db::DbError;
@@ -311,7 +312,8 @@ impl Dispatcher {
         let paused = turn.paused()?;
         plan.may_send &= !is_copy;
         for destination in &mut plan.destinations {
-            destination.paused = paused.iter().any(|name| name == "ALL" || name == destination.name.as_str());
+            destination.paused =
+                paused.iter().any(|name| Scope::parse(name).covers(destination.name.as_str()));
         }
         self.failover.run(&planner, plan)?;
         if housekeeping {

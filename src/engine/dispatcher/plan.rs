@@ -10,6 +10,7 @@ use crate::base::clock;
 use crate::base::clock::Now;
 use crate::base::health::{Health, Thread};
 use crate::engine::destination::{Destination, Permit, State};
+use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
 use crate::model::message::{LogPosition, Message, Outcome};
 use crate::model::reason::ReasonCode;
@@ -319,10 +320,19 @@ fn shown(destination: &Destination, mono: Instant, now_ms: i64) -> DestinationSt
             let kinds: Vec<&str> = destination.closed_kinds().collect();
             let reason = ReasonCode::KindWaits
                 .with(format_args!("unknown outcomes for messages of kind {}", kinds.join(", ")));
-            ("OPEN", (!kinds.is_empty()).then_some(reason), None)
+            (DestinationCondition::Open, (!kinds.is_empty()).then_some(reason), None)
         }
-        State::Waiting(reason, until) => ("WAITING", Some(reason.to_owned()), at_ms(until)),
-        State::Closed(reason, next_try) => ("CLOSED", Some(reason.to_owned()), next_try.and_then(at_ms)),
+        State::Waiting(reason, until) => {
+            (DestinationCondition::Waiting, Some(reason.to_owned()), at_ms(until))
+        }
+        State::Closed(reason, next_try) => {
+            (DestinationCondition::Closed, Some(reason.to_owned()), next_try.and_then(at_ms))
+        }
     };
-    DestinationState { state, reason, until_ms, reports: destination.reports_trouble().map(str::to_owned) }
+    DestinationState {
+        state: state.as_str(),
+        reason,
+        until_ms,
+        reports: destination.reports_trouble().map(str::to_owned),
+    }
 }

@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::requests::LookError;
 use super::{BATCH, Link, inbox_failed};
 use crate::base::clock;
 use crate::ingest::route;
@@ -29,7 +30,7 @@ pub(super) struct DriftState {
 
 impl Link {
     /// Suspends the source and fails while its schema has drifted.
-    pub(super) fn check_schema(&mut self) -> Result<(), String> {
+    pub(super) fn check_schema(&mut self) -> Result<(), LookError> {
         let drift = self.outbox.drift().map_err(|error| error.source_reason())?;
         let now = clock::mono();
         if self.drift.next_refresh.is_none_or(|next| next <= now) {
@@ -49,7 +50,7 @@ impl Link {
         if let Some(reason) = self.drift.notice.take_if(|_| drift.stops_sending()) {
             self.up_to_date = None;
             self.show_trouble(&reason);
-            return Err(reason);
+            return Err(LookError::SchemaDrift(reason));
         }
         Ok(())
     }

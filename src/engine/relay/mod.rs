@@ -21,6 +21,7 @@ pub use self::intake::Intake;
 use self::shared::Membership;
 use crate::base::clock;
 use crate::engine::dispatcher::{ToDispatcher, WriteError};
+use crate::model::condition::SourceCondition;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::Turn;
 use crate::store::outbox;
@@ -73,7 +74,7 @@ struct Link {
     /// The last change that the outbox has heard of, and when that was all there was. None: there may be more.
     up_to_date: Option<(i64, Instant)>,
     /// What people are told of the outbox: how it is, and why. None: nothing yet.
-    shown: Option<(&'static str, Option<String>)>,
+    shown: Option<(SourceCondition, Option<String>)>,
     /// False if writing `shown` to the inbox failed and has to be repeated.
     is_shown_stored: bool,
     failing_since: Option<Instant>,

@@ -14,12 +14,30 @@ use crate::store::outbox::{Look, Row};
 /// Requests per round.
 const BATCH: u32 = 256;
 
+pub(super) enum LookError {
+    /// The source is suspended until its schema is repaired.
+    SchemaDrift(String),
+    Other(String),
+}
+
+impl From<String> for LookError {
+    fn from(reason: String) -> Self {
+        Self::Other(reason)
+    }
+}
+
+impl From<LookError> for String {
+    fn from((LookError::SchemaDrift(reason) | LookError::Other(reason)): LookError) -> Self {
+        reason
+    }
+}
+
 impl Link {
     /// Looks into the outbox and answers its requests. After a failure, its scheduled messages wait.
     pub(super) fn look_and_answer(
         &mut self,
         may_answer: impl FnOnce(&mut Self, &Look) -> bool,
-    ) -> Result<Look, String> {
+    ) -> Result<Look, LookError> {
         let began = RequestProgress::Read { wall_ms: clock::wall_ms(), mono: clock::mono() };
         let look = self.check_schema().and_then(|()| {
             let look = self.outbox.look().map_err(|error| error.source_reason())?;

@@ -4,13 +4,14 @@ use std::time::Instant;
 
 use super::{Link, RETRY};
 use crate::base::clock;
+use crate::model::condition::SourceCondition;
 use crate::model::reason;
 
 impl Link {
     pub(super) fn succeeded(&mut self) {
         self.failing_since = None;
         let notice = self.notice.clone();
-        self.show("OK", notice.or_else(|| self.drift.notice.clone()));
+        self.show(SourceCondition::Ok, notice.or_else(|| self.drift.notice.clone()));
     }
 
     pub(super) fn failed(&mut self, trouble: &str, began: Instant) {
@@ -23,11 +24,11 @@ impl Link {
     }
 
     pub(super) fn show_trouble(&mut self, trouble: &str) {
-        self.show("TROUBLE", Some(trouble.to_owned()));
+        self.show(SourceCondition::Trouble, Some(trouble.to_owned()));
     }
 
     /// Writes down how the source is, for `onceward status`, if that has changed.
-    fn show(&mut self, state: &'static str, reason: Option<String>) {
+    fn show(&mut self, state: SourceCondition, reason: Option<String>) {
         let new = Some((state, reason.clone()));
         let before = std::mem::replace(&mut self.shown, new.clone());
         if before == new && self.is_shown_stored {
@@ -36,11 +37,13 @@ impl Link {
         let name = self.source.name.clone();
         match (state, &reason) {
             _ if before == new => {}
-            ("OK", None) if before.is_some() => log::info!("source {name}: works again"),
-            ("OK", None) => {}
-            (_, reason) => log::warn!("source {name}: {}", reason.as_deref().map_or(state, reason::detail)),
+            (SourceCondition::Ok, None) if before.is_some() => log::info!("source {name}: works again"),
+            (SourceCondition::Ok, None) => {}
+            (_, reason) => {
+                log::warn!("source {name}: {}", reason.as_deref().map_or(state.as_str(), reason::detail))
+            }
         }
         self.is_shown_stored =
-            self.write(move |turn| turn.show_source(&name, state, reason.as_deref())).is_ok();
+            self.write(move |turn| turn.show_source(&name, state.as_str(), reason.as_deref())).is_ok();
     }
 }

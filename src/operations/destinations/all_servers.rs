@@ -4,9 +4,10 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use super::flow::{name, names};
+use super::flow::{names, scope};
 use super::obstacle::Obstacles;
 use crate::base::clock;
+use crate::model::condition::Scope;
 use crate::operations::{Operator, Pause, Refusal, Request, Resume};
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::shared::pauses::{PauseOrder, applied};
@@ -52,7 +53,8 @@ impl Request for SwitchAllServers {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<AllServersState, Refusal> {
         let Self { pause, destination, note } = self.clone();
-        let name = name(operator, destination.as_deref())?;
+        let scope = scope(operator, self.destination.as_deref())?;
+        let name = scope.as_str();
         // This server comes first, because it needs no database.
         if pause {
             Pause { destination, note: note.clone() }.answer(operator, who)?;
@@ -60,7 +62,7 @@ impl Request for SwitchAllServers {
             Resume { destination }.answer(operator, who)?;
         }
         let order = PauseOrder {
-            destination: name.clone(),
+            destination: name.to_owned(),
             revision: 0,
             is_paused: pause,
             who: who.to_owned(),
@@ -69,12 +71,12 @@ impl Request for SwitchAllServers {
         let mut state = broadcast(operator, &order);
         let obstacles = Obstacles::now(operator)?;
         let here = match (pause, state.confirmed) {
-            (true, true) => obstacles.pause(&name).unwrap_or_default(),
+            (true, true) => obstacles.pause(name).unwrap_or_default(),
             (true, false) => "Paused on this server, but others may still be sending.".to_owned(),
-            (false, _) if obstacles.pause("ALL").is_some() => {
+            (false, _) if obstacles.pause(Scope::All.as_str()).is_some() => {
                 obstacles.tell(&format!("{name} stays paused, because all destinations are."), &[]).text
             }
-            (false, _) => obstacles.tell("Resumed.", &names(operator, &name)).text,
+            (false, _) => obstacles.tell("Resumed.", &names(operator, scope)).text,
         };
         state.text.insert_str(0, &here);
         Ok(state)
@@ -136,12 +138,12 @@ impl Published {
 }
 
 impl Operator {
-    /// Whether a pause of all servers is in force for this destination, or for `ALL`. Only for display.
-    pub(crate) fn is_paused_everywhere(&self, name: &str) -> bool {
+    /// Whether a pause of all servers is in force for exactly this scope. Only for display.
+    pub(crate) fn is_paused_everywhere(&self, scope: Scope<'_>) -> bool {
         let orders =
             self.settings.sources.iter().filter_map(|source| applied(&*self.read().ok()?, &source.name).ok());
         let names = self.read().ok().and_then(|inbox| Names::read(&inbox).ok()).unwrap_or_default();
-        let orders = orders.flatten().filter(|order| names.current(&order.destination) == name);
+        let orders = orders.flatten().filter(|order| names.current(&order.destination) == scope.as_str());
         orders.max_by_key(|order| order.revision).is_some_and(|order| order.is_paused)
     }
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::obstacle::Obstacles;
 use crate::base::clock;
 use crate::engine::dispatcher::Event;
+use crate::model::condition::{DestinationCondition, Scope};
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::By;
 
@@ -49,8 +50,6 @@ pub struct Flow {
     pub sends: bool,
 }
 
-/// Every destination.
-const ALL: &str = "ALL";
 /// How long an answer to a try is waited for.
 const PATIENCE: Duration = Duration::from_secs(10);
 
@@ -60,12 +59,12 @@ impl Request for Pause {
     type Answer = Flow;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Flow, Refusal> {
-        let name = name(operator, self.destination.as_deref())?;
+        let scope = scope(operator, self.destination.as_deref())?;
         let by = By { who: who.to_owned(), did: "PAUSE", note: self.note.clone() };
-        let paused = name.clone();
+        let paused = scope.as_str().to_owned();
         operator.write(move |turn| turn.pause(&paused, &by))?;
         let obstacles = Obstacles::now(operator)?;
-        Ok(Flow { text: obstacles.pause(&name).unwrap_or_default(), sends: false })
+        Ok(Flow { text: obstacles.pause(scope.as_str()).unwrap_or_default(), sends: false })
     }
 }
 
@@ -75,19 +74,19 @@ impl Request for Resume {
     type Answer = Flow;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Flow, Refusal> {
-        let name = name(operator, self.destination.as_deref())?;
+        let scope = scope(operator, self.destination.as_deref())?;
         let by = By { who: who.to_owned(), did: "RESUME", note: None };
-        let resumed = name.clone();
+        let resumed = scope.as_str().to_owned();
         let ended = operator.write(move |turn| turn.resume(&resumed, &by))?;
         let begin = match ended {
-            _ if operator.is_paused_everywhere(&name) => {
+            _ if operator.is_paused_everywhere(scope) => {
                 "Resumed on this server only. To resume the others, add --all-servers."
             }
             true => "Resumed.",
             false => "Nothing was paused.",
         };
         // Something else may still keep messages back: say so now, and not when somebody wonders.
-        Ok(Obstacles::now(operator)?.tell(begin, &names(operator, &name)))
+        Ok(Obstacles::now(operator)?.tell(begin, &names(operator, scope)))
     }
 }
 
@@ -96,14 +95,14 @@ impl Request for Probe {
     type Answer = Flow;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Flow, Refusal> {
-        let name = name(operator, self.destination.as_deref())?;
-        let names = names(operator, &name);
+        let scope = scope(operator, self.destination.as_deref())?;
+        let names = names(operator, scope);
         if let Some(why) = Obstacles::now(operator)?.stopped() {
             return Err(Refusal::unavailable(why));
         }
         let dispatcher = operator.dispatcher.as_ref();
         let dispatcher = dispatcher.ok_or_else(|| Refusal::unavailable("the agent is not running"))?;
-        dispatcher.send(Event::TryNow((name != ALL).then_some(name)));
+        dispatcher.send(Event::TryNow((scope != Scope::All).then(|| scope.as_str().to_owned())));
         operator.write(|_| Ok(()))?; // the try is under way then, or waits for a message
         let asked_ms = clock::wall_ms();
         let end = clock::mono() + PATIENCE;
@@ -111,7 +110,8 @@ impl Request for Probe {
             let obstacles = Obstacles::now(operator)?;
             let is_tried = |name: &String| {
                 let state = obstacles.of(name);
-                state.state != "CLOSED" || state.until_ms.is_some_and(|next_ms| next_ms > asked_ms + 500)
+                state.condition() != Some(DestinationCondition::Closed)
+                    || state.until_ms.is_some_and(|next_ms| next_ms > asked_ms + 500)
             };
             if names.iter().all(is_tried) {
                 return Ok(obstacles.tell("Tried.", &names));
@@ -144,18 +144,17 @@ impl Obstacles<'_> {
     }
 }
 
-/// The destination that is meant, or `ALL`.
-pub(super) fn name(operator: &Operator, given: Option<&str>) -> Result<String, Refusal> {
-    match given {
-        None | Some(ALL) => Ok(ALL.into()),
-        Some(name) if names(operator, ALL).iter().any(|known| known == name) => Ok(name.into()),
-        Some(name) => Err(operator.no_destination(name)),
+/// Refuses a name that is not in the settings.
+pub(super) fn scope<'a>(operator: &Operator, given: Option<&'a str>) -> Result<Scope<'a>, Refusal> {
+    match given.map_or(Scope::All, Scope::parse) {
+        Scope::One(name) if operator.settings.destination(name).is_none() => {
+            Err(operator.no_destination(name))
+        }
+        scope => Ok(scope),
     }
 }
 
-pub(super) fn names(operator: &Operator, name: &str) -> Vec<String> {
-    match name {
-        ALL => operator.settings.destinations.iter().map(|one| one.name.clone()).collect(),
-        name => vec![name.to_owned()],
-    }
+pub(super) fn names(operator: &Operator, scope: Scope<'_>) -> Vec<String> {
+    let all = operator.settings.destinations.iter().map(|one| one.name.clone());
+    all.filter(|name| scope.covers(name)).collect()
 }

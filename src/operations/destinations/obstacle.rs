@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use super::status::DestinationStatus;
 use crate::base::{clock, disk};
 use crate::config::DestinationSettings;
+use crate::model::condition::{DestinationCondition, Scope};
 use crate::model::reason;
 use crate::model::reason::ReasonCode;
 use crate::operations::text::words;
@@ -65,16 +66,19 @@ impl<'a> Obstacles<'a> {
             stopping.then(|| "The agent is stopping, and is waiting for requests in flight.".to_owned());
         let causes = self.causes().into_iter().filter_map(|(_, why)| why);
         let told = causes.map(|why| format!("Sending is suspended: {why}."));
-        stopping.into_iter().chain(told).chain(self.pause("ALL")).collect()
+        stopping.into_iter().chain(told).chain(self.pause(Scope::All.as_str())).collect()
     }
 
     /// How a destination is, without what waits for it.
     pub fn of(&self, name: &str) -> DestinationStatus {
-        let open =
-            DestinationStatus { name: name.to_owned(), state: "OPEN".into(), ..DestinationStatus::default() };
+        let open = DestinationStatus {
+            name: name.to_owned(),
+            state: DestinationCondition::Open.as_str().into(),
+            ..DestinationStatus::default()
+        };
         if self.operator.settings.destination(name).is_none() {
             return DestinationStatus {
-                state: "REMOVED".into(),
+                state: DestinationCondition::Removed.as_str().into(),
                 reason: Some("no longer in the settings".into()),
                 reason_code: Some(ReasonCode::NoDestination),
                 text: Some(format!("The destination {name:?} is no longer in the settings.")),
@@ -83,10 +87,10 @@ impl<'a> Obstacles<'a> {
         }
         let find = |name: &str| self.all.iter().find(|known| known.name == name);
         // A pause of everything is told once, and not for each destination.
-        for (paused, text) in [(find(name), self.pause(name)), (find("ALL"), None)] {
+        for (paused, text) in [(find(name), self.pause(name)), (find(Scope::All.as_str()), None)] {
             if let Some(paused) = paused.filter(|known| known.paused_at_ms.is_some()) {
                 return DestinationStatus {
-                    state: "PAUSED".into(),
+                    state: DestinationCondition::Paused.as_str().into(),
                     reason: paused.paused_note.clone(),
                     reason_code: paused.paused_note.as_ref().map(|_| ReasonCode::Paused),
                     text,
@@ -108,12 +112,12 @@ impl<'a> Obstacles<'a> {
             Some(next) => format!(" {begin} {next}."),
             None => format!(" {now}."),
         };
-        let text = match known.state.as_str() {
-            "CLOSED" => Some(format!(
+        let text = match known.condition() {
+            Some(DestinationCondition::Closed) => Some(format!(
                 "{name} is closed: {why}.{}",
                 next("Next retry", "The next message will probe it")
             )),
-            "WAITING" => {
+            Some(DestinationCondition::Waiting) => {
                 Some(format!("{name} is waiting: {why}.{}", next("Sending resumes", "Sending resumes soon")))
             }
             _ => reason.as_ref().map(|why| format!("{name}: {why}.")),
@@ -131,7 +135,7 @@ impl<'a> Obstacles<'a> {
 
     /// Since when a person has paused everything, and why.
     pub fn all_paused(&self) -> Option<(i64, Option<String>)> {
-        let all = self.all.iter().find(|known| known.name == "ALL")?;
+        let all = self.all.iter().find(|known| known.name == Scope::All.as_str())?;
         Some((all.paused_at_ms?, all.paused_note.clone()))
     }
 
@@ -140,18 +144,21 @@ impl<'a> Obstacles<'a> {
         let known = self.all.iter().find(|known| known.name == name)?;
         let since = self.time(known.paused_at_ms?);
         let note = known.paused_note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
-        if self.operator.is_paused_everywhere(name) {
-            let (what, argument) =
-                if name == "ALL" { ("Sending", String::new()) } else { (name, format!(" {name}")) };
+        let scope = Scope::parse(name);
+        if self.operator.is_paused_everywhere(scope) {
+            let (what, argument) = match scope {
+                Scope::All => ("Sending", String::new()),
+                Scope::One(name) => (name, format!(" {name}")),
+            };
             return Some(format!(
                 "{what} has been paused for all servers since {since}{note}. To resume, run `onceward resume{argument} --all-servers`."
             ));
         }
         let shared = self.operator.shared();
-        let (what, command) = match name {
-            "ALL" if shared.is_empty() => ("Everything", "onceward resume".to_owned()),
-            "ALL" => ("This server", "onceward resume".to_owned()),
-            name => (name, format!("onceward resume {name}")),
+        let (what, command) = match scope {
+            Scope::All if shared.is_empty() => ("Everything", "onceward resume".to_owned()),
+            Scope::All => ("This server", "onceward resume".to_owned()),
+            Scope::One(name) => (name, format!("onceward resume {name}")),
         };
         let mut text = format!("{what} has been paused since {since}{note}. To resume, run `{command}`.");
         if !shared.is_empty() {

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::{AccountBalance, Load};
@@ -39,18 +40,23 @@ pub struct DestinationStatus {
 pub const AGES_S: [i64; 6] = [60, 600, 3_600, 6 * 3_600, 86_400, 3 * 86_400];
 
 impl DestinationStatus {
+    pub(crate) fn condition(&self) -> Option<DestinationCondition> {
+        DestinationCondition::parse(&self.state)
+    }
+
     /// Whether messages can go there.
     pub fn sends(&self) -> bool {
-        self.state == "OPEN"
+        self.condition() == Some(DestinationCondition::Open)
     }
 
     /// Whether it is closed because the vendor refuses the account, or its credit is used up.
     pub(crate) fn has_account_trouble(&self) -> bool {
-        self.state == "CLOSED" && self.reason_code.is_some_and(ReasonCode::is_about_the_account)
+        self.condition() == Some(DestinationCondition::Closed)
+            && self.reason_code.is_some_and(ReasonCode::is_about_the_account)
     }
 
     /// Whether a person has stopped just this one, and not all sending.
     pub fn is_stopped_alone(&self) -> bool {
-        self.state == "PAUSED" && self.text.is_some()
+        self.condition() == Some(DestinationCondition::Paused) && self.text.is_some()
     }
 }

@@ -185,7 +185,7 @@ impl Check {
                 }
                 return Some(new);
             }
-            Err(error) if !is_running && error.is_for_the_service() => {
+            Err(error) if !is_running && Settings::is_valid_outside_service(&old.file_as_named) => {
                 error.to_string().lines().for_each(|line| verdicts.add(Grade::Warning, "secrets", line));
             }
             Err(error) => {
@@ -221,7 +221,7 @@ fn file_source(verdicts: &mut Verdicts, source: &inbox::SourceState) {
     match sqlite::drift::inspect(source.path.as_ref()) {
         Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
         Ok(drift) if drift.stops_sending() => verdicts.schema(&source.name, &drift, &OUTBOX.migrations),
-        Ok(_) if source.state != "OK" && source.reason_code != Some(ReasonCode::SourceDrift) => {
+        Ok(_) if !source.is_ok() && source.reason_code != Some(ReasonCode::SourceDrift) => {
             verdicts.add(
                 Grade::Bad,
                 &what,

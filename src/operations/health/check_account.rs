@@ -5,6 +5,7 @@ use crate::adapters::contract::Queries;
 use crate::base::clock;
 use crate::config::DestinationSettings;
 use crate::engine::dispatcher::Event;
+use crate::model::condition::DestinationCondition;
 use crate::model::reason;
 use crate::model::reason::ReasonCode;
 use crate::operations::Operator;
@@ -25,7 +26,9 @@ pub(super) fn try_now(operator: &Operator, status: &DestinationStatus, is_named:
 /// Whether it is closed although neither the connection nor the account is at fault.
 fn has_failing_requests(status: &DestinationStatus) -> bool {
     let cannot_connect = matches!(status.reason_code, Some(ReasonCode::Unreachable | ReasonCode::TlsFailed));
-    status.state == "CLOSED" && !cannot_connect && !status.has_account_trouble()
+    status.condition() == Some(DestinationCondition::Closed)
+        && !cannot_connect
+        && !status.has_account_trouble()
 }
 
 pub(super) fn check(

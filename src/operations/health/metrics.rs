@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::health::Thread;
 use crate::base::{clock, disk};
+use crate::model::condition::Scope;
 use crate::model::lifecycle::Status as State;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::destinations::status::DestinationStatus;
@@ -91,7 +92,8 @@ impl Figures {
             let known = overview.destinations.iter().filter(|one| settings.destination(&one.name).is_some());
             known.map(|one| (vec![("destination", one.name.clone())], value(one))).collect()
         };
-        let is_paused = |name: &str| obstacles.pause("ALL").or_else(|| obstacles.pause(name)).is_some();
+        let is_paused =
+            |name: &str| obstacles.pause(Scope::All.as_str()).or_else(|| obstacles.pause(name)).is_some();
         let source = |value: &dyn Fn(&SourceStatus) -> Option<f64>| -> Vec<Series> {
             let one = |one: &SourceStatus| Some((vec![("source", one.name.clone())], value(one)?));
             overview.sources.iter().filter_map(one).collect()
@@ -152,7 +154,7 @@ impl Figures {
         );
         let low = each(&|one| flag(one.balance.as_ref().is_some_and(|balance| balance.low)));
         gauge("destination_balance_low", "1 if the balance is below low_balance.", low);
-        let ok = source(&|one| Some(flag(one.state == "OK")));
+        let ok = source(&|one| Some(flag(one.is_ok())));
         gauge("outbox_ok", "0 if the agent cannot use this outbox.", ok);
         let waiting = source(&|one| one.waiting.map(f64::from));
         gauge("outbox_messages", "Messages in this outbox that have not been ingested yet.", waiting);

@@ -182,7 +182,7 @@ fn tell(
                 None if !overview.sends => "Not sending: no destination is open.".into(),
                 None => {
                     let begin = if total.waiting + total.sending > 0 { "Sending" } else { "Ready" };
-                    let unusable = sources.iter().filter(|source| source.state != "OK");
+                    let unusable = sources.iter().filter(|source| !source.is_ok());
                     let unusable: Vec<String> = unusable.map(|source| words::outbox(&source.name)).collect();
                     match unusable.as_slice() {
                         [] if overview.failing_threads.is_empty() => format!("{begin}."),
@@ -223,7 +223,7 @@ fn tell(
     for source in sources {
         let outbox = words::outbox(&source.name);
         match &source.reason {
-            Some(why) if source.state == "OK" => remarks.push(format!("Warning for {outbox}: {why}.")),
+            Some(why) if source.is_ok() => remarks.push(format!("Warning for {outbox}: {why}.")),
             Some(why) => remarks.push(format!("The agent cannot use {outbox}: {why}.")),
             None => {}
         }

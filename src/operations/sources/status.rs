@@ -3,6 +3,7 @@
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
+use crate::model::condition::SourceCondition;
 use crate::model::reason::{Reason, ReasonCode};
 use crate::operations::{Operator, Refusal};
 use crate::store::db::DbError;
@@ -46,22 +47,25 @@ pub struct SourceStatus {
 }
 
 impl SourceStatus {
+    pub(crate) fn is_ok(&self) -> bool {
+        SourceCondition::parse(&self.state) == SourceCondition::Ok
+    }
+
     /// As its relay sees it, and what waits there or why nobody can tell.
     fn new(source: SourceState, waiting: Result<Load, String>) -> Self {
         let (load, failed) = match waiting {
             Ok(load) => (Some(load), None),
-            Err(_) if source.state != "OK" && source.reason_code == Some(ReasonCode::SourceDrift) => {
-                (None, None)
-            }
+            Err(_) if !source.is_ok() && source.reason_code == Some(ReasonCode::SourceDrift) => (None, None),
             Err(why) => (None, Some(why)),
         };
         let (failure_code, failed) = failed.as_deref().map(Reason::parse).map(Reason::into_parts).unzip();
         let waiting = load.as_ref().map(|load| load.waiting);
         let Load { oldest_ms, later, next_ms, .. } = load.unwrap_or_default();
+        let is_newly_failed = source.is_ok() && failed.is_some();
         Self {
             name: source.name,
             path: source.path,
-            state: if source.state == "OK" && failed.is_some() { "TROUBLE".into() } else { source.state },
+            state: if is_newly_failed { SourceCondition::Trouble.as_str().into() } else { source.state },
             reason: failed.or(source.reason),
             reason_code: failure_code.or(source.reason_code),
             since_ms: source.since_ms,
@@ -88,7 +92,7 @@ pub(in crate::operations) fn sources(
             listed.push(SourceState {
                 name,
                 path,
-                state: "OK".into(),
+                state: SourceCondition::Ok.as_str().into(),
                 reason: None,
                 reason_code: None,
                 since_ms: None,
@@ -131,7 +135,8 @@ fn show_drift(source: &mut SourceState, drift: &Drift) {
     if drift.stops_sending() || source.reason_code.is_none_or(|code| code == ReasonCode::SourceDrift) {
         (source.reason_code, source.reason) =
             drift.reason(&source.name).as_deref().map(Reason::parse).map(Reason::into_parts).unzip();
-        source.state = if drift.stops_sending() { "TROUBLE" } else { "OK" }.into();
+        let condition = if drift.stops_sending() { SourceCondition::Trouble } else { SourceCondition::Ok };
+        source.state = condition.as_str().into();
     }
 }
 

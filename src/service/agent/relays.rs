@@ -14,6 +14,7 @@ use crate::base::health::{CRASHED, Thread};
 use crate::config::Settings;
 use crate::engine::dispatcher::ToDispatcher;
 use crate::engine::relay::{Relay, RelayContext};
+use crate::model::condition::SourceCondition;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::Inbox;
 use crate::store::outbox::sqlite::SqliteOutbox;
@@ -144,7 +145,8 @@ impl Relays {
 /// Marks a source as TROUBLE until a new relay has completed a round.
 fn show_failure(dispatcher: &ToDispatcher, source: String, cause: &str) {
     let reason = ReasonCode::Internal.with(format_args!("its relay failed: {cause}"));
-    let _ = dispatcher.write(move |turn| turn.show_source(&source, "TROUBLE", Some(&reason)));
+    let _ = dispatcher
+        .write(move |turn| turn.show_source(&source, SourceCondition::Trouble.as_str(), Some(&reason)));
 }
 
 fn end(relays: Vec<Running>) {

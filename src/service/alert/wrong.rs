@@ -7,6 +7,7 @@ use rusqlite::Connection;
 use super::memory::Lasting;
 use crate::base::{clock, disk};
 use crate::config::Settings;
+use crate::model::condition::DestinationCondition;
 use crate::model::message::DestinationName;
 use crate::model::reason;
 use crate::model::reason::{Reason, ReasonCode};
@@ -50,15 +51,14 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
         add(EventWebhookStatus::HEADLINE.into(), problem, A_WHILE);
     }
     for source in inbox::sources(inbox)? {
+        let is_ok = source.is_ok();
         let name = source.name;
         match source.reason {
             Some(why) if source.reason_code == Some(ReasonCode::SourceDrift) => {
                 add(format!("The outbox {name} needs repair"), why, AT_ONCE)
             }
-            Some(why) if source.state == "OK" => {
-                add(format!("Messages wait in the outbox {name}"), why, A_WHILE)
-            }
-            None if source.state == "OK" => {}
+            Some(why) if is_ok => add(format!("Messages wait in the outbox {name}"), why, A_WHILE),
+            None if is_ok => {}
             why => add(format!("The outbox {name} cannot be used"), why.unwrap_or(source.state), A_WHILE),
         }
     }
@@ -69,7 +69,7 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
     for name in settings.destinations.iter().map(|destination| &destination.name) {
         if let Some(known) = destinations.iter().find(|known| known.name == *name) {
             let reason = Reason::parse(known.reason.as_deref().unwrap_or_default());
-            if known.state == "CLOSED" {
+            if known.condition() == Some(DestinationCondition::Closed) {
                 let has_fallback = settings.fallbacks.iter().any(|one| one.route.destination == *name);
                 let exception = if has_fallback { ", except those that fail over" } else { "" };
                 add(

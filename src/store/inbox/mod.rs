@@ -75,6 +75,7 @@ use crate::store::db;
 use crate::store::db::migrate::INBOX;
 use crate::store::db::wal::RewriteError;
 use crate::store::db::{DbError, FilePlace, Lossy, Use, from_row, wal};
+use crate::store::inbox::queue::behind::Behind::Requests;
 
 /// The open database.
 #[derive(Debug)]
@@ -315,7 +316,7 @@ impl Turn<'_> {
             return self.stop_retries(id, from, reason).map(|()| false);
         }
         let moved = self
-            .prepare_cached("UPDATE inbox SET status = ?3, reason = ?4, change = ?5, updated_at_ms = ?6, behind = behind & ~4 WHERE id = ?1 AND status = ?2")?
+            .prepare_cached(&format!("UPDATE inbox SET status = ?3, reason = ?4, change = ?5, updated_at_ms = ?6, behind = behind & ~{Requests} WHERE id = ?1 AND status = ?2"))?
             .execute(params![id, from, to, reason, self.next_change(), self.now_ms])?;
         if moved == 1 && (from.is_finished() || to.is_finished()) {
             if matches!(to, Status::Sent | Status::Failed) {

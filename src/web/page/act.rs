@@ -7,6 +7,7 @@ use onceward_wire::Answer;
 
 use super::words::{full_stop, label};
 use super::{Visit, go_to};
+use crate::model::condition::Scope;
 use crate::model::lifecycle::Status;
 use crate::model::reason::legacy;
 use crate::operations::messages::batch::Changed;
@@ -47,7 +48,7 @@ impl Visit<'_> {
         let stay: Vec<(&String, u32)> = stay.map(|known| (&known.name, count(&known.load))).collect();
         let waits = count(self.load(one)).saturating_sub(stay.iter().map(|(_, many)| many).sum());
         let then = one.and_then(|_| self.words.all_stopped(all)).map(full_stop);
-        let everywhere = self.operator.is_paused_everywhere(one.unwrap_or("ALL"));
+        let everywhere = self.operator.is_paused_everywhere(one.map_or(Scope::All, Scope::parse));
         Ok(self.whole("start.html", context! { one, everywhere, waits, then, stay => Serde(stay) }))
     }
 

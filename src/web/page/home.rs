@@ -9,6 +9,7 @@ use super::Visit;
 use super::conflict::is_conflict;
 use super::list::states_of;
 use super::words::{full_stop, say};
+use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::operations::messages::change::can_go;
@@ -61,9 +62,11 @@ impl Visit<'_> {
             let all = all.destinations.iter().flat_map(|one| &one.today);
             all.filter(|(known, _)| *known == status).map(|(_, count)| count).sum::<u32>()
         };
-        let shut = all.destinations.iter().filter(|one| matches!(one.state.as_str(), "CLOSED" | "PAUSED"));
+        let shut = all.destinations.iter().filter(|one| {
+            matches!(one.condition(), Some(DestinationCondition::Closed | DestinationCondition::Paused))
+        });
         let is_busy = |load: &Load| load.waiting + load.sending > 0;
-        let broken = all.sources.iter().filter(|source| source.state != "OK");
+        let broken = all.sources.iter().filter(|source| !source.is_ok());
         let names = shut.clone().map(|one| &one.name).chain(broken.clone().map(|source| &source.name));
         let names: Vec<&str> = names.map(String::as_str).collect();
         let broken = broken.map(|source| {
@@ -75,7 +78,7 @@ impl Visit<'_> {
                 destinations => destinations.collect::<Vec<_>>(),
                 is_idle => all.destinations.iter().all(|one| one.sends() && one.load.waiting == 0),
                 sent => ended(Status::Sent), failed => ended(Status::Failed), skipped => ended(Status::Skipped),
-                shut => names.join(", "), by_hand => shut.filter(|one| one.state == "PAUSED").count() == names.len(),
+                shut => names.join(", "), by_hand => shut.filter(|one| one.condition() == Some(DestinationCondition::Paused)).count() == names.len(),
                 busy => all.destinations.iter().any(|one| one.sends() && is_busy(&one.load)),
                 oldest => all.total.oldest_ms.map(|ms| words.long_span(words.now_ms - ms)).unwrap_or_default(),
                 why => self.why_nothing_goes(), chart => self.chart()?,

@@ -5,6 +5,7 @@ use onceward_wire::Answer;
 
 use super::words::{full_stop, say};
 use super::{Visit, encoded, go_to};
+use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
 use crate::model::recipient;
 use crate::operations::lists::BatchName;
@@ -114,7 +115,7 @@ impl Visit<'_> {
             query => self.meant("", show), many => many_go.then(|| self.meant("", show)), is_shared => is_number && page.recipients > 1,
             destination => destination.map(|one| {
                 context! { name => one.name.as_str(), state => full_stop(&words.destination(one).1),
-                           is_stopped => one.is_stopped_alone(), exists => one.state != "REMOVED" }
+                           is_stopped => one.is_stopped_alone(), exists => one.condition() != Some(DestinationCondition::Removed) }
             }) },
         ))
     }

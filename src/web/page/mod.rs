@@ -33,6 +33,7 @@ pub(super) use self::upload::is_upload;
 use self::words::Words;
 use super::proxy;
 use crate::base::clock;
+use crate::model::condition::Scope;
 use crate::operations::access::page::digest_of;
 use crate::operations::health::status::Overview;
 use crate::operations::{Action, GetStatus, Kind, Operator, Refusal, Request};
@@ -251,7 +252,7 @@ impl<'a> Visit<'a> {
         let page = context! {
             all => Serde(&self.overview),
             shared => self.operator.shared(),
-            all_stopped => self.operator.is_paused_everywhere("ALL"),
+            all_stopped => self.operator.is_paused_everywhere(Scope::All),
             q => self.field("q"),
             token => self.token.as_str(),
             may_act => self.login.may_act,

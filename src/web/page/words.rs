@@ -5,6 +5,7 @@ use jiff::tz::TimeZone;
 use minijinja::value::Object;
 
 use crate::base::clock;
+use crate::model::condition::DestinationCondition;
 use crate::model::fingerprint::original_key;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
@@ -163,17 +164,19 @@ impl Words {
             one.reason_code,
             Some(ReasonCode::Timeout | ReasonCode::ConnectionLost | ReasonCode::UnclearResponse)
         );
-        let (icon, state) = match one.state.as_str() {
-            "PAUSED" => ("stopped", self.say("Stopped", "발송 중지")),
-            "WAITING" => ("clock", self.say("Asked to slow down", "속도 조절 중")),
-            "REMOVED" => ("bang", self.say("Not in the settings", "설정에 없음")),
-            "CLOSED" if one.has_account_trouble() => match one.reason_code {
+        let (icon, state) = match one.condition() {
+            Some(DestinationCondition::Paused) => ("stopped", self.say("Stopped", "발송 중지")),
+            Some(DestinationCondition::Waiting) => ("clock", self.say("Asked to slow down", "속도 조절 중")),
+            Some(DestinationCondition::Removed) => ("bang", self.say("Not in the settings", "설정에 없음")),
+            Some(DestinationCondition::Closed) if one.has_account_trouble() => match one.reason_code {
                 Some(ReasonCode::NoBalance) => ("bang", self.say("Out of credit", "잔액 부족")),
                 Some(ReasonCode::AccountLimit) => ("bang", self.say("Limit reached", "한도 초과")),
                 _ => ("bang", self.say("Account refused", "계정 오류")),
             },
-            "CLOSED" if is_unclear => ("bang", self.say("No clear answer", "응답 불명")),
-            "CLOSED" => ("bang", self.say("No connection", "연결 끊김")),
+            Some(DestinationCondition::Closed) if is_unclear => {
+                ("bang", self.say("No clear answer", "응답 불명"))
+            }
+            Some(DestinationCondition::Closed) => ("bang", self.say("No connection", "연결 끊김")),
             _ if one.load.sending + one.load.waiting > 0 => {
                 return ("arrow", self.say("Sending", "발송 중").into());
             }

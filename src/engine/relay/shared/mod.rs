@@ -15,10 +15,10 @@ use self::lease::{Lease, Next};
 use self::opt_outs::Progress;
 use self::prefetch::{Demand, Prefetch};
 use super::intake::Judged;
+use super::requests::LookError;
 use super::{CHANGES_WAIT, Link};
 use crate::base::clock;
 use crate::model::message::MessageId;
-use crate::model::reason::{Reason, ReasonCode};
 use crate::store::db::DbError;
 use crate::store::outbox::shared::{Session, SharedStore};
 use crate::store::outbox::{Look, Row};
@@ -61,7 +61,7 @@ impl Membership {
         });
         // A pause also covers this agent's other sources, so it applies even if this one has drifted.
         let look = look.inspect_err(|error| {
-            if Reason::parse(error).code == ReasonCode::SourceDrift {
+            if matches!(error, LookError::SchemaDrift(_)) {
                 let _ = pause::follow(link);
             }
         })?;

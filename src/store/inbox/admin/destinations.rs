@@ -2,6 +2,7 @@
 
 use rusqlite::params;
 
+use crate::model::condition::DestinationCondition;
 use crate::store::inbox::Turn;
 
 /// A destination's state, for people.
@@ -31,8 +32,8 @@ impl Turn<'_> {
 
     /// The destinations that were closed when they were last written down.
     pub fn closed(&self) -> rusqlite::Result<Vec<String>> {
-        self.prepare_cached("SELECT name FROM destination WHERE state = 'CLOSED'")?
-            .query_map([], |row| row.get(0))?
+        self.prepare_cached("SELECT name FROM destination WHERE state = ?1")?
+            .query_map([DestinationCondition::Closed.as_str()], |row| row.get(0))?
             .collect()
     }
 

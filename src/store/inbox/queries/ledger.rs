@@ -4,6 +4,7 @@ use rusqlite::{Connection, OptionalExtension};
 
 use crate::model::lifecycle::Status;
 use crate::store::db::Lossy;
+use crate::store::inbox::queue::behind::Behind::EarlierMessage;
 
 /// How many messages are in each state.
 pub fn by_state(inbox: &Connection) -> rusqlite::Result<Vec<(Status, u32)>> {
@@ -26,9 +27,9 @@ pub fn sent_twice(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
 pub fn stuck(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
     ids(
         inbox,
-        "SELECT message_id FROM inbox
+        &format!("SELECT message_id FROM inbox
           WHERE ordering_key IS NOT NULL AND (status = 'PENDING' OR status = 'SENDING' OR status = 'HELD' OR status = 'PARKED')
-          GROUP BY source, ordering_key HAVING min(behind & 1) = 1",
+          GROUP BY source, ordering_key HAVING min(behind & {EarlierMessage}) <> 0"),
     )
 }
 

@@ -4,6 +4,7 @@
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
+use crate::model::condition::{DestinationCondition, SourceCondition};
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Reason, ReasonCode};
 use crate::store::db::{Lossy, from_row};
@@ -172,6 +173,12 @@ pub fn ages(inbox: &Connection, destination: &str, now_ms: i64) -> rusqlite::Res
         .collect()
 }
 
+impl DestinationRow {
+    pub(crate) fn condition(&self) -> Option<DestinationCondition> {
+        DestinationCondition::parse(&self.state)
+    }
+}
+
 /// Every destination that the dispatcher has ever written down, and `ALL` if it is paused.
 pub fn destinations(inbox: &Connection) -> rusqlite::Result<Vec<DestinationRow>> {
     inbox
@@ -182,6 +189,12 @@ pub fn destinations(inbox: &Connection) -> rusqlite::Result<Vec<DestinationRow>>
             from_row!(row => DestinationRow { name, paused_at_ms, paused_note, state, reason, since_ms, until_ms, reports })
         })?
         .collect()
+}
+
+impl SourceState {
+    pub(crate) fn is_ok(&self) -> bool {
+        SourceCondition::parse(&self.state) == SourceCondition::Ok
+    }
 }
 
 /// The outboxes.

@@ -10,6 +10,7 @@ use crate::model::reason;
 use crate::model::reason::{Reason, ReasonCode};
 use crate::store::db::{Lossy, NamedRow, from_row};
 use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::queue::behind::Behind::EarlierMessage;
 use crate::store::inbox::queue::rendered;
 use crate::store::inbox::{MESSAGE, doubt, message};
 
@@ -66,7 +67,7 @@ impl Record {
 pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>> {
     let (rendered, doubt) = (rendered::columns(inbox)?, doubt::cause_sql(inbox)?);
     let mut statement = inbox.prepare_cached(&format!(
-        "SELECT {MESSAGE}, id, source, status, behind & 1 AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
+        "SELECT {MESSAGE}, id, source, status, behind & {EarlierMessage} AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
                 vendor_ref, delivery, fingerprint IS NOT NULL AS wiped, {rendered},
                 {doubt} AS doubt,
                 (SELECT max(started_at_ms) FROM attempt WHERE message = inbox.id) AS asked_at_ms FROM inbox WHERE id = ?1"
@@ -188,9 +189,9 @@ pub fn other_content(inbox: &Connection, record: &Record) -> rusqlite::Result<Op
 pub fn first_in_line(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<(MessageId, Status)>> {
     inbox
         .prepare_cached(
-            "SELECT message_id, status FROM inbox
-              WHERE source = ?1 AND ordering_key = ?2 AND behind & 1 = 0 AND id <> ?3
-                AND (status = 'PENDING' OR status = 'SENDING' OR status = 'HELD' OR status = 'PARKED') ORDER BY id LIMIT 1",
+            &format!("SELECT message_id, status FROM inbox
+              WHERE source = ?1 AND ordering_key = ?2 AND behind & {EarlierMessage} = 0 AND id <> ?3
+                AND (status = 'PENDING' OR status = 'SENDING' OR status = 'HELD' OR status = 'PARKED') ORDER BY id LIMIT 1"),
         )?
         .query_row((&record.source, &record.message.ordering_key, record.id), |row| Ok((row.lossy("message_id")?, row.lossy("status")?)))
         .optional()

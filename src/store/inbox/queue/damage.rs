@@ -8,6 +8,7 @@ use crate::model::message::{Class, DestinationName};
 use crate::model::reason::ReasonCode;
 use crate::store::db::{Lossy, NamedRow};
 use crate::store::inbox::Turn;
+use crate::store::inbox::queue::behind::Behind::{Confirmation, EarlierMessage, Requests};
 use crate::store::inbox::shared::ownership::IS_SHARED;
 
 /// The first selected column that has an impossible value.
@@ -45,11 +46,11 @@ impl Turn<'_> {
     fn park_wrongly_blocked(&self, destination: &DestinationName) -> rusqlite::Result<()> {
         let ids: Vec<i64> = self
             .prepare_cached(&format!(
-                "SELECT inbox.id FROM json_each('[1, 2, 3]') AS blocker CROSS JOIN inbox
+                "SELECT inbox.id FROM json_each(json_array({EarlierMessage}, {Confirmation}, {EarlierMessage} | {Confirmation})) AS blocker CROSS JOIN inbox
                   WHERE inbox.id IN (SELECT head.id FROM inbox AS head INDEXED BY inbox_due
                                       WHERE status = 'PENDING' AND destination = ?1 AND behind = blocker.value LIMIT 64)
-                    AND (behind & 1 AND ordering_key IS NULL
-                         OR behind & 2 AND source IN (SELECT name FROM source WHERE NOT {IS_SHARED}))",
+                    AND (behind & {EarlierMessage} AND ordering_key IS NULL
+                         OR behind & {Confirmation} AND source IN (SELECT name FROM source WHERE NOT {IS_SHARED}))",
             ))?
             .query_map([destination], |row| row.get("id"))?
             .collect::<rusqlite::Result<_>>()?;
@@ -62,7 +63,7 @@ impl Turn<'_> {
         for (column, condition) in [
             ("due_ms", after_year_9999.as_str()),
             ("behind", "behind < 0"),
-            ("behind", "behind > 4"),
+            ("behind", &format!("behind > {Requests}")),
             ("urgency", "behind = 0 AND urgency < 0"),
             ("urgency", "behind = 0 AND urgency > 19"),
         ] {

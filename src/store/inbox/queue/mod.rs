@@ -1,5 +1,6 @@
 //! A message from intake to its outcome: deduplication, scheduling, claims and status changes.
 
+pub(super) mod behind;
 pub(super) mod changes;
 pub(super) mod claim;
 pub(super) mod damage;

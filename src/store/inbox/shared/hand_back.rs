@@ -11,6 +11,7 @@ use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::admin::drift;
 use crate::store::inbox::doubt::{Grounds, Objection, objection};
+use crate::store::inbox::queue::behind::Behind::Requests;
 use crate::store::inbox::{Record, Turn, could_be_sent, needs_adopt, records};
 
 /// A condition on `inbox` that leaves tombstones out.
@@ -22,9 +23,10 @@ const KEY_PREFIX: &str = "#handed-back:";
 const REASON_PREFIX: &str = "GIVEN_AWAY: handed back. ";
 
 /// A message stays if its outbox row cannot carry something that this inbox knows.
-const GIVE_UP: &str = "
+fn give_up_sql() -> String {
+    format!("
     UPDATE inbox SET status = 'CANCELLED', reason = ?3 || iif(status = 'PENDING', '', reason), change = ?5, updated_at_ms = ?6,
-                     dedup_key = ?2 || id || ':' || dedup_key, message_id = message_id || '#' || id, behind = behind & ~4
+                     dedup_key = ?2 || id || ':' || dedup_key, message_id = message_id || '#' || id, behind = behind & ~{Requests}
      WHERE id = ?1
        AND (status = 'PENDING' OR ?4 AND (status = 'HELD' OR status = 'PARKED') AND reason <> ''
                                      AND reason NOT GLOB 'ADOPTED:*' AND reason NOT GLOB '*ROW_CHANGED:*')
@@ -32,7 +34,8 @@ const GIVE_UP: &str = "
        AND dedup_key NOT GLOB '*#resend' AND substr(dedup_key, -35) NOT GLOB '#[1-9]:*'
        -- An earlier version has released it ahead of its time, and changed only its due time.
        AND NOT (status = 'PENDING' AND not_before_ms > max(created_at_ms, due_ms, ?6))
-       ";
+       ")
+}
 
 impl Turn<'_> {
     /// Gives up the waiting messages of a source, and counts them. This is no result, so it has neither events nor tallies.
@@ -40,7 +43,7 @@ impl Turn<'_> {
         if needs_adopt(self)?.is_some() || drift::is_suspended(self, source)? {
             return Ok(0);
         }
-        let mut give_up = self.prepare(GIVE_UP)?;
+        let mut give_up = self.prepare(&give_up_sql())?;
         let ids = could_be_sent(self, source)?.into_iter();
         ids.map(|id| {
             // The outbox row does not show a cancellation that came during an attempt.

@@ -3,10 +3,12 @@
 
 use rusqlite::{Connection, params};
 
+use crate::model::condition::{DestinationCondition, Scope};
 use crate::model::content::Rendered;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
+use crate::store::inbox::queue::behind::Behind::{Confirmation, EarlierMessage};
 use crate::store::inbox::queue::claim::URGENCIES;
 use crate::store::inbox::{Arrival, InitialStatus, Turn};
 
@@ -25,8 +27,10 @@ pub fn busy(inbox: &Connection, enough: &[(String, u32)], now_ms: i64) -> rusqli
         "SELECT (SELECT count(*) FROM (
                    SELECT 1 FROM inbox WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND due_ms <= ?2
                       AND urgency IN ({URGENCIES}) LIMIT ?3)) AS waiting,
-                EXISTS (SELECT 1 FROM destination WHERE name IN (?1, 'ALL') AND paused_at_ms IS NOT NULL) AS is_paused,
-                EXISTS (SELECT 1 FROM destination WHERE name = ?1 AND state <> 'OPEN') AS is_closed"
+                EXISTS (SELECT 1 FROM destination WHERE name IN (?1, '{all}') AND paused_at_ms IS NOT NULL) AS is_paused,
+                EXISTS (SELECT 1 FROM destination WHERE name = ?1 AND state <> '{open}') AS is_closed",
+        all = Scope::All.as_str(),
+        open = DestinationCondition::Open.as_str(),
     ))?;
     let mut busy = Vec::new();
     for (name, enough) in enough {
@@ -95,11 +99,11 @@ impl Turn<'_> {
         let is_first = !matches!(arrival.initial, InitialStatus::Hold(_));
         // After a hand-back, a release still overrides the limit that held it, and it is no repeat of its own earlier attempt.
         self.prepare_cached(
-            "UPDATE inbox SET behind = iif(?2, 2, behind | 2),
+            &format!("UPDATE inbox SET behind = iif(?2, {Confirmation}, behind | {Confirmation}),
                     limit_state = coalesce(limit_state,
                       CASE WHEN reason GLOB 'LIMIT_SAME_TEXT:*' THEN 'HELD' WHEN reason GLOB 'LIMIT_*' THEN 'HELD_BY_QUOTA' END,
                       (SELECT min(limit_state) FROM inbox WHERE message_id > ?1 || '#' AND message_id < ?1 || '$'))
-              WHERE message_id = ?1")?
+              WHERE message_id = ?1"))?
             .execute(params![id, is_first])?;
         Ok(id)
     }
@@ -107,7 +111,7 @@ impl Turn<'_> {
     /// Its outbox has confirmed that this agent may send them.
     pub fn confirm(&self, ids: &[MessageId]) -> rusqlite::Result<()> {
         let mut confirm = self
-            .prepare_cached("UPDATE inbox SET behind = behind & 1 WHERE message_id = ?1 AND behind >= 2")?;
+            .prepare_cached(&format!("UPDATE inbox SET behind = behind & {EarlierMessage} WHERE message_id = ?1 AND behind >= {Confirmation}"))?;
         ids.iter().try_for_each(|id| confirm.execute([id]).map(drop))
     }
 

@@ -1,13 +1,14 @@
-//! Due messages that wait until their source's requests have been read. `behind = 4` hides them from claims and keeps their order.
+//! Due messages that wait until their source's requests have been read. [`Requests`] hides them from claims and keeps their order.
 //! Clearing it is always safe, because each claim checks again.
 
 use rusqlite::Connection;
 
 use crate::store::db::Lossy;
 use crate::store::inbox::Turn;
+use crate::store::inbox::queue::behind::Behind::Requests;
 
 pub(crate) fn is_blocked(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
-    inbox.prepare_cached("SELECT 1 FROM inbox WHERE id = ?1 AND behind = 4")?.exists([id])
+    inbox.prepare_cached(&format!("SELECT 1 FROM inbox WHERE id = ?1 AND behind = {Requests}"))?.exists([id])
 }
 
 impl Turn<'_> {
@@ -17,15 +18,17 @@ impl Turn<'_> {
 
     /// Returns false if the message's source was removed, so that nobody will read its requests.
     pub(crate) fn block_for_requests(&self, id: i64) -> rusqlite::Result<bool> {
-        let sql = "UPDATE inbox SET behind = 4 WHERE id = ?1 AND source IN (SELECT name FROM source)";
-        Ok(self.prepare_cached(sql)?.execute([id])? == 1)
+        let sql = format!(
+            "UPDATE inbox SET behind = {Requests} WHERE id = ?1 AND source IN (SELECT name FROM source)"
+        );
+        Ok(self.prepare_cached(&sql)?.execute([id])? == 1)
     }
 
     /// Unblocks the messages of one source, or of all.
     pub(crate) fn unblock(&self, source: Option<&str>) -> rusqlite::Result<()> {
         self.prepare_cached(
-            "UPDATE inbox INDEXED BY inbox_due SET behind = 0
-              WHERE status = 'PENDING' AND destination IN (SELECT name FROM destination) AND behind = 4 AND source = coalesce(?1, source)",
+            &format!("UPDATE inbox INDEXED BY inbox_due SET behind = 0
+              WHERE status = 'PENDING' AND destination IN (SELECT name FROM destination) AND behind = {Requests} AND source = coalesce(?1, source)"),
         )?
         .execute([source])
         .map(drop)

@@ -13,6 +13,7 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use crate::config::{DestinationSettings, Settings};
+use crate::model::condition::Scope;
 use crate::model::fingerprint;
 use crate::model::message::{DestinationName, Message};
 use crate::policy::consent::OptOut;
@@ -209,8 +210,8 @@ impl Configured {
 
 fn stored(inbox: &Connection) -> rusqlite::Result<Stored> {
     let mut stored = inbox
-        .prepare("SELECT name FROM destination WHERE name <> 'ALL'")?
-        .query_map([], |row| Ok((row.lossy("name")?, None)))?
+        .prepare("SELECT name FROM destination WHERE name <> ?1")?
+        .query_map([Scope::All.as_str()], |row| Ok((row.lossy("name")?, None)))?
         .collect::<rusqlite::Result<Stored>>()?;
     // Commands that only read do not migrate.
     if inbox.table_exists(None, "vendor_account")? {

@@ -1,0 +1,79 @@
+//! The states of sources and destinations, and the scope of a pause. Tables, JSON and public fields hold their spellings, which are
+//! parsed here and nowhere else.
+
+/// Whether a source's relay can work.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum SourceCondition {
+    Ok,
+    Trouble,
+}
+
+impl SourceCondition {
+    pub(crate) fn parse(stored: &str) -> Self {
+        if stored == Self::Ok.as_str() { Self::Ok } else { Self::Trouble }
+    }
+
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            Self::Ok => "OK",
+            Self::Trouble => "TROUBLE",
+        }
+    }
+}
+
+/// Whether a destination takes messages. The dispatcher stores the first three, and `status` derives the others.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum DestinationCondition {
+    Open,
+    /// The vendor has asked for a delay.
+    Waiting,
+    /// The vendor is unreachable, or refuses the account.
+    Closed,
+    Paused,
+    /// It is no longer in the settings.
+    Removed,
+}
+
+impl DestinationCondition {
+    /// `None` for a value that the agent never writes.
+    pub(crate) fn parse(stored: &str) -> Option<Self> {
+        [Self::Open, Self::Waiting, Self::Closed, Self::Paused, Self::Removed]
+            .into_iter()
+            .find(|one| one.as_str() == stored)
+    }
+
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            Self::Open => "OPEN",
+            Self::Waiting => "WAITING",
+            Self::Closed => "CLOSED",
+            Self::Paused => "PAUSED",
+            Self::Removed => "REMOVED",
+        }
+    }
+}
+
+/// The destinations that a pause applies to. Destination names are lowercase, so none can be mistaken for `All`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Scope<'a> {
+    All,
+    One(&'a str),
+}
+
+impl<'a> Scope<'a> {
+    pub(crate) fn parse(name: &'a str) -> Self {
+        if name == Self::All.as_str() { Self::All } else { Self::One(name) }
+    }
+
+    /// Its name in the table `destination`.
+    pub(crate) const fn as_str(self) -> &'a str {
+        match self {
+            Self::All => "ALL",
+            Self::One(name) => name,
+        }
+    }
+
+    pub(crate) fn covers(self, destination: &str) -> bool {
+        self == Self::All || self.as_str() == destination
+    }
+}
