@@ -5,28 +5,25 @@ use std::time::{Duration, Instant};
 use super::epoch::Epoch;
 use super::outcome::{Unknown, next_status, within_window};
 use super::request_gate::RequestGate;
-use super::{Event, FinishedRequest, Job, Rules, SourcePermission, Workers};
+use super::{Event, FinishedRequest, Job, Rules, SourcePermission, ToDispatcher, Workers};
 use crate::base::clock;
 use crate::base::clock::Now;
 use crate::base::health::{Health, Thread};
 use crate::engine::destination::{Destination, Permit, State};
-use crate::model::condition::DestinationCondition;
+use crate::model::condition::{DestinationCondition, Scope};
 use crate::model::lifecycle::Status;
-use crate::model::message::{LogPosition, Message, Outcome};
+use crate::model::message::{LogPosition, Outcome};
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::Region;
 use crate::policy::idempotency::{Moment, NoRetry};
-use crate::policy::{Stage, Verdict};
 use crate::store::db;
-use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::queue::limits::Limiter;
-use crate::store::inbox::recovery::adopt;
-use crate::store::inbox::{DestinationState, Turn, Waiting, opt_outs};
+use crate::store::inbox::{DestinationState, Turn, Waiting};
 
 /// Messages that one turn checks for one destination: those that have to wait take time, too.
 const CHECKED_MAX: usize = 256;
-/// A message from a shared outbox that does not answer is tried again after this, or once the outbox answers.
-const NOT_OURS_MS: i64 = 5_000;
+/// A turn that takes longer is followed by the next one at once.
+const SLOW_TURN: Duration = Duration::from_millis(5);
 
 /// The memory as it will be after the commit, and the jobs to hand out then.
 pub(super) struct Plan {
@@ -70,7 +67,19 @@ pub(super) struct Planner<'a> {
     pub(super) mono: Instant,
 }
 
-impl Planner<'_> {
+impl<'a> Planner<'a> {
+    pub(super) fn new(
+        turn: &'a Turn<'a>,
+        rules: &'a Rules,
+        workers: &'a [Workers],
+        ToDispatcher { health, requests, opt_outs, .. }: &'a ToDispatcher,
+        epoch: &'a Epoch,
+        limiter: Option<Limiter<'a>>,
+        (now, mono): (Now, Instant),
+    ) -> Self {
+        Self { turn, rules, workers, health, requests, epoch, limiter, region: opt_outs.region, now, mono }
+    }
+
     /// Writes what has arrived. An error means that the whole turn has failed.
     pub(super) fn apply(&self, event: &mut Event, plan: &mut Plan) -> rusqlite::Result<()> {
         match event {
@@ -136,7 +145,7 @@ impl Planner<'_> {
     }
 
     /// For a message in doubt: the time left to retry it at this destination.
-    fn retry_window(
+    pub(super) fn retry_window(
         &self,
         id: i64,
         destination: &Destination,
@@ -146,6 +155,28 @@ impl Planner<'_> {
 
     fn moment(&self) -> Moment {
         Moment { uptime_ms: clock::uptime_ms(self.mono), wall_ms: self.now.ms }
+    }
+
+    /// Applies the operators' pauses.
+    pub(super) fn read_pauses(&self, plan: &mut Plan) -> rusqlite::Result<()> {
+        let paused = self.turn.paused()?;
+        for destination in &mut plan.destinations {
+            destination.paused =
+                paused.iter().any(|name| Scope::parse(name).covers(destination.name.as_str()));
+        }
+        Ok(())
+    }
+
+    /// Gives work to the free workers of each destination, and stores the destinations' states.
+    pub(super) fn dispatch(&self, plan: &mut Plan, are_pauses_known: bool) -> rusqlite::Result<()> {
+        for at in 0..plan.destinations.len() {
+            if plan.may_send && are_pauses_known {
+                self.assign_workers(at, plan)?;
+            }
+            self.show(at, plan)?;
+            plan.more |= clock::mono().saturating_duration_since(self.mono) > SLOW_TURN;
+        }
+        Ok(())
     }
 
     /// Claims the next messages of a destination for its free workers.
@@ -190,73 +221,6 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Claims a due message, or records why it cannot go now.
-    fn claim_one(
-        &self,
-        at: usize,
-        destination: &Destination,
-        waiting: Waiting,
-        lease_end: Option<Instant>,
-    ) -> rusqlite::Result<Option<Claim>> {
-        let id = waiting.id;
-        if self.turn.postpone_if_suspended(id, &waiting.source)? {
-            return Ok(None);
-        }
-        if lease_end.is_some_and(|until| until <= self.mono) {
-            let reason =
-                ReasonCode::Outbox.with(format_args!("the outbox of {} is not responding", waiting.source));
-            return self.turn.postpone(id, self.now.ms + NOT_OURS_MS, &reason).map(|()| None);
-        }
-        if self.turn.apply_late_cancel(id)? || !self.requests.admits(self.turn, &waiting)? {
-            return Ok(None);
-        }
-        let retry_window = match self.turn.doubt(id)? {
-            None => None,
-            Some(Cause::Retry) => self.retry_window(id, destination)?,
-            // Only a release ends such doubt, so this message has returned to the queue in another way.
-            Some(Cause::Restore | Cause::Unrecorded) => {
-                return self.turn.hold(&[id], adopt::MAY_BE_SENT).map(|()| None);
-            }
-        };
-        let window_end = match retry_window.transpose() {
-            Ok(left) => left.map(|left| self.mono + left),
-            Err(cause) => {
-                return self.turn.stop_retries(id, Status::Pending, Some(&cause.to_string())).map(|()| None);
-            }
-        };
-        if let Some(reason) = self.turn.needless_copy(id, &waiting.message)? {
-            return self.end(id, Status::Cancelled, &reason).map(|()| None);
-        }
-        let Some(waiting) = self.ensure_rendered(waiting)? else { return Ok(None) };
-        let is_timed_by_arrival = self.is_timed_by_arrival(&waiting)?;
-        if let Some(reason) = self.opt_out(&waiting.message)? {
-            if !self.return_to_origin(&waiting)? {
-                self.end(id, Status::Skipped, &reason)?;
-            }
-            return Ok(None);
-        }
-        match self.judge(&waiting.message, destination, is_timed_by_arrival) {
-            Verdict::Go(deadline_ms) => {
-                if let Some(limiter) = &self.limiter
-                    && !limiter.admit(&waiting, self.region)?
-                {
-                    return Ok(None);
-                }
-                let deadline = deadline_ms
-                    .filter(|_| is_timed_by_arrival)
-                    .map(|ms| self.mono + Duration::from_millis(ms.abs_diff(self.now.ms)));
-                let begin_before = [lease_end, window_end, deadline].into_iter().flatten().min();
-                let cleared_at = opt_outs::cursor(self.turn)?;
-                let claim = Claim { destination: at, waiting, begin_before, is_timed_by_arrival, cleared_at };
-                return Ok(self.turn.claim(id)?.then_some(claim));
-            }
-            Verdict::Wait { until_ms, reason } => self.turn.postpone(id, until_ms, &reason)?,
-            Verdict::Skip(reason) => self.end(id, Status::Skipped, &reason)?,
-            Verdict::Expire(reason) => self.end(id, Status::Expired, &reason)?,
-        }
-        Ok(None)
-    }
-
     /// Writes something that is repeated later anyway. If the database refuses just that, the failure is reported and the turn goes on.
     pub(super) fn attempt<T>(
         &self,
@@ -271,34 +235,8 @@ impl Planner<'_> {
         Ok(())
     }
 
-    fn end(&self, id: i64, status: Status, reason: &str) -> rusqlite::Result<()> {
-        self.turn.move_on(id, Status::Pending, status, Some(reason)).map(drop)
-    }
-
-    pub(super) fn is_timed_by_arrival(&self, waiting: &Waiting) -> rusqlite::Result<bool> {
-        Ok(!self.now.trusted
-            && self.epoch.vouches_for(waiting, self.turn.taken_at_ms(waiting.id)?, self.now.ms))
-    }
-
-    pub(super) fn judge(
-        &self,
-        message: &Message,
-        destination: &Destination,
-        is_timed_by_arrival: bool,
-    ) -> Verdict {
-        if let Some(wait) = destination.kind_waits(&message.kind, self.mono) {
-            let reason = ReasonCode::KindWaits
-                .with(format_args!("recent messages of kind {} had unknown outcomes", message.kind));
-            return Verdict::Wait { until_ms: self.now.ms + clock::ms(wait), reason };
-        }
-        match self.rules.policy.judge(message, Stage::Claim, self.now) {
-            Verdict::Wait { .. } if is_timed_by_arrival => Verdict::Go(message.expires_at_ms),
-            verdict => verdict,
-        }
-    }
-
     /// Writes down how a destination is, if that has changed.
-    pub(super) fn show(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<()> {
+    fn show(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<()> {
         let shown = shown(&plan.destinations[at], self.mono, self.now.ms);
         // The time of the next try moves a little with each look.
         let known = &plan.shown[at];

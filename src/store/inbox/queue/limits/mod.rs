@@ -231,7 +231,7 @@ pub(crate) fn admitted_since(inbox: &Connection, wall_ms: i64) -> rusqlite::Resu
 /// Steady time minus the wall clock now, even if that is wrong.
 fn wall_offset_ms(inbox: &Connection) -> rusqlite::Result<i64> {
     let wall = Now::sure(clock::wall_ms());
-    let reading = Reading { boot_id: clock::boot_id(), uptime_ms: clock::uptime_ms(clock::mono()), wall };
+    let reading = Reading::at(wall, clock::mono());
     Ok(stored_clock(inbox)?.advance(reading, latest_admission_ms(inbox)?) - wall.ms)
 }
 

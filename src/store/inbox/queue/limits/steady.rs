@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::clock::{JUMP_MS, Now};
+use crate::base::clock::{self, JUMP_MS, Now};
 
 /// One reading of the system's clocks.
 #[derive(Clone, Copy)]
@@ -11,6 +11,12 @@ pub(crate) struct Reading<'a> {
     pub(crate) boot_id: &'a str,
     pub(crate) uptime_ms: i64,
     pub(crate) wall: Now,
+}
+
+impl Reading<'static> {
+    pub(crate) fn at(wall: Now, mono: std::time::Instant) -> Self {
+        Self { boot_id: clock::boot_id(), uptime_ms: clock::uptime_ms(mono), wall }
+    }
 }
 
 /// Relates steady time to the system's clocks. It changes only at a boot or a jump.

@@ -1,0 +1,250 @@
+//! The checks that a due message must pass to be claimed, in their order.
+
+use std::time::{Duration, Instant};
+
+use super::plan::{Claim, Planner};
+use crate::base::clock;
+use crate::engine::destination::Destination;
+use crate::ingest::render;
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::model::reason::ReasonCode;
+use crate::policy::{Stage, Verdict};
+use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::recovery::adopt;
+use crate::store::inbox::{Waiting, opt_outs};
+
+/// The first gate that does not pass decides. `within_limits` counts the message, so it must stay last.
+const GATES: [Gate; 10] = [
+    source_not_suspended,
+    lease_is_valid,
+    not_cancelled_in_flight,
+    requests_were_read,
+    not_in_doubt,
+    copy_is_still_needed,
+    can_be_rendered,
+    not_opted_out,
+    policy_allows_it_now,
+    within_limits,
+];
+
+/// Retry delay for a message whose shared outbox is not responding. A response ends it early.
+const NO_LEASE_DELAY_MS: i64 = 5_000;
+
+type Gate = fn(&Planner<'_>, &mut Candidate<'_>) -> rusqlite::Result<Decision>;
+
+enum Decision {
+    Pass,
+    /// The message stays PENDING, and is due again at `until_ms`.
+    Postpone {
+        until_ms: i64,
+        reason: String,
+    },
+    /// The message leaves the queue with this status and reason.
+    End(Status, String),
+    /// The gate has already stored what becomes of the message.
+    Recorded,
+}
+
+impl Decision {
+    fn pass_unless(is_recorded: bool) -> Self {
+        if is_recorded { Self::Recorded } else { Self::Pass }
+    }
+}
+
+/// A due message on its way through the gates.
+struct Candidate<'a> {
+    waiting: Waiting,
+    destination: &'a Destination,
+    /// `None` unless the message comes from a shared outbox.
+    lease_end: Option<Instant>,
+    /// See [`Claim::begin_before`]. Gates can only move it earlier.
+    begin_before: Option<Instant>,
+    is_timed_by_arrival: bool,
+}
+
+impl Candidate<'_> {
+    fn must_begin_before(&mut self, limit: Instant) {
+        self.begin_before = Some(self.begin_before.map_or(limit, |earlier| earlier.min(limit)));
+    }
+}
+
+impl Planner<'_> {
+    /// Claims a due message for the destination with index `at`, or records why it cannot be sent now.
+    pub(super) fn claim_one(
+        &self,
+        at: usize,
+        destination: &Destination,
+        waiting: Waiting,
+        lease_end: Option<Instant>,
+    ) -> rusqlite::Result<Option<Claim>> {
+        let id = waiting.id;
+        let mut candidate = Candidate {
+            waiting,
+            destination,
+            lease_end,
+            begin_before: lease_end,
+            is_timed_by_arrival: false,
+        };
+        for gate in GATES {
+            match gate(self, &mut candidate)? {
+                Decision::Pass => continue,
+                Decision::Postpone { until_ms, reason } => self.turn.postpone(id, until_ms, &reason)?,
+                Decision::End(status, reason) => {
+                    self.turn.move_on(id, Status::Pending, status, Some(&reason)).map(drop)?
+                }
+                Decision::Recorded => {}
+            }
+            return Ok(None);
+        }
+        let Candidate { waiting, begin_before, is_timed_by_arrival, .. } = candidate;
+        let cleared_at = opt_outs::cursor(self.turn)?;
+        Ok(self.turn.claim(id)?.then_some(Claim {
+            destination: at,
+            waiting,
+            begin_before,
+            is_timed_by_arrival,
+            cleared_at,
+        }))
+    }
+
+    pub(super) fn is_timed_by_arrival(&self, waiting: &Waiting) -> rusqlite::Result<bool> {
+        Ok(!self.now.trusted
+            && self.epoch.vouches_for(waiting, self.turn.taken_at_ms(waiting.id)?, self.now.ms))
+    }
+
+    /// The policy's verdict, and the destination's delay for this kind of message.
+    pub(super) fn judge(
+        &self,
+        message: &Message,
+        destination: &Destination,
+        is_timed_by_arrival: bool,
+    ) -> Verdict {
+        if let Some(wait) = destination.kind_waits(&message.kind, self.mono) {
+            let reason = ReasonCode::KindWaits
+                .with(format_args!("recent messages of kind {} had unknown outcomes", message.kind));
+            return Verdict::Wait { until_ms: self.now.ms + clock::ms(wait), reason };
+        }
+        match self.rules.policy.judge(message, Stage::Claim, self.now) {
+            Verdict::Wait { .. } if is_timed_by_arrival => Verdict::Go(message.expires_at_ms),
+            verdict => verdict,
+        }
+    }
+}
+
+/// A source is suspended while its schema has drifted.
+fn source_not_suspended(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+    planner
+        .turn
+        .postpone_if_suspended(candidate.waiting.id, &candidate.waiting.source)
+        .map(Decision::pass_unless)
+}
+
+/// After the lease has ended, the shared outbox may give the message to another agent.
+fn lease_is_valid(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+    if candidate.lease_end.is_none_or(|end| planner.mono < end) {
+        return Ok(Decision::Pass);
+    }
+    let source = &candidate.waiting.source;
+    let reason = ReasonCode::Outbox.with(format_args!("the outbox of {source} is not responding"));
+    Ok(Decision::Postpone { until_ms: planner.now.ms + NO_LEASE_DELAY_MS, reason })
+}
+
+/// A cancellation that came too late for an earlier attempt still forbids this one.
+fn not_cancelled_in_flight(
+    planner: &Planner<'_>,
+    candidate: &mut Candidate<'_>,
+) -> rusqlite::Result<Decision> {
+    planner.turn.apply_late_cancel(candidate.waiting.id).map(Decision::pass_unless)
+}
+
+/// The outbox may have an unread request to cancel or reschedule the message.
+fn requests_were_read(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+    Ok(Decision::pass_unless(!planner.requests.admits(planner.turn, &candidate.waiting)?))
+}
+
+/// A message that may have been sent goes again only to a receiver that still deduplicates it.
+fn not_in_doubt(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+    let (turn, id) = (planner.turn, candidate.waiting.id);
+    match turn.doubt(id)? {
+        None => Ok(Decision::Pass),
+        Some(Cause::Retry) => match planner.retry_window(id, candidate.destination)? {
+            None => Ok(Decision::Pass),
+            Some(Ok(time_left)) => {
+                candidate.must_begin_before(planner.mono + time_left);
+                Ok(Decision::Pass)
+            }
+            Some(Err(cause)) => {
+                turn.stop_retries(id, Status::Pending, Some(&cause.to_string())).map(|()| Decision::Recorded)
+            }
+        },
+        // Only a release ends such doubt, so this message has returned to the queue in another way.
+        Some(Cause::Restore | Cause::Unrecorded) => {
+            turn.hold(&[id], adopt::MAY_BE_SENT).map(|()| Decision::Recorded)
+        }
+    }
+}
+
+/// A copy from `resend` is cancelled if its original turns out not to have failed.
+fn copy_is_still_needed(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+    let reason = planner.turn.needless_copy(candidate.waiting.id, &candidate.waiting.message)?;
+    Ok(reason.map_or(Decision::Pass, |reason| Decision::End(Status::Cancelled, reason)))
+}
+
+/// Renders a message that ingestion has not, such as the backlog of an earlier release. So no path can send an unrendered template or
+/// overlook an advertising mark.
+fn can_be_rendered(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+    let (settings, waiting) = (planner.rules.policy.settings(), &mut candidate.waiting);
+    if !render::is_needed(settings, &waiting.message, waiting.message_type) {
+        return Ok(Decision::Pass);
+    }
+    let input = planner.turn.input(waiting.id)?;
+    match render::again(settings, &input, waiting.message_type) {
+        Ok(rendered) => {
+            planner.turn.store_rendered(waiting.id, &rendered)?;
+            waiting.message = rendered.apply(input);
+            waiting.message_type = Some(rendered.message_type);
+            Ok(Decision::Pass)
+        }
+        Err(unfit) => {
+            planner.turn.store_rendered(waiting.id, &render::invalid(settings, &input))?;
+            Ok(Decision::End(Status::Parked, unfit.reason))
+        }
+    }
+}
+
+/// An opt-out may cover only the fallback destination. The message then returns to its original one.
+fn not_opted_out(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+    Ok(match planner.opt_out(&candidate.waiting.message)? {
+        None => Decision::Pass,
+        Some(_) if planner.return_to_origin(&candidate.waiting)? => Decision::Recorded,
+        Some(reason) => Decision::End(Status::Skipped, reason),
+    })
+}
+
+/// The send time, the deadline, the hours for advertising, and the allowed recipients of a test environment.
+fn policy_allows_it_now(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+    candidate.is_timed_by_arrival = planner.is_timed_by_arrival(&candidate.waiting)?;
+    Ok(
+        match planner.judge(&candidate.waiting.message, candidate.destination, candidate.is_timed_by_arrival)
+        {
+            // The worker cannot check this deadline against an untrusted wall clock.
+            Verdict::Go(Some(deadline_ms)) if candidate.is_timed_by_arrival => {
+                candidate.must_begin_before(
+                    planner.mono + Duration::from_millis(deadline_ms.abs_diff(planner.now.ms)),
+                );
+                Decision::Pass
+            }
+            Verdict::Go(_) => Decision::Pass,
+            Verdict::Wait { until_ms, reason } => Decision::Postpone { until_ms, reason },
+            Verdict::Skip(reason) => Decision::End(Status::Skipped, reason),
+            Verdict::Expire(reason) => Decision::End(Status::Expired, reason),
+        },
+    )
+}
+
+/// Counts the message against `[limits]`, and holds it if it exceeds one.
+fn within_limits(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+    let Some(limiter) = &planner.limiter else { return Ok(Decision::Pass) };
+    Ok(Decision::pass_unless(!limiter.admit(&candidate.waiting, planner.region)?))
+}

@@ -1,0 +1,93 @@
+//! Work that is not driven by events: the setup in the first turn, and the tasks that one turn per second does.
+
+use std::time::{Duration, Instant};
+
+use super::failover::Failover;
+use super::plan::{Plan, Planner};
+use crate::base::clock::{self, Now};
+use crate::config::{RetentionSettings, Settings};
+use crate::store::inbox::Turn;
+use crate::store::inbox::events::EventRetention;
+
+pub(super) const INTERVAL: Duration = Duration::from_secs(1);
+/// Maximum number of messages that one task expires in one turn.
+const EXPIRED_MAX: u32 = 256;
+
+pub(super) struct Housekeeping {
+    retention: RetentionSettings,
+    event_retention: EventRetention,
+    /// Both clocks at the last committed run.
+    last_run: Option<(Instant, Now)>,
+}
+
+impl Housekeeping {
+    pub(super) fn new(settings: &Settings) -> Self {
+        Self {
+            retention: settings.retention.clone(),
+            event_retention: EventRetention::new(settings),
+            last_run: None,
+        }
+    }
+
+    pub(super) fn has_never_run(&self) -> bool {
+        self.last_run.is_none()
+    }
+
+    pub(super) fn is_due(&self, mono: Instant) -> bool {
+        self.last_run.is_none_or(|(at, _)| mono.saturating_duration_since(at) >= INTERVAL)
+    }
+
+    pub(super) fn committed(&mut self, mono: Instant, now: Now) {
+        self.last_run = Some((mono, now));
+    }
+
+    /// Expires messages and deletes old data. `is_copy`: the inbox was restored or copied, and waits for `adopt`.
+    pub(super) fn expire(&self, planner: &Planner<'_>, is_copy: bool) -> rusqlite::Result<()> {
+        let turn = planner.turn;
+        turn.check_can_record()?;
+        turn.stop_overdue_retries(clock::uptime_ms(planner.mono), EXPIRED_MAX)?;
+        planner.attempt("recover lost copies", |turn| turn.continue_copy_search())?;
+        if let Some(limiter) = &planner.limiter {
+            planner.attempt("delete old counts of [limits]", |_| limiter.expire())?;
+        }
+        // A copy does not know what became of its messages, so none of them may expire.
+        if planner.now.trusted && !is_copy {
+            turn.expire(EXPIRED_MAX)?;
+            planner.attempt("expire fallbacks", |turn| turn.expire_fallbacks(EXPIRED_MAX))?;
+            planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
+            planner.attempt("delete old events", |turn| turn.expire_events(self.event_retention))?;
+        }
+        if self.last_run.is_some_and(|last| has_jumped(last, (planner.mono, planner.now))) {
+            turn.forget_waits()?;
+        }
+        Ok(())
+    }
+}
+
+/// Stores the active failovers, and parks damaged rows that no claim would find.
+pub(super) fn check_destinations(turn: &Turn<'_>, failover: &Failover, plan: &Plan) -> rusqlite::Result<()> {
+    turn.show_failovers(&failover.active(&plan.destinations))?;
+    plan.destinations.iter().filter(|_| plan.may_send).try_for_each(|one| turn.park_unreachable(&one.name))
+}
+
+/// In the first turn: records the destinations, routes and accounts of the current settings.
+pub(super) fn record_settings(
+    turn: &Turn<'_>,
+    settings: &Settings,
+    plan: &Plan,
+    has_credentials: bool,
+) -> rusqlite::Result<()> {
+    turn.start_counters(plan.destinations.iter().map(|one| one.name.as_str()))?;
+    turn.note_names(settings)?;
+    turn.note_routes(settings)?;
+    for destination in plan.destinations.iter().filter(|_| has_credentials) {
+        turn.note_account(&destination.name, destination.receiver.account)?;
+    }
+    Ok(())
+}
+
+/// Whether the wall clock has jumped between two moments, or has become (un)trusted.
+fn has_jumped((mono, then): (Instant, Now), (mono_now, now): (Instant, Now)) -> bool {
+    let expected_ms = then.ms + clock::ms(mono_now.saturating_duration_since(mono));
+    then.trusted != now.trusted || (now.ms - expected_ms).abs() > clock::JUMP_MS
+}

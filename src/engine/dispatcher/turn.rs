@@ -1,0 +1,197 @@
+//! One turn of the dispatcher: receive events, write them with the next claims, commit, then reply and hand out jobs.
+
+use std::time::{Duration, Instant};
+
+use super::epoch::Epoch;
+use super::plan::{Claim, Plan, Planner};
+use super::trouble::UncertainCommit;
+use super::{Dispatcher, Event, FinishedRequest, Job, housekeeping, pause_gate};
+use crate::base::{clock, disk};
+use crate::engine::destination::Permit;
+use crate::model::message::Sending;
+use crate::store::db::{self, DbError};
+use crate::store::inbox::queue::limits::{Limiter, Reading};
+use crate::store::inbox::{self};
+
+/// Maximum number of events in one turn.
+const EVENTS_MAX: usize = 256;
+
+impl Dispatcher {
+    /// One turn with what has arrived so far. True after the last one.
+    pub fn turn(&mut self, first: Option<Event>) -> bool {
+        let (mut arrived, end) = self.receive(first);
+        let mono = clock::mono();
+        if !end && self.trouble.as_ref().is_some_and(|trouble| mono < trouble.next_try) {
+            self.keep_outcomes(arrived);
+            return false;
+        }
+        if let Err(why) = self.recover() {
+            self.failed(why, None, arrived, mono);
+            return end;
+        }
+        let mut plan = Plan {
+            destinations: self.destinations.clone(),
+            shown: self.shown.clone(),
+            shared: self.shared.clone(),
+            claims: Vec::new(),
+            jobs: Vec::new(),
+            more: false,
+            status_changed: false,
+            may_send: self.may_send(),
+        };
+        match self.try_turn(&mut plan, &mut arrived, mono) {
+            Ok(()) => self.committed(plan, arrived, mono),
+            Err(error) => {
+                if db::is_about_the_file(&error) && !db::is_busy(&error) {
+                    self.inbox.distrust_wal();
+                }
+                let claims = plan.claims.iter().map(|claim| claim.waiting.id).collect();
+                let uncertain = UncertainCommit { turn: self.inbox.last_turn() + 1, claims };
+                let why = DbError::new(self.inbox.path(), error).to_string();
+                self.failed(why, Some(uncertain), arrived, mono);
+            }
+        }
+        end
+    }
+
+    fn receive(&mut self, first: Option<Event>) -> (Vec<Event>, bool) {
+        let (mut arrived, mut end) = (Vec::new(), false);
+        for event in first.into_iter().chain(self.events.try_iter()) {
+            match event {
+                Event::Stop => {
+                    self.stopping = true;
+                    self.workers.iter_mut().for_each(|workers| workers.jobs = None);
+                }
+                Event::End => end = true,
+                event => arrived.push(event),
+            }
+            if arrived.len() >= EVENTS_MAX {
+                break;
+            }
+        }
+        (arrived, end)
+    }
+
+    /// Writes the events and the next claims in one transaction. Changes to memory go into `plan`, which takes effect after the commit.
+    fn try_turn(&mut self, plan: &mut Plan, arrived: &mut [Event], mono: Instant) -> rusqlite::Result<()> {
+        // Read together: recovery may have waited for a lock since `mono`.
+        let (now, read_at) = (clock::now(), clock::mono());
+        let (is_first, is_housekeeping) = (self.housekeeping.has_never_run(), self.housekeeping.is_due(mono));
+        let turn = self.inbox.begin(now.ms, &self.rules.policy.day(now.ms))?;
+        if is_first {
+            housekeeping::record_settings(&turn, self.rules.policy.settings(), plan, self.sends)?;
+        }
+        let epoch = Epoch::advance(self.epoch.as_ref(), &turn, now, read_at)?;
+        let limiter = Limiter::new(&turn, &self.limits, Reading::at(now, read_at));
+        let planner =
+            Planner::new(&turn, &self.rules, &self.workers, &self.handle, &epoch, limiter, (now, mono));
+        if is_first {
+            planner.restore_accounts(plan)?;
+        }
+
+        let kept = self.trouble.iter_mut().flat_map(|trouble| &mut trouble.kept);
+        kept.chain(arrived).try_for_each(|event| planner.apply(event, plan))?;
+        planner.apply_signals(plan)?;
+
+        let is_copy = inbox::needs_adopt(&turn)?.is_some();
+        plan.may_send &= !is_copy;
+        if is_housekeeping {
+            self.housekeeping.expire(&planner, is_copy)?;
+        }
+        planner.read_pauses(plan)?;
+        self.failover.run(&planner, plan)?;
+        if is_housekeeping {
+            housekeeping::check_destinations(&turn, &self.failover, plan)?;
+        }
+
+        self.pause_gate.update(&self.handle.pause_reads, clock::mono());
+        planner.dispatch(plan, self.pause_gate.is_open)?;
+
+        plan.status_changed = turn.has_changes();
+        turn.commit()?;
+        self.epoch = Some(epoch);
+        if is_housekeeping {
+            self.housekeeping.committed(mono, now);
+        }
+        Ok(())
+    }
+
+    /// The turn is on disk. From here on, every message to be sent has its SENDING row there.
+    fn committed(&mut self, plan: Plan, arrived: Vec<Event>, mono: Instant) {
+        if self.trouble.take().is_some_and(|trouble| trouble.why.is_some()) {
+            self.handle.set_trouble(None);
+            log::info!("{}: writable again", self.inbox.path().display());
+        }
+        self.destinations = plan.destinations;
+        self.shown = plan.shown;
+        self.shared = plan.shared;
+        if plan.status_changed {
+            self.wakers.wake_all();
+            self.handle.feed.notify();
+        }
+        for event in arrived {
+            if let Event::Write(work) = event {
+                work.answer(None);
+            }
+        }
+        for claim in plan.claims {
+            let at = claim.destination;
+            self.hand_out(at, self.send_job(claim, mono));
+        }
+        for (at, job) in plan.jobs {
+            self.hand_out(at, job);
+        }
+        self.next_turn = match (plan.more, plan.may_send) {
+            (true, _) => mono,
+            (false, true) if !self.pause_gate.is_open => mono + pause_gate::RECHECK,
+            (false, true) => self.next_moment(mono),
+            (false, false) => mono + housekeeping::INTERVAL,
+        };
+    }
+
+    fn send_job(
+        &self,
+        Claim { destination, waiting, begin_before, is_timed_by_arrival, cleared_at }: Claim,
+        began: Instant,
+    ) -> Job {
+        let (handle, id, attempt, kind) =
+            (self.handle.clone(), waiting.id, waiting.attempts + 1, waiting.message.kind.clone());
+        let mut sending = Sending::committed(waiting.message.message_id.clone(), move |finished| {
+            handle.send(Event::Finished(FinishedRequest { destination, id, kind, began, attempt, finished }));
+        });
+        sending.is_timed_by_arrival = is_timed_by_arrival;
+        sending.cleared_at = cleared_at;
+        Job::Send(sending, waiting.message, begin_before)
+    }
+
+    fn hand_out(&self, destination: usize, job: Job) {
+        if let Some(jobs) = &self.workers[destination].jobs {
+            let _ = jobs.send(job);
+        }
+    }
+
+    fn may_send(&self) -> bool {
+        !self.stopping
+            && self.sends
+            && !disk::is_low(&self.state_dir)
+            && self.rules.opt_outs.check_place().is_ok()
+    }
+
+    /// When to look again if nothing arrives.
+    fn next_moment(&self, mono: Instant) -> Instant {
+        let mut next = mono + housekeeping::INTERVAL;
+        let now_ms = clock::wall_ms();
+        for destination in &self.destinations {
+            let moment = match destination.permit(mono) {
+                Permit::Nothing(moment) => moment,
+                _ => self.inbox.next_due_ms(&destination.name).map(|due_ms| {
+                    mono + Duration::from_millis(
+                        u64::try_from(due_ms.saturating_sub(now_ms)).unwrap_or(0).max(1),
+                    )
+                }),
+            };
+            next = moment.into_iter().chain(destination.next_poll(mono)).fold(next, Instant::min);
+        }
+        next
+    }
+}
