@@ -1,5 +1,5 @@
 -- Shared outbox for PostgreSQL 13 or later. Run this script once in the application's database, as the role that the agents use.
--- See docs/several-servers.md.
+-- See docs/administrators/postgresql.md.
 --
 -- To send a message, insert a row in the transaction that records the event:
 --   INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload) VALUES (...) ON CONFLICT (dedup_key) DO NOTHING;

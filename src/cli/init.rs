@@ -100,7 +100,7 @@ fn require_vendor(settings: &Settings, name: &str) -> Result<(), Refusal> {
         return Ok(());
     }
     let text = format!(
-        "{} exists and has no destination for {name}. Add one as described in docs/vendors.md, or move the file away and run this command again.",
+        "{} exists and has no destination for {name}. Add one as described in docs/administrators/vendors.md, or move the file away and run this command again.",
         settings.file.display()
     );
     Err(Refusal::new(Kind::CannotCreate, text))

@@ -246,7 +246,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     }
 }
 
-/// Every key with its default: what `docs/settings.md` has to list.
+/// Every key with its default: what `docs/reference/settings.md` has to list.
 pub fn keys() -> Vec<Key> {
     let destinations = registry::TYPES
         .iter()

@@ -1,4 +1,4 @@
-//! Size limits of all input, as listed in `docs/input.md`.
+//! Size limits of all input, as listed in `docs/reference/input.md`.
 
 use std::fmt;
 use std::io::{self, ErrorKind, Read};

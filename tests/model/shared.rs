@@ -347,7 +347,7 @@ impl World {
         // It was silent for a minute: its lease is over, and its requests are, too.
         if !agent.lease && agent.message != Message::Sending && !self.server.given_up[me] && !self.cloned {
             let given = self.with(|next| {
-                // After a restored backup, people have to repeat this: docs/several-servers.md.
+                // After a restored backup, people have to repeat this: docs/administrators/postgresql.md.
                 next.copy = None;
                 next.server.given_up[me] = true;
                 next.server.known[me] = mistake == Some(SendsAgainWithoutComparing);

@@ -116,7 +116,7 @@ fn anchor(heading: &str) -> String {
 #[test]
 fn each_row_of_the_failure_table_has_its_test() {
     let tests: String = files("tests/failures").map(|file| fs::read_to_string(file).expect("text")).collect();
-    let page = fs::read_to_string(Path::new(REPOSITORY).join("docs/guarantees.md")).expect("text");
+    let page = fs::read_to_string(Path::new(REPOSITORY).join("docs/reference/guarantees.md")).expect("text");
     for row in page.lines().filter_map(|line| line.strip_prefix("| F")) {
         let number: u32 = row.split(' ').next().and_then(|number| number.parse().ok()).expect("a number");
         assert!(tests.contains(&format!("f{number:02}_")), "F{number} has no test");

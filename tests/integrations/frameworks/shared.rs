@@ -1,4 +1,4 @@
-//! Privileges and schema drift in PostgreSQL, set up as docs/several-servers.md says.
+//! Privileges and schema drift in PostgreSQL, set up as docs/administrators/postgresql.md says.
 
 use std::process::Command;
 
@@ -11,7 +11,7 @@ const OUTBOX: &str = "onceward.outbox";
 fn documented_setup() -> (Server, App) {
     let server = Server::start();
     let app = App(World::with(&Server::settings(server.port).replace("postgres@", "onceward@")));
-    let page = include_str!("../../../docs/several-servers.md");
+    let page = include_str!("../../../docs/administrators/postgresql.md");
     let grants =
         page.split("<<'SQL'\n").nth(1).and_then(|rest| rest.split("\nSQL\n").next()).expect("the grants");
     server.sql(

@@ -1,4 +1,4 @@
-//! The procedures of docs/backup.md. A build without `backup --final` gets those of release 0.2.0's manual, so that it can be judged too.
+//! The procedures of docs/administrators/backup.md. A build without `backup --final` gets those of release 0.2.0's manual, so that it can be judged too.
 
 use super::Branch;
 

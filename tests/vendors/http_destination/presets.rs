@@ -174,6 +174,6 @@ fn init_writes_settings_that_send_through_the_sandbox() {
 
 #[test]
 fn the_manual_shows_the_shipped_settings() {
-    let manual = include_str!("../../../docs/http.md");
+    let manual = include_str!("../../../docs/administrators/http.md");
     assert!(manual.contains(SENS) && manual.contains(ALIGO));
 }
