@@ -13,14 +13,9 @@ use onceward::config::Settings;
 use onceward_sandbox::{Options, Sandbox, magic_faults};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::support::ports;
+use crate::support::{manual, ports};
 
 const REPOSITORY: &str = env!("CARGO_MANIFEST_DIR");
-
-fn files(folder: &str) -> impl Iterator<Item = PathBuf> {
-    let files = fs::read_dir(Path::new(REPOSITORY).join(folder)).expect("a folder");
-    files.map(|file| file.expect("read").path()).filter(|file| !file.is_dir())
-}
 
 #[test]
 #[ignore = "needs sqlite3, curl, python3, PHP, Node.js 22 and Java with sqlite-jdbc"]
@@ -28,8 +23,7 @@ fn everything_that_the_documents_tell_works() {
     let vendor = Sandbox::start(Options { faults: magic_faults(), ..Options::default() }).expect("it starts");
     let vendor = vendor.address().to_string();
     let others = ["README.md", "README.ko.md", "examples/gateway/README.md"];
-    let pages: Vec<PathBuf> =
-        files("docs").chain(others.map(|page| Path::new(REPOSITORY).join(page))).collect();
+    let pages: Vec<PathBuf> = manual::pages().into_iter().chain(others.map(manual::path)).collect();
     std::thread::scope(|scope| {
         let runs: Vec<_> = pages.iter().map(|page| (page, scope.spawn(|| run(page, &vendor)))).collect();
         for (page, run) in runs {
@@ -89,35 +83,13 @@ fn script(page: &str, root: &str) -> String {
 }
 
 #[test]
-fn every_link_leads_somewhere() {
-    let others = ["README.md", "README.ko.md", "examples/gateway/README.md", "examples/shop/README.md"];
-    for page in files("docs").chain(others.map(|page| Path::new(REPOSITORY).join(page))) {
-        let text = fs::read_to_string(&page).expect("text");
-        let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
-        for link in links.filter(|link| !link.starts_with("http")) {
-            let (file, heading) = link.split_once('#').unwrap_or((link, ""));
-            let to = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
-            assert!(to.exists(), "{}: {link}", page.display());
-            if !heading.is_empty() {
-                let there = fs::read_to_string(to).expect("text");
-                let mut headings = there.lines().filter(|line| line.starts_with('#')).map(anchor);
-                assert!(headings.any(|known| known == heading), "{}: {link}", page.display());
-            }
-        }
-    }
-}
-
-/// What a link calls a heading: `## Hold and cancel` is `hold-and-cancel`.
-fn anchor(heading: &str) -> String {
-    let text = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
-    text.chars().filter(|letter| letter.is_alphanumeric() || "-_".contains(*letter)).collect()
-}
-
-#[test]
 fn each_row_of_the_failure_table_has_its_test() {
-    let tests: String = files("tests/failures").map(|file| fs::read_to_string(file).expect("text")).collect();
-    let page = fs::read_to_string(Path::new(REPOSITORY).join("docs/reference/guarantees.md")).expect("text");
-    for row in page.lines().filter_map(|line| line.strip_prefix("| F")) {
+    let files = manual::files_under(&manual::path("tests/failures"));
+    let tests: String = files.iter().map(|file| fs::read_to_string(file).expect("text")).collect();
+    let page = fs::read_to_string(manual::path("docs/reference/guarantees.md")).expect("text");
+    let rows: Vec<&str> = page.lines().filter_map(|line| line.strip_prefix("| F")).collect();
+    assert!(!rows.is_empty(), "the page has no failure table");
+    for row in rows {
         let number: u32 = row.split(' ').next().and_then(|number| number.parse().ok()).expect("a number");
         assert!(tests.contains(&format!("f{number:02}_")), "F{number} has no test");
     }

@@ -4,4 +4,5 @@
 mod support;
 
 mod documents;
+mod links;
 mod public_paths;

@@ -14,6 +14,7 @@
 #![allow(dead_code, reason = "each test uses its part of it")]
 
 pub mod litestream;
+pub mod manual;
 pub mod ports;
 pub mod programs;
 

@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
-use crate::support::{Agent, World, programs};
+use crate::support::{Agent, World, manual, programs};
 use serde_json::{Value, json};
 
 const TOKEN: &str = "0123456789abcdef";
@@ -87,9 +87,7 @@ fn every_operation_is_served_and_fully_described() {
 #[test]
 fn no_route_of_the_manual_or_the_tests_is_missing() {
     let operations = Api::start().operations();
-    let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
-    let pages = root.join("docs").read_dir().unwrap().map(|entry| entry.unwrap().path());
-    let files = pages.filter(|page| page.is_file()).chain([root.join("tests/operator/same_answers.rs")]);
+    let files = manual::pages().into_iter().chain([manual::path("tests/operator/same_answers.rs")]);
     let text: String = files.map(|file| std::fs::read_to_string(file).unwrap()).collect();
     let mention =
         regex_lite::Regex::new(r"(GET|POST|PUT|PATCH|DELETE) /(v1/[\w./:-]+\w|healthz|readyz|metrics)")
