@@ -1,4 +1,4 @@
-# Litestream 0.5 settings for Onceward. Copy this file to /etc/onceward/litestream.yml. See docs/administrators/litestream.md.
+# Litestream 0.5 settings for Onceward. Copy this file to /etc/onceward/litestream.yml. See docs/administrators/backup.md.
 #
 # Each database needs a replica of its own, on storage that outlives this server. For S3, replace each replica's `path` with
 #   url: s3://BUCKET/onceward/outbox

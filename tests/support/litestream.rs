@@ -1,7 +1,7 @@
 //! Real Litestream beside a [`World`], run with the shipped script and settings. The replica is the world's directory `replica`.
 //!
 //! The service restarts Litestream with the agent. Do the same around a kill under load, or the replica can diverge: see
-//! docs/administrators/litestream.md.
+//! docs/administrators/backup.md.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};

@@ -127,7 +127,7 @@ impl Member<'_> {
                 Polled::Unreadable(cause) => {
                     batch.failure = Some(Error::Transient(format!(
                         "cannot read a record batch in one of the partitions {:?}: {cause}. If this lasts, skip the batch in the partition \
-                         whose lag does not fall, as docs/developers/kafka.md describes",
+                         whose lag does not fall, as docs/developers/brokers.md describes",
                         self.owned
                     )));
                     break;

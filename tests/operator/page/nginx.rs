@@ -1,4 +1,4 @@
-//! An agent behind nginx with TLS, configured as docs/administrators/page.md shows. Only names, ports and file paths differ.
+//! An agent behind nginx with TLS, configured as docs/administrators/install.md shows. Only names, ports and file paths differ.
 
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
@@ -30,7 +30,7 @@ impl Proxied {
         world.write("fullchain.pem", &certified.cert.pem());
         world.write("privkey.pem", &certified.signing_key.serialize_pem());
 
-        let mut blocks = include_str!("../../../docs/administrators/page.md").split("```");
+        let mut blocks = include_str!("../../../docs/administrators/install.md").split("```");
         let server =
             edit(blocks.find_map(|block| block.strip_prefix("nginx\n")).expect("the example"), world)
                 .replace("listen 443 ", &format!("listen {address} "))
