@@ -2,7 +2,7 @@
 -- See docs/administrators/postgresql.md.
 --
 -- To send a message, insert a row in the transaction that records the event:
---   INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload) VALUES (...) ON CONFLICT (dedup_key) DO NOTHING;
+--   INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload) VALUES (...);
 
 CREATE SCHEMA onceward;
 

@@ -3,7 +3,7 @@
 
 -- part: outbox
 -- Onceward's tables for applications. To send a message, insert a row in the transaction that records the event:
---   INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES (...) ON CONFLICT (dedup_key) DO NOTHING;
+--   INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES (...);
 
 CREATE TABLE outbox (
   id            INTEGER PRIMARY KEY,                      -- insertion order
