@@ -1,7 +1,7 @@
 //! Each recipe with its real framework, and the damage that the same framework does without the recipe's settings.
 
 use super::app::App;
-use crate::support::programs;
+use crate::support::{manual, programs};
 
 /// Runs a `scripts/scenario.*` beside the agent.
 #[track_caller]
@@ -79,4 +79,30 @@ fn drizzle_and_push() {
     app.assert_intact();
     app.shell("drizzle-kit push --force --dialect sqlite --url file:app.db --schema declared-outbox.ts");
     assert_repaired(&app, "missing table outbox_meta");
+}
+
+fn with_knex(app: App) -> App {
+    let modules = manual::path("target/tools/knex/node_modules");
+    assert!(modules.exists(), "run .ci/install-frameworks");
+    std::os::unix::fs::symlink(modules, app.path("node_modules")).expect("linked");
+    app.with_example("knex")
+}
+
+#[test]
+#[ignore = "needs Node.js 22, Knex and sqlite3"]
+fn knex_passes_the_scenario() {
+    let app = with_knex(App::new());
+    app.shell("node --experimental-strip-types outbox.test.ts");
+    assert_scenario(&app, "node --experimental-strip-types knex-scenario.ts");
+    app.assert_intact();
+}
+
+#[test]
+#[ignore = "needs Node.js 22, Knex and sqlite3"]
+fn knex_hits_both_traps_and_the_recipe_avoids_them() {
+    let app = with_knex(App::added());
+    let _agent = app.start();
+    app.shell("node --experimental-strip-types knex-traps.ts");
+    let orders: String = (10..30).map(|order| format!(" order-{order}=SENT")).collect();
+    app.expect(&format!("a=SENT b=SENT immediate=SENT{orders}"));
 }
