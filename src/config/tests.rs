@@ -267,7 +267,9 @@ fn the_nearest_name_of_the_settings_counts() {
 /// The table in docs/reference/settings.md: section, key and default. A row can have several keys.
 fn documented() -> BTreeSet<(String, String, String)> {
     let (mut section, mut found) = (String::new(), BTreeSet::new());
-    for row in include_str!("../../docs/reference/settings.md").lines().filter(|line| line.starts_with("| ")).skip(1) {
+    for row in
+        include_str!("../../docs/reference/settings.md").lines().filter(|line| line.starts_with("| ")).skip(1)
+    {
         let cells: Vec<&str> = row.split('|').map(str::trim).collect();
         let names = |cell: &str| cell.split('`').skip(1).step_by(2).map(str::to_owned).collect::<Vec<_>>();
         let (keys, defaults) = (names(cells[1]), names(cells[2]));
