@@ -23,7 +23,9 @@ fn everything_that_the_documents_tell_works() {
     let vendor = Sandbox::start(Options { faults: magic_faults(), ..Options::default() }).expect("it starts");
     let vendor = vendor.address().to_string();
     let others = ["README.md", "README.ko.md", "examples/gateway/README.md"];
-    let pages: Vec<PathBuf> = manual::pages().into_iter().chain(others.map(manual::path)).collect();
+    let mut pages: Vec<PathBuf> = manual::pages().into_iter().chain(others.map(manual::path)).collect();
+    // The tutorial must work without the prepared machine: see `tutorial.rs`.
+    pages.retain(|page| !page.ends_with("tutorial.md") && !page.ends_with("tutorial.ko.md"));
     std::thread::scope(|scope| {
         let runs: Vec<_> = pages.iter().map(|page| (page, scope.spawn(|| run(page, &vendor)))).collect();
         for (page, run) in runs {

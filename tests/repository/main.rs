@@ -1,4 +1,4 @@
-//! The repository itself: the manual's examples and links, and the public Rust API.
+//! The repository itself: the manual's examples, links and tutorial, and the public Rust API.
 
 #[path = "../support/mod.rs"]
 mod support;
@@ -6,3 +6,4 @@ mod support;
 mod documents;
 mod links;
 mod public_paths;
+mod tutorial;

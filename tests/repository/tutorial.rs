@@ -1,0 +1,122 @@
+//! Runs the tutorial as a new user would: without root, in an empty folder, and with nothing prepared but the program on `PATH`.
+
+use std::fs;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::Command;
+
+use crate::support::{manual, ports, programs};
+
+const ENGLISH: &str = "docs/tutorial.md";
+const KOREAN: &str = "docs/tutorial.ko.md";
+/// The user and the group `nobody`.
+const NOBODY: u32 = 65_534;
+
+/// `init` writes the sandbox's default address, which must be replaced like those in the commands.
+const USE_THE_RESERVED_PORT: &str = r#"
+    sed -i "s/127.0.0.1:7790/$SANDBOX/" "$ONCEWARD_CONFIG"
+    grep -q "$SANDBOX" "$ONCEWARD_CONFIG"
+"#;
+const WAIT_UNTIL_READY: &str = r#"
+    until grep -q 'is ready' "$OUT/terminal" && grep -q 'Sandbox vendor' "$OUT/terminal"; do
+        kill -0 "$agent"
+        kill -0 "$sandbox"
+        sleep 0.1
+    done
+"#;
+const WAIT_FOR_THE_RESULTS: &str = r#"
+    unfinished="SELECT count(*) FROM outbox WHERE status IN ('PENDING', 'PUBLISHING', 'PUBLISHED')"
+    until [ "$(sqlite3 -cmd '.timeout 30000' trial/state/outbox/outbox.db "$unfinished")" = 0 ]; do sleep 0.1; done
+    curl -sS --fail "http://$SANDBOX/sandbox/arrivals" > "$OUT/arrivals"
+"#;
+/// The link sets a cookie and forwards to the home page.
+const OPEN_THE_LINK: &str = r#"
+    link=$(grep '^http://.*/login/' "$OUT/terminal")
+    curl -sS --fail --cookie-jar "$OUT/cookies" "$link" > /dev/null
+    curl -sS --fail --cookie "$OUT/cookies" "${link%login/*}" > "$OUT/page"
+"#;
+
+/// What the test adds after the block that contains a text. A reader would wait, or use a browser.
+const AFTER_BLOCKS: [(&str, &str); 4] = [
+    ("onceward init", USE_THE_RESERVED_PORT),
+    ("onceward run", WAIT_UNTIL_READY),
+    ("INSERT INTO", WAIT_FOR_THE_RESULTS),
+    ("onceward page", OPEN_THE_LINK),
+];
+
+/// The page's code blocks, each beginning with the line that names its language.
+fn blocks(page: &str) -> Vec<String> {
+    let text = fs::read_to_string(manual::path(page)).expect("text");
+    text.split("```").skip(1).step_by(2).map(str::to_owned).collect()
+}
+
+fn script(sandbox: &str, page: &str) -> String {
+    let mut script = String::from(
+        r#"exec > "$OUT/terminal" 2>&1
+           set -eu
+           trap 'kill $(jobs -p) 2> /dev/null || true; wait' EXIT
+           test "$(id -u)" != 0
+"#,
+    );
+    for commands in blocks(ENGLISH).iter().filter_map(|block| block.strip_prefix("sh\n")) {
+        script += &commands.replace("127.0.0.1:7790", sandbox).replace("127.0.0.1:7780", page);
+        for (_, step) in AFTER_BLOCKS.iter().filter(|(after, _)| commands.contains(after)) {
+            script += step;
+        }
+    }
+    script
+}
+
+/// Runs the tutorial in `out/home`, and leaves the terminal's output and the fetched pages in `out`.
+fn run(out: &Path) -> bool {
+    let home = out.join("home");
+    fs::create_dir(&home).expect("created");
+    // The build directory may be closed to other users.
+    let mut install = Command::new("install");
+    assert!(install.arg(programs::onceward()).arg(out.join("onceward")).status().expect("it runs").success());
+    let tools = ["sqlite3", "curl"].map(|tool| programs::find(tool).parent().expect("a folder").to_owned());
+    let path = [out.to_owned(), "/usr/bin".into(), "/bin".into()].into_iter().chain(tools);
+
+    let [sandbox, page] = [(); 2].map(|()| ports::reserve().to_string());
+    let mut shell = Command::new("timeout");
+    shell.args(["180", "bash", "-c", &script(&sandbox, &page)]).current_dir(&home).env_clear();
+    shell.env("PATH", std::env::join_paths(path).expect("a search path")).env("HOME", &home);
+    shell.env("OUT", out).env("SANDBOX", sandbox);
+    if rustix::process::geteuid().is_root() {
+        for folder in [out, &home] {
+            std::os::unix::fs::chown(folder, Some(NOBODY), Some(NOBODY)).expect("handed over");
+        }
+        shell.uid(NOBODY).gid(NOBODY);
+    }
+    shell.status().expect("bash runs").success()
+}
+
+#[test]
+fn both_languages_have_the_same_commands_and_output() {
+    let english = blocks(ENGLISH);
+    assert!(english.iter().any(|block| block.starts_with("sh\n")), "the tutorial has no commands");
+    assert_eq!(english, blocks(KOREAN));
+}
+
+#[test]
+#[ignore = "needs sqlite3 and curl"]
+fn an_unprivileged_user_sends_a_message_and_opens_the_page() {
+    let out = tempfile::tempdir().expect("a folder");
+    let succeeded = run(out.path());
+    let read = |name: &str| fs::read_to_string(out.path().join(name)).expect(name);
+    let terminal = read("terminal");
+    println!("{terminal}");
+    assert!(succeeded, "a command failed: see the last lines");
+
+    let rows = "HELLO:1|SENT\nORDER_READY:1|SENT\nORDER_READY:2|ERROR\n";
+    assert!(blocks(ENGLISH).contains(&format!("text\n{rows}")) && terminal.contains(rows));
+    let arrivals: serde_json::Value = serde_json::from_str(&read("arrivals")).expect("JSON");
+    assert_eq!(arrivals["totals"]["arrived"], 3, "the repeated command sent nothing");
+
+    let page = read("page");
+    assert!(page.contains("010****02"), "the home page lacks the message in ERROR\n{page}");
+
+    let is_sent_after_the_outage = |line: &str| line.contains(" HELLO:2 ") && line.contains(" SENT ");
+    assert!(terminal.lines().any(is_sent_after_the_outage));
+    assert_eq!(out.path().join("home").read_dir().expect("a folder").count(), 0, "files are left over");
+}
