@@ -55,6 +55,15 @@ fn every_link_leads_somewhere() {
 }
 
 #[test]
+fn the_index_lists_every_page() {
+    let index = manual::path("docs/README.md");
+    let listed: Vec<PathBuf> = links(&index).into_iter().map(|link| link.file).collect();
+    for page in manual::pages() {
+        assert!(page == index || listed.contains(&page), "add {} to docs/README.md", page.display());
+    }
+}
+
+#[test]
 fn every_page_that_the_code_names_exists() {
     let mention = regex_lite::Regex::new(r"\bdocs/[\w./-]+\.md").expect("a pattern");
     let folders = [".ci", "crates", "litestream", "packaging", "src", "systemd", "tests"];
