@@ -57,8 +57,9 @@ mod compat;
 pub use self::base::{clock, disk, json, kill, user};
 #[doc(hidden)]
 pub use self::compat::adapter as vendor;
+pub use self::compat::store::{inbox, outbox};
 pub use self::compat::{adapter, operator};
 pub use self::engine::{destination, dispatcher, relay, worker};
 pub use self::model::{lifecycle, message, reason, recipient, reports};
 pub use self::service::{agent, alert};
-pub use self::store::{db, inbox, lock, outbox};
+pub use self::store::{db, lock};

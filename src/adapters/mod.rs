@@ -154,14 +154,8 @@ pub struct NoReports {
     pub wait: Option<std::time::Duration>,
 }
 
-/// Makes the adapter of a destination. Opens no connection. Fails if the CA file or the proxy cannot be used.
-pub fn build(settings: &DestinationSettings) -> Result<Arc<dyn Vendor>, String> {
-    Ok(build_with_queries(settings)?)
-}
-
-pub(crate) fn build_with_queries(
-    settings: &DestinationSettings,
-) -> Result<Arc<dyn contract::Queries>, String> {
+/// Builds the adapter of a destination. Opens no connection. Fails if the CA file or the proxy cannot be used.
+pub(crate) fn build(settings: &DestinationSettings) -> Result<Arc<dyn contract::Queries>, String> {
     let client = client::ClientSettings {
         timeout: settings.timeout,
         connect_timeout: settings.connect_timeout,

@@ -5,7 +5,8 @@ use std::path::Path;
 use super::print::{self, outln};
 use super::reach::Context;
 use crate::config::Settings;
-use crate::operations::health::check::{Check, Grade, Verdicts};
+use crate::operations::health::check::Check;
+use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Ledger, Refusal, TryAlerts};
 
 /// Arguments of `check`.

@@ -1,8 +1,6 @@
 //! Adapters: each encodes a message for one kind of vendor, makes one request, and classifies the response.
 
-pub use crate::adapters::{
-    Fetched, NoReports, Prepared, ReportSource, Unfit, Vendor, bizppurio, build, http, token,
-};
+pub use crate::adapters::{Fetched, NoReports, Prepared, ReportSource, Unfit, Vendor, http, token};
 #[doc(hidden)]
 pub use crate::{base::text::euckr, net::client};
 
@@ -10,4 +8,22 @@ pub use crate::{base::text::euckr, net::client};
 pub mod fitness {
     pub use crate::adapters::Fit;
     pub use crate::policy::fitness::check;
+}
+
+/// Makes the adapter of a destination. Opens no connection. Fails if the CA file or the proxy cannot be used.
+pub fn build(settings: &crate::config::DestinationSettings) -> Result<std::sync::Arc<dyn Vendor>, String> {
+    Ok(crate::adapters::build(settings)?)
+}
+
+/// The adapter for BizPpurio.
+pub mod bizppurio {
+    pub use crate::adapters::bizppurio::*;
+
+    #[doc(hidden)]
+    pub mod reports {
+        /// The body of a webhook call: one report, or a list. None if it is no JSON.
+        pub fn read_body(body: &[u8]) -> Option<Vec<crate::model::reports::Report>> {
+            Some(crate::adapters::bizppurio::reports::read_all(body)?.into_iter().map(Into::into).collect())
+        }
+    }
 }

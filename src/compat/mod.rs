@@ -1,4 +1,8 @@
 //! What exists only for Rust programs that were written against an earlier release. Nothing else in this crate imports it.
 
 pub mod adapter;
+mod methods;
 pub mod operator;
+mod opt_outs;
+mod plain_vendor;
+pub mod store;

@@ -1,5 +1,7 @@
 //! Everything that a person can ask or do, as typed [`Request`]s. The hidden modules are the paths of release 0.1.0.
 
+use std::path::Path;
+
 pub use crate::operations::*;
 
 #[doc(hidden)]
@@ -14,8 +16,17 @@ pub mod alerts {
 
 #[doc(hidden)]
 pub mod backup {
+    use super::{Path, Refusal};
     pub use crate::operations::maintenance::backup::backup;
-    pub use crate::operations::maintenance::restore::restore;
+    use crate::operations::maintenance::restore::run;
+
+    /// Puts the databases of a backup in their places. Those that are there are merged in and set aside. The agent has to be stopped, and
+    /// so have programs that use the outbox. Afterwards nothing is sent until `adopt`.
+    ///
+    /// Returns the number of opt-outs that are newer than the backup, or `None` if the previous `outbox.db` is unreadable.
+    pub fn restore(state_dir: &Path, folder: &Path) -> Result<Option<usize>, Refusal> {
+        run(state_dir, folder).map(|restored| restored.has_all_opt_outs.then_some(restored.opt_outs))
+    }
 }
 
 #[doc(hidden)]
@@ -33,7 +44,8 @@ pub mod changes {
 
 #[doc(hidden)]
 pub mod check {
-    pub use crate::operations::health::check::{Check, Checked, Grade, Verdicts};
+    pub use crate::operations::health::check::Check;
+    pub use crate::operations::verdicts::{Checked, Grade, Verdicts};
 }
 
 #[doc(hidden)]
@@ -53,7 +65,15 @@ pub mod flow {
 
 #[doc(hidden)]
 pub mod init {
-    pub use crate::operations::maintenance::init::{Made, cannot, init, make_folder};
+    use super::{Path, Refusal};
+    pub use crate::operations::maintenance::init::{Made, cannot, make_folder};
+    use crate::operations::maintenance::init::{Owner, init_for};
+
+    /// Makes what is missing. If root runs this, everything belongs to the service's user, and the program goes on as that user.
+    /// `secret` is a file beside the settings that only the agent may read.
+    pub fn init(state_dir: &Path, secret: &Path) -> Result<Made, Refusal> {
+        init_for(Owner::Service, state_dir, &[secret.to_owned()])
+    }
 }
 
 #[doc(hidden)]
@@ -139,7 +159,13 @@ pub mod who {
 
 #[doc(hidden)]
 pub mod words {
+    use crate::model::reason::{ReasonCode, code};
     pub use crate::operations::text::words::{
-        any_of, count, host, masked, may_be_sent, outbox, reason, sentence, span, time,
+        any_of, count, host, masked, outbox, reason, sentence, span, time,
     };
+
+    /// Whether a message waits for a person because it may have been sent already, by another agent or a copy of this one.
+    pub fn may_be_sent(reason: Option<&str>) -> bool {
+        matches!(code(reason), Some(ReasonCode::Adopted | ReasonCode::MayBeSent))
+    }
 }

@@ -90,14 +90,7 @@ pub enum SettingsError {
     Wrong(PathBuf, Vec<Problem>),
 }
 
-impl SettingsError {
-    /// Whether all that is missing are secrets that only the service is given.
-    pub fn is_for_the_service(&self) -> bool {
-        let for_it =
-            |problem: &Problem| ["(credential:", "(env:"].iter().any(|kind| problem.what.starts_with(kind));
-        matches!(self, Self::Wrong(_, problems) if problems.iter().all(for_it))
-    }
-}
+impl SettingsError {}
 
 fn in_lines(path: &Path, problems: &[Problem]) -> String {
     let line = |Problem { line, place, what }: &Problem| {

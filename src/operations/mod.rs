@@ -16,6 +16,7 @@ pub mod sources;
 #[cfg(test)]
 mod tests;
 pub(crate) mod text;
+pub(crate) mod verdicts;
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -68,11 +69,11 @@ use crate::config::{DEFAULT_PATH, Settings};
 use crate::engine::dispatcher::{ToDispatcher, WriteError};
 use crate::store::db::migrate::INBOX;
 use crate::store::db::pool::{Pool, Reader};
+use crate::store::inbox;
 pub use crate::store::inbox::Filter;
 use crate::store::inbox::recovery::moving::Retirement;
-use crate::store::inbox::{SourceState, Turn};
+use crate::store::inbox::{SourceKind, SourceState, Turn};
 use crate::store::outbox::shared::ReportExchange;
-use crate::store::{inbox, outbox};
 
 /// A question or an action.
 pub trait Request: Serialize + DeserializeOwned + Send {
@@ -176,7 +177,7 @@ impl Operator {
     /// Every outbox in a file, with its whole path.
     pub fn sources(&self, reader: &Connection) -> Result<Vec<SourceState>, Refusal> {
         let mut sources = inbox::sources(reader)?;
-        sources.retain(|source| !outbox::is_shared(&source.path));
+        sources.retain(|source| source.kind() == SourceKind::File);
         for source in &mut sources {
             source.path = self.settings.agent.state_dir.join(&source.path).display().to_string();
         }

@@ -55,7 +55,7 @@ impl World {
         let file = folder.path().join("onceward.toml");
         std::fs::write(&file, text).expect("written");
         let settings = Settings::load(&file).expect("sound");
-        maintenance::init::init(&dir, Path::new("/nonexistent")).expect("made");
+        crate::operator::init::init(&dir, Path::new("/nonexistent")).expect("made");
         // A program that another test has just started may have the folder's lock for a moment.
         let agent = loop {
             match Agent::start(&settings, false) {

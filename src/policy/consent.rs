@@ -33,34 +33,8 @@ pub struct OptOut {
 #[derive(Debug, Default)]
 pub struct OptOuts {
     /// The list to which the others were added.
-    first: Option<Arc<OptOuts>>,
-    by_recipient: HashMap<Box<str>, Vec<OptOut>>,
-}
-
-impl OptOuts {
-    /// A list that has all of this one, and can have more.
-    pub fn beyond(first: Arc<OptOuts>) -> Self {
-        Self { first: Some(first), by_recipient: HashMap::new() }
-    }
-
-    /// Adds a row of the list, however its number is written.
-    pub fn add(&mut self, recipient: &str, opt_out: OptOut) {
-        for key in recipient::keys(recipient, Region::KOREA) {
-            self.by_recipient.entry(key.into()).or_default().push(opt_out.clone());
-        }
-    }
-
-    /// Why the message is not sent, if its recipient has opted out of it.
-    pub fn judge(&self, message: &Message) -> Option<String> {
-        if let Some(reason) = self.first.as_ref().and_then(|first| first.judge(message)) {
-            return Some(reason);
-        }
-        if self.by_recipient.is_empty() {
-            return None;
-        }
-        let keys = keys(message, Region::KOREA);
-        keys.iter().find_map(|key| judge(self.by_recipient.get(key.as_str())?, message))
-    }
+    pub(crate) first: Option<Arc<OptOuts>>,
+    pub(crate) by_recipient: HashMap<Box<str>, Vec<OptOut>>,
 }
 
 /// The keys under which opt-outs of the message's recipient are indexed. The first is the number that it is sent to.
@@ -80,7 +54,7 @@ pub(crate) fn judge_at(settings: &Settings, opt_outs: &[OptOut], message: &Messa
 }
 
 /// For a payload that is passed on untouched. A field named `text` does not make it an SMS.
-fn judge(opt_outs: &[OptOut], message: &Message) -> Option<String> {
+pub(crate) fn judge(opt_outs: &[OptOut], message: &Message) -> Option<String> {
     first_reason(opt_outs, message, &native_channels(message))
 }
 

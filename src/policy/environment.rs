@@ -17,11 +17,6 @@ pub struct Environment {
 }
 
 impl Environment {
-    /// From `[agent] environment` and `allowed_recipients`.
-    pub fn new(environment: &str, allowed_recipients: &[String]) -> Self {
-        Self::in_region(environment, allowed_recipients, Region::KOREA)
-    }
-
     pub(crate) fn in_region(environment: &str, allowed_recipients: &[String], region: Region) -> Self {
         let allowed = allowed_recipients.iter().map(|recipient| canonical(recipient)).collect();
         let allowed_keys =

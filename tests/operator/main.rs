@@ -17,3 +17,4 @@ mod office;
 mod openapi;
 mod page;
 mod same_answers;
+mod sources;

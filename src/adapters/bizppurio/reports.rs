@@ -9,14 +9,9 @@ use crate::base::json;
 use crate::model::fingerprint;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
-use crate::model::reports::{Progress, Report, VendorReport};
+use crate::model::reports::{Progress, VendorReport};
 
-/// The body of a webhook call: one report, or a list. None if it is no JSON.
-pub fn read_body(body: &[u8]) -> Option<Vec<Report>> {
-    Some(read_all(body)?.into_iter().map(Into::into).collect())
-}
-
-pub(super) fn read_all(body: &[u8]) -> Option<Vec<VendorReport>> {
+pub(crate) fn read_all(body: &[u8]) -> Option<Vec<VendorReport>> {
     Some(match json::strict(body)? {
         Value::Array(items) => items.iter().map(read).collect(),
         item => vec![read(&item)],
@@ -67,6 +62,7 @@ fn field(value: &Value, name: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::adapter::bizppurio::reports::read_body;
     use crate::model::reports::Delivery;
 
     #[test]

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use self::account::Account;
 use self::breaker::{BreakerState, CircuitBreaker, Pauses};
 use self::polls::Polls;
+pub(crate) use self::polls::UNNAMED;
 use self::unknown::Kind;
 use crate::base::clock;
 use crate::config::{DestinationSettings, Rate};

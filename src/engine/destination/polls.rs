@@ -14,7 +14,7 @@ const EARLY_AFTER_ACCEPTED: u32 = 10;
 /// Pause after a lookup has failed, or none was due.
 const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
 /// Stands for the message of a lookup whose caller did not name it. No row has this id.
-const UNNAMED: i64 = 0;
+pub(crate) const UNNAMED: i64 = 0;
 
 /// What is asked.
 #[derive(Clone, Debug)]
@@ -186,11 +186,6 @@ impl Destination {
         self.polls.reports.as_ref()?.trouble.as_deref()
     }
 
-    /// Whether the vendor has lookups, and none is in flight.
-    pub fn may_look_up(&self) -> bool {
-        self.polls.next_look_up.is_some() && self.polls.looking_up.is_empty()
-    }
-
     pub(crate) fn look_up_is_next(&self, now: Instant) -> bool {
         let is_due = |next: Option<Instant>| next.is_some_and(|next| next <= now);
         is_due(self.polls.next_look_up) && (self.polls.fetched_last || !is_due(self.polls.next_fetch()))
@@ -220,11 +215,6 @@ impl Destination {
         if let Some(next) = &mut self.polls.next_look_up {
             *next = moment.max(self.polls.look_ups_paused_until);
         }
-    }
-
-    /// A worker looks a message up.
-    pub fn start_look_up(&mut self, now: Instant) {
-        self.start_look_up_of(UNNAMED, now);
     }
 
     pub(crate) fn start_look_up_of(&mut self, id: i64, now: Instant) {

@@ -23,8 +23,7 @@ use crate::base::clock;
 use crate::engine::dispatcher::{ToDispatcher, WriteError};
 use crate::model::condition::SourceCondition;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::Turn;
-use crate::store::outbox;
+use crate::store::inbox::{SourceKind, Turn};
 use crate::store::outbox::waker::Waker;
 use crate::store::outbox::{Outbox, Source, Taken};
 
@@ -93,7 +92,7 @@ impl Relay {
         context: Arc<RelayContext>,
     ) -> Self {
         context.dispatcher.requests.register(&source.name, waker.clone());
-        let membership = outbox::is_shared(&source.path.to_string_lossy()).then(Membership::default);
+        let membership = (source.kind() == SourceKind::Shared).then(Membership::default);
         let link = Link {
             source,
             outbox,

@@ -49,7 +49,7 @@ impl Worker {
 
     /// One job, to its end.
     pub fn work(&self, job: Job) {
-        let destination = self.destination;
+        let (destination, queries) = (self.destination, || (self.reports.queries_of)(&self.vendor));
         match job {
             // If it breaks off, `sending` is dropped, and reports "unknown".
             Job::Send(sending, message, begin_before) => {
@@ -63,17 +63,15 @@ impl Worker {
             }
             Job::FetchReports => {
                 let outcome =
-                    self.guard(|| self.reports.fetch(&*self.vendor, &self.dispatcher)).unwrap_or_else(|| {
+                    self.guard(|| self.reports.fetch(&*queries(), &self.dispatcher)).unwrap_or_else(|| {
                         Err(NoReports { reason: ReasonCode::Internal.with(BROKE_OFF), wait: None })
                     });
                 self.dispatcher.send(Event::Fetched { destination, outcome });
             }
             Job::LookUp(id, message_id) => {
-                let look_up = || match self.reports.queries.as_deref() {
-                    Some(queries) => self.reports.look_up(queries, id, &self.dispatcher).ok().flatten(),
-                    None => self.vendor.look_up(&message_id),
-                };
-                let answer = self.guard(look_up).flatten();
+                let answer = self
+                    .guard(|| self.reports.look_up(&*queries(), id, &self.dispatcher).ok().flatten())
+                    .flatten();
                 self.dispatcher.send(Event::LookedUp { destination, id, message_id, answer });
             }
         }

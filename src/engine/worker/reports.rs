@@ -18,11 +18,13 @@ use crate::store::outbox::shared::ReportExchange;
 /// Reports or opt-outs that are written in one turn.
 const ITEMS_IN_A_TURN: usize = 50;
 
-/// Shared by the workers of a destination.
+/// Finds the [`Queries`] of a worker's adapter. The public [`Vendor`] trait does not include them.
+type QueriesOf = Box<dyn Fn(&Arc<dyn Vendor>) -> Arc<dyn Queries> + Send + Sync>;
+
+/// Polls and looks up for a destination. Its workers share one.
 pub struct Fetcher {
     destination: DestinationName,
-    /// None for a library user's own [`Vendor`], which has only the public methods.
-    pub(super) queries: Option<Arc<dyn Queries>>,
+    pub(super) queries_of: QueriesOf,
     pub(super) capabilities: Capabilities,
     timers: Mutex<Timers>,
     exchange: Arc<ReportExchange>,
@@ -55,35 +57,36 @@ impl Timer {
 }
 
 impl Fetcher {
-    /// Fetches nothing yet.
-    pub fn new(destination: &str) -> Self {
-        Self {
-            destination: DestinationName::new(destination),
-            queries: None,
-            capabilities: Capabilities::default(),
-            timers: Mutex::default(),
-            exchange: Arc::default(),
-        }
-    }
-
     pub(crate) fn with_queries(
         settings: &DestinationSettings,
         queries: Arc<dyn Queries>,
         exchange: Arc<ReportExchange>,
     ) -> Self {
-        Self {
-            queries: Some(queries),
-            capabilities: settings.capabilities(),
+        Self::from_parts(
+            &settings.name,
+            settings.capabilities(),
             exchange,
-            ..Self::new(&settings.name)
+            Box::new(move |_| queries.clone()),
+        )
+    }
+
+    pub(crate) fn from_parts(
+        destination: &str,
+        capabilities: Capabilities,
+        exchange: Arc<ReportExchange>,
+        queries_of: QueriesOf,
+    ) -> Self {
+        Self {
+            destination: DestinationName::new(destination),
+            queries_of,
+            capabilities,
+            timers: Mutex::default(),
+            exchange,
         }
     }
 
     /// Fetches one page of everything that is due. True if there may be more.
-    pub(super) fn fetch(&self, vendor: &dyn Vendor, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
-        let Some(queries) = self.queries.as_deref() else {
-            return self.fetch_from_source(vendor, dispatcher);
-        };
+    pub(super) fn fetch(&self, queries: &dyn Queries, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
         let (can, mut timers) =
             (&self.capabilities, self.timers.lock().unwrap_or_else(PoisonError::into_inner));
         let interval = can.poll_reports_early().or(can.poll_reports);
@@ -122,18 +125,6 @@ impl Fetcher {
             queries.confirm_reports(&page.receipts)?;
         }
         Ok(page)
-    }
-
-    fn fetch_from_source(&self, vendor: &dyn Vendor, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
-        let Some(source) = vendor.report_source() else { return Ok(false) };
-        let account = reserve(source, &self.exchange)?;
-        let _one_at_a_time = account.lock();
-        let fetched = source.fetch()?;
-        self.store(&fetched.reports.into_iter().map(Into::into).collect::<Vec<_>>(), dispatcher)?;
-        if !fetched.receipts.is_empty() {
-            source.confirm(&fetched.receipts)?;
-        }
-        Ok(fetched.more)
     }
 
     fn follow_up(

@@ -57,11 +57,6 @@ impl Delivery {
             Self::Undelivered => "UNDELIVERED",
         }
     }
-
-    /// The new state of a message that was reported so, if it gets one.
-    pub fn settles(self, status: Status) -> Option<Status> {
-        status_after_report(status, Some(self))
-    }
 }
 
 /// The new status of a message that has a report, if it gets one. The vendor had the message, so it must not be sent again.

@@ -1,24 +1,11 @@
 //! The vendor's webhook: requests to `/v1/reports/DESTINATION` and below.
 
 use crate::adapters::contract::{WebhookError, WebhookRequest};
-use crate::base::clock;
 use crate::model::message::DestinationName;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::admin::names::Names;
 
 impl Operator {
-    /// Takes reports in. Once this returns without a refusal they are on disk; until then the vendor has to post them again.
-    pub fn take_reports(&self, destination: &str, secret: &str, body: &[u8]) -> Result<(), Refusal> {
-        let request = WebhookRequest {
-            method: "POST",
-            path: &[secret],
-            body,
-            now_ms: clock::wall_ms(),
-            ..WebhookRequest::default()
-        };
-        self.take_webhook(destination, &request)
-    }
-
     /// Has the destination's adapter verify and read a request, and stores its content.
     pub(crate) fn take_webhook(
         &self,

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::check::{Grade, Verdicts};
+use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::alert;
 

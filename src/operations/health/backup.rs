@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use super::check::{Grade, Verdicts};
 use crate::operations::maintenance::last_backup;
 use crate::operations::text::words;
+use crate::operations::verdicts::{Grade, Verdicts};
 
 /// A daily backup has been missed by then.
 const AGE_MAX_MS: i64 = 48 * 3_600_000;

@@ -6,18 +6,20 @@ use serde::{Deserialize, Serialize};
 
 use crate::adapters;
 use crate::base::{clock, disk};
-use crate::config::{DestinationSettings, Settings, SourceSettings};
+use crate::config::{DestinationSettings, Settings};
 use crate::model::reason;
 use crate::model::reason::ReasonCode;
 use crate::operations::destinations::obstacle::{Obstacles, PRACTICE};
+use crate::operations::sources::store::{SharedSource, SourceStore, Timeout};
+use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::opt_out_validity::Defect;
 use crate::service::alert;
-use crate::store::db::migrate::{Migrations, OUTBOX};
+use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{DbError, Use};
 use crate::store::inbox;
-use crate::store::outbox::drift::Drift;
-use crate::store::outbox::{OWN, shared, sqlite};
+use crate::store::inbox::SourceKind;
+use crate::store::outbox::sqlite;
 
 /// Tries everything once, with the settings as they are in the file now. A running agent reads them again for this: it alone
 /// may read some secrets, and it is the one that has to start with them.
@@ -28,64 +30,6 @@ pub struct Check {
     pub destination: Option<String>,
     /// The settings file that is meant.
     pub file: Option<PathBuf>,
-}
-
-/// The answer to [`Check`].
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Verdicts {
-    /// One for each thing.
-    pub verdicts: Vec<Checked>,
-}
-
-/// What was found about one thing.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Checked {
-    /// Whether it is good.
-    pub verdict: Grade,
-    /// The thing, like `disk`.
-    pub what: String,
-    /// What was found, and what to do.
-    pub text: String,
-}
-
-/// How good something is.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Grade {
-    /// Good.
-    Ok,
-    /// It works, but not as somebody may expect.
-    Warning,
-    /// It does not work.
-    Bad,
-}
-
-impl Verdicts {
-    /// Adds one.
-    pub fn add(&mut self, verdict: Grade, what: &str, text: impl Into<String>) {
-        self.verdicts.push(Checked { verdict, what: what.to_owned(), text: text.into() });
-    }
-
-    /// Points to `onceward migrate` if a source has drifted or has an earlier format version.
-    fn schema(&mut self, source: &str, drift: &Drift, migrations: &Migrations) {
-        let (version, latest) = (drift.version, migrations.latest());
-        if let Some(why) = drift.reason(source) {
-            let grade = if drift.needs_repair() { Grade::Bad } else { Grade::Warning };
-            self.add(grade, &format!("source {source}"), reason::detail(&why));
-        } else if version < latest {
-            let text = format!(
-                "has format version {version} and keeps working. `onceward migrate {source}` upgrades it to version {latest}"
-            );
-            self.add(Grade::Warning, &format!("source {source}"), text);
-        }
-    }
-
-    fn tell(&mut self, what: &str, found: Result<String, String>) {
-        match found {
-            Ok(text) => self.add(Grade::Ok, what, text),
-            Err(text) => self.add(Grade::Bad, what, text),
-        }
-    }
 }
 
 impl Request for Check {
@@ -111,8 +55,11 @@ impl Request for Check {
         verdicts
             .tell("inbox.db", commit(&inbox, || operator.write(|turn| turn.prove()).map_err(|why| why.text)));
         let reader = operator.read()?;
-        for source in operator.sources(&reader)? {
-            file_source(&mut verdicts, &source);
+        // Shared outboxes are checked below, with the settings that were just read.
+        for mut source in operator.served_sources(&reader, None, Timeout::Full)? {
+            if source.state().kind() == SourceKind::File {
+                source.check(&mut verdicts);
+            }
         }
         opt_outs(&mut verdicts, operator, settings)?;
         for hook in alert::hook_health(settings, &reader)? {
@@ -131,7 +78,7 @@ impl Request for Check {
         let known = inbox::sources(&reader)?;
         drop(reader);
         for source in read.iter().flat_map(|settings| &settings.sources) {
-            shared_source(&mut verdicts, source);
+            SharedSource::to_check(operator, source).check(&mut verdicts);
             let known = known.iter().find(|known| known.name == source.name && operator.dispatcher.is_some());
             let known = known.filter(|known| known.reason_code != Some(ReasonCode::SourceDrift));
             if let Some(why) = known.and_then(|known| known.reason.clone()) {
@@ -215,28 +162,6 @@ fn opt_outs(verdicts: &mut Verdicts, operator: &Operator, settings: &Settings) -
     Ok(())
 }
 
-/// Opens an outbox file, because its relay may not have looked at it yet.
-fn file_source(verdicts: &mut Verdicts, source: &inbox::SourceState) {
-    let what = format!("source {}", source.name);
-    match sqlite::drift::inspect(source.path.as_ref()) {
-        Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
-        Ok(drift) if drift.stops_sending() => verdicts.schema(&source.name, &drift, &OUTBOX.migrations),
-        Ok(_) if !source.is_ok() && source.reason_code != Some(ReasonCode::SourceDrift) => {
-            verdicts.add(
-                Grade::Bad,
-                &what,
-                format!("{}: {}", source.path, source.reason.as_deref().unwrap_or_default()),
-            );
-        }
-        Ok(drift) => {
-            if source.name != OWN {
-                verdicts.add(Grade::Ok, &what, &source.path);
-            }
-            verdicts.schema(&source.name, &drift, &OUTBOX.migrations);
-        }
-    }
-}
-
 /// A commit that is really written and synced, and how long it took.
 fn commit(path: &Path, write: impl FnOnce() -> Result<(), String>) -> Result<String, String> {
     let begun = clock::mono();
@@ -284,7 +209,7 @@ fn destination(
         // A login without its password could lock the account.
         return verdicts.add(Grade::Warning, &what, "not tested, because its credentials could not be read");
     }
-    let vendor = adapters::build_with_queries(destination);
+    let vendor = adapters::build(destination);
     let found = vendor.clone().and_then(|vendor| vendor.probe());
     verdicts.tell(&what, found.clone().map_err(|why| reason::detail(&why).to_owned()));
     if let (Ok(vendor), Ok(_)) = (vendor, found) {
@@ -296,40 +221,5 @@ fn destination(
     }
     if destination.is_practice() {
         verdicts.add(Grade::Warning, &what, format!("this is {PRACTICE}"));
-    }
-}
-
-/// Tests the connection to a shared outbox.
-fn shared_source(verdicts: &mut Verdicts, source: &SourceSettings) {
-    let what = format!("source {}", source.name);
-    let begun = clock::mono();
-    let mut server = match shared::connect(source) {
-        Ok(server) => server,
-        Err(error) => return verdicts.add(Grade::Bad, &what, error.to_string()),
-    };
-    let drift = match server.drift() {
-        Ok(drift) if drift.stops_sending() => {
-            return verdicts.schema(&source.name, &drift, server.migrations());
-        }
-        Ok(drift) => drift,
-        Err(error) => return verdicts.add(Grade::Bad, &what, error.to_string()),
-    };
-    match server.check() {
-        Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
-        Ok(warnings) => {
-            let ms = clock::mono().saturating_duration_since(begun).as_millis();
-            verdicts.add(
-                Grade::Ok,
-                &what,
-                format!("{}: connected and ran a transaction in {ms} ms", source.url),
-            );
-            verdicts.schema(&source.name, &drift, server.migrations());
-            match server.never_due() {
- Ok(ids) if ids.is_empty() => {}
- Ok(ids) => verdicts.add(Grade::Bad, &what, format!("not_before_ms is not in epoch milliseconds in these rows of onceward.outbox: {}. Correct or delete them", ids.join(", "))),
- Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
-}
-            warnings.into_iter().for_each(|text| verdicts.add(Grade::Warning, &what, text));
-        }
     }
 }

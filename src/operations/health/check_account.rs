@@ -1,6 +1,5 @@
 //! The part of `check` that a successful probe says nothing about: the balance, account trouble and unknown outcomes.
 
-use super::check::Grade;
 use crate::adapters::contract::Queries;
 use crate::base::clock;
 use crate::config::DestinationSettings;
@@ -10,6 +9,7 @@ use crate::model::reason;
 use crate::model::reason::ReasonCode;
 use crate::operations::Operator;
 use crate::operations::destinations::status::DestinationStatus;
+use crate::operations::verdicts::Grade;
 use crate::store::inbox::AccountBalance;
 
 /// Has a closed destination tried now. Without credit or after unknown outcomes, a trial can cost a message. So a check of everything,

@@ -2,8 +2,8 @@
 
 use rusqlite::Connection;
 
-use super::check::{Grade, Verdicts};
 use crate::config::Settings;
+use crate::operations::verdicts::{Grade, Verdicts};
 use crate::service::event_webhook::Endpoint;
 use crate::store::inbox::EventWebhookStatus;
 

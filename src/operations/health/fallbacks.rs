@@ -1,7 +1,7 @@
 //! The part of `check` that finds fallbacks which could not take over all of a route's messages.
 
-use super::check::{Grade, Verdicts};
 use crate::config::Settings;
+use crate::operations::verdicts::{Grade, Verdicts};
 
 pub(super) fn check(verdicts: &mut Verdicts, settings: &Settings) {
     let advertises =

@@ -4,12 +4,10 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use crate::model::lifecycle::Status;
+use crate::operations::sources::store::{SourceStore, Timeout};
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
-use crate::store::inbox::SourceState;
 use crate::store::inbox::queries::ledger;
-use crate::store::outbox::sqlite::waiting;
-use crate::store::outbox::sqlite::waiting::OutboxPage;
 
 /// Compares every row of the inbox and of each outbox (where agents share one, this agent's). Takes about a second for 100,000
 /// messages.
@@ -60,15 +58,8 @@ impl Request for Ledger {
                 .add("A message is blocked by its ordering_key, but no earlier message has that key.", &id);
         }
         let mut late = 0;
-        for SourceState { name, path, .. } in operator.sources(&reader)? {
-            late += compare(&reader, &name, &mut findings, |after| {
-                waiting::page(path.as_ref(), after, PAGE).map_err(|error| error.to_string())
-            })?;
-        }
-        for shared in &operator.settings.sources {
-            late += compare(&reader, &shared.name, &mut findings, |after| {
-                operator.ask_shared(shared, |server, this| server.page(this, after, PAGE))
-            })?;
+        for mut source in operator.served_sources(&reader, None, Timeout::Short)? {
+            late += compare(&reader, source.as_mut(), &mut findings)?;
         }
         let total = words::count(messages.iter().map(|(_, count)| count).sum(), "message", "messages");
         let agree = findings.0.is_empty();
@@ -85,13 +76,13 @@ impl Request for Ledger {
 /// Whatever an outbox was told must be what the inbox says. Counts what it has not been told yet.
 fn compare(
     reader: &Connection,
-    name: &str,
+    source: &mut dyn SourceStore,
     findings: &mut Findings,
-    next: impl Fn(i64) -> Result<OutboxPage, String>,
 ) -> Result<u32, Refusal> {
+    let name = &source.state().name.clone();
     let (outbox, mut after, mut late) = (words::outbox(name), 0, 0);
     loop {
-        let page = match next(after) {
+        let page = match source.page(after, PAGE) {
             Ok(page) => page,
             Err(error) => {
                 findings.add(&format!("The comparison with {outbox} is incomplete: {error}."), name);

@@ -24,10 +24,11 @@ use crate::operations::maintenance::last_backup;
 use crate::operations::sources::status::SourceStatus;
 use crate::operations::{GetStatus, Operator, Refusal, Request};
 use crate::service::alert;
+use crate::store::inbox::SourceKind;
 use crate::store::inbox::queries::counters;
 use crate::store::inbox::queries::counters::OTHER;
 use crate::store::outbox::sqlite;
-use crate::store::{db, inbox, outbox};
+use crate::store::{db, inbox};
 
 /// All metrics.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -159,7 +160,7 @@ impl Figures {
         let waiting = source(&|one| one.waiting.map(f64::from));
         gauge("outbox_messages", "Messages in this outbox that have not been ingested yet.", waiting);
         // What waits in PostgreSQL waits for any agent, and perhaps for a destination that is paused: nothing is wrong then.
-        let is_file = |one: &&SourceStatus| !outbox::is_shared(&one.path);
+        let is_file = |one: &&SourceStatus| one.kind() == SourceKind::File;
         let oldest = source(&|one| Some(one).filter(is_file)?.waiting.map(|_| age(one.oldest_ms)));
         gauge("outbox_oldest_age_seconds", help, oldest);
         let hooks = alert::hook_health(settings, &reader)?;

@@ -11,8 +11,8 @@ use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::Policy;
 use crate::service::alert::{HookHealth, account_remarks, hook_health};
-use crate::store::inbox::{EventWebhookStatus, Load};
-use crate::store::{inbox, outbox};
+use crate::store::inbox;
+use crate::store::inbox::{EventWebhookStatus, Load, SourceKind};
 
 /// How everything stands.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
@@ -117,7 +117,7 @@ impl Request for GetStatus {
         }
         let (expiring, expires_at_ms) = inbox::deadlines(&reader, now_ms + DAY_MS)?;
         let is_cut = |source: &SourceStatus| {
-            outbox::is_shared(&source.path) && source.waiting.unwrap_or(0) + source.later >= COUNTED
+            source.kind() == SourceKind::Shared && source.waiting.unwrap_or(0) + source.later >= COUNTED
         };
         let stops = obstacles.stops();
         let (paused_at_ms, paused_note) = obstacles.all_paused().unzip();

@@ -2,7 +2,7 @@
 
 use super::members::{self, Members};
 use super::witness::{Stage, Witness};
-use super::{BatchName, ListError, ListOptions, store};
+use super::{BatchName, ListError, ListOptions};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::fingerprint;
@@ -57,16 +57,16 @@ pub(super) fn save(operator: &Operator, batch: &mut Definition, stage: Stage) ->
     }
     batch.revision += 1;
     if batch.source != OWN {
-        store::open(operator, &batch.source)?.define(batch)?;
+        operator.batch_source(&batch.source).define_batch(batch)?;
     }
-    store::open(operator, OWN)?.define(batch)?;
+    operator.batch_source(OWN).define_batch(batch)?;
     let (key, json) = (batch.key(), batch.to_json());
     operator.write(move |turn| turn.define_batch(&key, &json))?;
     Witness::record(operator, batch, stage)
 }
 
 pub(super) fn local_definitions(operator: &Operator) -> Result<Vec<Definition>, Refusal> {
-    let mut all = store::open(operator, OWN)?.definitions()?;
+    let mut all = operator.batch_source(OWN).batches()?;
     all.extend(Definition::parse_all(&inbox::admin::batches::definitions(&*operator.read()?)?));
     Ok(all)
 }
@@ -75,7 +75,7 @@ pub(super) fn local_definitions(operator: &Operator) -> Result<Vec<Definition>, 
 pub(super) fn shared_definitions(operator: &Operator) -> Result<Vec<Definition>, Refusal> {
     let mut all = Vec::new();
     for source in &operator.settings.sources {
-        for mut batch in store::open(operator, &source.name)?.definitions()? {
+        for mut batch in operator.batch_source(&source.name).batches()? {
             // Each server has its own name for the source.
             if batch.source != OWN {
                 batch.source.clone_from(&source.name);
@@ -88,7 +88,7 @@ pub(super) fn shared_definitions(operator: &Operator) -> Result<Vec<Definition>,
 
 fn require_complete_sources(operator: &Operator) -> Result<(), Refusal> {
     for source in &operator.settings.sources {
-        if !store::open(operator, &source.name)?.is_complete()? {
+        if !operator.batch_source(&source.name).has_all_keys()? {
             return Err(Refusal::try_again(format!(
                 "the agents have not all reconciled with the source {} yet, so earlier uploads may be missing. See `onceward status`",
                 source.name
@@ -141,7 +141,7 @@ fn new_definition(operator: &Operator, name: &BatchName, options: &ListOptions) 
 
 fn check_usable(operator: &Operator, batch: &Definition) -> Result<(), Remark> {
     let (settings, source) = (&operator.settings, &batch.source);
-    if source != OWN && !settings.sources.iter().any(|known| known.name == *source) {
+    if source != OWN && !operator.is_shared(source) {
         return Err(remark!(
             "SOURCE_REMOVED",
             "this batch is in the source {source}, which is no longer in the settings. Add it again",

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hasher};
 
 use super::key::RowKey;
-use super::store;
 use crate::model::lifecycle::Status;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::actions::event_group::version_key;
@@ -51,9 +50,9 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
             delivered.extend(is_delivered.then_some(row));
         };
     if source != OWN {
-        store::open(operator, source)?.members(query, &mut add)?;
+        operator.batch_source(source).batch_members(query, &mut add)?;
     }
-    store::open(operator, OWN)?.members(query, &mut add)?;
+    operator.batch_source(OWN).batch_members(query, &mut add)?;
     // Last, because it has the latest status.
     batches::members(&*operator.read()?, query, &mut add)?;
     // An event stands where its latest copy does, unless that ended unsent.

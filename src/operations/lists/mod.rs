@@ -10,7 +10,6 @@ mod progress;
 mod report;
 mod schedule;
 mod send;
-mod store;
 mod warnings;
 pub(crate) mod witness;
 
@@ -20,7 +19,6 @@ pub(crate) use self::progress::{Batches, ListBatches, Progress, ShowBatch};
 pub(crate) use self::report::{ListReport, RowRemark};
 pub(super) use self::send::UPLOAD;
 pub(crate) use self::send::{ListOptions, PreviewList, SendList};
-pub(super) use self::store::OwnOutbox;
 use super::{Kind, Refusal};
 use crate::base::text::remark::Remark;
 

@@ -10,7 +10,7 @@ use super::compose::Composer;
 use super::identity::{self, Batch};
 use super::plan::Plan;
 use super::witness::Stage;
-use super::{ListError, ListReport, schedule, store};
+use super::{ListError, ListReport, schedule};
 use crate::base::text::remark::remark;
 use crate::base::{disk, kill};
 use crate::ingest::list::mailing::Mailing;
@@ -203,7 +203,7 @@ fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> 
 }
 
 fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, Refusal> {
-    let (mut store, mut inserted) = (store::open(operator, source)?, 0);
+    let (mut store, mut inserted) = (operator.batch_source(source), 0);
     let not_before_ms = plan.report.not_before_ms.unwrap_or(0);
     for chunk in plan.additions.chunks(CHUNK) {
         if operator.is_stopping.load(Ordering::SeqCst) {
@@ -217,7 +217,7 @@ fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, Ref
             .map(|row| Message { not_before_ms, class: row.class, ..plan.message(row.row) })
             .collect();
         let started = Instant::now();
-        inserted += store.insert(&messages)?;
+        inserted += store.insert_into_batch(&messages)?;
         let _ = kill::point("list-after-chunk");
         // SQLite has no queue of writers, so the lock must be free for most of their retries.
         std::thread::sleep(PAUSE_MAX.min(2 * started.elapsed()));

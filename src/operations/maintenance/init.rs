@@ -33,12 +33,6 @@ pub(crate) enum Owner {
     Caller,
 }
 
-/// Makes what is missing. If root runs this, everything belongs to the service's user, and the program goes on as that user.
-/// `secret` is a file beside the settings that only the agent may read.
-pub fn init(state_dir: &Path, secret: &Path) -> Result<Made, Refusal> {
-    init_for(Owner::Service, state_dir, &[secret.to_owned()])
-}
-
 /// As [`init`], with a choice of owner. An initialised state folder keeps its owner.
 pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> Result<Made, Refusal> {
     make_top_folders(new_owner, state_dir, secrets)?;

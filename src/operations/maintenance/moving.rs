@@ -11,11 +11,11 @@ use crate::operations::{Kind, Refusal};
 use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{DbError, Use};
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
-use crate::store::inbox::{Inbox, Witness};
+use crate::store::inbox::{Inbox, SourceKind, Witness};
 use crate::store::lock::{Lock, LockError};
 use crate::store::outbox::sqlite::{adopt, retirement};
 use crate::store::outbox::{Source, sqlite};
-use crate::store::{db, inbox, outbox};
+use crate::store::{db, inbox};
 
 /// Retires the state folder and backs it up. On a folder that is retired already, it only makes another final backup.
 pub(crate) fn final_backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
@@ -72,7 +72,7 @@ pub(crate) fn final_backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> 
 
 /// The outbox files that are not known to belong to another agent.
 fn own_sources(inbox: &rusqlite::Connection, state_dir: &Path, agent: &str) -> rusqlite::Result<Vec<String>> {
-    let files = inbox::sources(inbox)?.into_iter().filter(|source| !outbox::is_shared(&source.path));
+    let files = inbox::sources(inbox)?.into_iter().filter(|source| source.kind() == SourceKind::File);
     let files = files.map(|source| Source { name: source.name, path: state_dir.join(source.path) });
     let is_foreign =
         |source: &Source| adopt::served_by(source).is_ok_and(|owner| owner.as_deref() != Some(agent));

@@ -103,12 +103,7 @@ impl Changes<'_> {
         Ok(())
     }
 
-    /// All messages that the filter leaves.
-    pub fn all(&self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
-        self.all_where(filter, |_| true, done)
-    }
-
-    pub(super) fn all_where(
+    pub(crate) fn all_where(
         &self,
         filter: &Filter,
         is_meant: impl Fn(&Record) -> bool,

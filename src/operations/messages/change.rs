@@ -204,8 +204,7 @@ fn count_in_outboxes(filter: &Filter, operator: &Operator, who: &str) -> Result<
     }
     let filter = Filter { states: vec![Status::Pending], ..filter.clone() };
     let page = Queue { filter, after: None, limit: 1_000 }.answer(operator, who)?;
-    let is_shared = |name: &str| operator.settings.sources.iter().any(|shared| shared.name == name);
-    Ok(page.messages.iter().filter(|one| one.in_outbox && !is_shared(&one.source)).count() as u32)
+    Ok(page.messages.iter().filter(|one| one.in_outbox && !operator.is_shared(&one.source)).count() as u32)
 }
 
 impl Change {

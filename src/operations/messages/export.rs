@@ -7,13 +7,12 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::queue::Summary;
-use crate::model::lifecycle::Status;
+use crate::operations::sources::store::Timeout;
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal, Request};
 use crate::store::inbox;
-use crate::store::inbox::{By, Record, SourceState};
-use crate::store::outbox::shared::{Among, SearchPage};
-use crate::store::outbox::sqlite::waiting;
+use crate::store::inbox::{By, Record};
+use crate::store::outbox::shared::SharedRow;
 
 const PAGE_ROWS: u32 = 5_000;
 /// Fewer, because they are read together with their payloads.
@@ -135,17 +134,15 @@ impl ExportMessages {
             Some(Position::Outbox { source, before }) => (source.as_str(), *before),
             Some(Position::Inbox(before)) => return self.inbox_page(operator, *before),
         };
-        let files = self.files(operator)?;
-        let shared = operator.shared_named(self.filter.source.as_deref()).map(|shared| shared.name.as_str());
-        let names: BTreeSet<&str> = files.iter().map(|file| file.name.as_str()).chain(shared).collect();
-        for name in names.into_iter().filter(|name| *name >= first) {
-            let before = if name == first { before } else { i64::MAX };
-            let found = match files.iter().find(|file| file.name == name) {
-                Some(file) => self.file_rows(operator, file, before)?,
-                None => self.shared_rows(operator, name, before)?,
-            };
+        let mut sources =
+            operator.served_sources(&*operator.read()?, self.filter.source.as_deref(), Timeout::Full)?;
+        sources.retain(|source| source.state().name.as_str() >= first);
+        sources.sort_by_key(|source| source.state().name.clone());
+        for mut source in sources {
+            let before = if source.state().name == first { before } else { i64::MAX };
+            let found = source.search(&self.filter, before, OUTBOX_PAGE_ROWS)?;
             if !found.is_empty() {
-                return outbox_page(operator, name, found);
+                return outbox_page(operator, &source.state().name, found);
             }
         }
         self.inbox_page(operator, i64::MAX)
@@ -164,58 +161,20 @@ impl ExportMessages {
         }
         Ok(ExportPage { rows, next: found.next.map(Position::Inbox), is_from_outbox: false })
     }
-
-    /// The SQLite outboxes that can have matching rows.
-    fn files(&self, operator: &Operator) -> Result<Vec<SourceState>, Refusal> {
-        let filter = &self.filter;
-        let may_wait =
-            filter.states().is_none_or(|states| states.contains(&Status::Pending)) && !filter.undelivered;
-        let mut sources = operator.sources(&*operator.read()?)?;
-        sources.retain(|source| may_wait && filter.source.as_ref().is_none_or(|name| *name == source.name));
-        Ok(sources)
-    }
-
-    fn file_rows(
-        &self,
-        operator: &Operator,
-        file: &SourceState,
-        before: i64,
-    ) -> Result<RowsWithIds, Refusal> {
-        let region = operator.settings.agent.region;
-        let found = waiting::list_before(region, file.path.as_ref(), &self.filter, before, OUTBOX_PAGE_ROWS)?;
-        let rows = found.into_iter().map(|row| {
-            let summary = Summary::in_outbox(&row.message, &file.name);
-            let message = Summary { recipient: row.message.recipient, ..summary };
-            (row.place.id(), ExportRow { message, message_type: None, vendor_code: None, vendor_ref: None })
-        });
-        Ok(rows.collect())
-    }
-
-    /// As in `queue`, other agents' messages are included in a search for a recipient or key.
-    fn shared_rows(&self, operator: &Operator, source: &str, before: i64) -> Result<RowsWithIds, Refusal> {
-        let filter = &self.filter;
-        let among = if filter.to.is_some() || filter.key.is_some() { Among::All } else { Among::Waiting };
-        let (mut server, this) = operator.connect(source)?;
-        let page = SearchPage { among, before, limit: OUTBOX_PAGE_ROWS };
-        let found = server.search_page(filter, &operator.settings.routes, &this, page)?;
-        let rows = found.into_iter().map(|(id, found)| {
-            let found = operator.routed(found);
-            let mut row = ExportRow::from(found.record);
-            row.message.agent = found.agent;
-            (id, row)
-        });
-        Ok(rows.collect())
-    }
 }
 
-type RowsWithIds = Vec<(i64, ExportRow)>;
-
 /// Leaves out the rows that the inbox already has.
-fn outbox_page(operator: &Operator, source: &str, found: RowsWithIds) -> Result<ExportPage, Refusal> {
+fn outbox_page(
+    operator: &Operator,
+    source: &str,
+    found: Vec<(i64, SharedRow)>,
+) -> Result<ExportPage, Refusal> {
     let next = found.last().map(|(id, _)| Position::Outbox { source: source.to_owned(), before: *id });
     let (reader, mut rows) = (operator.read()?, Vec::new());
-    for (_, row) in found {
-        if !inbox::has_key(&reader, source, &row.message.dedup_key)? {
+    for (_, SharedRow { record, agent }) in found {
+        if !inbox::has_key(&reader, source, &record.message.dedup_key)? {
+            let mut row = ExportRow::from(record);
+            (row.message.in_outbox, row.message.agent) = (agent.is_none(), agent);
             rows.push(row);
         }
     }

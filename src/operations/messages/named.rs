@@ -4,12 +4,12 @@ use rusqlite::Connection;
 
 use crate::base::kill;
 use crate::model::message::Message;
+use crate::operations::sources::store::Timeout;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox;
 use crate::store::inbox::Record;
 use crate::store::outbox::shared::SharedRow;
-use crate::store::outbox::sqlite::waiting;
 
 /// What is said of a copied inbox that does not have a message.
 pub const MAY_MISS: &str = "Messages created after this copy was made are missing from it";
@@ -44,31 +44,18 @@ impl Operator {
         }
         let _ = kill::point("find-between-looks");
         let mut text = format!("no message has the ID or key {name:?}");
-        for one in self.sources(reader)? {
-            if source.is_some_and(|wanted| wanted != one.name) {
-                continue;
-            }
-            match waiting::named(one.path.as_ref(), name) {
-                Ok(Some(row)) => return Ok(Found::InOutbox(row.message, one.name, one.reason)),
-                Ok(None) => {}
-                Err(error) => text += &format!(". Cannot search {}: {error}", words::outbox(&one.name)),
-            }
-        }
-        for shared in self.shared_named(source) {
-            match self.ask_shared(shared, |server, this| server.find(name, this)) {
-                Ok(Some(row)) => {
-                    let SharedRow { record, agent } = self.routed(row);
-                    let state = inbox::sources(reader)?.into_iter().find(|one| one.name == shared.name);
-                    return Ok(match agent {
-                        Some(agent) => Found::Elsewhere(record, agent),
-                        None => {
-                            let why = state.and_then(|state| state.reason);
-                            Found::InOutbox(record.message, record.source, why)
-                        }
-                    });
+        for mut outbox in self.served_sources(reader, source, Timeout::Short)? {
+            match outbox.find(name) {
+                Ok(Some(SharedRow { record, agent: Some(agent) })) => {
+                    return Ok(Found::Elsewhere(record, agent));
+                }
+                Ok(Some(SharedRow { record, agent: None })) => {
+                    return Ok(Found::InOutbox(record.message, record.source, outbox.state().reason.clone()));
                 }
                 Ok(None) => {}
-                Err(why) => text += &format!(". Cannot search {}: {why}", words::outbox(&shared.name)),
+                Err(why) => {
+                    text += &format!(". Cannot search {}: {why}", words::outbox(&outbox.state().name))
+                }
             }
         }
         // The agent may have taken it over between the two looks.
@@ -114,7 +101,7 @@ impl Operator {
             Found::InOutbox(_, source, why) => {
                 let why = why.map(|why| format!(" ({why})")).unwrap_or_default();
                 let outbox = words::outbox(&source);
-                let then = if self.settings.sources.iter().any(|shared| shared.name == source) {
+                let then = if self.is_shared(&source) {
                     "Any server may send it. `onceward hold` or `cancel` moves it to this agent"
                 } else {
                     "Try again when the agent has ingested it"

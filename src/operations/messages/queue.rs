@@ -12,13 +12,13 @@ use crate::model::message::Message;
 use crate::model::reason;
 use crate::model::reason::ReasonCode;
 use crate::operations::opt_outs::verdict;
+use crate::operations::sources::store::{SourceStore, Timeout};
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal, Request};
 use crate::policy::{consent, number};
 use crate::store::inbox;
-use crate::store::inbox::{Record, SourceState};
-use crate::store::outbox::shared::{Among, SharedRow};
-use crate::store::outbox::sqlite::waiting;
+use crate::store::inbox::{Record, SourceKind};
+use crate::store::outbox::shared::SharedRow;
 
 /// The longest page.
 const LIMIT_MAX: u32 = 1_000;
@@ -111,21 +111,13 @@ impl Request for Queue {
             Page { remarks: Vec::new(), messages: Vec::new(), recipients: 0, unread: Vec::new(), next: None };
         let mut recipients = HashSet::new();
         // Outboxes first: what is taken over meanwhile is found in the inbox then.
-        let states = self.filter.states();
-        let may_wait =
-            states.is_none_or(|states| states.contains(&Status::Pending)) && !self.filter.undelivered;
-        if self.after.is_none() && may_wait {
-            for source in operator.sources(&reader)? {
-                self.look_into_outbox(operator, &source, limit, &mut page, &mut recipients);
+        let may_wait = self.filter.can_match_waiting();
+        if self.after.is_none() && (may_wait || self.filter.is_specific()) {
+            for mut source in
+                operator.served_sources(&reader, self.filter.source.as_deref(), Timeout::Short)?
+            {
+                self.search(operator, source.as_mut(), limit, &mut page, &mut recipients);
             }
-        }
-        // What other servers have is searched only for a customer or an event.
-        let among = match self.filter.to.is_some() || self.filter.key.is_some() {
-            true => Among::All,
-            false => Among::Waiting,
-        };
-        if self.after.is_none() && (may_wait || among == Among::All) {
-            self.look_into_shared(operator, among, limit, &mut page, &mut recipients);
         }
         let snapshot = reader.unchecked_transaction()?;
         let mut not_here = Vec::new();
@@ -161,7 +153,7 @@ impl Request for Queue {
             page.remarks.push(nothing_matches(&self.filter, &[]));
             page.remarks.extend(inbox::needs_adopt(&snapshot)?.map(|why| format!("{}. {MAY_MISS}.", why)));
         }
-        let omits_others = !operator.settings.sources.is_empty() && among == Among::Waiting;
+        let omits_others = !operator.settings.sources.is_empty() && !self.filter.is_specific();
         if omits_others && self.after.is_none() && (!may_wait || page.messages.is_empty()) {
             page.remarks.push(Self::OMITS_OTHER_SERVERS.into());
         }
@@ -173,70 +165,36 @@ impl Queue {
     /// A remark for the command line.
     pub(crate) const OMITS_OTHER_SERVERS: &str = "Messages that other servers have queued, held or sent are not listed. Run this command there, or search with --to or --key.";
 
-    /// What the agent has not taken over is the newest.
-    fn look_into_outbox(
+    /// Adds the messages of one source that are not in the inbox.
+    fn search(
         &self,
         operator: &Operator,
-        source: &SourceState,
+        source: &mut dyn SourceStore,
         limit: u32,
         page: &mut Page,
         recipients: &mut HashSet<String>,
     ) {
-        if self.filter.source.as_ref().is_some_and(|wanted| *wanted != source.name) {
-            return;
+        let outbox = words::outbox(&source.state().name);
+        let (more, unread) = match source.state().kind() {
+            SourceKind::File => ("More messages are queued", format!("queued in {outbox}")),
+            SourceKind::Shared => (
+                "There are more messages",
+                format!("in {outbox}, including those that other servers have sent"),
+            ),
+        };
+        let rows = source.search(&self.filter, i64::MAX, limit).unwrap_or_else(|why| {
+            page.remarks.push(format!("Cannot list the messages {unread}: {why}."));
+            page.unread.push(source.state().name.clone());
+            Vec::new()
+        });
+        if rows.len() == limit as usize {
+            page.remarks.push(format!("{more} in {outbox}."));
         }
-        let outbox = words::outbox(&source.name);
-        match waiting::list_in(operator.settings.agent.region, source.path.as_ref(), &self.filter, limit) {
-            Ok(rows) => {
-                if rows.len() == limit as usize {
-                    page.remarks.push(format!("More messages are queued in {outbox}."));
-                }
-                let summaries =
-                    rows.iter().map(|row| (Summary::in_outbox(&row.message, &source.name), &row.message));
-                page.messages.extend(with_opt_outs(operator, summaries));
-                recipients.extend(rows.iter().map(|row| recipient_key(operator, &row.message)));
-            }
-            Err(error) => {
-                page.remarks.push(format!("Cannot list the messages queued in {outbox}: {error}."));
-                page.unread.push(source.name.clone());
-            }
-        }
-    }
-
-    /// What other agents have, and what waits for any of them.
-    fn look_into_shared(
-        &self,
-        operator: &Operator,
-        among: Among,
-        limit: u32,
-        page: &mut Page,
-        recipients: &mut HashSet<String>,
-    ) {
-        for shared in operator.shared_named(self.filter.source.as_deref()) {
-            let outbox = words::outbox(&shared.name);
-            let found = operator.ask_shared(shared, |server, this| {
-                server.search(&self.filter, &operator.settings.routes, this, limit, among)
-            });
-            let rows = found.unwrap_or_else(|why| {
-                page.remarks.push(format!(
-                    "Cannot list the messages in {outbox}, including those that other servers have sent: {why}."
-                ));
-                page.unread.push(shared.name.clone());
-                Vec::new()
-            });
-            if rows.len() == limit as usize {
-                page.remarks.push(format!("There are more messages in {outbox}."));
-            }
-            let rows: Vec<SharedRow> = rows.into_iter().map(|row| operator.routed(row)).collect();
-            let mut summaries = Vec::new();
-            for SharedRow { record, agent } in &rows {
-                recipients.insert(recipient_key(operator, &record.message));
-                let summary =
-                    Summary { in_outbox: agent.is_none(), agent: agent.clone(), ..Summary::from(record) };
-                summaries.push((summary, &record.message));
-            }
-            page.messages.extend(with_opt_outs(operator, summaries));
-        }
+        recipients.extend(rows.iter().map(|(_, row)| recipient_key(operator, &row.record.message)));
+        page.messages.extend(with_opt_outs(
+            operator,
+            rows.iter().map(|(_, row)| (Summary::of_row(row), &row.record.message)),
+        ));
     }
 }
 
@@ -281,6 +239,10 @@ pub(super) fn with_opt_outs<'a>(
 }
 
 impl Summary {
+    pub(super) fn of_row(SharedRow { record, agent }: &SharedRow) -> Self {
+        Self { in_outbox: agent.is_none(), agent: agent.clone(), ..Self::from(record) }
+    }
+
     /// A message that the agent has not taken over yet.
     pub fn in_outbox(message: &Message, source: &str) -> Self {
         Self {

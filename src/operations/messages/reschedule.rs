@@ -66,7 +66,7 @@ impl Reschedule {
         let found = operator.find(&*operator.read()?, &self.message, source)?;
         if let Found::InOutbox(message, source, _)
         | Found::Elsewhere(inbox::Record { message, source, .. }, _) = found
-            && operator.settings.sources.iter().any(|shared| shared.name == source)
+            && operator.is_shared(&source)
         {
             let decision = self.ask_shared_outbox(operator, &source, &message.dedup_key)?;
             if decision == Decision::Applied {

@@ -161,7 +161,7 @@ impl Request for Show {
                     }
                     (None, None) => "The agent is about to ingest it.".into(),
                 },
-                you_can: match operator.settings.sources.iter().any(|shared| shared.name == source) {
+                you_can: match operator.is_shared(&source) {
                     true => Choice::to_stop(&message.message_id),
                     false => Vec::new(),
                 },

@@ -213,7 +213,7 @@ impl<'a> VendorCheck<'a> {
     fn connect(&self, name: &str) -> Result<Client, Refusal> {
         let settings = self.operator.settings_with_secrets()?;
         let destination = settings.destination(name).ok_or_else(|| self.operator.no_destination(name))?;
-        let queries = adapters::build_with_queries(destination).map_err(Refusal::unavailable)?;
+        let queries = adapters::build(destination).map_err(Refusal::unavailable)?;
         Ok(Client { fetcher: Fetcher::with_queries(destination, queries.clone(), self.exchange()?), queries })
     }
 

@@ -4,6 +4,7 @@ pub(crate) mod adopt;
 pub(crate) mod import_keys;
 pub(crate) mod sharing;
 pub(crate) mod status;
+pub(crate) mod store;
 
 use std::path::{Path, PathBuf};
 
@@ -14,10 +15,10 @@ use self::status::SourceStatus;
 use super::{Kind, Operator, Refusal, Request};
 use crate::config::SourceSettings;
 use crate::store::db::DbError;
-use crate::store::inbox::By;
+use crate::store::inbox;
+use crate::store::inbox::{By, SourceKind};
 use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::install::{Installed, install_as};
-use crate::store::{inbox, outbox};
 
 /// Makes the outbox tables in an application's file, and serves them.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -183,7 +184,7 @@ impl Request for RemoveSource {
         if name == OWN {
             return Err(Refusal::new(Kind::Usage, "outbox.db is the built-in outbox and cannot be removed"));
         }
-        let is_it = |source: &inbox::SourceState| source.name == name && outbox::is_shared(&source.path);
+        let is_it = |source: &inbox::SourceState| source.name == name && source.kind() == SourceKind::Shared;
         if inbox::sources(&*operator.read()?)?.iter().any(is_it) {
             let text =
                 "this is a shared outbox. Remove its [[source]] from the settings, and restart the agent";

@@ -5,14 +5,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::condition::SourceCondition;
 use crate::model::reason::{Reason, ReasonCode};
+use crate::operations::sources::store::{AnySource, Timeout};
 use crate::operations::{Operator, Refusal};
-use crate::store::db::DbError;
-use crate::store::inbox::{Load, SourceState};
+use crate::store::inbox::{Load, SourceKind, SourceState};
 use crate::store::outbox::drift::Drift;
 use crate::store::outbox::shared::SharingAgent;
-use crate::store::outbox::sqlite;
-use crate::store::outbox::sqlite::waiting;
-use crate::store::{inbox, outbox};
 
 /// In PostgreSQL so many messages of each kind are counted.
 pub(in crate::operations) const COUNTED: u32 = 10_000;
@@ -47,6 +44,10 @@ pub struct SourceStatus {
 }
 
 impl SourceStatus {
+    pub(crate) fn kind(&self) -> SourceKind {
+        SourceKind::of(&self.path)
+    }
+
     pub(crate) fn is_ok(&self) -> bool {
         SourceCondition::parse(&self.state) == SourceCondition::Ok
     }
@@ -83,46 +84,27 @@ pub(in crate::operations) fn sources(
     operator: &Operator,
     reader: &Connection,
 ) -> Result<Vec<SourceStatus>, Refusal> {
-    let mut all = files(operator, reader)?;
-    let mut listed = inbox::sources(reader)?;
-    // The agent lists a new [[source]] only once it has started.
-    for shared in &operator.settings.sources {
-        if listed.iter().all(|source| source.name != shared.name) {
-            let (name, path) = (shared.name.clone(), shared.url.clone());
-            listed.push(SourceState {
-                name,
-                path,
-                state: SourceCondition::Ok.as_str().into(),
-                reason: None,
-                reason_code: None,
-                since_ms: None,
-            });
-        }
+    let sources = operator.known_sources(reader, Timeout::Short)?;
+    Ok(sources.into_iter().map(|source| status(operator, reader, source)).collect())
+}
+
+/// The same for SQLite files only, so that no database server is asked.
+pub fn files(operator: &Operator, reader: &Connection) -> Result<Vec<SourceStatus>, Refusal> {
+    let files = operator
+        .known_sources(reader, Timeout::Short)?
+        .into_iter()
+        .filter(|one| one.state().kind() == SourceKind::File);
+    Ok(files.map(|source| status(operator, reader, source)).collect())
+}
+
+fn status(operator: &Operator, reader: &Connection, mut source: AnySource<'_>) -> SourceStatus {
+    let (mut state, backlog) = (source.state().clone(), source.backlog(reader));
+    let may_have_drifted =
+        backlog.as_ref().map_or_else(|error| error.may_be_drift, |_| may_be_stale(operator, &state));
+    if may_have_drifted && let Ok(drift) = source.drift() {
+        show_drift(&mut state, &drift);
     }
-    for mut source in listed.into_iter().filter(|source| outbox::is_shared(&source.path)) {
-        let waiting = match operator.settings.sources.iter().find(|shared| shared.name == source.name) {
-            Some(shared) => operator
-                .ask_shared(shared, |server, this| {
-                    let mut load = server.waiting(COUNTED)?;
-                    let is_in_transit =
-                        |key: &&String| !inbox::has_key(reader, &source.name, key).unwrap_or(false);
-                    load.waiting +=
-                        server.claimed_keys(this, COUNTED)?.iter().filter(is_in_transit).count() as u32;
-                    Ok(load)
-                })
-                .map_err(|why| ReasonCode::SourceUnusable.with(why)),
-            None => Err(ReasonCode::SourceRemoved
-                .with(source.reason.as_deref().unwrap_or("it is not in the settings"))),
-        };
-        if may_be_stale(operator, &source)
-            && let Some(shared) = operator.settings.sources.iter().find(|shared| shared.name == source.name)
-            && let Ok(drift) = operator.ask_shared(shared, |server, _| server.drift())
-        {
-            show_drift(&mut source, &drift);
-        }
-        all.push(SourceStatus::new(source, waiting));
-    }
-    Ok(all)
+    SourceStatus::new(state, backlog.map_err(|error| error.reason))
 }
 
 /// A running relay reports drift at once, but a repair only after a moment.
@@ -138,20 +120,4 @@ fn show_drift(source: &mut SourceState, drift: &Drift) {
         let condition = if drift.stops_sending() { SourceCondition::Trouble } else { SourceCondition::Ok };
         source.state = condition.as_str().into();
     }
-}
-
-/// Those that are files.
-pub fn files(operator: &Operator, reader: &Connection) -> Result<Vec<SourceStatus>, Refusal> {
-    let look = |mut source: SourceState| {
-        let count = waiting::count(source.path.as_ref(), |key| inbox::has_key(reader, &source.name, key));
-        let is_unreadable = matches!(count, Err(DbError::Sqlite { .. }));
-        if (is_unreadable || count.is_ok() && may_be_stale(operator, &source))
-            && let Ok(drift) = sqlite::drift::inspect(source.path.as_ref())
-        {
-            show_drift(&mut source, &drift);
-        }
-        let load = |(waiting, oldest_ms)| Load { waiting, oldest_ms, ..Load::default() };
-        SourceStatus::new(source, count.map(load).map_err(|error| error.source_reason()))
-    };
-    Ok(operator.sources(reader)?.into_iter().map(look).collect())
 }

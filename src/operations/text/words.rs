@@ -5,7 +5,6 @@ use jiff::tz::TimeZone;
 
 use crate::base::clock;
 use crate::model::reason;
-use crate::model::reason::ReasonCode;
 use crate::store::outbox::OWN;
 
 /// `40 s`, `3 min`, `2 h`, `5 days`.
@@ -58,11 +57,6 @@ pub fn time(ms: i64, now_ms: i64, zone: &TimeZone) -> String {
 /// A reason without its code: `WINDOW: advertising goes out from ...` becomes `advertising goes out from ...`.
 pub fn reason(text: &str) -> &str {
     reason::detail(text).trim_end_matches('.')
-}
-
-/// Whether a message waits for a person because it may have been sent already, by another agent or a copy of this one.
-pub fn may_be_sent(reason: Option<&str>) -> bool {
-    matches!(reason::code(reason), Some(ReasonCode::Adopted | ReasonCode::MayBeSent))
 }
 
 /// An outbox: `outbox.db`, or `the outbox of shop`.

@@ -23,7 +23,7 @@ use crate::service::maintenance::{Maintenance, OwnFiles};
 use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{DbError, Use};
 use crate::store::inbox::recovery::moving::Retirement;
-use crate::store::inbox::{Inbox, Witness};
+use crate::store::inbox::{Inbox, SourceKind, Witness};
 use crate::store::lock::{Lock, LockError};
 use crate::store::outbox::opt_outs::OptOutList;
 use crate::store::outbox::shared::ReportExchange;
@@ -99,7 +99,7 @@ impl Agent {
         let mut fetchers = Vec::new();
         let mut vendors = Vec::new();
         for destination in &settings.destinations {
-            let queries = adapters::build_with_queries(destination).map_err(|why| {
+            let queries = adapters::build(destination).map_err(|why| {
                 StartError::Settings(format!("[[destination]] {}: {why}", destination.name))
             })?;
             fetchers.push(Arc::new(Fetcher::with_queries(destination, queries.clone(), exchange.clone())));
@@ -226,7 +226,7 @@ fn open_and_migrate(state_dir: &Path) -> Result<Inbox, StartError> {
 /// The dispatcher would otherwise send queued messages before a relay has seen the drift. Shared outboxes wait for their relay anyway.
 fn suspend_drifted_sources(inbox: &Inbox, state_dir: &Path) -> Result<(), DbError> {
     let has_drifted = |path: &str| {
-        !crate::store::outbox::is_shared(path)
+        SourceKind::of(path) == SourceKind::File
             && sqlite::drift::inspect(&state_dir.join(path))
                 .is_ok_and(|drift| drift.stops_sending() || drift.was_repaired)
     };

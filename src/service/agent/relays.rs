@@ -16,7 +16,7 @@ use crate::engine::dispatcher::ToDispatcher;
 use crate::engine::relay::{Relay, RelayContext};
 use crate::model::condition::SourceCondition;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::Inbox;
+use crate::store::inbox::{Inbox, SourceKind};
 use crate::store::outbox::sqlite::SqliteOutbox;
 use crate::store::outbox::waker::{Waker, Wakers};
 use crate::store::outbox::{Outbox, Source};
@@ -68,7 +68,7 @@ impl Relays {
     /// The names of the outbox files to serve. If the table cannot be read, [`Self::run`] reports that.
     pub(super) fn files(&self) -> Vec<String> {
         let (sources, _) = self.read().unwrap_or_default();
-        let files = sources.into_iter().filter(|source| !outbox::is_shared(&source.path.to_string_lossy()));
+        let files = sources.into_iter().filter(|source| source.kind() == SourceKind::File);
         files.map(|source| source.name).collect()
     }
 
@@ -107,9 +107,9 @@ impl Relays {
             return Ok((Vec::new(), agent));
         }
         let rows = inbox::sources(&self.inbox)?;
-        let source = |row: inbox::SourceState| match outbox::is_shared(&row.path) {
-            true => Source { path: row.path.into(), name: row.name },
-            false => Source { path: self.state_dir.join(row.path), name: row.name },
+        let source = |row: inbox::SourceState| match row.kind() {
+            SourceKind::Shared => Source { path: row.path.into(), name: row.name },
+            SourceKind::File => Source { path: self.state_dir.join(row.path), name: row.name },
         };
         Ok((rows.into_iter().map(source).filter(|source| self.can_serve(source)).collect(), agent))
     }
@@ -117,7 +117,7 @@ impl Relays {
     /// A command has no passwords, so it takes nothing over from shared outboxes.
     fn can_serve(&self, source: &Source) -> bool {
         let is_listed = self.settings.sources.iter().any(|listed| listed.name == source.name);
-        !outbox::is_shared(&source.path.to_string_lossy()) || self.settings.with_secrets && is_listed
+        source.kind() == SourceKind::File || self.settings.with_secrets && is_listed
     }
 
     fn open(&self, source: &Source, agent: &str, waker: &Waker) -> Result<Box<dyn Outbox>, StartError> {

@@ -25,6 +25,7 @@ pub use self::actions::manual::{By, Move};
 pub use self::admin::alerts::{NewTrouble, heard, new_trouble};
 pub use self::admin::destinations::DestinationState;
 pub use self::admin::logins::{Login, StoredLogin, login};
+pub(crate) use self::admin::sources::SourceKind;
 pub use self::events::EventWebhookStatus;
 pub(crate) use self::privacy::remnants::Erasure;
 pub(crate) use self::privacy::retention::is_retained;
@@ -65,9 +66,7 @@ pub use self::results::account::AccountBalance;
 pub(crate) use self::results::account::{AccountFacts, AccountState};
 pub(crate) use self::results::lookups::LookupFindings;
 pub use self::results::reports::ReportsTaken;
-pub use self::shared::ownership::{
-    GIVEN_AWAY, MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from,
-};
+pub use self::shared::ownership::{MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from};
 use crate::base::kill;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, DestinationName, Message};
@@ -147,12 +146,6 @@ impl Inbox {
             witness: None,
             wal_in_doubt: false,
         })
-    }
-
-    /// Opens the file anew and makes its WAL durable: after a commit that reported an error and may be in the file all the same.
-    pub fn reopen(&mut self) -> Result<(), DbError> {
-        self.distrust_wal();
-        self.reconnect()
     }
 
     /// A write has failed in a way that may have left a hole in the WAL.

@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use crate::config::Route;
 use crate::model::message::{Message, MessageId};
 use crate::store::db::DbError;
-use crate::store::inbox::{InitialStatus, Record, StatusChange};
+use crate::store::inbox::{InitialStatus, Record, SourceKind, StatusChange};
 
 /// What waits in an outbox.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -180,11 +180,6 @@ pub trait Outbox: Send {
     fn wait(&mut self, longest: Duration);
 }
 
-/// Whether the path of a source is the URL of a database that several agents share. Paths of files are stored in canonical form.
-pub fn is_shared(path: &str) -> bool {
-    path.contains("://")
-}
-
 /// An outbox that the agent serves.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Source {
@@ -192,6 +187,12 @@ pub struct Source {
     pub name: String,
     /// The file.
     pub path: PathBuf,
+}
+
+impl Source {
+    pub(crate) fn kind(&self) -> SourceKind {
+        SourceKind::of(&self.path.to_string_lossy())
+    }
 }
 
 /// The name of `outbox.db`.

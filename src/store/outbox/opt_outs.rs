@@ -4,11 +4,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use super::suppress::head::{Head, HeadReader};
-use super::suppress::rows;
 use crate::policy::consent::OptOuts;
 use crate::store::db;
-use crate::store::db::migrate::OUTBOX;
-use crate::store::db::{DbError, FilePlace, Use};
+use crate::store::db::{DbError, FilePlace};
 
 /// The table `suppress` in one `outbox.db`.
 #[derive(Debug)]
@@ -16,13 +14,8 @@ pub struct OptOutList {
     path: PathBuf,
     place: OnceLock<FilePlace>,
     reader: Mutex<Option<HeadReader>>,
-    loaded: Mutex<Loaded>,
-}
-
-#[derive(Debug, Default)]
-struct Loaded {
-    head: Option<Head>,
-    opt_outs: Arc<OptOuts>,
+    /// The cache of [`Self::current`], and the state of the list that it reflects.
+    pub(crate) loaded: Mutex<(Option<Head>, Arc<OptOuts>)>,
 }
 
 impl OptOutList {
@@ -63,26 +56,5 @@ impl OptOutList {
     /// Closes the file until the next read.
     pub(crate) fn close(&self) {
         *self.reader.lock().unwrap_or_else(PoisonError::into_inner) = None;
-    }
-
-    /// The result of the last [`Self::current`].
-    pub fn last_known(&self) -> Arc<OptOuts> {
-        self.loaded.lock().unwrap_or_else(PoisonError::into_inner).opt_outs.clone()
-    }
-
-    /// Loads the whole list into memory, for library users. The agent never calls this.
-    pub fn current(&self) -> Result<Arc<OptOuts>, DbError> {
-        let mut loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
-        let head = Some(self.head()?);
-        if loaded.head != head {
-            let mut all = OptOuts::default();
-            for page in rows::pages(&OUTBOX.open(&self.path, Use::Reading)?) {
-                for row in page.map_err(|error| DbError::new(&self.path, error))? {
-                    all.add(&row.identity.recipient.lossy(), row.identity.scope());
-                }
-            }
-            *loaded = Loaded { head, opt_outs: Arc::new(all) };
-        }
-        Ok(loaded.opt_outs.clone())
     }
 }

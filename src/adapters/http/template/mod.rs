@@ -13,13 +13,12 @@ use minijinja::{AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior};
 pub use self::escaping::{ENCODED, Escaping};
 use self::escaping::{MARKS, insert, walk};
 use self::filters::BadInput;
-pub(super) use self::variables::{Scope, Variables};
+pub(crate) use self::variables::{Scope, Variables};
 use crate::base::json::place;
-use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 
 /// Why a message does not fit a template.
-pub(super) struct RenderError {
+pub(crate) struct RenderError {
     pub code: ReasonCode,
     pub detail: String,
 }
@@ -52,12 +51,7 @@ impl fmt::Debug for Template {
 }
 
 impl Template {
-    /// Compiles it, and refuses one that no message could fill.
-    pub fn compile(source: &str, escaping: Escaping) -> Result<Self, String> {
-        Self::compile_in(source, escaping, Scope::PLAIN)
-    }
-
-    pub(super) fn compile_in(source: &str, escaping: Escaping, scope: Scope<'_>) -> Result<Self, String> {
+    pub(crate) fn compile_in(source: &str, escaping: Escaping, scope: Scope<'_>) -> Result<Self, String> {
         if source.contains(MARKS) {
             return Err("contains a control character".to_owned());
         }
@@ -96,12 +90,7 @@ impl Template {
         }
     }
 
-    /// Fills in one message, or says why it does not fit, without repeating a value.
-    pub fn render(&self, message: &Message) -> Result<Vec<u8>, String> {
-        self.fill(&Variables::of(message)).map_err(|error| error.detail)
-    }
-
-    pub(super) fn fill(&self, variables: &Variables<'_>) -> Result<Vec<u8>, RenderError> {
+    pub(crate) fn fill(&self, variables: &Variables<'_>) -> Result<Vec<u8>, RenderError> {
         let context = variables.context().map_err(RenderError::payload)?;
         let template = self.environment.get_template("body").expect("`compile` has added it");
         let body = template.render(context).map_err(|error| RenderError {

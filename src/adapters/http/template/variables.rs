@@ -32,8 +32,6 @@ pub(crate) struct Scope<'a> {
 }
 
 impl Scope<'_> {
-    pub(super) const PLAIN: Scope<'static> = Scope { is_neutral: false, secrets: &BTreeMap::new() };
-
     /// Checks the dotted paths that a template uses, and makes up a message that has them.
     pub(super) fn sample(self, paths: &HashSet<String>) -> Result<Value, String> {
         let mut payload = serde_json::Value::Null;
@@ -93,11 +91,6 @@ pub(crate) struct Variables<'a> {
 }
 
 impl<'a> Variables<'a> {
-    pub(super) fn of(message: &'a Message) -> Self {
-        let secrets = Scope::PLAIN.secrets;
-        Self { message, recipient: &message.recipient, sms: None, secrets, region: Region::default() }
-    }
-
     pub(super) fn context(&self) -> Result<Value, String> {
         let message = self.message;
         let payload: serde_json::Value = serde_json::from_str(&message.payload)

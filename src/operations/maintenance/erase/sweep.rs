@@ -12,9 +12,10 @@ use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::recipient::RecipientSearch;
 use crate::operations::maintenance::purge::retry_truncation;
+use crate::operations::sources::store::Timeout;
 use crate::operations::{Operator, Refusal};
 use crate::store::db::DbError;
-use crate::store::inbox::{By, Record};
+use crate::store::inbox::{By, Record, SourceKind};
 use crate::store::outbox::sqlite::erase::{CustomerRow, Eraser};
 use crate::store::outbox::{OWN, Place, Source};
 use crate::store::{db, inbox};
@@ -70,14 +71,16 @@ impl<'a> Sweep<'a> {
         self.leftovers.clear();
         let mut found = self.inbox()?;
         let _ = kill::point("erase-after-inbox");
-        let files = operator.sources(&*operator.read()?)?;
-        for file in files {
-            let source = Source { name: file.name, path: file.path.into() };
-            found += self.file(&source).unwrap_or_else(|refusal| self.unreachable(&source.name, &refusal));
-        }
-        for source in &operator.settings.sources {
-            found +=
-                self.shared(&source.name).unwrap_or_else(|refusal| self.unreachable(&source.name, &refusal));
+        let sources = operator.served_sources(&*operator.read()?, None, Timeout::Full)?;
+        for source in sources.iter().map(|source| source.state()) {
+            let erased = match source.kind() {
+                SourceKind::File => {
+                    self.file(&Source { name: source.name.clone(), path: source.path.clone().into() })
+                }
+                // Other agents own some of its messages, and must be asked to cancel them.
+                SourceKind::Shared => self.shared(&source.name),
+            };
+            found += erased.unwrap_or_else(|refusal| self.unreachable(&source.name, &refusal));
         }
         Ok(found)
     }
@@ -178,12 +181,8 @@ impl<'a> Sweep<'a> {
 
     pub(super) fn finish(mut self) -> Result<Erased, Refusal> {
         let (operator, seen) = (self.operator, std::mem::take(&mut self.seen));
-        let files = operator.sources(&*operator.read()?)?;
-        let served: Vec<_> = files
-            .iter()
-            .map(|file| &file.name)
-            .chain(operator.settings.sources.iter().map(|shared| &shared.name))
-            .collect();
+        let sources = operator.served_sources(&*operator.read()?, None, Timeout::Full)?;
+        let served: Vec<_> = sources.iter().map(|source| &source.state().name).collect();
         for (source, _) in seen.keys().filter(|(source, _)| !served.contains(&source)) {
             self.leave(Remainder::RemovedSource, source);
         }

@@ -31,22 +31,14 @@ pub(crate) struct Restored {
     messages: usize,
     outbox_rows: u32,
     sources: Vec<String>,
-    opt_outs: usize,
-    has_all_opt_outs: bool,
+    pub(crate) opt_outs: usize,
+    pub(crate) has_all_opt_outs: bool,
     unread: Vec<String>,
     /// The replaced inbox is known to be the backup's own, latest state.
     is_confirmed: bool,
     is_final: bool,
     /// What became of a move that this restore calls off.
     called_off: Option<String>,
-}
-
-/// Puts the databases of a backup in their places. Those that are there are merged in and set aside. The agent has to be stopped, and
-/// so have programs that use the outbox. Afterwards nothing is sent until `adopt`.
-///
-/// Returns the number of opt-outs that are newer than the backup, or `None` if the previous `outbox.db` is unreadable.
-pub fn restore(state_dir: &Path, folder: &Path) -> Result<Option<usize>, Refusal> {
-    run(state_dir, folder).map(|restored| restored.has_all_opt_outs.then_some(restored.opt_outs))
 }
 
 pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> {

@@ -33,7 +33,7 @@ impl Review {
             for record in
                 records.iter().filter(|record| record.holds().without(ReasonCode::Adopted).is_empty())
             {
-                if operator.settings.sources.iter().any(|source| source.name == record.source) {
+                if operator.is_shared(&record.source) {
                     shared += 1; // they stay with the former agent
                     continue;
                 }

@@ -4,6 +4,25 @@ use rusqlite::params;
 
 use crate::store::inbox::Turn;
 
+/// The kinds of outbox. They differ in who may claim a row, not only in the database.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum SourceKind {
+    /// A SQLite file that only this agent serves.
+    File,
+    /// A database server that several agents share.
+    Shared,
+}
+
+impl SourceKind {
+    /// `source.path` stores a URL or a canonical path, and a canonical path has no double slash.
+    pub(crate) fn of(stored_path: &str) -> Self {
+        if stored_path.contains("://") { Self::Shared } else { Self::File }
+    }
+}
+
+/// [`SourceKind::Shared`] as a condition on the table `source`.
+pub(in crate::store::inbox) const IS_SHARED: &str = "source.path GLOB '*://*'";
+
 impl Turn<'_> {
     /// Lists an outbox, or changes its path.
     pub fn add_source(&self, name: &str, path: &str) -> rusqlite::Result<()> {

@@ -85,6 +85,16 @@ pub(in crate::store::inbox) const SOURCES: &str = "WITH RECURSIVE known (name) A
   SELECT name FROM known WHERE name IS NOT NULL";
 
 impl Filter {
+    /// Whether it can match a message that is still in an outbox.
+    pub(crate) fn can_match_waiting(&self) -> bool {
+        self.states().is_none_or(|states| states.contains(&Status::Pending)) && !self.undelivered
+    }
+
+    /// Whether it names a customer or an event. Only such a search includes other agents' messages.
+    pub(crate) fn is_specific(&self) -> bool {
+        self.to.is_some() || self.key.is_some()
+    }
+
     /// The states that it leaves; none stands for all.
     pub fn states(&self) -> Option<Vec<Status>> {
         let wanted = |status: &Status| {
@@ -138,11 +148,6 @@ impl Filter {
             sql.push_str(" AND is_wanted_recipient(recipient, payload)");
         }
         sql
-    }
-
-    /// The messages that it leaves before `before`, newest first, at most so many.
-    pub fn find(&self, inbox: &Connection, before: i64, most: u32) -> rusqlite::Result<Matches> {
-        self.find_in(Region::KOREA, inbox, before, most)
     }
 
     /// Like [`Filter::find`], where numbers without a country code belong to `region`.

@@ -8,6 +8,7 @@ use crate::model::condition::{DestinationCondition, SourceCondition};
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Reason, ReasonCode};
 use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::SourceKind;
 
 /// What waits for a destination.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -192,6 +193,16 @@ pub fn destinations(inbox: &Connection) -> rusqlite::Result<Vec<DestinationRow>>
 }
 
 impl SourceState {
+    /// A source that no relay has reported on.
+    pub(crate) fn new(name: &str, path: &str) -> Self {
+        let state = SourceCondition::Ok.as_str().into();
+        Self { name: name.into(), path: path.into(), state, reason: None, reason_code: None, since_ms: None }
+    }
+
+    pub(crate) fn kind(&self) -> SourceKind {
+        SourceKind::of(&self.path)
+    }
+
     pub(crate) fn is_ok(&self) -> bool {
         SourceCondition::parse(&self.state) == SourceCondition::Ok
     }

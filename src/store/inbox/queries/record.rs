@@ -53,6 +53,29 @@ pub struct Record {
 }
 
 impl Record {
+    /// A message that is still in its outbox.
+    pub(crate) fn not_ingested(message: Message, source: &str) -> Self {
+        Self {
+            id: 0,
+            source: source.to_owned(),
+            rendered: None,
+            status: Status::Pending,
+            behind: false,
+            due_ms: message.not_before_ms,
+            taken_at_ms: message.created_at_ms,
+            updated_at_ms: message.created_at_ms,
+            asked_at_ms: None,
+            attempts: 0,
+            reason: None,
+            vendor_code: None,
+            vendor_ref: None,
+            delivery: None,
+            wiped: false,
+            doubt: None,
+            message,
+        }
+    }
+
     /// The message as its destination gets it.
     pub(crate) fn outgoing(&self) -> Message {
         rendered::apply(self.rendered.as_ref(), self.message.clone())

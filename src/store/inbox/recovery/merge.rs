@@ -12,10 +12,10 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::admin::sources::IS_SHARED;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::privacy::erase::early_mark;
 use crate::store::inbox::shared::hand_back::IS_NO_TOMBSTONE;
-use crate::store::inbox::shared::ownership::IS_SHARED;
 use crate::store::inbox::{Inbox, Turn, known_key, new_message_id, set_note};
 
 /// What is known about the replaced inbox.

@@ -8,17 +8,13 @@ use crate::model::content::Rendered;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
+use crate::store::inbox::admin::sources::IS_SHARED;
 use crate::store::inbox::queue::behind::Behind::{Confirmation, EarlierMessage};
 use crate::store::inbox::queue::claim::URGENCIES;
 use crate::store::inbox::{Arrival, InitialStatus, Turn};
 
-/// Begins the reason of a message that another agent has now.
-pub const GIVEN_AWAY: &str = "GIVEN_AWAY:";
 /// Begins the reason of a message that is HELD because another agent may have sent it.
 pub const MAY_BE_SENT: &str = "MAY_BE_SENT:";
-
-/// [`outbox::is_shared`](crate::store::outbox::is_shared) as a condition on the table `source`.
-pub(in crate::store::inbox) const IS_SHARED: &str = "source.path GLOB '*://*'";
 
 /// Of these destinations, each with so many messages as it can send soon, those that have enough to do for now: half of that, so
 /// that not each message is fetched by itself.
@@ -83,12 +79,6 @@ pub fn could_be_sent(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<i
 }
 
 impl Turn<'_> {
-    /// Takes a message over, which stays behind until [`Turn::confirm`]. It is the first of its ordering_key, whatever is on hold here,
-    /// unless it was fetched to be put on hold itself.
-    pub fn take_over_shared(&self, source: &str, arrival: &Arrival) -> rusqlite::Result<MessageId> {
-        self.take_over_shared_rendered(source, arrival, None)
-    }
-
     pub(crate) fn take_over_shared_rendered(
         &self,
         source: &str,

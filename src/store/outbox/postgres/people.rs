@@ -15,9 +15,6 @@ use crate::store::outbox::shared::SearchPage;
 pub use crate::store::outbox::shared::{Among, Reassigned, SharedRow, SharingAgent};
 use crate::store::outbox::sqlite::waiting::OutboxPage;
 
-/// Begins the reason of a row that another agent may have sent.
-pub const REASSIGNED: &str = "REASSIGNED:";
-
 /// How a message stands, as far as its row tells: see [`reason_in_outbox`](crate::store::inbox::reason_in_outbox).
 pub(super) const STATUS: &str = "CASE WHEN status NOT IN ('PUBLISHING', 'PUBLISHED') THEN status
                            WHEN status = 'PUBLISHING' OR reason IS NULL THEN 'PENDING'
@@ -256,22 +253,13 @@ fn shared_row(
     let taken_at_ms = row.get::<_, Option<i64>>("claimed_at_ms").unwrap_or(message.created_at_ms);
     let record = Record {
         doubt: reason::code(row.get("reason")).filter(|code| code.implies_doubt()).map(|_| Cause::Unrecorded),
-        id: 0,
-        source: source.to_owned(),
         status: Status::parse(status).unwrap_or(Status::Pending),
-        behind: false,
-        due_ms: message.not_before_ms,
         taken_at_ms,
         updated_at_ms: row.get::<_, Option<i64>>("updated_at_ms").unwrap_or(taken_at_ms),
-        asked_at_ms: None,
-        attempts: 0,
         reason: reason.filter(|_| !did_not_arrive),
-        vendor_code: None,
-        vendor_ref: None,
         delivery: did_not_arrive.then(|| "UNDELIVERED".into()),
-        rendered: None,
         wiped: message.recipient.is_empty(),
-        message,
+        ..Record::not_ingested(message, source)
     };
     // This agent is about to write it down.
     let is_on_its_way = is_claimed && agent.as_deref() == Some(this);

@@ -31,17 +31,6 @@ pub(crate) fn restore_token(path: &Path) -> Result<Option<String>, DbError> {
     meta(&OutboxFile::open(path, Use::Application)?, RESTORE_TOKEN).map_err(|error| DbError::new(path, error))
 }
 
-/// The next rows after that one, each with the state in which it begins here: as the outbox knows it, or HELD.
-pub fn rows_after(path: &Path, id: i64, most: u32) -> Result<Vec<(Row, InitialStatus)>, DbError> {
-    let initial = |state| match state {
-        RowState::Ended(status, reason) => InitialStatus::Ended(status, reason),
-        RowState::Open { holds, .. } => {
-            InitialStatus::Hold(Holds::parse(Some(&holds)).with(&Holds::parse(Some(MAY_BE_SENT))).to_string())
-        }
-    };
-    Ok(states_after(path, id, most)?.into_iter().map(|(row, state)| (row, initial(state))).collect())
-}
-
 /// The next rows after that one, each with what the outbox knows of it.
 pub(crate) fn states_after(path: &Path, id: i64, limit: u32) -> Result<Vec<(Row, RowState)>, DbError> {
     let outbox = OutboxFile::open(path, Use::Application)?;

@@ -21,12 +21,6 @@ pub(crate) struct Installed {
     pub(crate) drift: Drift,
 }
 
-/// Makes the outbox tables in an application's file, and changes nothing else in it. Tells which agent the file belongs to: a
-/// new one belongs to this.
-pub fn install(path: &Path, name: &str, agent: &str) -> Result<String, DbError> {
-    install_as(path, name, agent, None).map(|installed| installed.owner.unwrap_or_default())
-}
-
 /// Like [`install`]. Without `table`, an existing outbox keeps its name and a new one is called `outbox`.
 pub(crate) fn install_as(
     path: &Path,

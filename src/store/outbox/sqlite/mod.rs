@@ -31,7 +31,6 @@ use std::time::Duration;
 use rusqlite::{Connection, OptionalExtension, TransactionBehavior};
 
 pub(crate) use self::file::OutboxFile;
-pub use self::install::install;
 use self::pace::Pace;
 use self::row::{MESSAGE, read};
 use self::watch::Watch;

@@ -60,17 +60,7 @@ fn front_of_queue(version: u32) -> String {
     }
 }
 
-/// Those that the filter leaves, newest first. (All of them are PENDING.)
-pub fn list(path: &Path, filter: &Filter, most: u32) -> Result<Vec<Row>, DbError> {
-    list_in(Region::KOREA, path, filter, most)
-}
-
-/// Like [`list`], where numbers without a country code belong to `region`.
-pub(crate) fn list_in(region: Region, path: &Path, filter: &Filter, most: u32) -> Result<Vec<Row>, DbError> {
-    look(path, |outbox| matching(outbox, region, filter, i64::MAX, most))
-}
-
-/// Like [`list_in`], among the rows with a lower id. It waits for a lock, because one failed page fails a whole export.
+/// The matching rows with an id below `before`, newest first. Numbers without a country code belong to `region`.
 pub(crate) fn list_before(
     region: Region,
     path: &Path,

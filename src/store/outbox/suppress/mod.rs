@@ -1,18 +1,14 @@
 //! The table `suppress` in `outbox.db`.
-//!
-//! The public functions need only that file: they assume region KR, and scan the table to find a recipient. The agent uses the
-//! submodules, which work with the index in `inbox.db`.
 
 pub(crate) mod head;
 pub(crate) mod log;
 pub(crate) mod rows;
 pub(crate) mod search;
 
-use rusqlite::{Connection, TransactionBehavior};
+use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use self::search::Matches;
-use crate::model::recipient;
 use crate::model::recipient::Region;
 use crate::policy::consent::OptOut;
 use crate::store::inbox::opt_outs::OptOutRow;
@@ -40,39 +36,6 @@ impl Listed {
     fn new(OptOutRow { id, identity, note, at_ms }: OptOutRow) -> Self {
         Self { id, recipient: identity.recipient.lossy().into(), covers: identity.scope(), note, at_ms }
     }
-}
-
-/// Adds opt-outs in one transaction. Returns the number of new rows.
-pub fn add(
-    outbox: &mut Connection,
-    recipients: &[&str],
-    opt_out: &OptOut,
-    note: Option<&str>,
-    at_ms: i64,
-) -> rusqlite::Result<usize> {
-    let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    let mut added = 0;
-    for text in recipients {
-        let row = OptOutRow::new(&recipient::stored_form(text, Region::KOREA), opt_out, note, at_ms);
-        added += usize::from(rows::insert(&tx, &row)?);
-    }
-    tx.commit().map(|()| added)
-}
-
-/// Removes the opt-outs with exactly this scope that are not newer than `until_ms`. Returns how many recipients had one.
-pub fn remove(
-    outbox: &mut Connection,
-    recipients: &[&str],
-    opt_out: &OptOut,
-    until_ms: i64,
-) -> rusqlite::Result<usize> {
-    let mut matches = Matches::of_recipients(outbox, None, Region::KOREA, recipients)?;
-    let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    let mut removed = 0;
-    for text in recipients {
-        removed += usize::from(!matches.delete(&tx, text, opt_out, until_ms)?.is_empty());
-    }
-    tx.commit().map(|()| removed)
 }
 
 /// The rows with an id below `before`, newest first: all, or those of one recipient.

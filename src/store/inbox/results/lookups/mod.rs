@@ -18,11 +18,6 @@ use crate::store::inbox::{By, Move, Signal, Turn, note, set_note};
 const PAUSE_MS: (i64, i64) = (10_000, 6 * 3_600_000);
 
 impl Turn<'_> {
-    /// The message that should be looked up next.
-    pub fn next_lookup(&self, destination: &DestinationName) -> rusqlite::Result<Option<(i64, MessageId)>> {
-        self.next_lookup_except(destination, &[])
-    }
-
     pub(crate) fn next_lookup_except(
         &self,
         destination: &DestinationName,

@@ -6,7 +6,7 @@ mod awaited;
 use rusqlite::{OptionalExtension, params};
 
 use crate::model::message::{DestinationName, MessageId};
-use crate::model::reports::{Progress, Report, VendorReport};
+use crate::model::reports::{Progress, VendorReport};
 use crate::policy::consent::OptOut;
 use crate::store::inbox::Turn;
 
@@ -55,15 +55,6 @@ impl ReportsTaken {
 }
 
 impl Turn<'_> {
-    /// Takes in what the vendor of this destination reports.
-    pub fn take_reports(
-        &self,
-        destination: &DestinationName,
-        reports: &[Report],
-    ) -> rusqlite::Result<ReportsTaken> {
-        self.take_vendor_reports(destination, &reports.iter().cloned().map(Into::into).collect::<Vec<_>>())
-    }
-
     pub(crate) fn take_vendor_reports(
         &self,
         destination: &DestinationName,

@@ -1,0 +1,135 @@
+//! Released methods that the agent no longer calls.
+
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+use rusqlite::Connection;
+
+use crate::adapters::contract::WebhookRequest;
+use crate::adapters::http::template::{Escaping, Scope, Template, Variables};
+use crate::base::clock;
+use crate::config::{Problem, SettingsError};
+use crate::engine::destination::{Destination, UNNAMED};
+use crate::model::lifecycle::Status;
+use crate::model::message::{DestinationName, Message, MessageId};
+use crate::model::recipient::Region;
+use crate::model::reports::{Delivery, Report, status_after_report};
+use crate::operations::messages::batch::{Changed, Changes};
+use crate::operations::{Operator, Refusal};
+use crate::policy::environment::Environment;
+use crate::store::db::DbError;
+use crate::store::inbox::{Arrival, Filter, Inbox, Matches, ReportsTaken, Turn};
+
+const PLAIN: Scope<'static> = Scope { is_neutral: false, secrets: &BTreeMap::new() };
+
+impl Delivery {
+    /// The new state of a message that was reported so, if it gets one.
+    pub fn settles(self, status: Status) -> Option<Status> {
+        status_after_report(status, Some(self))
+    }
+}
+
+impl Template {
+    /// Compiles it, and refuses one that no message could fill.
+    pub fn compile(source: &str, escaping: Escaping) -> Result<Self, String> {
+        Self::compile_in(source, escaping, PLAIN)
+    }
+
+    /// Fills in one message, or says why it does not fit, without repeating a value.
+    pub fn render(&self, message: &Message) -> Result<Vec<u8>, String> {
+        let variables = Variables {
+            message,
+            recipient: &message.recipient,
+            sms: None,
+            secrets: PLAIN.secrets,
+            region: Region::default(),
+        };
+        self.fill(&variables).map_err(|error| error.detail)
+    }
+}
+
+impl SettingsError {
+    /// Whether all that is missing are secrets that only the service is given.
+    pub fn is_for_the_service(&self) -> bool {
+        let for_it =
+            |problem: &Problem| ["(credential:", "(env:"].iter().any(|kind| problem.what.starts_with(kind));
+        matches!(self, Self::Wrong(_, problems) if problems.iter().all(for_it))
+    }
+}
+
+impl Environment {
+    /// From `[agent] environment` and `allowed_recipients`.
+    pub fn new(environment: &str, allowed_recipients: &[String]) -> Self {
+        Self::in_region(environment, allowed_recipients, Region::KOREA)
+    }
+}
+
+impl Inbox {
+    /// Opens the file anew and makes its WAL durable: after a commit that reported an error and may be in the file all the same.
+    pub fn reopen(&mut self) -> Result<(), DbError> {
+        self.distrust_wal();
+        self.reconnect()
+    }
+}
+
+impl Filter {
+    /// The messages that it leaves before `before`, newest first, at most so many.
+    pub fn find(&self, inbox: &Connection, before: i64, most: u32) -> rusqlite::Result<Matches> {
+        self.find_in(Region::KOREA, inbox, before, most)
+    }
+}
+
+impl Turn<'_> {
+    /// The message that should be looked up next.
+    pub fn next_lookup(&self, destination: &DestinationName) -> rusqlite::Result<Option<(i64, MessageId)>> {
+        self.next_lookup_except(destination, &[])
+    }
+
+    /// Takes in what the vendor of this destination reports.
+    pub fn take_reports(
+        &self,
+        destination: &DestinationName,
+        reports: &[Report],
+    ) -> rusqlite::Result<ReportsTaken> {
+        self.take_vendor_reports(destination, &reports.iter().cloned().map(Into::into).collect::<Vec<_>>())
+    }
+
+    /// Takes a message over, which stays behind until [`Turn::confirm`]. It is the first of its ordering_key, whatever is on hold here,
+    /// unless it was fetched to be put on hold itself.
+    pub fn take_over_shared(&self, source: &str, arrival: &Arrival) -> rusqlite::Result<MessageId> {
+        self.take_over_shared_rendered(source, arrival, None)
+    }
+}
+
+impl Destination {
+    /// Whether the vendor has lookups, and none is in flight.
+    pub fn may_look_up(&self) -> bool {
+        self.settings.capabilities().lookup && self.look_ups_in_flight().is_empty()
+    }
+
+    /// A worker looks a message up.
+    pub fn start_look_up(&mut self, now: Instant) {
+        self.start_look_up_of(UNNAMED, now);
+    }
+}
+
+impl Operator {
+    /// Takes reports in. Once this returns without a refusal they are on disk; until then the vendor has to post them again.
+    pub fn take_reports(&self, destination: &str, secret: &str, body: &[u8]) -> Result<(), Refusal> {
+        let request = WebhookRequest {
+            method: "POST",
+            path: &[secret],
+            body,
+            now_ms: clock::wall_ms(),
+            ..WebhookRequest::default()
+        };
+        self.take_webhook(destination, &request)
+    }
+}
+
+impl Changes<'_> {
+    /// All messages that the filter leaves.
+    pub fn all(&self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
+        self.all_where(filter, |_| true, done)
+    }
+}

@@ -1,0 +1,97 @@
+//! The public modules `inbox` and `outbox`: those of `store`, and the released functions that the agent no longer calls.
+
+/// The agent's database, `inbox.db`, which owns the state of every message.
+pub mod inbox {
+    pub use crate::store::inbox::*;
+
+    /// Begins the reason of a message that another agent has now.
+    pub const GIVEN_AWAY: &str = "GIVEN_AWAY:";
+}
+
+/// The tables into which applications insert their messages.
+pub mod outbox {
+    pub use crate::store::outbox::*;
+
+    /// Whether the path of a source is the URL of a database that several agents share.
+    pub fn is_shared(path: &str) -> bool {
+        crate::store::inbox::SourceKind::of(path) == crate::store::inbox::SourceKind::Shared
+    }
+
+    /// The table `suppress` in `outbox.db`.
+    pub mod suppress {
+        pub use crate::compat::opt_outs::{add, remove};
+        pub use crate::store::outbox::suppress::*;
+    }
+
+    /// An outbox in PostgreSQL, which several agents share.
+    #[cfg(feature = "postgres")]
+    pub mod postgres {
+        pub use crate::store::outbox::postgres::*;
+
+        #[doc(hidden)]
+        pub mod people {
+            pub use crate::store::outbox::postgres::people::*;
+
+            /// Begins the reason of a row that another agent may have sent.
+            pub const REASSIGNED: &str = "REASSIGNED:";
+        }
+    }
+
+    /// An outbox in a SQLite file.
+    pub mod sqlite {
+        pub use crate::store::outbox::sqlite::*;
+
+        #[doc(hidden)]
+        pub mod adopt {
+            pub use super::functions::rows_after;
+            pub use crate::store::outbox::sqlite::adopt::*;
+        }
+
+        pub use self::functions::install;
+
+        #[doc(hidden)]
+        pub mod waiting {
+            pub use super::functions::list;
+            pub use crate::store::outbox::sqlite::waiting::*;
+        }
+
+        mod functions {
+            use std::path::Path;
+
+            use crate::model::reason::Holds;
+            use crate::model::recipient::Region;
+            use crate::store::db::DbError;
+            use crate::store::inbox::recovery::adopt::{MAY_BE_SENT, RowState};
+            use crate::store::inbox::{Filter, InitialStatus};
+            use crate::store::outbox::Row;
+            use crate::store::outbox::sqlite::adopt::states_after;
+            use crate::store::outbox::sqlite::install::install_as;
+            use crate::store::outbox::sqlite::waiting::list_before;
+
+            /// The next rows after that one, each with the state in which it begins here: as the outbox knows it, or HELD.
+            pub fn rows_after(path: &Path, id: i64, most: u32) -> Result<Vec<(Row, InitialStatus)>, DbError> {
+                let initial = |state| match state {
+                    RowState::Ended(status, reason) => InitialStatus::Ended(status, reason),
+                    RowState::Open { holds, .. } => InitialStatus::Hold(
+                        Holds::parse(Some(&holds)).with(&Holds::parse(Some(MAY_BE_SENT))).to_string(),
+                    ),
+                };
+                Ok(states_after(path, id, most)?
+                    .into_iter()
+                    .map(|(row, state)| (row, initial(state)))
+                    .collect())
+            }
+
+            /// Makes the outbox tables in an application's file, and changes nothing else in it. Tells which agent the file belongs to: a
+            /// new one belongs to this.
+            pub fn install(path: &Path, name: &str, agent: &str) -> Result<String, DbError> {
+                install_as(path, name, agent, None).map(|installed| installed.owner.unwrap_or_default())
+            }
+
+            /// Those that the filter leaves, newest first. (All of them are PENDING.)
+            pub fn list(path: &Path, filter: &Filter, most: u32) -> Result<Vec<Row>, DbError> {
+                list_before(Region::KOREA, path, filter, i64::MAX, most)
+            }
+        }
+    }
+}

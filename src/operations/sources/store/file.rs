@@ -1,0 +1,189 @@
+//! A SQLite file as a [`SourceStore`]. Each call opens the file anew, so that it never stays open in an application's way.
+
+use std::path::{Path, PathBuf};
+
+use rusqlite::Connection;
+
+use super::{SourceStore, Unreadable};
+use crate::model::message::Message;
+use crate::model::reason::ReasonCode;
+use crate::operations::verdicts::{Grade, Verdicts};
+use crate::operations::{Filter, Operator, Refusal};
+use crate::store::db::migrate::{Migrations, OUTBOX};
+use crate::store::db::{DbError, Use};
+use crate::store::inbox::admin::batches::{Member, MemberQuery};
+use crate::store::inbox::{self, Load, Record, SourceState};
+use crate::store::outbox::batches::Definition;
+use crate::store::outbox::drift::Drift;
+use crate::store::outbox::shared::SharedRow;
+use crate::store::outbox::sqlite::migrate::Migration;
+use crate::store::outbox::sqlite::waiting::{self, OutboxPage};
+use crate::store::outbox::sqlite::{self, batches};
+use crate::store::outbox::{OWN, Row, Source};
+
+pub(super) struct FileSource<'a> {
+    operator: &'a Operator,
+    state: SourceState,
+    /// Stays open between the calls for a batch.
+    own: Option<OwnOutbox>,
+}
+
+impl<'a> FileSource<'a> {
+    pub(super) fn new(operator: &'a Operator, state: SourceState) -> Self {
+        Self { operator, state, own: None }
+    }
+
+    fn path(&self) -> &Path {
+        self.state.path.as_ref()
+    }
+
+    fn unowned(&self, row: Row) -> SharedRow {
+        SharedRow { record: Record::not_ingested(row.message, &self.state.name), agent: None }
+    }
+
+    fn with_migration<T>(
+        &self,
+        work: impl FnOnce(&Migration<'_>) -> Result<T, DbError>,
+    ) -> Result<T, Refusal> {
+        let (reader, path, source) = (self.operator.read()?, self.path(), &self.state.name);
+        let table = inbox::admin::drift::table_of(&reader, source)?
+            .and_then(|name| name.parse().ok())
+            .unwrap_or_default();
+        let is_known = |key: &str| inbox::has_key(&reader, source, key);
+        Ok(work(&Migration { path, source, agent: &inbox::agent_id(&reader)?, table, is_known: &is_known })?)
+    }
+
+    fn with_batches<T>(
+        &mut self,
+        work: impl FnOnce(&mut Connection) -> rusqlite::Result<T>,
+    ) -> Result<T, Refusal> {
+        assert_eq!(self.state.name, OWN, "an application's file has no batches");
+        let own = self.own.take().map_or_else(|| OwnOutbox::open(self.operator), Ok)?;
+        self.own.insert(own).run(work)
+    }
+}
+
+impl SourceStore for FileSource<'_> {
+    fn state(&self) -> &SourceState {
+        &self.state
+    }
+
+    fn backlog(&mut self, inbox: &Connection) -> Result<Load, Unreadable> {
+        match waiting::count(self.path(), |key| inbox::has_key(inbox, &self.state.name, key)) {
+            Ok((waiting, oldest_ms)) => Ok(Load { waiting, oldest_ms, ..Load::default() }),
+            Err(error) => Err(Unreadable {
+                reason: error.source_reason(),
+                may_be_drift: matches!(error, DbError::Sqlite { .. }),
+            }),
+        }
+    }
+
+    fn find(&mut self, name: &str) -> Result<Option<SharedRow>, Refusal> {
+        Ok(waiting::named(self.path(), name)?.map(|row| self.unowned(row)))
+    }
+
+    fn search(&mut self, filter: &Filter, before: i64, limit: u32) -> Result<Vec<(i64, SharedRow)>, Refusal> {
+        if !filter.can_match_waiting() {
+            return Ok(Vec::new());
+        }
+        let rows =
+            waiting::list_before(self.operator.settings.agent.region, self.path(), filter, before, limit)?;
+        Ok(rows.into_iter().map(|row| (row.place.id(), self.unowned(row))).collect())
+    }
+
+    fn page(&mut self, after: i64, limit: u32) -> Result<OutboxPage, Refusal> {
+        Ok(waiting::page(self.path(), after, limit)?)
+    }
+
+    /// Opens the file, because its relay may not have looked at it yet.
+    fn check(&mut self, verdicts: &mut Verdicts) {
+        let source = &self.state;
+        let what = format!("source {}", source.name);
+        match sqlite::drift::inspect(self.path()) {
+            Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
+            Ok(drift) if drift.stops_sending() => verdicts.schema(&source.name, &drift, &OUTBOX.migrations),
+            Ok(_) if !source.is_ok() && source.reason_code != Some(ReasonCode::SourceDrift) => {
+                verdicts.add(
+                    Grade::Bad,
+                    &what,
+                    format!("{}: {}", source.path, source.reason.as_deref().unwrap_or_default()),
+                );
+            }
+            Ok(drift) => {
+                if source.name != OWN {
+                    verdicts.add(Grade::Ok, &what, &source.path);
+                }
+                verdicts.schema(&source.name, &drift, &OUTBOX.migrations);
+            }
+        }
+    }
+
+    fn migrations(&mut self) -> Result<&'static Migrations, Refusal> {
+        Ok(&OUTBOX.migrations)
+    }
+
+    fn drift(&mut self) -> Result<Drift, Refusal> {
+        Ok(sqlite::drift::inspect(self.path())?)
+    }
+
+    fn migration_script(&mut self, _refuses_old_agents: bool) -> Result<String, Refusal> {
+        self.with_migration(|migration| migration.script())
+    }
+
+    fn migrate(&mut self) -> Result<Drift, Refusal> {
+        self.with_migration(|migration| migration.run())
+    }
+
+    fn advice_after_repair(&mut self) -> Result<Option<&'static str>, Refusal> {
+        let owner =
+            sqlite::adopt::served_by(&Source { name: self.state.name.clone(), path: self.path().into() })?;
+        Ok(owner
+            .is_none()
+            .then_some("Another agent may have sent from this file. Run `onceward adopt` to resume sending."))
+    }
+
+    fn has_all_keys(&mut self) -> Result<bool, Refusal> {
+        Ok(true)
+    }
+
+    fn batches(&mut self) -> Result<Vec<Definition>, Refusal> {
+        Ok(Definition::parse_all(&self.with_batches(|outbox| batches::definitions(outbox))?))
+    }
+
+    fn define_batch(&mut self, batch: &Definition) -> Result<(), Refusal> {
+        self.with_batches(|outbox| batches::define(outbox, batch))
+    }
+
+    fn batch_members(
+        &mut self,
+        query: MemberQuery<'_>,
+        visit: &mut dyn FnMut(Member),
+    ) -> Result<(), Refusal> {
+        self.with_batches(|outbox| batches::members(outbox, query, visit))
+    }
+
+    fn insert_into_batch(&mut self, messages: &[Message]) -> Result<u32, Refusal> {
+        self.with_batches(|outbox| batches::insert(outbox, messages))
+    }
+}
+
+/// A connection to `outbox.db`, read-only unless the operator can write.
+pub(crate) struct OwnOutbox {
+    path: PathBuf,
+    connection: Connection,
+}
+
+impl OwnOutbox {
+    pub(crate) fn open(operator: &Operator) -> Result<Self, Refusal> {
+        let path = sqlite::own_path(&operator.settings.agent.state_dir);
+        let purpose = if operator.dispatcher.is_some() { Use::Own } else { Use::Reading };
+        Ok(Self { connection: OUTBOX.open(&path, purpose)?, path })
+    }
+
+    pub(crate) fn run<T>(
+        &mut self,
+        work: impl FnOnce(&mut Connection) -> rusqlite::Result<T>,
+    ) -> Result<T, Refusal> {
+        work(&mut self.connection).map_err(|error| DbError::new(&self.path, error).into())
+    }
+}

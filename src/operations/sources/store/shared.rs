@@ -1,0 +1,192 @@
+//! A shared outbox as a [`SourceStore`].
+
+use rusqlite::Connection;
+
+use super::{SourceStore, Timeout, Unreadable};
+use crate::base::clock;
+use crate::config::SourceSettings;
+use crate::model::message::Message;
+use crate::model::reason::ReasonCode;
+use crate::operations::sources::sharing::LONG;
+use crate::operations::sources::status::COUNTED;
+use crate::operations::verdicts::{Grade, Verdicts};
+use crate::operations::{Filter, Kind, Operator, Refusal};
+use crate::store::db::DbError;
+use crate::store::db::migrate::Migrations;
+use crate::store::inbox::admin::batches::{Member, MemberQuery};
+use crate::store::inbox::{self, Load, SourceState};
+use crate::store::outbox::batches::Definition;
+use crate::store::outbox::drift::Drift;
+use crate::store::outbox::shared::{self, Among, SearchPage, SharedRow, SharedStore};
+use crate::store::outbox::sqlite::waiting::OutboxPage;
+
+pub(crate) struct SharedSource<'a> {
+    operator: &'a Operator,
+    state: SourceState,
+    /// `None` if it was removed from the settings.
+    settings: Option<&'a SourceSettings>,
+    timeout: Timeout,
+    /// The connection for [`Timeout::Full`], and this agent's name in the outbox.
+    connection: Option<(Box<dyn SharedStore>, String)>,
+}
+
+impl<'a> SharedSource<'a> {
+    pub(super) fn new(operator: &'a Operator, state: SourceState, timeout: Timeout) -> Self {
+        let settings = operator.settings.sources.iter().find(|source| source.name == state.name);
+        Self { operator, state, settings, timeout, connection: None }
+    }
+
+    /// For [`SourceStore::check`] with settings that the agent has not loaded yet.
+    pub(crate) fn to_check(operator: &'a Operator, source: &'a SourceSettings) -> Self {
+        Self {
+            settings: Some(source),
+            ..Self::new(operator, SourceState::new(&source.name, &source.url), Timeout::Full)
+        }
+    }
+
+    fn run<T>(
+        &mut self,
+        work: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,
+    ) -> Result<T, Refusal> {
+        if let (Timeout::Short, Some(source)) = (self.timeout, self.settings) {
+            return self.operator.ask_shared(source, work).map_err(|why| Refusal::new(Kind::Io, why));
+        }
+        let connection =
+            self.connection.take().map_or_else(|| self.operator.connect(&self.state.name), Ok)?;
+        let (store, this) = self.connection.insert(connection);
+        Ok(work(store.as_mut(), this)?)
+    }
+}
+
+impl SourceStore for SharedSource<'_> {
+    fn state(&self) -> &SourceState {
+        &self.state
+    }
+
+    fn backlog(&mut self, inbox: &Connection) -> Result<Load, Unreadable> {
+        if self.settings.is_none() {
+            let reason = ReasonCode::SourceRemoved
+                .with(self.state.reason.as_deref().unwrap_or("it is not in the settings"));
+            return Err(Unreadable { reason, may_be_drift: false });
+        }
+        let name = self.state.name.clone();
+        let is_in_transit = |key: &&String| !inbox::has_key(inbox, &name, key).unwrap_or(false);
+        self.run(|store, this| {
+            let mut load = store.waiting(COUNTED)?;
+            load.waiting += store.claimed_keys(this, COUNTED)?.iter().filter(is_in_transit).count() as u32;
+            Ok(load)
+        })
+        .map_err(|refusal| Unreadable {
+            reason: ReasonCode::SourceUnusable.with(refusal.text),
+            may_be_drift: true,
+        })
+    }
+
+    fn find(&mut self, name: &str) -> Result<Option<SharedRow>, Refusal> {
+        Ok(self.run(|store, this| store.find(name, this))?.map(|row| self.operator.routed(row)))
+    }
+
+    fn search(&mut self, filter: &Filter, before: i64, limit: u32) -> Result<Vec<(i64, SharedRow)>, Refusal> {
+        let (operator, among) =
+            (self.operator, if filter.is_specific() { Among::All } else { Among::Waiting });
+        let page = SearchPage { among, before, limit };
+        let rows =
+            self.run(|store, this| store.search_page(filter, &operator.settings.routes, this, page))?;
+        Ok(rows.into_iter().map(|(id, row)| (id, operator.routed(row))).collect())
+    }
+
+    fn page(&mut self, after: i64, limit: u32) -> Result<OutboxPage, Refusal> {
+        self.run(|store, this| store.page(this, after, limit))
+    }
+
+    fn check(&mut self, verdicts: &mut Verdicts) {
+        let what = format!("source {}", self.state.name);
+        if let Some(Err(error)) = self.settings.map(|source| check(source, &what, verdicts)) {
+            verdicts.add(Grade::Bad, &what, error.to_string());
+        }
+    }
+
+    fn migrations(&mut self) -> Result<&'static Migrations, Refusal> {
+        self.run(|store, _| Ok(store.migrations()))
+    }
+
+    fn drift(&mut self) -> Result<Drift, Refusal> {
+        self.run(|store, _| store.drift())
+    }
+
+    fn migration_script(&mut self, refuses_old_agents: bool) -> Result<String, Refusal> {
+        self.run(|store, _| store.migration_script(refuses_old_agents))
+    }
+
+    fn migrate(&mut self) -> Result<Drift, Refusal> {
+        let name = self.state.name.clone();
+        let mut store = self.operator.connect(&name)?.0.with_patience(LONG);
+        let drift = store.drift()?;
+        if drift.stops_sending() {
+            // A stopped agent has not seen the drift.
+            self.operator.write(move |turn| turn.suspend_source(&name))?;
+        }
+        store.migrate(&drift)?;
+        Ok(drift)
+    }
+
+    fn advice_after_repair(&mut self) -> Result<Option<&'static str>, Refusal> {
+        Ok(Some("If tables were recreated, grant the application its privileges again."))
+    }
+
+    fn has_all_keys(&mut self) -> Result<bool, Refusal> {
+        self.run(|store, _| store.has_all_keys())
+    }
+
+    fn batches(&mut self) -> Result<Vec<Definition>, Refusal> {
+        Ok(Definition::parse_all(&self.run(|store, _| store.batch_definitions())?))
+    }
+
+    fn define_batch(&mut self, batch: &Definition) -> Result<(), Refusal> {
+        self.run(|store, _| store.define_batches(&[(batch.key(), batch.to_json())]))?;
+        if self.batches()?.iter().any(|stored| stored.secret == batch.secret) {
+            return Ok(());
+        }
+        Err(Refusal::try_again(
+            "another server has just started a batch with this name. Upload the file again",
+        ))
+    }
+
+    fn batch_members(
+        &mut self,
+        query: MemberQuery<'_>,
+        visit: &mut dyn FnMut(Member),
+    ) -> Result<(), Refusal> {
+        self.run(|store, _| store.batch_members(query, visit))
+    }
+
+    fn insert_into_batch(&mut self, messages: &[Message]) -> Result<u32, Refusal> {
+        self.run(|store, _| store.insert_into_batch(messages))
+    }
+}
+
+fn check(source: &SourceSettings, what: &str, verdicts: &mut Verdicts) -> Result<(), DbError> {
+    let begun = clock::mono();
+    let mut store = shared::connect(source)?;
+    let drift = store.drift()?;
+    if drift.stops_sending() {
+        verdicts.schema(&source.name, &drift, store.migrations());
+        return Ok(());
+    }
+    let warnings = store.check()?;
+    let ms = clock::mono().saturating_duration_since(begun).as_millis();
+    verdicts.add(Grade::Ok, what, format!("{}: connected and ran a transaction in {ms} ms", source.url));
+    verdicts.schema(&source.name, &drift, store.migrations());
+    match store.never_due().map(|ids| ids.join(", ")) {
+        Ok(ids) if ids.is_empty() => {}
+        Ok(ids) => {
+            let text = format!(
+                "not_before_ms is not in epoch milliseconds in these rows of onceward.outbox: {ids}. Correct or delete them"
+            );
+            verdicts.add(Grade::Bad, what, text);
+        }
+        Err(error) => verdicts.add(Grade::Bad, what, error.to_string()),
+    }
+    warnings.into_iter().for_each(|text| verdicts.add(Grade::Warning, what, text));
+    Ok(())
+}
