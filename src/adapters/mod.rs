@@ -26,8 +26,8 @@ use crate::base::text::euckr;
 use crate::model::message::{Message, MessageId, NotSentKind, NotSentProof, Outcome, Reply, Sending, Timing};
 use crate::model::reason::ReasonCode;
 use crate::model::reports::{LookedUp, Report};
-use crate::net::client::{Answer, Exchange};
-use crate::net::{client, pace};
+use crate::net::client::{self, Answer, Exchange};
+use crate::net::pace;
 
 /// Longer values of a vendor are no ids and no codes.
 const SHORT_TEXT_CHARS_MAX: usize = 200;

@@ -8,8 +8,8 @@ use std::time::Duration;
 use indicatif::ProgressBar;
 use onceward_sandbox::{Options, Sandbox, magic_faults};
 
-use super::print::outln;
-use super::{init, print};
+use super::init;
+use super::print::{self, outln};
 use crate::base::clock;
 use crate::config::{SAMPLE_PASSWORD_FILE, Settings, sample};
 use crate::model::lifecycle::Status;

@@ -3,6 +3,7 @@
 
 use std::fmt;
 
+use Status::*;
 use rusqlite::types::{FromSql, FromSqlError, FromSqlResult, ToSql, ToSqlOutput, ValueRef};
 
 /// Where a message is in its life.
@@ -43,8 +44,6 @@ pub enum Status {
     /// An operator or the application cancelled it.
     Cancelled,
 }
-
-use Status::*;
 
 impl Status {
     /// All of them, in the order in which people read them.

@@ -69,10 +69,9 @@ use crate::config::{DEFAULT_PATH, Settings};
 use crate::engine::dispatcher::{ToDispatcher, WriteError};
 use crate::store::db::migrate::INBOX;
 use crate::store::db::pool::{Pool, Reader};
-use crate::store::inbox;
 pub use crate::store::inbox::Filter;
 use crate::store::inbox::recovery::moving::Retirement;
-use crate::store::inbox::{SourceKind, SourceState, Turn};
+use crate::store::inbox::{self, SourceKind, SourceState, Turn};
 use crate::store::outbox::shared::ReportExchange;
 
 /// A question or an action.

@@ -7,11 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use super::channel;
 use crate::config::Settings;
-use crate::model::content::Native;
+use crate::model::content::{self, Native};
 use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
-use crate::model::recipient::Region;
-use crate::model::{content, recipient};
+use crate::model::recipient::{self, Region};
 
 /// The scope of an opt-out. An empty field matches everything.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, clap::Args, schemars::JsonSchema)]

@@ -3,8 +3,7 @@
 
 use super::number::canonical;
 use crate::model::message::Message;
-use crate::model::recipient;
-use crate::model::recipient::Region;
+use crate::model::recipient::{self, Region};
 
 /// The rule of one agent.
 #[derive(Clone, Debug)]

@@ -15,8 +15,7 @@ use jiff::tz::TimeZone;
 
 use self::environment::Environment;
 use self::window::{Hours, Window};
-use crate::base::clock;
-use crate::base::clock::Now;
+use crate::base::clock::{self, Now};
 use crate::config::Settings;
 pub use crate::model::fingerprint;
 use crate::model::message::{Class, Message};

@@ -9,8 +9,7 @@ use crate::adapters::contract::{Adapter, AdapterType, Posted, Queries, WebhookEr
 use crate::adapters::{Capabilities, DestinationSettings, Fit, FollowUp, NeutralChannels, Reports, Unfit};
 use crate::model::content::Limits;
 use crate::model::message::Message;
-use crate::model::recipient;
-use crate::model::recipient::frozen;
+use crate::model::recipient::{self, frozen};
 use crate::model::reports::Delivery;
 use crate::net::client::ClientSettings;
 use crate::settings::reader::Section;

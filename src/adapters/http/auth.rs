@@ -8,8 +8,7 @@ use toml::de::DeValue;
 
 use super::headers::sendable;
 use super::oauth2::OAuth2;
-use crate::base::standard_webhooks;
-use crate::base::standard_webhooks::SigningKey;
+use crate::base::standard_webhooks::{self, SigningKey};
 use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets, place};
 

@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use super::codes::{ERRORS, NOT_FOUND, REFUSALS, STATUSES};
-use crate::adapters::rest::Search;
-use crate::adapters::{NoReports, rest, short_text};
+use crate::adapters::rest::{self, Search};
+use crate::adapters::{NoReports, short_text};
 use crate::model::message::Outcome;
 use crate::model::reports::{Balance, Progress, Resemblance, VendorReport};
 use crate::net::client::Answer;

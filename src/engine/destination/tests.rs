@@ -1,5 +1,8 @@
 //! What a destination allows after each event. Times are in seconds since the start.
 
+use Do::{End, Look, Probe, Probed, Send, TryNow};
+use Ended::{Denied, Refused, Throttled, Unknown, Unreachable, Well};
+
 use super::*;
 use crate::config::Settings;
 use crate::model::message::NotSentProof;
@@ -18,7 +21,6 @@ enum Do {
     Look,
     TryNow,
 }
-use Do::{End, Look, Probe, Probed, Send, TryNow};
 
 #[derive(Clone, Copy, Debug)]
 enum Ended {
@@ -30,7 +32,6 @@ enum Ended {
     /// Asked to slow down for so many seconds; 0: did not say for how long.
     Throttled(u64),
 }
-use Ended::{Denied, Refused, Throttled, Unknown, Unreachable, Well};
 
 impl Ended {
     fn outcome(self) -> Outcome {

@@ -8,8 +8,7 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::clock;
-use crate::base::clock::{JUMP_MS, Now};
+use crate::base::clock::{self, JUMP_MS, Now};
 use crate::model::message::Class;
 use crate::store::inbox::{Turn, Waiting};
 

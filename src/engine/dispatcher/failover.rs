@@ -16,9 +16,8 @@ use crate::model::content::Rendered;
 use crate::model::message::{DestinationName, Message, NotSentKind, Outcome};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::policy::{Verdict, consent, route};
-use crate::store::inbox;
 use crate::store::inbox::queue::failover::{ActiveFailover, QueuePosition, origin};
-use crate::store::inbox::{Waiting, opt_outs};
+use crate::store::inbox::{self, Waiting, opt_outs};
 
 /// Messages that one turn examines per direction.
 const EXAMINED_MAX: usize = 256;

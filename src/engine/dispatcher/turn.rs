@@ -10,8 +10,8 @@ use crate::base::{clock, disk};
 use crate::engine::destination::Permit;
 use crate::model::message::Sending;
 use crate::store::db::{self, DbError};
+use crate::store::inbox;
 use crate::store::inbox::queue::limits::{Limiter, Reading};
-use crate::store::inbox::{self};
 
 /// Maximum number of events in one turn.
 const EVENTS_MAX: usize = 256;

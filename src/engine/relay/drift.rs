@@ -9,10 +9,9 @@ use crate::base::clock;
 use crate::ingest::route;
 use crate::model::fingerprint;
 use crate::model::message::Message;
-use crate::store::inbox;
 use crate::store::inbox::admin::drift::{Options, former_options};
 use crate::store::inbox::admin::names::Names;
-use crate::store::inbox::{Arrival, InitialStatus, Record};
+use crate::store::inbox::{self, Arrival, InitialStatus, Record};
 use crate::store::outbox::Row;
 
 /// How often the relay checks whether a command has suspended its source.

@@ -8,9 +8,8 @@ use crate::base::{clock, disk, kill};
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::policy::consent::OptOut;
-use crate::store::inbox;
 use crate::store::inbox::admin::names::Names;
-use crate::store::inbox::{StatusChange, Turn};
+use crate::store::inbox::{self, StatusChange, Turn};
 use crate::store::outbox::{Look, Place, Row, Taken, Wanted};
 
 /// How often old rows are looked for, to be deleted.

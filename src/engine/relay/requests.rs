@@ -5,9 +5,8 @@ use super::{Link, inbox_failed};
 use crate::base::{clock, kill};
 use crate::engine::dispatcher::RequestProgress;
 use crate::store::db::DbError;
-use crate::store::inbox;
-use crate::store::inbox::StatusChange;
 use crate::store::inbox::actions::requests::{Answer, OutboxRequest, revision};
+use crate::store::inbox::{self, StatusChange};
 use crate::store::outbox::requests::{RequestTable, Selection};
 use crate::store::outbox::{Look, Row};
 

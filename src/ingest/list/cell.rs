@@ -1,10 +1,9 @@
 //! Classifies the text of one cell.
 
 use crate::base::text::pattern::captures;
-use crate::model::recipient;
 pub(super) use crate::model::recipient::strict::is_date;
 use crate::model::recipient::strict::{has_leftover, resembles_phone};
-use crate::model::recipient::{Confidence, Phone, Recipient, RecipientError, Region};
+use crate::model::recipient::{self, Confidence, Phone, Recipient, RecipientError, Region};
 
 pub(super) enum Content {
     Phones {

@@ -13,8 +13,7 @@ use self::select::Selection;
 pub(crate) use self::select::{ListError, Options};
 use super::table::{Cell, Row, Sheet, column_name};
 use crate::base::text::lines::LineError;
-use crate::model::recipient;
-use crate::model::recipient::{Confidence, RecipientError};
+use crate::model::recipient::{self, Confidence, RecipientError};
 
 /// A table whose recipient columns are known.
 pub(crate) struct List<'a> {

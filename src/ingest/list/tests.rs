@@ -1,8 +1,7 @@
 use super::*;
 use crate::base::text::lines::tests::{for_seeds, save};
 use crate::ingest::table;
-use crate::model::recipient;
-use crate::model::recipient::Region;
+use crate::model::recipient::{self, Region};
 
 /// Recipients without the prefix that all test numbers share, `-` for a skipped row and `!` for a rejection.
 fn read(bytes: &[u8], columns: &str) -> Result<String, ListError> {

@@ -5,12 +5,11 @@ use serde_json::Value;
 use crate::adapters::Unfit;
 use crate::config::{DestinationSettings, Settings};
 use crate::model::content::{
-    Expanded, FinalText, MessageType, Native, Neutral, Number, Rendered, Template, advertising,
+    self, Expanded, FinalText, MessageType, Native, Neutral, Number, Rendered, Template, advertising,
 };
 use crate::model::message::{Class, DestinationName, Message};
 use crate::model::reason::ReasonCode;
-use crate::model::recipient::Region;
-use crate::model::{content, recipient};
+use crate::model::recipient::{self, Region};
 use crate::policy::fitness;
 
 /// Whether the payload is neutral and its destination reads it as such.

@@ -5,8 +5,7 @@ use std::io::{self, Read};
 use csv::{ReaderBuilder, StringRecord};
 
 use super::sheet::{Sheet, Usage};
-use crate::base::text::limits;
-use crate::base::text::limits::invalid;
+use crate::base::text::limits::{self, invalid};
 use crate::base::text::lines::{Line, LineError, Lines};
 use crate::base::text::pattern::captures;
 

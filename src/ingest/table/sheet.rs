@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
 
-use crate::base::text::limits;
-use crate::base::text::limits::{Limit, invalid};
+use crate::base::text::limits::{self, Limit, invalid};
 
 #[derive(Default)]
 pub(crate) struct Sheet {

@@ -6,8 +6,7 @@ use std::panic::catch_unwind;
 use calamine::{Data, Reader, SheetType, Xls, Xlsx};
 
 use super::sheet::{Sheet, Usage};
-use crate::base::text::limits;
-use crate::base::text::limits::invalid;
+use crate::base::text::limits::{self, invalid};
 
 pub(super) fn read_xlsx(bytes: &[u8]) -> io::Result<Vec<Sheet>> {
     check_unpacked_size(bytes)?;

@@ -2,8 +2,7 @@
 
 use super::ContentError;
 use crate::model::reason::ReasonCode;
-use crate::model::recipient;
-use crate::model::recipient::Region;
+use crate::model::recipient::{self, Region};
 
 /// A phone number that is certain enough to send to.
 #[derive(Clone, PartialEq, Eq)]

@@ -1,7 +1,8 @@
 //! The wording of release 0.1.0. **Never reword or extend this file**: these texts are in existing databases, and 0.1.0 agents on
 //! a shared outbox still write and compare them.
 
-use super::code::ReasonCode::{self, *};
+use super::code::ReasonCode;
+use super::code::ReasonCode::*;
 
 // Markers that are still written, because 0.1.0 recognises them only by their exact text.
 

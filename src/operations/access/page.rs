@@ -6,9 +6,8 @@ use serde::{Deserialize, Serialize};
 use crate::base::clock;
 use crate::model::fingerprint::{hex, random};
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox;
 use crate::store::inbox::admin::logins;
-use crate::store::inbox::{Login, StoredLogin};
+use crate::store::inbox::{self, Login, StoredLogin};
 
 /// A link waits for so long to be opened.
 const LINK_MS: i64 = 10 * 60_000;

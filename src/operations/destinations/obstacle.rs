@@ -6,13 +6,11 @@ use super::status::DestinationStatus;
 use crate::base::{clock, disk};
 use crate::config::DestinationSettings;
 use crate::model::condition::{DestinationCondition, Scope};
-use crate::model::reason;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{self, ReasonCode};
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox;
-use crate::store::inbox::DestinationRow;
 use crate::store::inbox::recovery::moving::FinalMark;
+use crate::store::inbox::{self, DestinationRow};
 
 /// What is said of the practice vendor.
 pub const PRACTICE: &str =

@@ -7,8 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::adapters;
 use crate::base::{clock, disk};
 use crate::config::{DestinationSettings, Settings};
-use crate::model::reason;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{self, ReasonCode};
 use crate::operations::destinations::obstacle::{Obstacles, PRACTICE};
 use crate::operations::sources::store::{SharedSource, SourceStore, Timeout};
 use crate::operations::verdicts::{Grade, Verdicts};
@@ -17,8 +16,7 @@ use crate::policy::opt_out_validity::Defect;
 use crate::service::alert;
 use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{DbError, Use};
-use crate::store::inbox;
-use crate::store::inbox::SourceKind;
+use crate::store::inbox::{self, SourceKind};
 use crate::store::outbox::sqlite;
 
 /// Tries everything once, with the settings as they are in the file now. A running agent reads them again for this: it alone

@@ -10,8 +10,7 @@ use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::message::DestinationName;
 use crate::operations::Operator;
-use crate::store::inbox;
-use crate::store::inbox::Load;
+use crate::store::inbox::{self, Load};
 
 /// Fewer are always counted anew.
 const MANY: u32 = 50_000;

@@ -24,11 +24,10 @@ use crate::operations::maintenance::last_backup;
 use crate::operations::sources::status::SourceStatus;
 use crate::operations::{GetStatus, Operator, Refusal, Request};
 use crate::service::alert;
-use crate::store::inbox::SourceKind;
-use crate::store::inbox::queries::counters;
-use crate::store::inbox::queries::counters::OTHER;
+use crate::store::db;
+use crate::store::inbox::queries::counters::{self, OTHER};
+use crate::store::inbox::{self, SourceKind};
 use crate::store::outbox::sqlite;
-use crate::store::{db, inbox};
 
 /// All metrics.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

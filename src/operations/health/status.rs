@@ -11,8 +11,7 @@ use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::Policy;
 use crate::service::alert::{HookHealth, account_remarks, hook_health};
-use crate::store::inbox;
-use crate::store::inbox::{EventWebhookStatus, Load, SourceKind};
+use crate::store::inbox::{self, EventWebhookStatus, Load, SourceKind};
 
 /// How everything stands.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]

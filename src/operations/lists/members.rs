@@ -7,8 +7,7 @@ use super::key::RowKey;
 use crate::model::lifecycle::Status;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::actions::event_group::version_key;
-use crate::store::inbox::admin::batches;
-use crate::store::inbox::admin::batches::{Member, MemberQuery};
+use crate::store::inbox::admin::batches::{self, Member, MemberQuery};
 use crate::store::outbox::OWN;
 
 pub(super) type Members = BTreeMap<RowKey, Known>;

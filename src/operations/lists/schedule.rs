@@ -6,8 +6,7 @@ use super::identity::Batch;
 use super::members;
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
-use crate::base::text::time;
-use crate::base::text::time::Towards;
+use crate::base::text::time::{self, Towards};
 
 /// A send time may pass while somebody reads the preview.
 const GRACE_MS: i64 = 5 * 60_000;

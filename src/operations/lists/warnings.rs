@@ -6,8 +6,7 @@ use rusqlite::Connection;
 
 use super::plan::{Checked, Plan};
 use super::{members, schedule};
-use crate::base::clock;
-use crate::base::clock::Now;
+use crate::base::clock::{self, Now};
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};

@@ -13,11 +13,10 @@ use super::last_backup;
 use crate::base::clock;
 use crate::operations::{Kind, Refusal};
 use crate::store::db::migrate::{INBOX, OUTBOX, Store};
-use crate::store::db::{DbError, Use};
-use crate::store::inbox::Witnessed;
+use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
+use crate::store::inbox::{self, Witnessed};
 use crate::store::outbox::sqlite;
-use crate::store::{db, inbox};
 
 /// Copies both databases into a new folder, at any time.
 pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {

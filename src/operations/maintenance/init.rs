@@ -9,11 +9,10 @@ use rusqlite::Connection;
 
 use crate::base::{clock, user};
 use crate::operations::{Kind, Refusal};
-use crate::store::db::DbError;
-use crate::store::inbox::{Inbox, Witness};
+use crate::store::db::{self, DbError};
+use crate::store::inbox::{self, Inbox, Witness};
 use crate::store::lock::Lock;
 use crate::store::outbox::{OWN, sqlite};
-use crate::store::{db, inbox};
 
 /// Which databases were made. An inbox without its outbox is the sign of a loss: `adopt` comes next.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

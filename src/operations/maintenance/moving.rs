@@ -9,13 +9,12 @@ use crate::base::{clock, kill};
 use crate::operations::lists::witness;
 use crate::operations::{Kind, Refusal};
 use crate::store::db::migrate::OUTBOX;
-use crate::store::db::{DbError, Use};
+use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
-use crate::store::inbox::{Inbox, SourceKind, Witness};
+use crate::store::inbox::{self, Inbox, SourceKind, Witness};
 use crate::store::lock::{Lock, LockError};
-use crate::store::outbox::sqlite::{adopt, retirement};
-use crate::store::outbox::{Source, sqlite};
-use crate::store::{db, inbox};
+use crate::store::outbox::Source;
+use crate::store::outbox::sqlite::{self, adopt, retirement};
 
 /// Retires the state folder and backs it up. On a folder that is retired already, it only makes another final backup.
 pub(crate) fn final_backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {

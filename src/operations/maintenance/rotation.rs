@@ -19,8 +19,7 @@ use super::{backup, last_backup};
 use crate::base::{clock, kill};
 use crate::model::fingerprint::hex;
 use crate::operations::Refusal;
-use crate::store::inbox;
-use crate::store::inbox::Inbox;
+use crate::store::inbox::{self, Inbox};
 
 const MANIFEST: &str = "backup.json";
 const FILES: [&str; 3] = [MANIFEST, "inbox.db", "outbox.db"];

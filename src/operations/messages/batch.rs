@@ -12,9 +12,8 @@ use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal};
-use crate::store::inbox;
 use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::{By, Move, Record, Turn};
+use crate::store::inbox::{self, By, Move, Record, Turn};
 
 /// Messages of one turn: other events wait for it.
 pub(super) const BATCH: usize = 256;

@@ -10,10 +10,9 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::{ReasonCode, legacy};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
-use crate::store::inbox;
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::Cancellation;
-use crate::store::inbox::{By, Filter, Record, Turn};
+use crate::store::inbox::{self, By, Filter, Record, Turn};
 
 pub(super) struct Canceller<'a> {
     operator: &'a Operator,

@@ -19,9 +19,8 @@ use crate::model::reason::{Holds, Reason, ReasonCode, damage, legacy};
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Queue, Refusal, Request};
 use crate::policy::{fitness, number};
-use crate::store::inbox;
 use crate::store::inbox::doubt::CANCELLED_IN_DOUBT;
-use crate::store::inbox::{By, Move, Record};
+use crate::store::inbox::{self, By, Move, Record};
 
 /// Changes messages.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

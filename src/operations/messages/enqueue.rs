@@ -15,10 +15,9 @@ use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::db::migrate::{INBOX, OUTBOX};
-use crate::store::db::{DbError, Use};
-use crate::store::outbox::sqlite;
-use crate::store::outbox::sqlite::put;
-use crate::store::{db, inbox};
+use crate::store::db::{self, DbError, Use};
+use crate::store::inbox;
+use crate::store::outbox::sqlite::{self, put};
 
 /// Messages to put, in one transaction. A bad one keeps no other back.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -6,8 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox;
-use crate::store::inbox::events;
-use crate::store::inbox::events::{Cursor, Feed, InvalidCursor, ResultEvent};
+use crate::store::inbox::events::{self, Cursor, Feed, InvalidCursor, ResultEvent};
 
 const LIMIT_DEFAULT: u32 = 100;
 pub(crate) const LIMIT_MAX: u32 = 1_000;

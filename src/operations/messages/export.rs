@@ -10,8 +10,7 @@ use super::queue::Summary;
 use crate::operations::sources::store::Timeout;
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal, Request};
-use crate::store::inbox;
-use crate::store::inbox::{By, Record};
+use crate::store::inbox::{self, By, Record};
 use crate::store::outbox::shared::SharedRow;
 
 const PAGE_ROWS: u32 = 5_000;

@@ -10,9 +10,8 @@ use crate::model::reason::legacy;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::db::DbError;
-use crate::store::inbox;
-use crate::store::inbox::Filter;
 use crate::store::inbox::shared::hand_back;
+use crate::store::inbox::{self, Filter};
 use crate::store::outbox::shared::{Among, SharedRow, SharedStore};
 
 /// So many messages are fetched at once.

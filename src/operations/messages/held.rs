@@ -7,8 +7,7 @@ use super::change::{Action, Change, Lift, Run};
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox;
-use crate::store::inbox::Record;
+use crate::store::inbox::{self, Record};
 
 /// A key of `[limits]`.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize, clap::ValueEnum, schemars::JsonSchema)]

@@ -12,8 +12,7 @@ use crate::model::message::Message;
 use crate::operations::Operator;
 use crate::store::inbox;
 use crate::store::outbox::OWN;
-use crate::store::outbox::sqlite::put;
-use crate::store::outbox::sqlite::put::Inserted;
+use crate::store::outbox::sqlite::put::{self, Inserted};
 
 /// The result of submitting one message.
 #[derive(Serialize, schemars::JsonSchema)]

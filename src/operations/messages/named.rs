@@ -7,8 +7,7 @@ use crate::model::message::Message;
 use crate::operations::sources::store::Timeout;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
-use crate::store::inbox;
-use crate::store::inbox::Record;
+use crate::store::inbox::{self, Record};
 use crate::store::outbox::shared::SharedRow;
 
 /// What is said of a copied inbox that does not have a message.

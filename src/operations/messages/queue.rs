@@ -9,15 +9,13 @@ use serde::{Deserialize, Serialize};
 use super::named::MAY_MISS;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
-use crate::model::reason;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{self, ReasonCode};
 use crate::operations::opt_outs::verdict;
 use crate::operations::sources::store::{SourceStore, Timeout};
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal, Request};
 use crate::policy::{consent, number};
-use crate::store::inbox;
-use crate::store::inbox::{Record, SourceKind};
+use crate::store::inbox::{self, Record, SourceKind};
 use crate::store::outbox::shared::SharedRow;
 
 /// The longest page.

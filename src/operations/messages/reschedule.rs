@@ -9,10 +9,9 @@ use crate::ingest::render;
 use crate::model::reason;
 use crate::operations::text::moment::send_time;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox;
-use crate::store::inbox::By;
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::{Decision, RESCHEDULE, VALID_TIMES};
+use crate::store::inbox::{self, By};
 
 /// A time may be this far in the past, so that "now" is still valid when it arrives.
 const PAST_TOLERANCE_MS: i64 = 60_000;

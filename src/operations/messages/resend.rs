@@ -11,12 +11,11 @@ use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request};
-use crate::store::inbox;
 use crate::store::inbox::actions::event_group::is_superseded;
 use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::actions::resend::{Eligibility, eligibility};
 use crate::store::inbox::doubt::Objection;
-use crate::store::inbox::{By, Record};
+use crate::store::inbox::{self, By, Record};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]

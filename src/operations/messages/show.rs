@@ -16,8 +16,7 @@ use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::fitness;
-use crate::store::inbox;
-use crate::store::inbox::{Attempt, AuditEntry, By, KeptReport};
+use crate::store::inbox::{self, Attempt, AuditEntry, By, KeptReport};
 
 /// One message.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]

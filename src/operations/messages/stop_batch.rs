@@ -9,9 +9,8 @@ use crate::model::reason::{ReasonCode, legacy};
 use crate::operations::lists::UPLOAD;
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::{Action, Change, Filter, Operator, Refusal};
-use crate::store::inbox;
 use crate::store::inbox::admin::batches::PREFIX;
-use crate::store::inbox::{Arrival, By, InitialStatus, Move, Turn};
+use crate::store::inbox::{self, Arrival, By, InitialStatus, Move, Turn};
 use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::batches;
 

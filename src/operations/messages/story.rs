@@ -12,9 +12,8 @@ use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::policy::{Policy, Stage, Verdict};
-use crate::store::inbox;
-use crate::store::inbox::Record;
 use crate::store::inbox::doubt::{Cause, Grounds, objection};
+use crate::store::inbox::{self, Record};
 
 /// Something that you can do with a message.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]

@@ -14,8 +14,7 @@ use crate::model::lifecycle::Status;
 use crate::model::reports::Delivery;
 use crate::operations::lists::{BatchName, ShowBatch};
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::queries::usage;
-use crate::store::inbox::queries::usage::Used;
+use crate::store::inbox::queries::usage::{self, Used};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
 #[serde(default, deny_unknown_fields)]

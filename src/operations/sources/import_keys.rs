@@ -4,8 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::status;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox;
-use crate::store::inbox::By;
+use crate::store::inbox::{self, By};
 use crate::store::outbox::shared::ImportCounts;
 
 /// Keys per transaction.

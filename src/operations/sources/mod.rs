@@ -15,8 +15,7 @@ use self::status::SourceStatus;
 use super::{Kind, Operator, Refusal, Request};
 use crate::config::SourceSettings;
 use crate::store::db::DbError;
-use crate::store::inbox;
-use crate::store::inbox::{By, SourceKind};
+use crate::store::inbox::{self, By, SourceKind};
 use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::install::{Installed, install_as};
 

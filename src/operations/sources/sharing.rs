@@ -11,10 +11,8 @@ use crate::ingest::route;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::db::DbError;
-use crate::store::inbox;
-use crate::store::inbox::By;
-use crate::store::outbox::shared;
-use crate::store::outbox::shared::{Reassigned, SharedRow, SharedStore, SharingAgent, name_there};
+use crate::store::inbox::{self, By};
+use crate::store::outbox::shared::{self, Reassigned, SharedRow, SharedStore, SharingAgent, name_there};
 
 /// People wait this long for an outbox.
 const PATIENCE: Duration = Duration::from_secs(2);

@@ -13,23 +13,21 @@ use self::relays::Relays;
 use crate::adapters;
 use crate::config::Settings;
 use crate::engine::dispatcher::{Dispatcher, Event, Rules, ToDispatcher, Workers};
-use crate::engine::relay;
-use crate::engine::relay::Intake;
+use crate::engine::relay::{self, Intake};
 use crate::engine::worker::{Fetcher, Worker};
 use crate::policy::Policy;
 use crate::service::alert::Alerts;
 use crate::service::event_webhook::{Endpoint, EventWebhook};
 use crate::service::maintenance::{Maintenance, OwnFiles};
 use crate::store::db::migrate::OUTBOX;
-use crate::store::db::{DbError, Use};
+use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::recovery::moving::Retirement;
-use crate::store::inbox::{Inbox, SourceKind, Witness};
+use crate::store::inbox::{self, Inbox, SourceKind, Witness};
 use crate::store::lock::{Lock, LockError};
 use crate::store::outbox::opt_outs::OptOutList;
 use crate::store::outbox::shared::ReportExchange;
 use crate::store::outbox::sqlite;
 use crate::store::outbox::waker::Wakers;
-use crate::store::{db, inbox};
 
 /// A running agent.
 pub struct Agent {

@@ -16,11 +16,10 @@ use crate::engine::dispatcher::ToDispatcher;
 use crate::engine::relay::{Relay, RelayContext};
 use crate::model::condition::SourceCondition;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::{Inbox, SourceKind};
+use crate::store::inbox::{self, Inbox, SourceKind};
 use crate::store::outbox::sqlite::SqliteOutbox;
 use crate::store::outbox::waker::{Waker, Wakers};
-use crate::store::outbox::{Outbox, Source};
-use crate::store::{inbox, outbox};
+use crate::store::outbox::{self, Outbox, Source};
 
 /// How often the table is looked at.
 const LOOK_EVERY: Duration = Duration::from_secs(1);

@@ -27,8 +27,7 @@ use crate::config::Settings;
 use crate::engine::dispatcher::ToDispatcher;
 use crate::model::lifecycle::Status;
 use crate::store::db::DbError;
-use crate::store::inbox;
-use crate::store::inbox::{Inbox, NewTrouble};
+use crate::store::inbox::{self, Inbox, NewTrouble};
 
 /// Between two looks.
 const LOOK_EVERY: Duration = Duration::from_secs(5);

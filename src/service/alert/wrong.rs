@@ -9,11 +9,9 @@ use crate::base::{clock, disk};
 use crate::config::Settings;
 use crate::model::condition::DestinationCondition;
 use crate::model::message::DestinationName;
-use crate::model::reason;
-use crate::model::reason::{Reason, ReasonCode};
-use crate::store::inbox;
-use crate::store::inbox::EventWebhookStatus;
+use crate::model::reason::{self, Reason, ReasonCode};
 use crate::store::inbox::queue::failover::ActiveFailover;
+use crate::store::inbox::{self, EventWebhookStatus};
 
 const AT_ONCE: Duration = Duration::ZERO;
 /// Shorter troubles of vendors and outboxes are part of life.

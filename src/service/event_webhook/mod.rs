@@ -17,8 +17,7 @@ use crate::base::health::{CRASHED, Thread};
 use crate::base::{clock, kill};
 use crate::engine::dispatcher::ToDispatcher;
 use crate::store::inbox;
-use crate::store::inbox::events;
-use crate::store::inbox::events::{Entry, Feed, Gap, Progress};
+use crate::store::inbox::events::{self, Entry, Feed, Gap, Progress};
 
 const BATCH: u32 = 100;
 /// Storing the progress costs a commit. After a crash, the events since the last one are pushed again.

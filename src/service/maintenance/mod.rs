@@ -15,10 +15,9 @@ use crossbeam_channel::{Receiver, RecvTimeoutError};
 use crate::base::health::Thread;
 use crate::base::{clock, disk, kill, systemd};
 use crate::engine::dispatcher::ToDispatcher;
-use crate::store::db::{DbError, FilePlace, Use};
-use crate::store::inbox::{Erasure, Inbox};
+use crate::store::db::{self, DbError, FilePlace, Use};
+use crate::store::inbox::{self, Erasure, Inbox};
 use crate::store::outbox::{OWN, sqlite};
-use crate::store::{db, inbox};
 
 const ROUND_EVERY: Duration = Duration::from_secs(2);
 /// Backoff after a failed rebuild.

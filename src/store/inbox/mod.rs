@@ -70,10 +70,9 @@ pub use self::shared::ownership::{MAY_BE_SENT, busy, changed_after, could_be_sen
 use crate::base::kill;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, DestinationName, Message};
-use crate::store::db;
 use crate::store::db::migrate::INBOX;
-use crate::store::db::wal::RewriteError;
-use crate::store::db::{DbError, FilePlace, Lossy, Use, from_row, wal};
+use crate::store::db::wal::{self, RewriteError};
+use crate::store::db::{self, DbError, FilePlace, Lossy, Use, from_row};
 use crate::store::inbox::queue::behind::Behind::Requests;
 
 /// The open database.

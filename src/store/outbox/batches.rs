@@ -7,9 +7,9 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::{OWN, sqlite};
-use crate::store::db::Use;
+use crate::store::db::{self, Use};
+use crate::store::inbox;
 use crate::store::inbox::admin::batches::PREFIX;
-use crate::store::{db, inbox};
 
 /// What the first upload fixes for all later ones. It has no personal data, and is never deleted.
 #[derive(Clone, Serialize, Deserialize)]

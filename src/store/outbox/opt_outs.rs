@@ -5,8 +5,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use super::suppress::head::{Head, HeadReader};
 use crate::policy::consent::OptOuts;
-use crate::store::db;
-use crate::store::db::{DbError, FilePlace};
+use crate::store::db::{self, DbError, FilePlace};
 
 /// The table `suppress` in one `outbox.db`.
 #[derive(Debug)]

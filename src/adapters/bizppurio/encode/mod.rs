@@ -12,8 +12,7 @@ use crate::adapters::Unfit;
 use crate::base::json;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
-use crate::model::recipient;
-use crate::model::recipient::frozen;
+use crate::model::recipient::{self, frozen};
 
 /// The reference field, bytes of UTF-8 (limit written since v3.0.1, 2023-02-22).
 const REFKEY_BYTES_MAX: usize = 32;

@@ -11,8 +11,7 @@ use percent_encoding::utf8_percent_encode;
 use super::escaping::{ENCODED, Escaping, to_json};
 use crate::model::content::Number;
 use crate::model::reason::ReasonCode;
-use crate::model::recipient;
-use crate::model::recipient::Region;
+use crate::model::recipient::{self, Region};
 
 /// Why a filter refuses a value.
 #[derive(Clone, Copy, Debug, thiserror::Error)]

@@ -3,8 +3,7 @@
 
 use crate::engine::relay::{Link, inbox_failed};
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::opt_outs;
-use crate::store::inbox::opt_outs::published;
+use crate::store::inbox::opt_outs::{self, published};
 use crate::store::outbox::shared::Session;
 use crate::store::outbox::suppress::BATCH;
 

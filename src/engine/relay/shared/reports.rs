@@ -3,8 +3,7 @@
 use super::ask;
 use crate::base::clock;
 use crate::engine::relay::{Link, inbox_failed};
-use crate::store::inbox::shared::report_exchange;
-use crate::store::inbox::shared::report_exchange::{ReportCursor, ReportPage, SharedReport};
+use crate::store::inbox::shared::report_exchange::{self, ReportCursor, ReportPage, SharedReport};
 use crate::store::outbox::Row;
 use crate::store::outbox::shared::report_log::LogEntry;
 

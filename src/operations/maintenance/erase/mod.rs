@@ -17,8 +17,7 @@ use crate::model::recipient::RecipientSearch;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::maintenance::OwnFiles;
-use crate::store::inbox;
-use crate::store::inbox::By;
+use crate::store::inbox::{self, By};
 
 const POLL: Duration = Duration::from_millis(100);
 /// Added to the longest request timeout, for recording an outcome and writing it back.

@@ -14,11 +14,10 @@ use crate::model::recipient::RecipientSearch;
 use crate::operations::maintenance::purge::retry_truncation;
 use crate::operations::sources::store::Timeout;
 use crate::operations::{Operator, Refusal};
-use crate::store::db::DbError;
-use crate::store::inbox::{By, Record, SourceKind};
+use crate::store::db::{self, DbError};
+use crate::store::inbox::{self, By, Record, SourceKind};
 use crate::store::outbox::sqlite::erase::{CustomerRow, Eraser};
 use crate::store::outbox::{OWN, Place, Source};
-use crate::store::{db, inbox};
 
 /// Messages per turn of the dispatcher.
 const BATCH: usize = 256;

@@ -10,12 +10,11 @@ use crate::base::clock;
 use crate::operations::Refusal;
 use crate::operations::maintenance::backup::Database;
 use crate::operations::maintenance::init::remove;
-use crate::store::db::{DbError, Use};
+use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::recovery::merge::Trust;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
-use crate::store::inbox::{Inbox, Witness, Witnessed};
+use crate::store::inbox::{self, Inbox, Witness, Witnessed};
 use crate::store::outbox::{OWN, suppress};
-use crate::store::{db, inbox};
 
 /// A sound copy of what is readable in a file that is being replaced. It is deleted when it is dropped.
 pub(super) struct Replaced {

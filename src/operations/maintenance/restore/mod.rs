@@ -18,11 +18,11 @@ use super::{moving, rotation};
 use crate::base::kill;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
-use crate::store::db::{DbError, Use};
+use crate::store::db::{self, DbError, Use};
+use crate::store::inbox;
 use crate::store::inbox::doubt::trace;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::lock::Lock;
-use crate::store::{db, inbox};
 
 /// What a restore has kept of the replaced files, and what it could not read.
 #[derive(Default)]

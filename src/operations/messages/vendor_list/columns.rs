@@ -2,9 +2,9 @@
 
 use jiff::ZonedDateTime;
 
+use crate::base::text::normalize;
 use crate::base::text::pattern::captures;
-use crate::base::text::time::Towards;
-use crate::base::text::{normalize, time};
+use crate::base::text::time::{self, Towards};
 use crate::ingest::table::{Cell, Row, Sheet};
 
 /// The headings are within this many rows from the top.

@@ -11,8 +11,7 @@ use crate::config::Settings;
 use crate::ingest::table::{Row, Sheet};
 use crate::model::recipient;
 use crate::model::reports::Delivery;
-use crate::store::inbox::results::vendor_list;
-use crate::store::inbox::results::vendor_list::Unsettled;
+use crate::store::inbox::results::vendor_list::{self, Unsettled};
 
 /// Allows for the vendor's queue and clock.
 const TOLERANCE_MS: i64 = 10 * 60_000;

@@ -13,8 +13,7 @@ use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::By;
-use crate::store::inbox::results::vendor_list;
-use crate::store::inbox::results::vendor_list::Unsettled;
+use crate::store::inbox::results::vendor_list::{self, Unsettled};
 
 /// Messages per turn of the dispatcher.
 const BATCH: usize = 256;

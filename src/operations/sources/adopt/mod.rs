@@ -14,11 +14,10 @@ use crate::base::kill;
 use crate::engine::dispatcher::Event;
 use crate::ingest::route;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox;
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::doubt::trace;
 use crate::store::inbox::recovery::adopt::{AdoptedRow, Knowledge};
-use crate::store::inbox::{By, Witnessed};
+use crate::store::inbox::{self, By, Witnessed};
 use crate::store::outbox::sqlite::{adopt, own_path};
 use crate::store::outbox::{OWN, Source};
 

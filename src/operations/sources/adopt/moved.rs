@@ -5,9 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::{Adopted, take_all};
 use crate::operations::lists::witness;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox;
 use crate::store::inbox::recovery::moving::FinalMark;
-use crate::store::inbox::{By, Witness};
+use crate::store::inbox::{self, By, Witness};
 use crate::store::outbox::Source;
 use crate::store::outbox::sqlite::{adopt, waiting};
 

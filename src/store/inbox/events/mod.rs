@@ -14,8 +14,7 @@ pub(crate) use self::cursor::{Cursor, Feed, InvalidCursor, Position};
 pub use self::progress::EventWebhookStatus;
 pub(crate) use self::progress::{Gap, Progress};
 pub(crate) use self::retention::EventRetention;
-use crate::model::reason;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{self, ReasonCode};
 use crate::store::db::{Lossy, NamedRow, from_row};
 
 /// An event in the payload format of Standard Webhooks.

@@ -4,8 +4,7 @@
 use ring::hmac;
 use rusqlite::{Connection, OptionalExtension};
 
-use crate::model::recipient;
-use crate::model::recipient::Region;
+use crate::model::recipient::{self, Region};
 use crate::store::db::Lossy;
 
 const PREFIX: &str = "erased:";

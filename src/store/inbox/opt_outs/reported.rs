@@ -5,10 +5,10 @@ use rusqlite::{Connection, params};
 use serde::{Deserialize, Serialize};
 
 use super::{Entry, OptOutRow};
+use crate::model::fingerprint;
 use crate::model::message::{Class, DestinationName};
-use crate::model::recipient::Region;
+use crate::model::recipient::{self, Region};
 use crate::model::reports::{OptOutScope, VendorOptOut};
-use crate::model::{fingerprint, recipient};
 use crate::policy::consent::OptOut;
 use crate::store::db;
 use crate::store::inbox::Turn;

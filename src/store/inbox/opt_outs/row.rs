@@ -4,8 +4,7 @@ use rusqlite::ToSql;
 
 use super::alias::is_alias;
 use super::defects::Shape;
-use crate::model::recipient;
-use crate::model::recipient::Region;
+use crate::model::recipient::{self, Region};
 use crate::policy::consent::OptOut;
 use crate::policy::opt_out_validity::RecipientKind;
 use crate::store::db::{Lossy, RawText};

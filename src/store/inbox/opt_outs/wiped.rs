@@ -5,8 +5,7 @@ use rusqlite::{OptionalExtension, params};
 
 use super::alias::{alias, letters};
 use crate::model::message::Message;
-use crate::model::recipient;
-use crate::model::recipient::Region;
+use crate::model::recipient::{self, Region};
 use crate::policy::consent::OptOut;
 use crate::store::db::Lossy;
 use crate::store::inbox::Turn;

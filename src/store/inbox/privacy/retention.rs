@@ -8,8 +8,7 @@ use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension, params};
 
-use crate::base::clock;
-use crate::base::clock::ms;
+use crate::base::clock::{self, ms};
 use crate::config::RetentionSettings;
 use crate::model::content::Native;
 use crate::model::fingerprint;

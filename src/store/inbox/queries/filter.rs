@@ -9,8 +9,7 @@ use rusqlite::{Connection, OptionalExtension, params_from_iter};
 use serde::{Deserialize, Serialize};
 
 use super::overview::{NOT_ARRIVED, undelivered_since};
-use crate::base::clock;
-use crate::base::clock::wall_ms;
+use crate::base::clock::{self, wall_ms};
 use crate::model::lifecycle::Status;
 use crate::model::recipient::{RecipientSearch, Region};
 use crate::store::db::Lossy;

@@ -6,13 +6,12 @@ use serde::{Deserialize, Serialize};
 use crate::model::content::{MessageType, Rendered};
 use crate::model::lifecycle::Status;
 use crate::model::message::{Message, MessageId};
-use crate::model::reason;
-use crate::model::reason::{Reason, ReasonCode};
+use crate::model::reason::{self, Reason, ReasonCode};
 use crate::store::db::{Lossy, NamedRow, from_row};
-use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::doubt::{self, Cause};
 use crate::store::inbox::queue::behind::Behind::EarlierMessage;
 use crate::store::inbox::queue::rendered;
-use crate::store::inbox::{MESSAGE, doubt, message};
+use crate::store::inbox::{MESSAGE, message};
 
 /// A row of `inbox`.
 #[derive(Clone, Debug)]

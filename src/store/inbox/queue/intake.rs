@@ -4,10 +4,10 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::base::clock::wall_ms;
 use crate::model::content::Rendered;
+use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message, MessageId};
-use crate::model::reason::{Holds, ReasonCode, damage};
-use crate::model::{fingerprint, reason};
+use crate::model::reason::{self, Holds, ReasonCode, damage};
 use crate::store::db::Lossy;
 use crate::store::inbox::actions::event_group::conflict_id;
 use crate::store::inbox::doubt::Cause;

@@ -2,10 +2,10 @@
 
 use rusqlite::{Connection, params};
 
+use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
-use crate::model::reason::{Holds, ReasonCode};
-use crate::model::{fingerprint, reason};
+use crate::model::reason::{self, Holds, ReasonCode};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::doubt::{Cause, trace};
 use crate::store::inbox::{Arrival, By, InitialStatus, Turn, named, records};

@@ -12,8 +12,7 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use crate::model::fingerprint::random;
-use crate::store::db;
-use crate::store::db::DbError;
+use crate::store::db::{self, DbError};
 use crate::store::inbox::{Inbox, Turn, doubt, note, set_note};
 
 /// The witness: three lines with the last turn, the agent's id and the machine's. A copy of the state folder does not take it

@@ -7,8 +7,7 @@ use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error};
 
 use super::BEGIN;
-use crate::model::reason;
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{self, ReasonCode};
 use crate::store::inbox::{Record, reason_in_outbox};
 use crate::store::outbox::Compared;
 

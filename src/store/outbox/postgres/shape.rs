@@ -2,8 +2,7 @@
 //! schema on the server. The functions that normalize definitions apply to both these files and the catalog.
 
 use crate::store::db::migrate::{POSTGRES, POSTGRES_INITIAL};
-use crate::store::db::sql_text;
-use crate::store::db::sql_text::{Token, source, tokens, words};
+use crate::store::db::sql_text::{self, Token, source, tokens, words};
 use crate::store::outbox::drift::{Kind, Object, Shape};
 
 pub(super) struct Expected {

@@ -9,13 +9,11 @@ use rusqlite::{Connection, OptionalExtension, TransactionBehavior};
 
 use super::{OptOutChange, SharedStore};
 use crate::config::AgentSettings;
-use crate::model::recipient;
-use crate::model::recipient::Region;
+use crate::model::recipient::{self, Region};
 use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{DbError, Use};
-use crate::store::inbox;
-use crate::store::inbox::Inbox;
 use crate::store::inbox::opt_outs::{Identity, OptOutRow};
+use crate::store::inbox::{self, Inbox};
 use crate::store::outbox::suppress::rows;
 use crate::store::outbox::suppress::search::Matches;
 

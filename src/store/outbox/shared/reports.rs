@@ -10,8 +10,7 @@ use crate::config::Settings;
 use crate::model::message::DestinationName;
 use crate::model::reports::VendorReport;
 use crate::store::db::DbError;
-use crate::store::inbox::shared::report_exchange;
-use crate::store::inbox::shared::report_exchange::SharedReport;
+use crate::store::inbox::shared::report_exchange::{self, SharedReport};
 use crate::store::inbox::{ReportsTaken, Turn};
 
 /// A vendor's webhook request waits for the database.

@@ -10,9 +10,8 @@ use rusqlite::{
     CachedStatement, Connection, Params, Result, Row, Statement, Transaction, TransactionBehavior,
 };
 
-use crate::store::db;
 use crate::store::db::migrate::OUTBOX;
-use crate::store::db::{DbError, Use};
+use crate::store::db::{self, DbError, Use};
 
 pub(crate) struct OutboxFile {
     connection: Connection,

@@ -7,9 +7,8 @@ use rusqlite::{Result, TransactionBehavior};
 
 use super::drift::Detector;
 use super::{BIND, OutboxFile, meta, migrate, shape};
-use crate::store::db;
 use crate::store::db::migrate::OUTBOX;
-use crate::store::db::{DbError, Use};
+use crate::store::db::{self, DbError, Use};
 use crate::store::outbox::drift::Drift;
 
 pub(crate) struct Installed {

@@ -8,10 +8,9 @@ use rusqlite::{Result, TransactionBehavior};
 use super::drift::Detector;
 use super::{OutboxFile, install, key, meta, repair, shape};
 use crate::base::kill;
-use crate::store::db;
 use crate::store::db::migrate::{INHERITED_DRIFT, OUTBOX};
 use crate::store::db::sql_text::quote_literal;
-use crate::store::db::{DbError, Use};
+use crate::store::db::{self, DbError, Use};
 use crate::store::outbox::OWN;
 use crate::store::outbox::drift::Drift;
 

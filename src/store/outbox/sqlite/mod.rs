@@ -40,8 +40,7 @@ use super::requests::RequestTable;
 use super::waker::Waker;
 use super::{Look, OWN, Outbox, Row, Source, Taken, Wanted};
 use crate::base::clock;
-use crate::store::db;
-use crate::store::db::{DbError, FilePlace, Use};
+use crate::store::db::{self, DbError, FilePlace, Use};
 use crate::store::inbox::StatusChange;
 
 const BIND: &str =

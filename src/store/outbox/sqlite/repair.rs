@@ -8,8 +8,7 @@ use rusqlite::Result;
 use super::shape::{self, Column, Definition};
 use super::{MESSAGE, OutboxFile};
 use crate::store::db::migrate::OUTBOX;
-use crate::store::db::sql_text;
-use crate::store::db::sql_text::quote_identifier;
+use crate::store::db::sql_text::{self, quote_identifier};
 use crate::store::outbox::drift::{Drift, Kind, Object, Shape};
 
 /// Holds the rows of a table while it is rebuilt.

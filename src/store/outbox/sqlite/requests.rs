@@ -5,8 +5,7 @@ use rusqlite::{Row, TransactionBehavior, params};
 use super::put::force_sync_on_commit;
 use super::{OutboxFile, SqliteOutbox, key, meta};
 use crate::base::clock::wall_ms;
-use crate::store::db;
-use crate::store::db::{DbError, Lossy};
+use crate::store::db::{self, DbError, Lossy};
 use crate::store::inbox::actions::requests::{Answer, OutboxRequest, RequestedAction, Revision};
 use crate::store::outbox::requests::{RequestTable, Selection};
 

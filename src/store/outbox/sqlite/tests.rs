@@ -1,7 +1,6 @@
 use super::*;
 use crate::model::message::MessageId;
-use crate::store::inbox;
-use crate::store::inbox::{Arrival, Inbox, InitialStatus};
+use crate::store::inbox::{self, Arrival, Inbox, InitialStatus};
 
 const AGENT: &str = "agent-1";
 

@@ -6,8 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use rusqlite::Connection;
 
 use super::{log, rows};
-use crate::model::recipient;
-use crate::model::recipient::{Recipient, RecipientError, Region};
+use crate::model::recipient::{self, Recipient, RecipientError, Region};
 use crate::policy::consent::OptOut;
 use crate::policy::number;
 use crate::store::inbox::opt_outs as index;

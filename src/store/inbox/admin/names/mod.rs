@@ -17,8 +17,7 @@ use crate::model::condition::Scope;
 use crate::model::fingerprint;
 use crate::model::message::{DestinationName, Message};
 use crate::policy::consent::OptOut;
-use crate::store::db;
-use crate::store::db::Lossy;
+use crate::store::db::{self, Lossy};
 use crate::store::inbox::note;
 use crate::store::inbox::results::account;
 
