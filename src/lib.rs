@@ -1,10 +1,10 @@
-//! **Once, but never lost.** Keeps messages for customers in local SQLite and forwards each to a vendor's HTTP API at most
-//! once. What may have been lost on the way is shown to a person.
+//! **Once, but never lost.** Keeps customer messages in local SQLite, and forwards each to a vendor's HTTP API at most once. A message
+//! whose outcome is unknown is reported to an operator instead of being retried.
 //!
-//! To follow a message from the INSERT to the vendor and back, read [`relay`], [`dispatcher`] and [`worker`], then [`outbox`]
-//! and [`inbox`] for the SQL. ARCHITECTURE.md has the picture.
+//! To follow a message from the INSERT to the vendor and back, read [`relay`], [`dispatcher`] and [`worker`] in `src/engine/`, then
+//! [`outbox`] and [`inbox`] in `src/store/` for the SQL. ARCHITECTURE.md lists the files on that path.
 #![forbid(unsafe_code)]
-// Without outboxes in PostgreSQL, nobody uses some of what they need.
+// Much of the code for shared outboxes is unused without a database that implements them.
 #![cfg_attr(not(feature = "postgres"), allow(unused))]
 
 // Each module imports only from those before it, which tests/repository/layers.rs checks.
@@ -54,6 +54,7 @@ pub mod cli;
 // Rust paths and methods that only callers of earlier releases use.
 mod compat;
 
+// The public paths, which do not change when a module moves.
 pub use self::base::{clock, disk, json, kill, user};
 #[doc(hidden)]
 pub use self::compat::adapter as vendor;

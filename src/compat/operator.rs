@@ -4,14 +4,36 @@ use std::path::Path;
 
 pub use crate::operations::*;
 
-#[doc(hidden)]
-pub mod adopt {
-    pub use crate::operations::sources::adopt::{Adopt, Adopted};
+/// Declares modules that only re-export items of `operations`.
+macro_rules! aliases {
+    ($($module:ident: $($path:tt)::+;)*) => {$(
+        #[doc(hidden)]
+        pub mod $module {
+            pub use crate::operations::$($path)::+;
+        }
+    )*};
 }
 
-#[doc(hidden)]
-pub mod alerts {
-    pub use crate::operations::health::alerts::TryAlerts;
+aliases! {
+    adopt: sources::adopt::{Adopt, Adopted};
+    alerts: health::alerts::TryAlerts;
+    changes: messages::batch::{Changed, Changes, Unchanged};
+    count: health::count::{Count, LastCount};
+    enqueue: messages::enqueue::{Enqueue, Enqueued, NewMessage, Put};
+    flow: destinations::flow::{Flow, Pause, Probe, Resume};
+    ledger: health::ledger::{Books, Finding, Ledger};
+    lines: messages::lines::read;
+    metrics: health::metrics::Metrics;
+    moment: text::moment::{Towards, future, moment};
+    named: messages::named::{Found, MAY_MISS};
+    obstacle: destinations::obstacle::{Obstacles, PRACTICE};
+    page: access::page::{BROWSER_MS, Link, OpenPage, digest_of};
+    purge: maintenance::purge::{Purge, Purged};
+    queue: messages::queue::{Page, Queue, Summary};
+    settle: messages::settle::{Fate, Settle};
+    sharing: sources::sharing::Reassign;
+    story: messages::story::Telling;
+    who: access::who::{peer, this_user};
 }
 
 #[doc(hidden)]
@@ -38,32 +60,6 @@ pub mod change {
 }
 
 #[doc(hidden)]
-pub mod changes {
-    pub use crate::operations::messages::batch::{Changed, Changes, Unchanged};
-}
-
-#[doc(hidden)]
-pub mod check {
-    pub use crate::operations::health::check::Check;
-    pub use crate::operations::verdicts::{Checked, Grade, Verdicts};
-}
-
-#[doc(hidden)]
-pub mod count {
-    pub use crate::operations::health::count::{Count, LastCount};
-}
-
-#[doc(hidden)]
-pub mod enqueue {
-    pub use crate::operations::messages::enqueue::{Enqueue, Enqueued, NewMessage, Put};
-}
-
-#[doc(hidden)]
-pub mod flow {
-    pub use crate::operations::destinations::flow::{Flow, Pause, Probe, Resume};
-}
-
-#[doc(hidden)]
 pub mod init {
     use super::{Path, Refusal};
     pub use crate::operations::maintenance::init::{Made, cannot, make_folder};
@@ -77,87 +73,6 @@ pub mod init {
 }
 
 #[doc(hidden)]
-pub mod ledger {
-    pub use crate::operations::health::ledger::{Books, Finding, Ledger};
-}
-
-#[doc(hidden)]
-pub mod lines {
-    pub use crate::operations::messages::lines::read;
-}
-
-#[doc(hidden)]
-pub mod metrics {
-    pub use crate::operations::health::metrics::Metrics;
-}
-
-#[doc(hidden)]
-pub mod moment {
-    pub use crate::operations::text::moment::{Towards, future, moment};
-}
-
-#[doc(hidden)]
-pub mod named {
-    pub use crate::operations::messages::named::{Found, MAY_MISS};
-}
-
-#[doc(hidden)]
-pub mod obstacle {
-    pub use crate::operations::destinations::obstacle::{Obstacles, PRACTICE};
-}
-
-#[doc(hidden)]
-pub mod page {
-    pub use crate::operations::access::page::{BROWSER_MS, Link, OpenPage, digest_of};
-}
-
-#[doc(hidden)]
-pub mod purge {
-    pub use crate::operations::maintenance::purge::{Purge, Purged};
-}
-
-#[doc(hidden)]
-pub mod queue {
-    pub use crate::operations::messages::queue::{Page, Queue, Summary};
-}
-
-#[doc(hidden)]
-pub mod reports {}
-
-#[doc(hidden)]
-pub mod settle {
-    pub use crate::operations::messages::settle::{Fate, Settle};
-}
-
-#[doc(hidden)]
-pub mod sharing {
-    pub use crate::operations::sources::sharing::Reassign;
-}
-
-#[doc(hidden)]
-pub mod show {
-    pub use crate::operations::messages::show::{Details, Show, Story};
-    pub use crate::operations::messages::story::Choice;
-}
-
-#[doc(hidden)]
-pub mod status {
-    pub use crate::operations::destinations::status::{AGES_S, DestinationStatus};
-    pub use crate::operations::health::status::{GetStatus, Overview};
-    pub use crate::operations::sources::status::{SourceStatus, files};
-}
-
-#[doc(hidden)]
-pub mod story {
-    pub use crate::operations::messages::story::Telling;
-}
-
-#[doc(hidden)]
-pub mod who {
-    pub use crate::operations::access::who::{peer, this_user};
-}
-
-#[doc(hidden)]
 pub mod words {
     use crate::model::reason::{ReasonCode, code};
     pub use crate::operations::text::words::{
@@ -168,4 +83,32 @@ pub mod words {
     pub fn may_be_sent(reason: Option<&str>) -> bool {
         matches!(code(reason), Some(ReasonCode::Adopted | ReasonCode::MayBeSent))
     }
+}
+
+#[doc(hidden)]
+pub mod check {
+    pub use crate::operations::{
+        health::check::Check,
+        verdicts::{Checked, Grade, Verdicts},
+    };
+}
+
+#[doc(hidden)]
+pub mod reports {}
+
+#[doc(hidden)]
+pub mod show {
+    pub use crate::operations::{
+        messages::show::{Details, Show, Story},
+        messages::story::Choice,
+    };
+}
+
+#[doc(hidden)]
+pub mod status {
+    pub use crate::operations::{
+        destinations::status::{AGES_S, DestinationStatus},
+        health::status::{GetStatus, Overview},
+        sources::status::{SourceStatus, files},
+    };
 }

@@ -13,8 +13,6 @@ pub(crate) mod messages;
 pub mod opt_outs;
 pub mod refusal;
 pub mod sources;
-#[cfg(test)]
-mod tests;
 pub(crate) mod text;
 pub(crate) mod verdicts;
 

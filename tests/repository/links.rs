@@ -78,3 +78,18 @@ fn every_page_that_the_code_names_exists() {
     }
     assert!(mentions > 0);
 }
+
+#[test]
+fn every_source_file_that_the_architecture_names_exists() {
+    let text = fs::read_to_string(manual::path("ARCHITECTURE.md")).expect("text");
+    let files = manual::files_under(&manual::path("src"))
+        .into_iter()
+        .chain(manual::files_under(&manual::path("tests")));
+    let files: Vec<String> = files.map(|file| file.display().to_string()).collect();
+    let mention = regex_lite::Regex::new(r"`((?:\w+/)*\w+\.rs|src/(?:\w+/)+)`").expect("a pattern");
+    let named: Vec<String> = mention.captures_iter(&text).map(|found| format!("/{}", &found[1])).collect();
+    assert!(named.len() > 20, "{named:?}");
+    for name in named {
+        assert!(files.iter().any(|file| file.contains(&name)), "ARCHITECTURE.md names {name}");
+    }
+}

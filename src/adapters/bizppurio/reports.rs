@@ -61,7 +61,6 @@ fn field(value: &Value, name: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use crate::adapter::bizppurio::reports::read_body;
     use crate::model::reports::Delivery;
 

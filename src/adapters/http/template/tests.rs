@@ -2,6 +2,7 @@ use serde_json::json;
 
 use super::*;
 use crate::model::message::DestinationName;
+use crate::model::message::Message;
 
 fn message(payload: &str) -> Message {
     Message {

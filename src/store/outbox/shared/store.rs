@@ -1,4 +1,4 @@
-//! Everything that the rest of the program asks of a shared database.
+//! The operations that a database must provide to be a shared outbox.
 
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ pub(crate) trait SharedStore: Send {
     fn with_patience(self: Box<Self>, timeout: Duration) -> Box<dyn SharedStore>;
     /// Sets the region in which searches read phone numbers.
     fn in_region(self: Box<Self>, region: Region) -> Box<dyn SharedStore>;
-    /// The view of the relay of the agent with this id.
+    /// Converts it into the [`Outbox`] that this agent's relay uses.
     fn into_outbox(self: Box<Self>, agent: &str, settings: &Settings, waker: Waker) -> Box<dyn Outbox>;
 
     /// False after a failover or restore, until every agent has put back the keys that the database lost.
@@ -59,8 +59,8 @@ pub(crate) trait SharedStore: Send {
     /// Tries a transaction, and returns warnings about durability.
     fn check(&mut self) -> Result<Vec<&'static str>, DbError>;
 
-    /// Counts unclaimed messages, up to `most` of each kind.
-    fn waiting(&mut self, most: u32) -> Result<Load, DbError>;
+    /// Counts unclaimed messages, up to `limit` of each kind.
+    fn waiting(&mut self, limit: u32) -> Result<Load, DbError>;
     /// Some rows whose due time is not in epoch milliseconds.
     fn never_due(&mut self) -> Result<Vec<String>, DbError>;
     /// The keys that this agent has claimed and may not have ingested yet.
@@ -75,10 +75,10 @@ pub(crate) trait SharedStore: Send {
         filter: &Filter,
         routes: &[Route],
         this: &str,
-        most: u32,
+        limit: u32,
         among: Among,
     ) -> Result<Vec<SharedRow>, DbError>;
-    /// The same in pages, with the id of each row.
+    /// One page of such a search, with the id of each row.
     fn search_page(
         &mut self,
         filter: &Filter,
@@ -87,13 +87,13 @@ pub(crate) trait SharedStore: Send {
         page: SearchPage,
     ) -> Result<Vec<(i64, SharedRow)>, DbError>;
     /// The next page of this agent's rows.
-    fn page(&mut self, this: &str, after: i64, most: u32) -> Result<OutboxPage, DbError>;
+    fn page(&mut self, this: &str, after: i64, limit: u32) -> Result<OutboxPage, DbError>;
 
-    /// Claims rows so that this agent ingests them on hold. Returns the ids that are on their way to it.
+    /// Claims rows so that this agent ingests them on hold. Returns the ids that it has claimed.
     fn fetch(&mut self, ids: &[String], this: &str, reason: &str) -> Result<Vec<String>, DbError>;
     /// Inserts a request, and returns its row. `None` if the outbox needs a migration.
     fn request_reschedule(&mut self, key: &str, not_before_ms: i64) -> Result<Option<i64>, DbError>;
-    /// The answer to that request, once there is one.
+    /// The answer to a request, once an agent has given one.
     fn decision(&mut self, request: i64) -> Result<Option<Decision>, DbError>;
     /// The next cancellations after a row of `outbox_request`.
     fn answered_cancels(&mut self, after: i64, limit: u32) -> Result<Vec<AnsweredCancel>, DbError>;
@@ -117,7 +117,7 @@ pub(crate) trait SharedStore: Send {
     fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError>;
     /// The last change of `this` agent that the outbox has applied. `None` if the agent is not registered.
     fn last_applied_change(&mut self, this: &str) -> Result<Option<i64>, DbError>;
-    /// Gives the messages of a lost agent to another one. `longest` is the longest request timeout.
+    /// Gives the messages of a lost agent to another one. `longest` is the longest request timeout of any destination.
     fn reassign(
         &mut self,
         from: &str,

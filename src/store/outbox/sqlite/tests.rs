@@ -92,7 +92,7 @@ fn tables_that_an_application_has_made_belong_to_the_first_agent_that_serves_the
     let path = dir.path().join("shop.db");
     Connection::open(&path).and_then(|app| app.execute_batch(db::schema("outbox"))).expect("made");
     for agent in [AGENT, "agent-2"] {
-        assert_eq!(install(&path, "shop", agent).expect("installed"), AGENT);
+        assert_eq!(crate::outbox::sqlite::install(&path, "shop", agent).expect("installed"), AGENT);
     }
 }
 

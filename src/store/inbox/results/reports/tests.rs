@@ -5,6 +5,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::{Finished, Message, MessageId, Outcome, Reply};
 use crate::model::reports::Delivery;
 use crate::model::reports::Delivery::*;
+use crate::model::reports::Report;
 use crate::store::db;
 use crate::store::inbox::{Arrival, Inbox, InitialStatus, NextStatus, UNDELIVERED, changes_after};
 

@@ -6,17 +6,17 @@ use std::sync::Arc;
 use serde_json::json;
 use tempfile::TempDir;
 
-use super::messages::enqueue::{Enqueue, Put};
-use super::*;
-use crate::base::clock::wall_ms;
-use crate::config::Settings;
-use crate::model::lifecycle::Status as State;
-use crate::model::message::{DestinationName, Finished, Message, NotSentKind, NotSentProof, Outcome, Reply};
-use crate::service::agent::{Agent, StartError};
-use crate::store::db;
-use crate::store::inbox::{Arrival, InitialStatus, NextStatus};
-use crate::store::lock::LockError;
-use crate::store::outbox::{OWN, sqlite};
+use onceward::agent::{Agent, StartError};
+use onceward::clock::wall_ms;
+use onceward::config::Settings;
+use onceward::db;
+use onceward::inbox::{Arrival, InitialStatus, NextStatus, Turn};
+use onceward::lifecycle::Status as State;
+use onceward::lock::LockError;
+use onceward::message::{DestinationName, Finished, Message, NotSentKind, NotSentProof, Outcome, Reply};
+use onceward::operator::enqueue::Put;
+use onceward::operator::*;
+use onceward::outbox::{OWN, sqlite};
 
 const SETTINGS: &str = "
 [agent]
@@ -55,7 +55,7 @@ impl World {
         let file = folder.path().join("onceward.toml");
         std::fs::write(&file, text).expect("written");
         let settings = Settings::load(&file).expect("sound");
-        crate::operator::init::init(&dir, Path::new("/nonexistent")).expect("made");
+        onceward::operator::init::init(&dir, Path::new("/nonexistent")).expect("made");
         // A program that another test has just started may have the folder's lock for a moment.
         let agent = loop {
             match Agent::start(&settings, false) {
@@ -370,7 +370,7 @@ fn a_story_names_what_keeps_a_message() {
     };
     let close = |turn: &Turn<'_>| {
         let reason = Some("connection refused".into());
-        let shown = crate::store::inbox::DestinationState {
+        let shown = onceward::inbox::DestinationState {
             state: "CLOSED",
             reason,
             until_ms: Some(turn.now_ms + 60_000),
