@@ -11,23 +11,19 @@ pub(crate) struct Capabilities {
     pub any_recipient: bool,
     /// Interval at which the account's reports are polled.
     pub poll_reports: Option<Duration>,
-    /// The vendor accepts messages without credit and tells only in their reports, so each second until the next poll can cost messages.
+    /// The vendor accepts messages without credit and reports the failure only later, so a slow poll loses messages.
     pub accepts_without_credit: bool,
     /// Polling removes reports at the vendor, so an account can have only one poller.
     pub polling_consumes: bool,
-    /// Reports can be requested by the vendor's ids.
     pub follow_up: Option<FollowUp>,
-    /// Reports arrive by webhook.
     pub webhook: bool,
     /// A posted report of an opt-out may name only the vendor's id of the message.
     pub opt_outs_by_vendor_ref: bool,
-    /// Messages with an unknown outcome can be looked up.
     pub lookup: bool,
     /// A lookup searches the messages to one recipient, so a single one covers all ids of an event.
     pub looks_up_by_recipient: bool,
-    /// How long a lookup rule has to say "never received" before the message is retried. None: it is never retried.
+    /// How long to wait before a lookup's "never received" permits a retry. None: never retry.
     pub never_received_after: Option<Duration>,
-    /// The vendor tells the account's balance.
     pub balance: bool,
     /// Interval at which the vendor's opt-out list is polled.
     pub poll_opt_outs: Option<Duration>,

@@ -31,11 +31,11 @@ pub(crate) struct AdapterType {
     pub sample: &'static str,
     /// The files that `sample` refers to with `file:`.
     pub sample_secrets: &'static [&'static str],
-    /// Reads the adapter's own keys. Mistakes are noted in the section.
+    /// Reads the adapter's own keys, and records errors in the section.
     pub read: fn(&Section<'_>, Secrets<'_>) -> Arc<dyn Adapter>,
 }
 
-/// An adapter's settings, and what follows from them without a network. Most commands load the settings with empty secrets.
+/// An adapter's settings, and the operations that need no network. Most commands load the settings with empty secrets.
 pub(crate) trait Adapter: SameSettings + Debug + Send + Sync {
     fn capabilities(&self) -> Capabilities;
 
@@ -127,7 +127,6 @@ pub(crate) trait Queries: Vendor {
     }
 }
 
-/// Part of a list at the vendor.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Page<T> {
     pub items: Vec<T>,
@@ -145,12 +144,11 @@ impl<T> Default for Page<T> {
     }
 }
 
-/// The result of a lookup.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Found {
     /// Records that carry our message id. They are stored as reports.
     Ours(Vec<VendorReport>),
-    /// Records that only resemble the message. They are shown to a person, and settle nothing.
+    /// Records that only resemble the message. They are shown to an operator, and settle nothing.
     Similar(Vec<Resemblance>),
     /// Proves nothing: the lookup is repeated later.
     Nothing,
@@ -158,7 +156,7 @@ pub(crate) enum Found {
     ByRule(LookedUp),
 }
 
-/// A request to a destination's webhook. Anybody may have sent it.
+/// An unauthenticated request to a destination's webhook.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct WebhookRequest<'a> {
     pub method: &'a str,
@@ -181,7 +179,6 @@ impl WebhookRequest<'_> {
     }
 }
 
-/// The content of a verified webhook request.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct Posted {
     pub reports: Vec<VendorReport>,

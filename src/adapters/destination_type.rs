@@ -1,4 +1,4 @@
-//! The `type` of a destination decides which other keys it has. A wrong or missing one is guessed, so that it hides no other mistake.
+//! A destination's `type` decides its other keys. A wrong or missing type is guessed, so that it hides no other error.
 
 use std::cell::Cell;
 use std::path::Path;

@@ -12,7 +12,6 @@ pub(crate) const TYPES: &[&AdapterType] = &[
     &super::http::TYPE,
 ];
 
-/// The adapter for `type = NAME`.
 pub(crate) fn find(name: &str) -> Option<&'static AdapterType> {
     TYPES.iter().copied().find(|known| known.name == name)
 }

@@ -1,5 +1,4 @@
-//! A login at a vendor: one token for all workers, one login at a time, renewed before messages are claimed. Its life is
-//! measured by the clock that never jumps.
+//! Caches a vendor's access token for all workers. Logins run one at a time, before messages are claimed. Expiry uses the monotonic clock.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -7,51 +6,51 @@ use std::time::{Duration, Instant};
 use crate::model::message::Reply;
 use crate::settings::secret::Secret;
 
-/// Renewed this long before its end; the vendor advises about a minute, and a send may take part of one.
-const MARGIN: Duration = Duration::from_secs(120);
-/// A token serves at least this long, however short its life is said to be: never a login for each message.
-const SERVES_MIN: Duration = Duration::from_secs(1);
+/// The vendor advises about a minute, and a request may take part of another.
+const RENEWAL_MARGIN: Duration = Duration::from_secs(120);
+/// Prevents a login for every message, however short the vendor says the token's life is.
+const USABLE_LIFE_MIN: Duration = Duration::from_secs(1);
 
-/// What a login brought.
+/// The result of a login.
 pub struct Issued {
     /// The token.
     pub token: Secret,
-    /// How long it lives, counted from before the call that brought it.
+    /// Counted from the start of the login request.
     pub life: Duration,
 }
 
-/// The token at hand; shared by a destination's threads.
+/// A destination's current token, shared by its workers.
 #[derive(Default)]
 pub struct Tokens {
-    /// With the time from which on it is to be renewed.
+    /// The token and its renewal time.
     held: Mutex<Option<(Secret, Instant)>>,
-    /// Held over a login, so that sends with a living token are not held up by it.
-    one_login: Mutex<()>,
+    /// Separate from `held`, so that a login does not block requests with a valid token.
+    login_lock: Mutex<()>,
 }
 
 impl Tokens {
-    /// Whether a fresh token is at hand.
+    /// Whether there is a token that is not yet due for renewal.
     pub fn is_fresh(&self) -> bool {
         self.held().as_ref().is_some_and(|(_, renew_at)| Instant::now() < *renew_at)
     }
 
-    /// Makes sure that a fresh token is at hand, by `login` if need be. Whoever comes while another logs in waits for it.
+    /// Calls `login` unless the token is fresh. Concurrent callers wait for that login.
     pub fn renew(&self, login: impl FnOnce() -> Result<Issued, Box<Reply>>) -> Result<(), Box<Reply>> {
-        let _one_login = self.one_login.lock().unwrap_or_else(PoisonError::into_inner);
+        let _guard = self.login_lock.lock().unwrap_or_else(PoisonError::into_inner);
         if !self.is_fresh() {
             let begun = Instant::now();
             let Issued { token, life } = login()?;
-            *self.held() = Some((token, begun + serves(life)));
+            *self.held() = Some((token, begun + usable_life(life)));
         }
         Ok(())
     }
 
-    /// The token at hand, for a send that [`Tokens::renew`] has prepared; `None` if it was forgotten since.
+    /// The token from the last [`Tokens::renew`], unless it has been forgotten since.
     pub fn at_hand(&self) -> Option<Secret> {
         self.held().as_ref().map(|(token, _)| token.clone())
     }
 
-    /// The vendor does not know this token any more. A newer one that another thread fetched meanwhile stays.
+    /// Drops a token that the vendor refused. Keeps a newer one that another thread has fetched.
     pub fn forget(&self, token: &Secret) {
         self.held().take_if(|(held, _)| held == token);
     }
@@ -61,9 +60,8 @@ impl Tokens {
     }
 }
 
-/// How long a token with this life is used.
-fn serves(life: Duration) -> Duration {
-    life.saturating_sub(MARGIN).max(life / 2).max(SERVES_MIN)
+fn usable_life(life: Duration) -> Duration {
+    life.saturating_sub(RENEWAL_MARGIN).max(life / 2).max(USABLE_LIFE_MIN)
 }
 
 #[cfg(test)]
@@ -108,7 +106,7 @@ mod tests {
         tokens.forget(&Secret::new("old".into()));
         assert_eq!(name(&tokens), None);
         tokens.renew(|| issued("new")).expect("logged in");
-        // The late answer of a thread that still used the old one.
+        // A late response to a thread that still used the old token.
         tokens.forget(&Secret::new("old".into()));
         assert_eq!(name(&tokens).as_deref(), Some("new"));
     }
@@ -116,12 +114,12 @@ mod tests {
     #[test]
     fn renewed_a_margin_before_the_end_but_never_for_each_message() {
         for (life, used) in [
-            (DAY, DAY - MARGIN),
-            (MARGIN, MARGIN / 2),
+            (DAY, DAY - RENEWAL_MARGIN),
+            (RENEWAL_MARGIN, RENEWAL_MARGIN / 2),
             (Duration::from_secs(10), Duration::from_secs(5)),
-            (Duration::ZERO, SERVES_MIN),
+            (Duration::ZERO, USABLE_LIFE_MIN),
         ] {
-            assert_eq!(serves(life), used, "life {life:?}");
+            assert_eq!(usable_life(life), used, "life {life:?}");
         }
     }
 }

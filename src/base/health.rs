@@ -14,7 +14,6 @@ const SHOWN_FOR: Duration = Duration::from_secs(120);
 /// Stands in for a panic's own message, which could quote a customer's text.
 pub(crate) const CRASHED: &str = "it crashed. This is a bug: please report it with the agent's log";
 
-/// A kind of thread.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Thread {
     Dispatcher,
@@ -50,7 +49,6 @@ impl Thread {
     }
 }
 
-/// The latest failure of a kind of thread.
 #[derive(Clone, Debug)]
 pub(crate) struct Failure {
     pub(crate) thread: Thread,
@@ -59,7 +57,6 @@ pub(crate) struct Failure {
 }
 
 impl Failure {
-    /// "The relay thread failed".
     pub(crate) fn headline(&self) -> String {
         format!("The {} thread failed", self.thread.name())
     }
@@ -69,7 +66,6 @@ impl Failure {
     }
 }
 
-/// Shared by all threads of one agent.
 #[derive(Clone, Default)]
 pub(crate) struct Health(Arc<Mutex<BTreeMap<Thread, Failure>>>);
 
@@ -83,12 +79,10 @@ impl Health {
         }
     }
 
-    /// Runs `work`. If it panics, records that and returns `None`.
     pub(crate) fn guard<T>(&self, thread: Thread, work: impl FnOnce() -> T) -> Option<T> {
         catch_unwind(AssertUnwindSafe(work)).map_err(|_| self.report(thread, CRASHED)).ok()
     }
 
-    /// The recent failures.
     pub(crate) fn failures(&self) -> Vec<Failure> {
         self.lock().values().filter(|failure| failure.is_recent()).cloned().collect()
     }

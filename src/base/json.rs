@@ -1,30 +1,28 @@
-//! Two readings of JSON that serde_json does not have: answers are read strictly, payloads leniently.
+//! JSON parsing beyond serde_json: strict for responses, lenient for payloads.
 
 use std::fmt;
 
 use serde::de::{Deserialize, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
 
-/// The body, if it is JSON that names no key twice: such an answer says two things at once, and proves nothing.
+/// Parses JSON, but rejects duplicate keys: such a response is ambiguous and proves nothing.
 pub fn strict(body: &[u8]) -> Option<Value> {
     serde_json::from_slice::<Strict>(body).ok().map(|strict| strict.0)
 }
 
-/// A payload as it is stored and sent. Many programs put JSON into a text, like `"{\"left\":3}"`: then that JSON is meant,
-/// not the text around it.
+/// A payload as it is stored and sent. Unwraps double-encoded JSON such as `"{\"left\":3}"`, which many applications write.
 pub fn payload_text(payload: &Value) -> String {
     match payload.as_str() {
-        Some(text) if holds_json(text) => text.to_owned(),
+        Some(text) if is_object_or_array(text) => text.to_owned(),
         _ => payload.to_string(),
     }
 }
 
-/// Whether a text is a whole JSON object or list.
-fn holds_json(text: &str) -> bool {
+fn is_object_or_array(text: &str) -> bool {
     text.trim_start().starts_with(['{', '[']) && serde_json::from_str::<IgnoredAny>(text).is_ok()
 }
 
-/// Where a JSON text is wrong, without quoting it.
+/// The position of an error, without quoting the input.
 pub fn place(error: &serde_json::Error) -> String {
     format!("line {}, column {}", error.line(), error.column())
 }

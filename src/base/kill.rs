@@ -1,21 +1,21 @@
-//! Named places where a test can make the real program die, fail or wait. Compiled into debug builds only.
+//! Failure injection: named points at which a test can kill, fail or pause the program. Debug builds only.
 //!
-//! `ONCEWARD_KILL_AT=POINT[:N]` ends the process by SIGKILL at the N-th pass (default 1).
-//! `ONCEWARD_FAIL_AT=POINT[:N[:COUNT]]` makes passes N.. (COUNT of them, default 1) fail as a full disk.
-//! `ONCEWARD_PANIC_AT=POINT[:N[:COUNT]]` makes passes N.. panic, as a bug of ours would.
-//! `ONCEWARD_WAIT_AT=POINT:FILE` waits at the point until FILE exists (a test's signal, no sleep of its own).
+//! `ONCEWARD_KILL_AT=POINT[:N]` sends SIGKILL at the Nth pass (default 1).
+//! `ONCEWARD_FAIL_AT=POINT[:N[:COUNT]]` fails COUNT passes (default 1) from the Nth on, like a full disk.
+//! `ONCEWARD_PANIC_AT=POINT[:N[:COUNT]]` panics at those passes.
+//! `ONCEWARD_WAIT_AT=POINT:FILE` blocks until FILE exists.
 
-/// What a failing point asks of its caller.
+/// An injected failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Fail;
 
-/// Passes the point. `Err` only where a test asked for a failure here.
+/// Returns `Err` if a test has injected a failure at this point.
 #[cfg(debug_assertions)]
 pub fn point(name: &str) -> Result<(), Fail> {
     imp::point(name)
 }
 
-/// Passes the point: nothing to do in a release build.
+/// Does nothing in a release build.
 #[cfg(not(debug_assertions))]
 #[inline(always)]
 pub fn point(_name: &str) -> Result<(), Fail> {
@@ -62,7 +62,7 @@ mod imp {
         static PANIC: OnceLock<Option<Plan>> = OnceLock::new();
         static WAIT: OnceLock<Option<(String, String)>> = OnceLock::new();
         if due(KILL.get_or_init(|| plan("ONCEWARD_KILL_AT")), name) {
-            // SIGKILL to ourselves: no destructor, no flush, as a real kill -9.
+            // Like `kill -9`: no destructors and no flush.
             let _ = rustix::process::kill_process(rustix::process::getpid(), rustix::process::Signal::KILL);
             std::process::abort();
         }

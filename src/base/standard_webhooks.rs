@@ -7,7 +7,6 @@ use ring::hmac;
 const ID: &str = "webhook-id";
 const TIMESTAMP: &str = "webhook-timestamp";
 const SIGNATURE: &str = "webhook-signature";
-/// The headers of a signed request.
 pub(crate) const HEADERS: [&str; 3] = [ID, TIMESTAMP, SIGNATURE];
 
 /// Maximum difference between a request's timestamp and our clock, as in the reference libraries.

@@ -1,5 +1,4 @@
-//! Root and the service's user. Whatever root does here continues as the owner of the state folder: so no file can come to be
-//! that the service may not use.
+//! Drops root privileges to the owner of the state directory, so that root never creates a file that the service cannot use.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -9,26 +8,25 @@ use std::sync::OnceLock;
 use rustix::process::{Gid, Uid, geteuid, getuid};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 
-/// The service's user, and its group.
-const SERVICE: &str = "onceward";
+const SERVICE_USER: &str = "onceward";
 
 /// The original user, once the process has switched to another one.
 static CALLER: OnceLock<Uid> = OnceLock::new();
 
-/// The system did not let root go on as that user.
+/// The process could not switch users.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot switch from root to the owner of the state directory: {0}")]
 pub struct NotPossible(#[from] rustix::io::Errno);
 
-/// If root runs this, the program goes on as the folder's owner, with that user's groups. To be called before there are
-/// other threads, and before a database is opened. Files that only root may use have to be opened before.
+/// If run as root, switches to the folder's owner and that user's groups. Call it before starting threads or opening a database, and after
+/// opening any file that needs root.
 pub fn become_owner_of(folder: &Path) -> Result<(), NotPossible> {
     let Ok(folder) = std::fs::metadata(folder) else { return Ok(()) };
     if !is_root() || folder.uid() == 0 {
         return Ok(());
     }
-    // An application's file may be open to one of its groups only.
-    let groups = ask("-G", &folder.uid().to_string()).into_iter().map(Gid::from_raw).collect::<Vec<_>>();
+    // An application's database may be accessible only through a supplementary group.
+    let groups = run_id("-G", &folder.uid().to_string()).into_iter().map(Gid::from_raw).collect::<Vec<_>>();
     let (uid, gid) = (Uid::from_raw(folder.uid()), Gid::from_raw(folder.gid()));
     CALLER.get_or_init(getuid);
     set_thread_groups(&groups)?;
@@ -42,14 +40,14 @@ pub(crate) fn caller() -> Uid {
     CALLER.get().copied().unwrap_or_else(getuid)
 }
 
-/// Whether root runs this.
+/// Whether the effective user is root.
 pub fn is_root() -> bool {
     geteuid().is_root()
 }
 
-/// User and group of the service, if the package has made them.
+/// The service's user and group ids, if the package has created them.
 pub fn service() -> Option<(u32, u32)> {
-    Some((*ask("-u", SERVICE).first()?, *ask("-g", SERVICE).first()?))
+    Some((*run_id("-u", SERVICE_USER).first()?, *run_id("-g", SERVICE_USER).first()?))
 }
 
 /// Whether the file modes let the service's user reach `state_dir` and create `socket`, if it owned `state_dir`.
@@ -58,7 +56,7 @@ pub(crate) fn service_can_use(state_dir: &Path, socket: &Path) -> bool {
     const SEARCH: u32 = 0o1;
     const WRITE: u32 = 0o2;
     let Some((uid, _)) = service() else { return false };
-    let groups = ask("-G", SERVICE);
+    let groups = run_id("-G", SERVICE_USER);
     let permits = |folder: &Path, access: u32| {
         let mode = match std::fs::metadata(folder) {
             Ok(found) if found.uid() == uid || folder == state_dir => found.mode() >> 6,
@@ -72,9 +70,9 @@ pub(crate) fn service_can_use(state_dir: &Path, socket: &Path) -> bool {
         && socket.parent().is_some_and(|folder| permits(folder, WRITE))
 }
 
-/// `id` knows every kind of user directory.
-fn ask(what: &str, user: &str) -> Vec<u32> {
-    let answer = Command::new("id").args([what, user]).output().map(|output| output.stdout);
+/// Unlike `/etc/passwd`, `id` covers every kind of user directory.
+fn run_id(flag: &str, user: &str) -> Vec<u32> {
+    let answer = Command::new("id").args([flag, user]).output().map(|output| output.stdout);
     let answer = String::from_utf8(answer.unwrap_or_default()).unwrap_or_default();
     answer.split_whitespace().filter_map(|number| number.parse().ok()).collect()
 }

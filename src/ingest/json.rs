@@ -8,7 +8,6 @@ use super::validate::FieldError;
 use crate::base::text::limits;
 use crate::base::text::lines::{Line, Lines};
 
-/// One JSON object.
 pub(crate) fn message(text: &str) -> Result<NewMessage, FieldError> {
     parse(text.as_bytes()).map_err(|error| match text.trim_start().starts_with('[') {
         true => FieldError::new("", "is a JSON array; write one object per line"),
@@ -48,7 +47,6 @@ fn objects(bytes: &[u8]) -> serde_json::Result<Vec<Result<NewMessage, FieldError
         .collect()
 }
 
-/// Any request in JSON.
 pub(crate) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, FieldError> {
     let mut json =
         serde_json::Deserializer::from_slice(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes));

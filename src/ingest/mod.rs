@@ -1,5 +1,5 @@
-//! The one way in. Outbox rows, `enqueue`, the API and the bridges are parsed, validated and routed here, and every list is
-//! read here. Input means what its writer meant, or the writer is told why not.
+//! Parses, validates and routes all input: outbox rows, `enqueue`, the API, the bridges and lists. Input that cannot be read as its author
+//! meant it is refused with a reason.
 
 pub(crate) mod json;
 pub(crate) mod list;

@@ -22,7 +22,7 @@ use crate::policy::{fitness, number};
     {"dedup_key": "ORDER_READY:7", "kind": "ORDER_READY", "recipient": "010-0000-0001", "payload": {"text": "Your order is ready."}},
 ]))]
 pub struct NewMessage {
-    /// From business keys: one event is one message.
+    /// Identifies the business event. Each key produces one message.
     #[schemars(length(min = 1, max = 200))]
     pub dedup_key: String,
     /// The kind of message, which selects the route.
@@ -39,14 +39,14 @@ pub struct NewMessage {
     /// A destination's name. By default, the routes decide.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub destination: Option<String>,
-    /// Messages of one key go one after another.
+    /// Messages that share this key are sent one at a time, in order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ordering_key: Option<String>,
     /// 0 (first) to 9; 5 by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(max = 9))]
     pub priority: Option<u8>,
-    /// Due time, UTC milliseconds; empty: at once.
+    /// Earliest send time, UTC milliseconds. By default, immediately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_before_ms: Option<i64>,
     /// Deadline, UTC milliseconds.
@@ -62,12 +62,11 @@ pub(crate) struct Accepted {
     pub(crate) message: Message,
     /// The routed and rendered message.
     pub(crate) outgoing: Message,
-    /// Warnings for the writer.
     pub(crate) remarks: Vec<String>,
 }
 
 impl NewMessage {
-    /// The payload as an outbox has it.
+    /// The payload as an outbox stores it.
     pub fn payload_text(&self) -> String {
         match serde_json::from_str(self.payload.get()) {
             Ok(text @ Value::String(_)) => json::payload_text(&text),

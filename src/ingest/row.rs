@@ -31,7 +31,7 @@ pub(crate) enum Key {
 }
 
 pub(crate) struct ParsedRow {
-    /// Has stand-ins for invalid values.
+    /// Has placeholders for invalid values.
     pub(crate) message: Message,
     /// The reason to park the message.
     pub(crate) damage: Option<String>,

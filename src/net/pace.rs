@@ -1,6 +1,5 @@
-//! How long a vendor asks us to wait: `Retry-After`, or what is left of its budget. That comes as `RateLimit-Remaining` and
-//! `-Reset`, the same with `X-` before it, or in one field, `RateLimit`: `limit=100, remaining=0, reset=30`
-//! (draft-ietf-httpapi-ratelimit-headers-03 on) or `"policy";r=0;t=30` (-08 on).
+//! Parses rate limit headers: `Retry-After`, `[X-]RateLimit-Remaining` and `-Reset`, and `RateLimit`. The last is written as `limit=100,
+//! remaining=0, reset=30` (draft-ietf-httpapi-ratelimit-headers-03) or `"policy";r=0;t=30` (since -08).
 
 use std::time::Duration;
 
@@ -9,70 +8,68 @@ use jiff::fmt::rfc2822;
 use super::client::Answer;
 use crate::base::clock::wall_ms;
 
-/// Shortest wait that is worth asking for: BizPpurio gives 0.299 without saying whether seconds are meant.
+/// Shortest wait. BizPpurio sends values such as 0.299 without documenting the unit.
 pub const PAUSE_MIN: Duration = Duration::from_secs(1);
-/// Longest wait that a header may impose, so that a typing error far away cannot stop a branch for days.
+/// Longest wait, so that a wrong header cannot stop a destination for days.
 pub const PAUSE_MAX: Duration = Duration::from_secs(3600);
 
-/// How long a refused caller should stay away: `Retry-After` (seconds or a date), else when a budget is there again, one
-/// that is used up before any other. Between 1 s and 1 h; `None` when nothing of it is there and readable.
+/// The wait after a refusal: `Retry-After`, or else the latest reset of an exhausted quota, or else of any quota.
 pub fn wait_after_refusal(answer: &Answer) -> Option<Duration> {
     retry_after(answer).or_else(|| {
-        let budgets = budgets(answer);
-        let longest = |of: &dyn Fn(&Budget) -> bool| {
-            budgets.iter().filter(|budget| of(budget)).filter_map(|budget| budget.reset).max()
+        let quotas = quotas(answer);
+        let longest = |of: &dyn Fn(&Quota) -> bool| {
+            quotas.iter().filter(|quota| of(quota)).filter_map(|quota| quota.reset).max()
         };
-        longest(&|budget| budget.used_up).or_else(|| longest(&|_| true))
+        longest(&|quota| quota.used_up).or_else(|| longest(&|_| true))
     })
 }
 
 fn retry_after(answer: &Answer) -> Option<Duration> {
-    answer.header("retry-after").and_then(|text| seconds(text).or_else(|| until(text, their_now_ms(answer))))
+    answer
+        .header("retry-after")
+        .and_then(|text| seconds(text).or_else(|| until_date(text, their_now_ms(answer))))
 }
 
-/// The pause that an answer of any kind asks for, so that later calls wait: `Retry-After`, or a budget that is used
-/// up (nothing remains). A time of its reset alone stands on every answer and asks for nothing.
+/// The pause that any response asks for, by `Retry-After` or an exhausted quota. A reset time alone is routine and asks for none.
 pub fn pause(answer: &Answer) -> Option<Duration> {
     let used_up = || {
-        budgets(answer)
+        quotas(answer)
             .into_iter()
-            .filter(|budget| budget.used_up)
-            .map(|budget| budget.reset.unwrap_or(PAUSE_MIN))
+            .filter(|quota| quota.used_up)
+            .map(|quota| quota.reset.unwrap_or(PAUSE_MIN))
             .max()
     };
     retry_after(answer).or_else(used_up)
 }
 
-/// What a vendor says of one of its budgets.
 #[derive(Default)]
-struct Budget {
+struct Quota {
     used_up: bool,
-    /// When it is full again, from now.
+    /// Time until the quota resets.
     reset: Option<Duration>,
 }
 
-impl Budget {
-    /// Takes in one `name=value` of the one-field forms.
-    fn take(&mut self, remaining: [&str; 2], pair: &str) {
+impl Quota {
+    /// Applies one `name=value` of a `RateLimit` header. `keys` names the remaining count and the reset time.
+    fn take(&mut self, keys: [&str; 2], pair: &str) {
         let Some((name, value)) = pair.split_once('=') else { return };
         let (name, value) = (name.trim(), value.trim());
-        if name.eq_ignore_ascii_case(remaining[0]) {
-            self.used_up = nothing(value);
-        } else if name.eq_ignore_ascii_case(remaining[1]) {
+        if name.eq_ignore_ascii_case(keys[0]) {
+            self.used_up = is_used_up(value);
+        } else if name.eq_ignore_ascii_case(keys[1]) {
             self.reset = seconds(value);
         }
     }
 }
 
-fn nothing(remaining: &str) -> bool {
+fn is_used_up(remaining: &str) -> bool {
     remaining.parse::<f64>().is_ok_and(|remaining| remaining <= 0.0)
 }
 
-/// All budgets that an answer tells of, in whichever way.
-fn budgets(answer: &Answer) -> Vec<Budget> {
-    let plain = |remaining, reset| Budget {
-        used_up: answer.header(remaining).is_some_and(nothing),
-        reset: answer.header(reset).and_then(|text| moment(text, answer)),
+fn quotas(answer: &Answer) -> Vec<Quota> {
+    let plain = |remaining, reset| Quota {
+        used_up: answer.header(remaining).is_some_and(is_used_up),
+        reset: answer.header(reset).and_then(|text| parse_reset(text, answer)),
     };
     let mut all = vec![
         plain("ratelimit-remaining", "ratelimit-reset"),
@@ -80,10 +77,10 @@ fn budgets(answer: &Answer) -> Vec<Budget> {
     ];
     for (_, value) in answer.headers.iter().filter(|(name, _)| name.eq_ignore_ascii_case("ratelimit")) {
         let value = unquoted(value);
-        // The older form has one budget in several members, the newer one a budget in each.
-        let mut whole = Budget::default();
+        // The older form spreads one quota over several members. The newer form has one quota per member.
+        let mut whole = Quota::default();
         for member in value.split(',') {
-            let mut own = Budget::default();
+            let mut own = Quota::default();
             for pair in member.split(';') {
                 whole.take(["remaining", "reset"], pair);
                 own.take(["r", "t"], pair);
@@ -95,7 +92,7 @@ fn budgets(answer: &Answer) -> Vec<Budget> {
     all
 }
 
-/// The text without what stands in quotes: a policy's name may hold any sign.
+/// Removes quoted strings, because a policy's name may contain separators.
 fn unquoted(text: &str) -> String {
     let (mut quoted, mut escaped) = (false, false);
     text.chars()
@@ -112,13 +109,13 @@ fn unquoted(text: &str) -> String {
         .collect()
 }
 
-/// From this on a number is no span but a Unix time (2001-09-09).
+/// Larger numbers are Unix times (from 2001-09-09) rather than durations.
 const UNIX_S_MIN: f64 = 1e9;
-/// From this on it is one in milliseconds.
+/// Larger Unix times are in milliseconds.
 const UNIX_MS_MIN: f64 = 1e12;
 
-/// Seconds from now, or a Unix time in seconds or milliseconds, seen from the sender's clock.
-fn moment(text: &str, answer: &Answer) -> Option<Duration> {
+/// Seconds from now, or a Unix time in seconds or milliseconds on the vendor's clock.
+fn parse_reset(text: &str, answer: &Answer) -> Option<Duration> {
     let number: f64 = text.parse().ok()?;
     if !(UNIX_S_MIN..1e15).contains(&number) {
         return seconds(text);
@@ -127,7 +124,6 @@ fn moment(text: &str, answer: &Answer) -> Option<Duration> {
     Some(ahead(at_ms as i64, their_now_ms(answer)))
 }
 
-/// Seconds, a fraction allowed.
 fn seconds(text: &str) -> Option<Duration> {
     let seconds: f64 = text.parse().ok()?;
     if !seconds.is_finite() {
@@ -136,8 +132,7 @@ fn seconds(text: &str) -> Option<Duration> {
     Some(Duration::from_secs_f64(seconds.clamp(PAUSE_MIN.as_secs_f64(), PAUSE_MAX.as_secs_f64())))
 }
 
-/// An HTTP date, seen from `now_ms`.
-fn until(text: &str, now_ms: i64) -> Option<Duration> {
+fn until_date(text: &str, now_ms: i64) -> Option<Duration> {
     Some(ahead(http_date_ms(text)?, now_ms))
 }
 
@@ -146,8 +141,7 @@ fn ahead(at_ms: i64, now_ms: i64) -> Duration {
     Duration::from_millis(ahead_ms.unsigned_abs()).clamp(PAUSE_MIN, PAUSE_MAX)
 }
 
-/// The sender's clock, UTC milliseconds, so that a wrong clock on our side does not stretch a wait; ours where it
-/// gives none.
+/// The response's `Date`, so that an error in our clock does not change a wait. Falls back to our clock.
 pub fn their_now_ms(answer: &Answer) -> i64 {
     answer.header("date").and_then(http_date_ms).unwrap_or_else(wall_ms)
 }
@@ -256,7 +250,7 @@ mod tests {
                 Some(3600.0),
             ),
             (&[("x-ratelimit-remaining", "-1"), ("x-ratelimit-reset", "tomorrow")], None, Some(1.0)),
-            // Several at once: the longest of those that are used up.
+            // Several quotas: the longest wait among the exhausted ones.
             (
                 &[
                     ("x-ratelimit-remaining", "0"),

@@ -1,6 +1,6 @@
-//! What BizPpurio's answers to our requests mean, and what they prove about a message. A code that is not here proves nothing.
+//! The codes in BizPpurio's responses, and what each proves about a message. An unlisted code proves nothing.
 //!
-//! Reports have a table of their own ([`super::report_codes`]): there 5000 to 5003 mean delivered.
+//! Delivery reports have their own table ([`super::report_codes`]), in which 5000 to 5003 mean delivered.
 //! Source: bizppurio.github.io, response codes, BIZAPI v3.11.1, 2026-07-20.
 
 use crate::model::reason::ReasonCode;
@@ -8,33 +8,32 @@ use crate::model::reason::ReasonCode;
 /// What a code proves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Class {
-    /// Taken.
+    /// The vendor accepted the message.
     Accepted,
-    /// Read and refused for good: the same message would be refused again.
+    /// Permanently rejected.
     Rejected,
-    /// Not taken; the token is to be renewed.
+    /// Not sent: the token must be renewed.
     TokenInvalid,
-    /// Not taken; the account, this machine's address or the url is refused: a person must act.
+    /// Not sent: the account, the IP address or the URL is refused. Needs an operator.
     Denied,
-    /// Not taken; too fast.
+    /// Not sent: rate limited.
     Throttled,
-    /// Proves nothing about a message.
+    /// The outcome is unknown.
     Unknown,
 }
 
-/// One row.
+/// A response code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Code {
     /// The number.
     pub code: u16,
     /// What it proves.
     pub class: Class,
-    /// In our words.
+    /// An English description.
     pub meaning: &'static str,
 }
 
 impl Code {
-    /// The reason to store when a request fails with this code.
     pub(super) fn reason(&self) -> String {
         let code = match self.class {
             Class::Rejected => ReasonCode::VendorRejected,
@@ -51,9 +50,8 @@ const fn row(code: u16, class: Class, meaning: &'static str) -> Code {
     Code { code, class, meaning }
 }
 
-/// The table, by number. The vendor advises to call again after 9000, 5003, 5004 and 5005; nothing in its pages says
-/// that the message was not taken then, so here they prove nothing. The same holds for 3011. What belongs to the
-/// report calls alone (3012, 3013, 5000) proves nothing either, should a send ever be answered with it.
+/// Sorted by code. The vendor advises a retry after 9000, 5003, 5004 and 5005, but never says that the message was not accepted, so they
+/// are unknown outcomes. So are 3011 and the codes of the report API (3012, 3013, 5000).
 pub const CODES: &[Code] = &[
     row(1000, Class::Accepted, "accepted"),
     row(2000, Class::Rejected, "invalid message"),
@@ -85,7 +83,7 @@ pub const CODES: &[Code] = &[
     row(9000, Class::Unknown, "unknown error"),
 ];
 
-/// The row of a code.
+/// Finds a code in [`CODES`].
 pub fn look_up(code: u16) -> Option<&'static Code> {
     CODES.binary_search_by_key(&code, |row| row.code).ok().map(|index| &CODES[index])
 }

@@ -1,5 +1,5 @@
-//! The documented limits of each channel, checked before any request. An unknown field passes: the vendor adds fields without
-//! notice. Reasons hold sizes, never a text.
+//! Checks each channel's documented limits before any request. Unknown fields pass, because the vendor adds fields without notice. Errors
+//! give sizes, never a text.
 
 use serde_json::{Map, Value};
 
@@ -8,7 +8,7 @@ use crate::adapters::{Unfit, euckr};
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::frozen;
 
-/// Longest texts: bytes for SMS and LMS, characters for Alimtalk.
+/// Bytes for SMS and LMS, characters for Alimtalk.
 struct Limits {
     sms: usize,
     lms: usize,
@@ -23,16 +23,12 @@ fn limits(abroad: bool) -> Limits {
     }
 }
 
-/// Subject of LMS and MMS, bytes of EUC-KR.
+/// In EUC-KR.
 const SUBJECT_BYTES_MAX: usize = 64;
-/// Pictures of an MMS.
 const FILES_MAX: usize = 3;
-/// Key of an uploaded picture, characters.
 const FILE_KEY_CHARS_MAX: usize = 40;
-/// A Kakao sender key, characters.
 const SENDER_KEY_CHARS_MAX: usize = 40;
 
-/// Checks the body of the main channel.
 pub fn check(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
     check_channel(kind, part, abroad, true)
 }
@@ -43,36 +39,38 @@ pub fn check_fallback(kind: &str, part: &Map<String, Value>, abroad: bool) -> Re
         .map_err(|unfit| Unfit::new(unfit.reason.replacen(kind, &format!("recontent.{kind}"), 1)))
 }
 
-/// Checks the main channel's text as the SMS that it would become.
 pub fn check_reused_as_sms(main: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
     match text(main, "message")? {
-        Some(message) => {
-            fits("the main text, which the sms fallback takes over,", message, limits(abroad).sms, abroad)
-        }
-        // Brand messages and RCS may keep their text elsewhere; the vendor knows what it takes from there.
+        Some(message) => check_bytes(
+            "the main text, which the sms fallback takes over,",
+            message,
+            limits(abroad).sms,
+            abroad,
+        ),
+        // Brand messages and RCS may keep their text in other fields, which are left to the vendor.
         None => Ok(()),
     }
 }
 
 fn check_channel(kind: &str, part: &Map<String, Value>, abroad: bool, main: bool) -> Result<(), Unfit> {
     match kind {
-        "sms" => fits("sms", needed(kind, part, "message")?, limits(abroad).sms, abroad),
+        "sms" => check_bytes("sms", required(kind, part, "message")?, limits(abroad).sms, abroad),
         "lms" | "mms" => {
             let message = match kind {
-                "lms" => Some(needed(kind, part, "message")?),
+                "lms" => Some(required(kind, part, "message")?),
                 _ => text(part, "message")?,
             };
-            fits(kind, message.unwrap_or_default(), limits(abroad).lms, abroad)?;
+            check_bytes(kind, message.unwrap_or_default(), limits(abroad).lms, abroad)?;
             if let Some(subject) = text(part, "subject")? {
-                fits(&format!("{kind} subject"), subject, SUBJECT_BYTES_MAX, abroad)?;
+                check_bytes(&format!("{kind} subject"), subject, SUBJECT_BYTES_MAX, abroad)?;
             }
             if kind == "mms" { files(part, main) } else { Ok(()) }
         }
         "at" | "ai" => alimtalk(kind, part, abroad),
         "rcs" => {
-            needed(kind, part, "messagebaseid")?;
-            needed(kind, part, "chatbotid")?;
-            // Producers write it as a number, too.
+            required(kind, part, "messagebaseid")?;
+            required(kind, part, "chatbotid")?;
+            // Applications also write the header as a number.
             match part.get("header").and_then(Value::as_u64) {
                 Some(0 | 1) => Ok(()),
                 _ => one_of(kind, part, "header", &["0", "1"]).map(drop),
@@ -80,7 +78,7 @@ fn check_channel(kind: &str, part: &Map<String, Value>, abroad: bool, main: bool
         }
         "ntalk" => ["partnerid", "partnerkey", "productcode", "templatecode"]
             .iter()
-            .try_for_each(|key| needed(kind, part, key).map(drop)),
+            .try_for_each(|key| required(kind, part, key).map(drop)),
         _ => brand_message(kind, part),
     }
 }
@@ -89,30 +87,30 @@ fn check_channel(kind: &str, part: &Map<String, Value>, abroad: bool, main: bool
 fn brand_message(kind: &str, part: &Map<String, Value>) -> Result<(), Unfit> {
     sender_key(kind, part)?;
     if one_of(kind, part, "brandmessagetype", &["BASIC", "FREE"])? == "BASIC" {
-        needed(kind, part, "templatecode")?;
+        required(kind, part, "templatecode")?;
     }
     if one_of(kind, part, "sendtarget", &["marketing", "friend"])? == "marketing" {
-        needed(kind, part, "targeting")?;
+        required(kind, part, "targeting")?;
     }
     Ok(())
 }
 
 fn alimtalk(kind: &str, part: &Map<String, Value>, abroad: bool) -> Result<(), Unfit> {
     sender_key(kind, part)?;
-    needed(kind, part, "templatecode")?;
-    needed(kind, part, "message")?;
+    required(kind, part, "templatecode")?;
+    required(kind, part, "message")?;
     for (key, chars_max) in
         [("templatecode", 32), ("message", limits(abroad).alimtalk), ("title", 50), ("header", 16)]
     {
-        within(kind, part, key, chars_max)?;
+        check_chars(kind, part, key, chars_max)?;
     }
     buttons(kind, part, "button", 5, 28)?;
     buttons(kind, part, "quickreply", 10, 14)
 }
 
 fn sender_key(kind: &str, part: &Map<String, Value>) -> Result<(), Unfit> {
-    needed(kind, part, "senderkey")?;
-    within(kind, part, "senderkey", SENDER_KEY_CHARS_MAX)
+    required(kind, part, "senderkey")?;
+    check_chars(kind, part, "senderkey", SENDER_KEY_CHARS_MAX)
 }
 
 fn buttons(
@@ -136,16 +134,16 @@ fn buttons(
     for (index, button) in buttons.iter().enumerate() {
         let what = format!("{kind} {key} {}", index + 1);
         let button = button.as_object().ok_or_else(|| Unfit::payload(format!("{what} must be an object")))?;
-        needed(&what, button, "name")?;
-        within(&what, button, "name", name_chars_max)?;
-        needed(&what, button, "type")?;
+        required(&what, button, "name")?;
+        check_chars(&what, button, "name", name_chars_max)?;
+        required(&what, button, "type")?;
     }
     Ok(())
 }
 
-fn files(part: &Map<String, Value>, needed_at_all: bool) -> Result<(), Unfit> {
+fn files(part: &Map<String, Value>, is_required: bool) -> Result<(), Unfit> {
     let files = match part.get("file") {
-        None if !needed_at_all => return Ok(()),
+        None if !is_required => return Ok(()),
         // The vendor answers 3014 to an empty list.
         None => &[][..],
         Some(Value::Array(files)) => files,
@@ -158,42 +156,38 @@ fn files(part: &Map<String, Value>, needed_at_all: bool) -> Result<(), Unfit> {
         let what = format!("mms file {}", index + 1);
         let file = file.as_object().ok_or_else(|| Unfit::payload(format!("{what} must be an object")))?;
         one_of(&what, file, "type", &["IMG"])?;
-        needed(&what, file, "key")?;
-        within(&what, file, "key", FILE_KEY_CHARS_MAX)?;
+        required(&what, file, "key")?;
+        check_chars(&what, file, "key", FILE_KEY_CHARS_MAX)?;
     }
     Ok(())
 }
 
-/// A text that must be there and not be empty.
-fn needed<'a>(kind: &str, part: &'a Map<String, Value>, key: &str) -> Result<&'a str, Unfit> {
+fn required<'a>(kind: &str, part: &'a Map<String, Value>, key: &str) -> Result<&'a str, Unfit> {
     match text(part, key)? {
         Some(text) if !text.is_empty() => Ok(text),
         _ => Err(Unfit::missing_field(format!("{kind} has no {key:?}"))),
     }
 }
 
-/// A required text with one of these values.
 fn one_of<'a>(
     kind: &str,
     part: &Map<String, Value>,
     key: &str,
     allowed: &[&'a str],
 ) -> Result<&'a str, Unfit> {
-    let value = needed(kind, part, key)?;
+    let value = required(kind, part, key)?;
     let found = allowed.iter().find(|one| one.eq_ignore_ascii_case(value));
     found.copied().ok_or_else(|| Unfit::payload(format!("{kind} {key} must be {}", allowed.join(" or "))))
 }
 
-/// Whether a text, if it is there, has no more than `chars_max` characters.
-fn within(kind: &str, part: &Map<String, Value>, key: &str, chars_max: usize) -> Result<(), Unfit> {
+fn check_chars(kind: &str, part: &Map<String, Value>, key: &str, chars_max: usize) -> Result<(), Unfit> {
     match text(part, key)?.map_or(0, |text| text.chars().count()) {
         chars if chars > chars_max => Err(too_long(&format!("{kind} {key}"), chars, "characters", chars_max)),
         _ => Ok(()),
     }
 }
 
-/// Whether a text goes into `bytes_max`, counted as its network counts.
-fn fits(what: &str, text: &str, bytes_max: usize, abroad: bool) -> Result<(), Unfit> {
+fn check_bytes(what: &str, text: &str, bytes_max: usize, abroad: bool) -> Result<(), Unfit> {
     let bytes = if abroad {
         euckr::measure_abroad(text)
     } else {
@@ -218,7 +212,7 @@ fn fits(what: &str, text: &str, bytes_max: usize, abroad: bool) -> Result<(), Un
     Err(unfit)
 }
 
-/// A text with a limit, as the vendor counts it.
+/// The size and limit of a text, as the vendor counts them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sized {
     /// Which text, e.g. `sms message`.
@@ -229,11 +223,11 @@ pub struct Sized {
     pub unit: &'static str,
     /// The limit.
     pub allowed: usize,
-    /// Characters that CP949 has and EUC-KR proper (KS X 1001) has not: the vendor does not say what becomes of them.
+    /// Number of characters that are in CP949 but not in KS X 1001. The vendor does not document how it treats them.
     pub outside_ksx1001: usize,
 }
 
-/// The sizes of a payload's texts, fallbacks too. For showing; what does not fit is refused elsewhere.
+/// The sizes of a payload's texts, including fallbacks, for display. Enforces no limit.
 pub fn sizes(payload: &Value) -> Vec<Sized> {
     let mut payload = payload.clone();
     super::text::normalize(&mut payload);

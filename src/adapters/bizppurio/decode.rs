@@ -1,7 +1,7 @@
-//! What an answer of `/v3/message` proves.
+//! Classifies a response from `/v3/message`.
 //!
-//! The code in the body decides, whatever the HTTP status: the vendor's page says that errors come as 400, and its own table
-//! says otherwise. The status counts only where there is no listed code, and against an acceptance.
+//! The code in the body decides, because the vendor's documentation contradicts itself on the HTTP status of errors. The status matters
+//! only if the code is unlisted, or if it contradicts an acceptance.
 
 use serde_json::Value;
 
@@ -13,15 +13,11 @@ use crate::model::reason::ReasonCode;
 use crate::net::client::Answer;
 use crate::net::pace;
 
-/// What was read.
 pub struct Decoded {
-    /// What it means.
     pub outcome: Outcome,
-    /// The token that was used is to be forgotten.
     pub token_invalid: bool,
 }
 
-/// Reads the whole answer to the send of `reference`.
 pub fn message(answer: &Answer, reference: &str) -> Decoded {
     let (outcome, token_invalid) = match answer.json() {
         Some(json) => with_body(answer, &json, reference),
@@ -30,7 +26,7 @@ pub fn message(answer: &Answer, reference: &str) -> Decoded {
     Decoded { outcome, token_invalid }
 }
 
-/// `code`, which official examples show as a number and as text.
+/// The vendor's examples show `code` both as a number and as a string.
 pub fn code(json: &Value) -> Option<u16> {
     match json.get("code")? {
         Value::Number(number) => number.as_u64().and_then(|code| u16::try_from(code).ok()),
@@ -41,7 +37,7 @@ pub fn code(json: &Value) -> Option<u16> {
 
 fn with_body(answer: &Answer, json: &Value, reference: &str) -> (Outcome, bool) {
     let code = code(json);
-    if !echo_fits(json, reference) {
+    if !refkey_matches(json, reference) {
         return (unknown(answer, code, "the response refers to a different message"), false);
     }
     let Some(code) = code else {
@@ -67,8 +63,8 @@ fn with_body(answer: &Answer, json: &Value, reference: &str) -> (Outcome, bool) 
     (outcome, row.class == Class::TokenInvalid)
 }
 
-/// The echo of our reference: absent or empty is allowed (errors carry it "where possible").
-fn echo_fits(json: &Value, reference: &str) -> bool {
+/// `refkey` may be absent or empty: errors carry it only "where possible".
+fn refkey_matches(json: &Value, reference: &str) -> bool {
     match json.get("refkey") {
         None | Some(Value::Null) => true,
         Some(Value::String(echo)) => echo.is_empty() || echo == reference,
@@ -76,10 +72,10 @@ fn echo_fits(json: &Value, reference: &str) -> bool {
     }
 }
 
-/// Without a listed code the status may still prove a refusal by something in front of the vendor: 401 and 403 are
-/// in none of its tables, 429 is, and 307 and 308 ask for the same request elsewhere (F15).
+/// Without a listed code, the status can still prove a refusal by a gateway in front of the vendor: 401 and 403 are in none of the vendor's
+/// tables, 429 is, and 307 and 308 ask for the same request at another URL.
 fn without_code(answer: &Answer, code: Option<u16>, why: &str) -> Outcome {
-    // A body that names a key twice says two things, and takes the proof away.
+    // A body with a duplicate key is ambiguous, so it proves nothing.
     let contradicts_itself =
         json::strict(&answer.body).is_none() && serde_json::from_slice::<Value>(&answer.body).is_ok();
     let (kind, meaning) = match answer.status {

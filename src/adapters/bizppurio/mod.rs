@@ -1,7 +1,6 @@
-//! BizPpurio (Daou Technology), BIZAPI v3.11.1: a login, then one request for each message.
+//! BizPpurio (Daou Technology), BIZAPI v3.11.1: a login, then one request per message.
 //!
-//! The vendor does not deduplicate, and cannot be asked about a message: a request whose outcome is unknown stays unknown
-//! until a report comes.
+//! The vendor has no deduplication and no lookup, so an unknown outcome stays unknown until a delivery report arrives.
 
 pub mod codes;
 mod content;
@@ -30,30 +29,29 @@ use crate::net::client::{Answer, Client, ClientSettings, Exchange};
 use crate::net::pace;
 use crate::settings::secret::Secret;
 
-/// A token's life by the document; the answer's `expired` may only shorten it.
+/// As documented. `expired` in the login response can only shorten it.
 const TOKEN_LIFE: Duration = Duration::from_secs(24 * 3600);
-/// Longest token that is taken, bytes: a longer one would not fit into a request's head with the rest, and the document's
-/// are a few hundred.
+/// A longer token would not fit in the request headers. Documented tokens have a few hundred bytes.
 const TOKEN_BYTES_MAX: usize = 8 * 1024;
-/// Korean time; the zone of `expired` is not written, that of `sendtime` is (asked of the vendor).
+/// Assumed for `expired`. The vendor documents the time zone only for `sendtime` (we have asked).
 const KST: jiff::tz::Offset = jiff::tz::Offset::constant(9);
-/// Wait for the next turn, when another thread's answer made the token void between our look at it and our send.
+/// Retry delay if another thread invalidated the token between `ready` and `send`.
 const TOKEN_LOST_WAIT: Duration = Duration::from_secs(1);
 
-/// One BizPpurio destination; shared by its threads.
+/// The adapter of one destination, shared by its workers.
 pub struct BizPpurio {
     token_url: String,
     message_url: String,
     settings: BizPpurioSettings,
     client: Client,
-    /// For the result calls: their lists are long, and they never wait for a message's connection.
+    /// For the report API, which has larger responses and must not wait for a message's connection.
     results: Client,
     tokens: Tokens,
 }
 
 pub use content::{Sized, sizes};
 
-/// Whether the vendor could ever take this message; needs no client.
+/// Validates a message without a client.
 pub fn check(settings: &BizPpurioSettings, message: &Message) -> Result<(), Unfit> {
     encode::body(settings, message).map(|_| ())
 }
@@ -77,7 +75,7 @@ impl BizPpurio {
         })
     }
 
-    /// One login. It carries no message, so whatever goes wrong is *not sent*.
+    /// A login carries no message, so every failure is *not sent*.
     fn login(&self) -> Result<Issued, Box<Reply>> {
         let pair = format!("{}:{}", self.settings.account, self.settings.password.reveal());
         let basic = format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(pair));
@@ -151,13 +149,13 @@ impl Vendor for BizPpurio {
     fn probe(&self) -> Result<String, String> {
         let connected = self.client.connect_only(&self.token_url)?;
         match self.tokens.renew(|| self.login()) {
-            // The connection alone made no request; the login did.
+            // The login was a request, so drop the "no request" suffix.
             Ok(()) => {
                 Ok(format!("{}; login accepted", connected.trim_end_matches(crate::net::client::NO_REQUEST)))
             }
             Err(reply) => match reply.outcome {
                 Outcome::NotSent { reason, .. } => Err(reason),
-                // `login` makes no other outcome.
+                // `login` returns no other outcome.
                 _ => Err(ReasonCode::AccessDenied.with("login failed")),
             },
         }
@@ -182,7 +180,7 @@ pub(crate) fn read_login(answer: &Answer, timing: Timing) -> Result<Issued, Box<
         Some(Class::Throttled) => NotSentKind::Throttled(pace::wait_after_refusal(answer)),
         Some(Class::Denied) => NotSentKind::Denied,
         _ if answer.status == 429 => NotSentKind::Throttled(pace::wait_after_refusal(answer)),
-        // Anything odd: a proxy's page, half an answer, a code that has no place here. Tried again by the probe.
+        // A proxy's page, a truncated response or an unexpected code. The probe retries the login.
         _ => NotSentKind::Unreachable,
     };
     let why = match row {
@@ -219,7 +217,7 @@ fn life(expired: Option<&str>, now_ms: i64) -> Duration {
         .map(jiff::Timestamp::as_millisecond);
     match ends_ms.map(|ends_ms| ends_ms.saturating_sub(now_ms)) {
         Some(left_ms) if left_ms > 0 => TOKEN_LIFE.min(Duration::from_millis(left_ms.unsigned_abs())),
-        // Over before it began: a clock or our guess of the zone is off. The vendor's 3002 is the truth.
+        // Already expired: a clock or the assumed zone is wrong. Code 3002 will signal the real expiry.
         _ => TOKEN_LIFE,
     }
 }

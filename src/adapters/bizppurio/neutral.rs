@@ -1,4 +1,4 @@
-//! Translates a neutral payload into BizPpurio's own format, which is then validated and encoded like any other.
+//! Translates a neutral payload into BizPpurio's own format, before validation.
 
 use std::borrow::Cow;
 

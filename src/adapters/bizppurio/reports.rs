@@ -1,5 +1,5 @@
-//! Reads what BizPpurio reports: by webhook with keys in capitals, when it is asked in small letters. Values are text or
-//! numbers. The customer's number is not read.
+//! Parses BizPpurio's delivery reports. Keys are upper case in webhooks and lower case when polled, and values are strings or numbers. The
+//! recipient is not read.
 
 use serde_json::Value;
 
@@ -18,7 +18,7 @@ pub(crate) fn read_all(body: &[u8]) -> Option<Vec<VendorReport>> {
     })
 }
 
-/// One report. What cannot be read is kept as an uncertain one, so that a person can see it.
+/// An unreadable report is kept as uncertain, so that an operator can see it.
 pub(super) fn read(value: &Value) -> VendorReport {
     let ids = VendorReport {
         message_id: field(value, "refkey").map(MessageId::new),
@@ -35,7 +35,7 @@ pub(super) fn read(value: &Value) -> VendorReport {
     };
     let (known, media) = (report_codes::look_up(&code), field(value, "media").unwrap_or_default());
     VendorReport {
-        // A message that falls back to another medium has a report for each, and one that was uncertain gets a second.
+        // Each fallback channel has its own report, and an uncertain result is followed by a second one.
         item: format!("{msgid}/{media}/{code}"),
         progress: known.map_or(Progress::Uncertain, |row| row.progress(&media)),
         text: known.map_or_else(
@@ -49,7 +49,7 @@ pub(super) fn read(value: &Value) -> VendorReport {
     }
 }
 
-/// The vendor's id of what was sent. By it a report is confirmed.
+/// The vendor's id by which a report is confirmed.
 pub(super) fn msgid(value: &Value) -> Option<String> {
     field(value, "msgid")
 }

@@ -1,5 +1,5 @@
-//! Fetching reports: `/v1/result/request` and `/v1/result/confirm`. Only the confirmation takes reports away at the vendor,
-//! so it comes after our commit. `/v2/report` has the vendor post a missed report to the webhook again.
+//! Polls reports with `/v1/result/request`. `/v1/result/confirm` deletes them at the vendor, so it is called after our commit. `/v2/report`
+//! asks the vendor to post a missed report to the webhook again.
 
 use serde_json::{Value, json};
 
@@ -14,7 +14,7 @@ use crate::net::pace;
 
 /// A list of 1,000 results of at most 4 KiB each.
 pub(super) const ANSWER_BYTES_MAX: u64 = 4 * 1024 * 1024;
-/// Results in one list, and in one confirm, by the document.
+/// The documented limit for one list or confirmation.
 const BATCH_MAX: usize = 1_000;
 /// Responses of `/v2/report` about one message: it is too old, has no result yet, or its report cannot be repeated.
 const NO_REPORT: &[u16] = &[3012, 3013, 5000];
@@ -71,7 +71,7 @@ impl Queries for BizPpurio {
 }
 
 impl BizPpurio {
-    /// One call with a fresh token; its answer as JSON where its code says yes.
+    /// Calls the report API, after a login if necessary. The codes in `harmless` count as success.
     fn result_call(&self, path: &str, body: &Value, harmless: &[u16]) -> Result<Value, NoReports> {
         self.ready().map_err(|reply| match reply.outcome {
             Outcome::NotSent { reason, .. } => refused(&reason, reply.pause),
@@ -102,7 +102,7 @@ impl BizPpurio {
     }
 }
 
-/// The answer where it says yes, and whether the token is to be forgotten.
+/// The body of a successful response, and whether the token is invalid.
 pub(crate) fn read(answer: &Answer) -> (Result<Value, NoReports>, bool) {
     let Some(json) = answer.json() else {
         let why = format!("status {}: the response is truncated or is not JSON", answer.status);

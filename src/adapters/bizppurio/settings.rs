@@ -16,7 +16,7 @@ use crate::settings::reader::Section;
 use crate::settings::secret::{Secret, Secrets};
 use crate::settings::values::{text, unless_empty};
 
-/// The file beside the settings that has the password of the sample.
+/// The password file that the sample settings refer to.
 pub const SAMPLE_PASSWORD_FILE: &str = "bizppurio.password";
 
 pub(crate) const TYPE: AdapterType = AdapterType {
@@ -44,11 +44,11 @@ pub struct BizPpurioSettings {
     pub account: String,
     /// Its password.
     pub password: Secret,
-    /// The sender's number, as registered with the vendor.
+    /// The sender number, as registered with the vendor.
     pub from: String,
     /// The sender key of the Kakao channel, for neutral Alimtalk payloads.
     pub kakao_channel: Option<String>,
-    /// How delivery reports come back.
+    /// How delivery reports are received.
     pub reports: Reports,
 }
 

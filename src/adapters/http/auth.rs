@@ -16,7 +16,7 @@ const AUTHORIZATION: &str = "Authorization";
 const NAVER_HEADERS: [&str; 3] =
     ["x-ncp-apigw-timestamp", "x-ncp-iam-access-key", "x-ncp-apigw-signature-v2"];
 
-/// A way to authenticate. Schemes that use different headers can be combined.
+/// Schemes that use different headers can be combined.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Scheme {
     Basic { user: Secret, password: Secret },
@@ -25,13 +25,11 @@ pub(super) enum Scheme {
     StandardWebhooks { secret: Secret },
 }
 
-/// The parts of a request that a scheme may need.
 pub(super) struct Request<'a> {
     pub method: &'a str,
     pub url: &'a str,
     pub id: &'a str,
     pub body: &'a [u8],
-    /// The OAuth2 access token.
     pub token: Option<&'a Secret>,
 }
 
@@ -73,7 +71,7 @@ impl Scheme {
         }
     }
 
-    /// Whether a wrong clock looks like a wrong key.
+    /// If so, a wrong clock looks like a wrong key.
     pub(super) fn signs_the_time(&self) -> bool {
         matches!(self, Self::Naver { .. } | Self::StandardWebhooks { .. })
     }
@@ -92,7 +90,7 @@ impl Scheme {
         }
     }
 
-    /// None if the credentials are not at hand.
+    /// None if the token is missing or the request cannot be signed.
     pub(super) fn headers(&self, request: &Request<'_>, now_ms: i64) -> Option<Vec<(&'static str, String)>> {
         Some(match self {
             Self::Basic { user, password } => vec![(AUTHORIZATION, basic(user.reveal(), password.reveal()))],

@@ -9,14 +9,13 @@ use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::Region;
 
-/// Encodes a message, or says why it could never be sent.
 pub(super) fn prepare(settings: &HttpSettings, region: Region, message: &Message) -> Result<Prepared, Unfit> {
     let body = body(settings, region, message)?;
     let id = message.message_id.as_str();
     if id.len() > settings.reference_bytes_max {
-        let (bytes, most) = (id.len(), settings.reference_bytes_max);
+        let (bytes, limit) = (id.len(), settings.reference_bytes_max);
         return Err(Unfit::new(
-            ReasonCode::TooLong.with(format_args!("message id has {bytes} bytes, {most} are allowed")),
+            ReasonCode::TooLong.with(format_args!("message id has {bytes} bytes, {limit} are allowed")),
         ));
     }
     let own = [&settings.reference_header, &settings.idempotency_header];
@@ -48,7 +47,7 @@ fn untouched_payload(settings: &HttpSettings, message: &Message) -> Result<Vec<u
     Ok(message.payload.clone().into_bytes())
 }
 
-/// The text of a neutral payload. Of an Alimtalk, that is its fallback.
+/// For an Alimtalk, this is its fallback text.
 fn text_message(message: &Message, limits: &Limits) -> Result<(Number, Sms), Unfit> {
     let content = Neutral::required(message)?;
     let to = content.recipient(message)?;

@@ -6,8 +6,7 @@ use toml::de::DeValue;
 use crate::settings::reader::{Section, wrong};
 use crate::settings::secret::{Secret, Secrets, place};
 
-/// Headers that the agent writes itself.
-const OURS: [&str; 9] = [
+const SET_BY_AGENT: [&str; 9] = [
     "connection",
     "content-length",
     "content-type",
@@ -22,7 +21,7 @@ const OURS: [&str; 9] = [
 fn header_name(name: &str) -> Result<String, String> {
     let known = HeaderName::from_bytes(name.as_bytes())
         .map_err(|_| format!("is {name:?}, which is not a header name"))?;
-    match OURS.contains(&known.as_str()) {
+    match SET_BY_AGENT.contains(&known.as_str()) {
         true => Err(format!("is {name}, a header that the agent sets itself")),
         false => Ok(name.to_owned()),
     }
@@ -50,7 +49,7 @@ pub(super) fn read(section: &Section<'_>, secrets: Secrets<'_>) -> Vec<(String, 
     headers
 }
 
-/// Plain text or a reference to a secret; only a reference where the name tells that it is a secret.
+/// Plain text or a reference to a secret. A header whose name suggests a credential must be a reference.
 fn header_value(name: &str, value: &DeValue<'_>, secrets: Secrets<'_>) -> Result<Secret, String> {
     let name = name.to_lowercase();
     let is_secret =

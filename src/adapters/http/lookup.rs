@@ -15,15 +15,15 @@ use crate::settings::values::{duration, safe_url, yes_or_no};
 /// `lookup`: a GET that names the message id, with the headers of the destination.
 #[derive(Clone, PartialEq, Debug)]
 pub struct LookUpSettings {
-    /// Has `{message_id}` in it.
+    /// Contains `{message_id}`.
     pub url: String,
     /// The message is SENT.
     pub accepted: Match,
     /// The message is FAILED.
     pub rejected: Match,
-    /// The receiver never got the message, for certain: it is sent again.
+    /// The receiver certainly never got the message, so it is retried.
     pub never_received: Match,
-    /// Not believed earlier than this: the request may still be on its way.
+    /// `never_received` is not trusted before this delay, because the request may still be in flight.
     pub never_received_after: Duration,
     more_rules: MoreRules,
 }
@@ -75,8 +75,8 @@ impl LookUpSettings {
         ]
     }
 
-    /// Whether a response that matches no rule is the receiver's way to say that it has found nothing. Without a `never_received` rule,
-    /// that can be any JSON, such as an empty list. A portal's page never is.
+    /// Whether a response that matches no rule means "not found". Without a `never_received` rule, any JSON does, such as an empty list. A
+    /// portal's HTML page never does.
     pub(super) fn means_not_found(&self, answer: &Answer) -> bool {
         let [.., never_received] = self.rules();
         matches!(answer.status, 404 | 410)

@@ -10,16 +10,15 @@ use crate::adapters::short_text;
 use crate::settings::reader::{Section, wrong};
 use crate::settings::values::{integer, list, text};
 
-/// A rule over an answer: its status is listed, and the JSON field has one of these values.
+/// Matches a response by its status and, optionally, one JSON field.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Match {
-    /// Statuses; without any it never matches.
+    /// An empty list never matches.
     pub status: Vec<RangeInclusive<u16>>,
     /// JSON pointer, and the values it may have.
     pub json: Option<(String, Vec<Value>)>,
 }
 
-/// The outcome that a rule stands for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Verdict {
     Denied,
@@ -30,7 +29,6 @@ pub(super) enum Verdict {
 }
 
 impl Verdict {
-    /// Its key in the settings.
     pub(super) fn key(self) -> &'static str {
         match self {
             Self::Denied => "denied",
@@ -91,7 +89,6 @@ pub(super) struct RuleSet<'a> {
     more: &'a MoreRules,
 }
 
-/// Whether a response matches any rule of an outcome.
 #[derive(PartialEq, Eq)]
 pub(super) enum Matched {
     /// With the value of the rule's first field, or else the status.
@@ -142,7 +139,6 @@ impl<'a> RuleSet<'a> {
         matched
     }
 
-    /// The first field that a rule tests.
     pub(super) fn first_pointer(self) -> Option<&'a str> {
         self.rules().flatten().find_map(|part| Some(part.json.as_ref()?.0.as_str()))
     }
@@ -152,7 +148,7 @@ pub(super) fn is_among(found: &Value, wanted: &[Value]) -> bool {
     wanted.iter().any(|wanted| same(wanted, found))
 }
 
-/// Equal as JSON; vendors write codes as numbers and as text, so `1000`, `1000.0` and `"1000"` are one.
+/// Vendors write codes as numbers and as strings, so `1000`, `1000.0` and `"1000"` are equal.
 fn same(wanted: &Value, found: &Value) -> bool {
     match (wanted, found) {
         (Value::Number(wanted), Value::Number(found)) => {
@@ -188,7 +184,7 @@ fn fields(value: &DeValue<'_>) -> Result<Vec<(String, Vec<Value>)>, String> {
     Ok(fields)
 }
 
-/// `200`, or `"2xx"` for all that begin with a 2.
+/// Parses `200` or `"2xx"`.
 fn status(value: &DeValue<'_>) -> Result<RangeInclusive<u16>, String> {
     let class =
         value.as_str().and_then(|text| ["2xx", "3xx", "4xx", "5xx"].iter().position(|class| *class == text));

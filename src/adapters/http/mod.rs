@@ -1,4 +1,4 @@
-//! Any receiver of a POST. The settings say what it gets, and what its answers mean; any other answer is *unknown*.
+//! The generic HTTP adapter. The settings define the POST request and classify its responses; any other response is *unknown*.
 
 mod auth;
 mod encode;
@@ -35,13 +35,12 @@ use crate::settings::secret::Secret;
 
 type Header<'a> = (&'a str, Cow<'a, str>);
 
-/// One `type = "http"` destination; shared by its threads.
+/// The adapter of one `type = "http"` destination, shared by its workers.
 pub struct Http {
     client: Client,
     url: String,
     region: Region,
     settings: HttpSettings,
-    /// Only with OAuth2.
     session: Option<Session>,
 }
 
@@ -65,7 +64,6 @@ impl Http {
         self.session.as_ref()?.tokens.at_hand()
     }
 
-    /// The configured headers and those of `auth`.
     fn headers(&self, request: &Request<'_>) -> Result<Vec<Header<'_>>, Outcome> {
         let configured = self.settings.headers.iter();
         let mut headers: Vec<Header<'_>> =
@@ -90,7 +88,7 @@ fn borrowed<'a>(headers: &'a [Header<'_>]) -> Vec<(&'a str, &'a str)> {
 }
 
 impl Http {
-    /// One lookup. `None` if the receiver has answered, and does not claim to have the message.
+    /// `None` if the receiver responds but does not report having the message.
     fn ask(&self, message_id: &MessageId) -> Result<Option<LookedUp>, NoReports> {
         let Some(lookup) = &self.settings.lookup else { return Ok(None) };
         let failed = |outcome| match outcome {

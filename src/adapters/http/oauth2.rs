@@ -35,7 +35,6 @@ const ERRORS: [&str; 6] = [
     "invalid_scope",
 ];
 
-/// `auth.oauth2`
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct OAuth2 {
     token_url: String,
@@ -140,7 +139,6 @@ fn refusal(answer: &Answer) -> Outcome {
     not_sent(kind, Some(status.to_string()), code.with(detail))
 }
 
-/// A destination's access token, shared by its threads.
 pub(super) struct Session {
     settings: OAuth2,
     pub tokens: Tokens,
@@ -156,7 +154,7 @@ impl Session {
     pub(super) fn renew(&self, client: &Client) -> Result<(), Box<Reply>> {
         self.tokens.renew(|| {
             let issued = self.settings.log_in(client)?;
-            // A server may issue the same token again, and a second refusal must then count.
+            // A server may reissue the same token. A second 401 for it must then count as account trouble.
             self.proven
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
@@ -165,7 +163,7 @@ impl Session {
         })
     }
 
-    /// Drops a refused token. A 401 for a token that has worked means that it ended early, which is no account trouble.
+    /// Drops a refused token. A 401 for a token that has worked means an early expiry, not account trouble.
     pub(super) fn review(&self, token: &Secret, status: u16, outcome: Outcome) -> Outcome {
         let is_denied = matches!(outcome, Outcome::NotSent { kind: NotSentKind::Denied, .. });
         if status == 401 || is_denied {

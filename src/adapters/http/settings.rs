@@ -24,15 +24,15 @@ pub struct HttpSettings {
     pub headers: Vec<(String, Secret)>,
     /// Carries the message id; empty = none.
     pub reference_header: String,
-    /// Longest message id that the receiver takes, bytes.
+    /// Maximum length of a message id at the receiver.
     pub reference_bytes_max: usize,
-    /// Set only if the receiver drops repeats by it; empty = none.
+    /// Set only if the receiver deduplicates by this header; empty = none.
     pub idempotency_header: String,
     /// How long after the first attempt an unknown outcome may be retried with the same key.
     pub idempotency_window: Duration,
-    /// Of the body.
+    /// The body's media type.
     pub content_type: String,
-    /// Without it the payload is sent as it is.
+    /// `None` sends the payload unchanged.
     pub body: Option<Template>,
     /// Means SENT.
     pub accepted: Match,
@@ -40,15 +40,13 @@ pub struct HttpSettings {
     pub rejected: Match,
     /// Means certainly not sent.
     pub not_sent: Match,
-    /// JSON pointer to the receiver's own id in its answer.
+    /// JSON pointer to the receiver's own id in its response.
     pub vendor_ref: Option<String>,
-    /// How the receiver is asked what became of a message.
+    /// How to look up a message whose outcome is unknown.
     pub lookup: Option<LookUpSettings>,
-    /// Means that the account is refused.
     denied: Match,
     more_rules: MoreRules,
     pub(super) auth: Vec<Scheme>,
-    /// For the body template.
     pub(super) secrets: BTreeMap<String, Secret>,
     /// Set if the destination takes neutral payloads.
     pub(super) neutral: Option<Limits>,
@@ -95,7 +93,7 @@ impl HttpSettings {
         settings
     }
 
-    /// The rules in the order in which they are tried.
+    /// In order of precedence.
     pub(super) fn rules(&self) -> [RuleSet<'_>; 4] {
         [
             self.more_rules.with(Verdict::Denied, &self.denied),

@@ -30,7 +30,6 @@ pub(super) struct Webhook {
     states: [(Meaning, Vec<Value>); 4],
 }
 
-/// What a value of the `state` field means.
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Meaning {
     Delivered,
@@ -92,7 +91,6 @@ impl Webhook {
             && self.states.iter().any(|(meaning, values)| *meaning == Meaning::OptedOut && !values.is_empty())
     }
 
-    /// Verifies a request and reads its reports.
     pub(super) fn receive(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {
         if !self.is_authentic(request) {
             return Err(WebhookError::Unverified);

@@ -16,12 +16,11 @@ pub(super) struct Cursor {
     pub end_ms: i64,
     /// From 1. The period stays the same until its last page has been read.
     pub page: u32,
-    /// The part of the period before this time was already past at the vendor.
+    /// The earlier of `end_ms` and the vendor's clock. Later results may still appear.
     complete_until_ms: i64,
 }
 
 impl Cursor {
-    /// The next page to request.
     pub fn resume(stored: Option<&str>, now_ms: i64) -> Self {
         let start_ms = match stored.and_then(|stored| serde_json::from_str::<Self>(stored).ok()) {
             Some(cursor) if cursor.page > 1 && cursor.start_ms >= now_ms - HISTORY_MS => return cursor,

@@ -23,7 +23,6 @@ impl Product {
         }
     }
 
-    /// The endpoints that list sent messages.
     pub fn lists(self) -> &'static [&'static str] {
         match self {
             Self::Sms => &["sender/sms", "sender/mms"],

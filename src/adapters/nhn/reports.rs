@@ -60,7 +60,7 @@ fn with_fallback(mut report: VendorReport, row: &Value) -> VendorReport {
     VendorReport { progress, text, ..report }
 }
 
-/// Judges the rows that carry our id.
+/// Classifies the rows that carry our id.
 pub(super) fn found(product: Product, rows: &[Value]) -> Found {
     let resemblance = |row: &Value| {
         Some(Resemblance { vendor_ref: short_text(&row["requestId"])?, at_ms: None, status: status(row)? })

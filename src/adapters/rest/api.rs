@@ -14,7 +14,7 @@ use crate::net::pace;
 
 /// Enough for a full page of long messages.
 const ANSWER_BYTES_MAX: u64 = 8 * 1024 * 1024;
-/// The pause after a 429 that names none, and that leaves its message's outcome unknown.
+/// The pause after a 429 that gives no wait time and leaves the outcome unknown.
 const RATE_LIMIT_PAUSE: Duration = Duration::from_secs(10);
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
@@ -38,7 +38,7 @@ impl Api {
         &self.url
     }
 
-    /// Submits a message. `read` classifies a complete response.
+    /// `read` classifies a complete response.
     pub fn submit(
         &self,
         begin_before: Option<Instant>,
@@ -110,7 +110,6 @@ pub(crate) fn unexpected(problem: impl Display) -> NoReports {
     }
 }
 
-/// A query string or a form.
 pub(crate) fn url_encoded(fields: &[(&str, &str)]) -> String {
     let fields =
         fields.iter().map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, RESERVED)));

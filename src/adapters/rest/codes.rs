@@ -9,7 +9,7 @@ use crate::model::reports::{Delivery, OptOutScope, Progress, VendorReport};
 use crate::net::client::Answer;
 use crate::net::pace;
 
-/// A row of a table: codes separated by spaces, their class, and the reason for people.
+/// Codes separated by spaces, their class, the reason code and its detail.
 type Row<Class> = (&'static str, Class, ReasonCode, &'static str);
 
 /// What a documented error response is about. In each case, the vendor has sent nothing.

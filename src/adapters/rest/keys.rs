@@ -49,7 +49,6 @@ pub(crate) fn opt_out_poll(section: &Section<'_>) -> Option<Duration> {
     section.get("opt_out_poll", "'10m'", unless_empty(duration("1s", "1d")))
 }
 
-/// How often reports are requested.
 pub(crate) fn report_interval(reports: &Reports) -> Option<Duration> {
     match reports {
         Reports::Off => None,

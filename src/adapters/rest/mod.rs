@@ -42,7 +42,7 @@ impl Search {
     }
 }
 
-/// The result of a lookup: the reports that name our message, or else the records to show to a person.
+/// The reports that name our message, or else the similar records to show to an operator.
 pub(super) fn found(
     reports: impl IntoIterator<Item = VendorReport>,
     similar: impl IntoIterator<Item = Resemblance>,
@@ -63,7 +63,6 @@ pub(super) fn prepared(body: String) -> Prepared {
     Prepared { body: body.into_bytes(), headers: Vec::new(), begin_before: None }
 }
 
-/// Our id, as the vendor returns it.
 pub(super) fn message_id(value: &Value) -> Option<MessageId> {
     short_text(value).map(MessageId::new)
 }

@@ -67,7 +67,7 @@ fn failure(row: &Value, code: &str) -> Progress {
     Progress::FailedOn(if is_kakao { "kakao" } else { "sms" })
 }
 
-/// Judges the rows that carry our id. Those that may stem from an earlier, refused attempt are only shown to a person.
+/// Classifies the rows that carry our id. Those that may come from an earlier, refused attempt are only shown to an operator.
 pub(super) fn found(rows: &[Value]) -> Found {
     let resemblance = |row: &Value| {
         Some(Resemblance {

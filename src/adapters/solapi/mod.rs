@@ -18,7 +18,6 @@ use crate::base::clock;
 use crate::model::message::{Message, Reply, Sending};
 use crate::model::reports::{AwaitedReport, Balance, LookupQuery, VendorOptOut, VendorReport};
 
-/// The custom field that holds our message id.
 const ID_FIELD: &str = "ow";
 const LIST: &str = "/messages/v4/list";
 const PAGE_SIZE: (&str, &str) = ("limit", "500");

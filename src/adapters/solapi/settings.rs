@@ -28,7 +28,6 @@ from = "0212345678"              # your sender number, as registered with the ve
     read: |section, secrets| Arc::new(SolapiSettings::read(section, secrets)),
 };
 
-/// Message ids in one URL.
 const BATCH: u32 = 20;
 
 #[derive(Clone, PartialEq, Debug)]

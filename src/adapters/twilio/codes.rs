@@ -30,7 +30,6 @@ pub(super) const STATUSES: Results = Results(&[
     ("undelivered failed canceled", Failed, Undelivered, "not delivered"),
 ]);
 
-/// The causes of a failure.
 #[rustfmt::skip]
 pub(super) const ERRORS: Results = Results(&[
     ("30002", AccountFailed, NoBalance, "the account is suspended; check its balance at Twilio"),

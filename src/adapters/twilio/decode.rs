@@ -31,7 +31,7 @@ pub(super) fn is_missing(answer: &Answer) -> bool {
     answer.status == 404 && answer.json().is_some_and(|body| body["code"] == NOT_FOUND)
 }
 
-/// The status decides. Twilio keeps adding error codes, so one that is not listed leaves a failure a failure.
+/// The status decides. Twilio keeps adding error codes, so an unlisted one still counts as a failure.
 pub(super) fn report(sid: &Value, status: &Value, error: &Value) -> Option<VendorReport> {
     let sid = short_text(sid)?;
     let report = STATUSES.report(sid.clone(), &rest::code(status)?, Progress::Failed);

@@ -1,22 +1,22 @@
-//! How long a text is for Korean vendors, whose limits are in bytes of EUC-KR.
+//! Measures text in bytes of EUC-KR, the unit of Korean vendors' limits.
 //!
-//! The encoder knows all 11,172 Hangul syllables (CP949), strict KS X 1001 only 2,350. The others are counted apart: vendors
-//! differ on them, and BizPpurio does not say.
+//! The encoder (CP949) has all 11,172 Hangul syllables, and strict KS X 1001 only 2,350. The others are counted separately, because vendors
+//! treat them differently and BizPpurio does not document how.
 
 use encoding_rs::{EUC_KR, EncoderResult};
 
-/// What was measured.
+/// The size of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Measured {
-    /// Length in bytes; a line break counts 2 however it is written, because some vendors send CR LF.
+    /// Length in bytes. Any line break counts as 2, because some vendors send CR LF.
     pub bytes: usize,
-    /// Characters that CP949 has and KS X 1001 has not (such as `똠`).
+    /// Number of characters that are in CP949 but not in KS X 1001, such as `똠`.
     pub outside_ksx1001: usize,
-    /// The first character that cannot be written at all (emoji, decomposed Hangul, `é`); counted as 2 bytes.
+    /// The first character that cannot be encoded (emoji, decomposed Hangul, `é`). Each counts as 2 bytes.
     pub unencodable: Option<char>,
 }
 
-/// Measures a text. Never fails: what cannot be encoded is reported in the result.
+/// Measures a text, even one that cannot be encoded.
 pub fn measure(text: &str) -> Measured {
     let mut measured = Measured { bytes: 0, outside_ksx1001: 0, unencodable: None };
     let mut encoder = EUC_KR.new_encoder();
@@ -39,7 +39,7 @@ pub fn measure(text: &str) -> Measured {
             (EncoderResult::InputEmpty, 1) => measured.bytes += 1,
             (EncoderResult::InputEmpty, 2) => {
                 measured.bytes += 2;
-                // KS X 1001 lives where both bytes have the high bit and start at A1; CP949 filled the rest.
+                // In KS X 1001 both bytes are at least 0xA1. CP949 uses the remaining space.
                 if encoded[0] < 0xA1 || encoded[1] < 0xA1 {
                     measured.outside_ksx1001 += 1;
                 }
@@ -53,8 +53,8 @@ pub fn measure(text: &str) -> Measured {
     measured
 }
 
-/// Length of a text abroad: one byte a character while all of it is in the GSM 7-bit alphabet (its extension
-/// characters count 2), and two bytes for every UTF-16 unit as soon as one is not (vendor's guide, 2026-07).
+/// Bytes of an international SMS: one per character if all are in the GSM 7-bit alphabet (two for its extension), and otherwise two per
+/// UTF-16 unit (vendor's guide, 2026-07).
 pub fn measure_abroad(text: &str) -> usize {
     const BASIC: &str = "@£$¥èéùìòÇ\nØø\rÅåΔ_ΦΓΛΩΠΨΣΘΞÆæßÉ !\"#¤%&'()*+,-./:;<=>?¡ÄÖÑÜ§¿äöñüà";
     const EXTENDED: &str = "^{}\\[~]|€";

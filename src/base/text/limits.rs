@@ -5,9 +5,7 @@ use std::io::{self, ErrorKind, Read};
 
 /// One line. Holds the largest payload even if JSON escapes every character.
 pub(crate) const LINE: Limit = Limit(512 << 10);
-/// A settings or secret file.
 pub(crate) const SETTINGS_FILE: Limit = Limit(4 << 20);
-/// A list of message ids.
 pub(crate) const ID_LIST: Limit = Limit(32 << 20);
 /// A CSV file or workbook, and the text of all its cells.
 pub(crate) const TABLE_FILE: Limit = Limit(128 << 20);
@@ -19,7 +17,6 @@ pub(crate) const UNPACKED_WORKBOOK: Limit = Limit(256 << 20);
 pub(crate) const WORKBOOK_PART: Limit = Limit(64 << 20);
 /// A file of JSON lines, which is streamed.
 pub(crate) const MESSAGE_FILE: Limit = Limit(16 << 30);
-/// Cells in a table.
 pub(crate) const CELLS: usize = 10_000_000;
 /// Cells in a workbook that the agent itself reads.
 pub(crate) const UPLOADED_CELLS: usize = 2_000_000;
@@ -35,7 +32,6 @@ pub(crate) const COLUMNS: u32 = 16_384;
 pub(crate) struct Limit(pub(crate) u64);
 
 impl Limit {
-    /// Reads all of `input`, unless it exceeds the limit.
     pub(crate) fn read(self, input: impl Read) -> io::Result<Vec<u8>> {
         let mut bytes = Vec::new();
         input.take(self.0 + 1).read_to_end(&mut bytes)?;

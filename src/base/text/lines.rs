@@ -9,7 +9,6 @@ use encoding_rs_io::DecodeReaderBytesBuilder;
 use super::encoding;
 use super::limits::{self, Limit, invalid};
 
-/// Bytes that are examined for UTF-16.
 const START_BYTES: u64 = 512;
 /// The read buffer, which is also the sample that is examined for CP949.
 const BUFFER_BYTES: usize = 64 << 10;

@@ -12,7 +12,6 @@ pub(crate) struct Remark {
     pub(crate) korean: String,
 }
 
-/// A [`Remark`] from its code and two format strings.
 macro_rules! remark {
     ($code:literal, $english:literal, $korean:literal) => {
         $crate::base::text::remark::Remark {

@@ -125,7 +125,6 @@ impl<'a> Layout<'a> {
         }
     }
 
-    /// `B (휴대폰)`.
     pub(super) fn describe(&self, index: u32) -> String {
         match self.columns[&index].title {
             Some(title) => format!("{} ({:.40})", column_name(index), title.replace('\n', " ")),

@@ -68,12 +68,10 @@ impl<'a> Mailing<'a> {
         self.title(column).map_or_else(|| column_name(column), str::to_owned)
     }
 
-    /// `B (휴대폰)`.
     pub(crate) fn describe(&self, column: u32) -> String {
         self.layout.describe(column)
     }
 
-    /// The rows below the headings.
     pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'a>> {
         self.sheet().rows_from(self.layout.heading_row + 1)
     }

@@ -15,14 +15,12 @@ use super::table::{Cell, Row, Sheet, column_name};
 use crate::base::text::lines::LineError;
 use crate::model::recipient::{self, Confidence, RecipientError};
 
-/// A table whose recipient columns are known.
 pub(crate) struct List<'a> {
     sheets: Vec<SelectedSheet<'a>>,
     /// Which columns are read and which are not.
     pub(crate) notes: Vec<String>,
 }
 
-/// One finding in a list.
 pub(crate) struct Entry {
     /// Such as `row 3, column B`.
     pub(crate) place: String,

@@ -5,7 +5,6 @@ use super::heading::Heading;
 use super::layout::Layout;
 use crate::model::recipient::{Confidence, Region};
 
-/// What the caller knows about a list.
 #[derive(Default)]
 pub(crate) struct Options<'a> {
     pub(crate) region: Region,
@@ -13,11 +12,10 @@ pub(crate) struct Options<'a> {
     pub(crate) columns: &'a [String],
     /// `None`: all sheets.
     pub(crate) sheet: Option<&'a str>,
-    /// Whether a destination takes recipients that are not phone numbers.
+    /// Recipients need not be phone numbers.
     pub(crate) accepts_ids: bool,
 }
 
-/// Why a list cannot be used at all.
 #[derive(Debug, PartialEq, thiserror::Error)]
 pub(crate) enum ListError {
     #[error("the file has no phone numbers")]
@@ -36,7 +34,6 @@ pub(crate) enum ListError {
     SplitNumber(String),
 }
 
-/// The columns to read in one sheet.
 #[derive(Default)]
 pub(super) struct Selection {
     pub(super) columns: Vec<u32>,
@@ -46,7 +43,6 @@ pub(super) struct Selection {
     pub(super) holds_ids: bool,
 }
 
-/// One selection per sheet.
 pub(super) fn select(layouts: &[Layout<'_>], options: &Options<'_>) -> Result<Vec<Selection>, ListError> {
     let is_unknown = |name: &&String| layouts.iter().all(|layout| layout.resolve(name).is_empty());
     if let Some(name) = options.columns.iter().find(is_unknown) {

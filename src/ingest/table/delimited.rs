@@ -87,8 +87,8 @@ fn detect_separator(text: &str) -> u8 {
         .unwrap_or(b',')
 }
 
-/// Two ditto marks make valid CSV: one cell with the rows between them. Unlike a note of several lines, such a record has a long
-/// number in the same position in its first line and in a later one.
+/// Two ditto marks make valid CSV: one cell that holds the rows between them. Unlike a multi-line note, such a record has a long number in
+/// the same column of its first line and of a later one.
 fn joins_rows(record: &StringRecord, raw: &str, separator: char) -> bool {
     if !record.iter().any(|cell| cell.contains('\n') && cell.contains(separator)) {
         return false;

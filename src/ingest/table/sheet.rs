@@ -28,7 +28,7 @@ struct StoredCell {
     text: Range<u32>,
 }
 
-/// A row with at least one cell.
+/// Has at least one cell.
 pub(crate) struct Row<'a> {
     /// As a spreadsheet shows it: from 1, counting empty rows.
     pub(crate) number: u32,
@@ -49,7 +49,6 @@ pub(crate) struct Cell<'a> {
     pub(crate) text: &'a str,
 }
 
-/// The size of all sheets of a file so far.
 pub(super) struct Usage {
     cells: usize,
     bytes: u64,
@@ -84,7 +83,6 @@ impl Sheet {
         Self { name, ..Self::default() }
     }
 
-    /// Appends a cell, in reading order.
     pub(super) fn push(&mut self, row: u32, column: u32, text: &str, usage: &mut Usage) -> io::Result<()> {
         let text = text.trim_matches(|c: char| c.is_whitespace() || matches!(c, '\u{200b}' | '\u{feff}'));
         if text.is_empty() {
@@ -120,7 +118,6 @@ impl Sheet {
         self.cells.is_sorted_by_key(|cell| cell.row)
     }
 
-    /// The rows with this number or a higher one.
     pub(crate) fn rows_from(&self, number: u32) -> impl Iterator<Item = Row<'_>> {
         let start = self.cells.partition_point(|cell| cell.row < number);
         let cell = |stored: &StoredCell| Cell {

@@ -43,7 +43,6 @@ fn mark_pattern() -> String {
     format!("[{OPEN}]([^{CLOSE}]*[/|])?광고([/|:][^{CLOSE}]*)?[{CLOSE}]")
 }
 
-/// Adds the marks that the content lacks.
 pub(crate) fn add_marks(content: &mut Neutral, advertiser: Option<&Advertiser>) -> Result<(), ContentError> {
     let unmarked = |detail: &str| Err(ContentError::new(ReasonCode::AdvertisingMarks, detail));
     if content.alimtalk.as_ref().is_some_and(|alimtalk| !has_all_marks(&alimtalk.text)) {
@@ -85,7 +84,6 @@ impl Advertiser {
         marked
     }
 
-    /// The text without this advertiser's marks.
     pub(crate) fn unmark(&self, text: &str) -> String {
         let text = text.strip_prefix(&format!("{MARK}{}\n", self.name)).unwrap_or(text);
         text.strip_suffix(&self.notice()).unwrap_or(text).to_owned()

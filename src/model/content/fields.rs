@@ -59,7 +59,6 @@ impl<'a> Fields<'a> {
             .collect()
     }
 
-    /// The unread fields, each with its value as JSON text.
     pub(super) fn remaining(&self) -> impl Iterator<Item = (&str, &str)> {
         self.values.iter().map(|(key, value)| (key.as_str(), value.get())).filter(|(_, json)| *json != "null")
     }

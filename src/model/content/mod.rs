@@ -24,7 +24,6 @@ pub(crate) use self::sms::{Limits, Sms, SmsType};
 pub(crate) use self::template::{Expanded, Template, expand, names_template};
 use crate::model::reason::ReasonCode;
 
-/// Why content cannot be sent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct ContentError {
     /// In the stored form, `CODE: detail`.

@@ -1,10 +1,9 @@
-//! What can be told about a payload that is passed on untouched. Channels are named as in BizPpurio's format, which gateways often share.
+//! Inspects payloads that are passed on unchanged. Channels are named as in BizPpurio's format, which gateways often share.
 
 use serde_json::Value;
 
 use super::{MessageType, advertising};
 
-/// A vendor-specific payload.
 pub(crate) struct Native(pub(super) Value);
 
 impl Native {
@@ -43,7 +42,6 @@ impl Native {
             || has_marked_text(&self.0)
     }
 
-    /// The body of one channel.
     pub(super) fn part(&self, channel: &str) -> &Value {
         self.0["content"].get(channel).unwrap_or(&self.0["recontent"][channel])
     }

@@ -87,7 +87,6 @@ impl Neutral {
         })
     }
 
-    /// The message's recipient.
     pub(crate) fn recipient(&self, message: &Message) -> Result<Number, ContentError> {
         let region = self.region.as_deref().map_or(Ok(Region::KOREA), str::parse);
         let region = region.map_err(|why| ContentError::invalid(format_args!("payload.region {why}")))?;
@@ -107,7 +106,6 @@ impl Neutral {
         }
     }
 
-    /// The subject and the text of each channel.
     pub(super) fn texts(&self) -> impl Iterator<Item = &str> {
         let alimtalk = self.alimtalk.iter().map(|alimtalk| &alimtalk.text);
         self.subject.iter().chain(&self.text).chain(alimtalk).map(String::as_str)

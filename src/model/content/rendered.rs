@@ -2,7 +2,6 @@
 
 use crate::model::message::{Class, Message};
 
-/// What a message's destination is given.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Rendered {
     /// `None` if the input is sent as it is.
@@ -13,7 +12,6 @@ pub(crate) struct Rendered {
 }
 
 impl Rendered {
-    /// The message that policies and adapters see.
     pub(crate) fn apply(&self, input: Message) -> Message {
         Message { payload: self.payload.clone().unwrap_or(input.payload), class: self.class, ..input }
     }

@@ -35,9 +35,8 @@ pub(crate) struct Sms {
     pub text: String,
     /// Only an LMS has one.
     pub subject: Option<String>,
-    /// The size of `text` as the network counts it.
+    /// As the network counts `text`.
     pub bytes: usize,
-    /// The limit of this type.
     pub bytes_max: usize,
 }
 

@@ -28,7 +28,6 @@ impl Template {
         names
     }
 
-    /// The template that a payload refers to, if it is one of these.
     pub(crate) fn named_in<'a>(payload: &str, templates: &'a [Self]) -> Option<&'a Self> {
         find(templates, &neutral_fields(payload)?.text("template").ok()??).ok()
     }
@@ -46,14 +45,12 @@ impl Template {
     }
 }
 
-/// A neutral payload with its variables filled in.
 pub(crate) struct Expanded {
     pub content: Neutral,
     /// According to its template or its marks.
     pub is_advertising: bool,
 }
 
-/// Whether a payload takes its text from the settings.
 pub(crate) fn names_template(payload: &str) -> bool {
     neutral_fields(payload).is_some_and(|fields| fields.has("template"))
 }

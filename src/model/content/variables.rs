@@ -32,7 +32,6 @@ pub(super) fn read(parent: &mut Fields<'_>) -> Result<Option<Variables>, Content
     fields.remaining().map(entry).collect::<Result<_, _>>().map(Some)
 }
 
-/// The first placeholder of a text.
 struct Placeholder<'a> {
     before: &'a str,
     name: String,
@@ -49,7 +48,6 @@ fn first_placeholder(text: &str) -> Result<Option<Placeholder<'_>>, ContentError
     }
 }
 
-/// The names of a text's placeholders, in order.
 pub(crate) fn names(mut text: &str) -> Result<Vec<String>, ContentError> {
     let mut names = Vec::new();
     while let Some(Placeholder { name, after, .. }) = first_placeholder(text)? {
@@ -59,7 +57,6 @@ pub(crate) fn names(mut text: &str) -> Result<Vec<String>, ContentError> {
     Ok(names)
 }
 
-/// Replaces every placeholder with its value.
 pub(super) fn fill(mut text: &str, variables: &Variables) -> Result<String, ContentError> {
     let mut filled = String::with_capacity(text.len());
     while let Some(Placeholder { before, name, after }) = first_placeholder(text)? {

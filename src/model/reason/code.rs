@@ -36,7 +36,7 @@ macro_rules! codes {
 }
 
 impl ReasonCode {
-    /// Whether a destination that is closed for this reason needs a person to fix its account.
+    /// Whether a destination that is closed for this reason needs an operator to fix its account.
     pub(crate) fn is_about_the_account(self) -> bool {
         matches!(self, Self::AccessDenied | Self::InvalidSender | Self::NoBalance | Self::AccountLimit)
     }

@@ -1,5 +1,5 @@
-//! Why a message, a destination or a source is in its state. A reason is stored as `CODE: detail`: the code is for programs, and
-//! the detail is for people and may be reworded at any time.
+//! Why a message, a destination or a source is in its state. A reason is stored as `CODE: detail`. The code is stable, and the detail is
+//! prose that may be reworded at any time.
 
 mod code;
 pub(crate) mod damage;
@@ -14,7 +14,6 @@ pub(crate) use self::holds::Holds;
 /// Maximum length of a detail in an alert, in characters.
 const ALERT_DETAIL_MAX: usize = 80;
 
-/// A parsed reason.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Reason<'a> {
     pub(crate) code: ReasonCode,
@@ -83,7 +82,6 @@ impl<'a> Reason<'a> {
     }
 }
 
-/// The code in a `reason` column, unless the column is NULL.
 pub(crate) fn code(stored: Option<&str>) -> Option<ReasonCode> {
     stored.map(|stored| Reason::parse(stored).code)
 }

@@ -5,35 +5,33 @@
 
 use serde_json::Value;
 
-/// Longest number, digits (E.164 has 15; vendors' fields hold 16).
+/// E.164 allows 15 digits, and vendors' fields hold 16.
 const DIGITS_MAX: usize = 16;
-/// What has fewer digits is no subscriber's number: a shop's id, or a special number such as 112.
+/// Anything shorter is an id or a special number, not a subscriber's number.
 const SUBSCRIBER_DIGITS_MIN: usize = 7;
-/// Shortest number, digits: special numbers such as 112.
+/// Allows special numbers such as 112.
 const DIGITS_MIN: usize = 3;
-/// Starts every error about a recipient.
 const RECIPIENT_LABEL: &str = "recipient: ";
 
-/// The form in which recipients are compared: `01012345678` in Korea, `12125550100` elsewhere. What is no phone number stays
-/// as it is.
+/// The form in which recipients are compared: `01012345678` in Korea, `12125550100` elsewhere. Other text is unchanged.
 pub fn canonical(text: &str) -> String {
     in_country(text, None)
 }
 
-/// Every form under which the list of opt-outs may have a recipient: with the `country` of the payload, and without.
+/// The forms under which an opt-out may be stored: with and without the payload's `country`.
 pub fn forms(text: &str, country: Option<&str>) -> Vec<String> {
     let mut forms = vec![canonical(text), in_country(text, country)];
     forms.dedup();
     forms
 }
 
-/// The same, where the payload's `country` may say which country is meant.
+/// Like [`canonical`], but a number without a country code belongs to the payload's `country`.
 pub fn in_country(text: &str, country: Option<&str>) -> String {
     let Some(digits) = digits_of(text) else { return text.to_owned() };
     let number = match (digits.strip_prefix('+').or_else(|| digits.strip_prefix("00")), abroad(country)) {
         (Some(number), _) => number.to_owned(),
         (None, Some(country)) => format!("{country}{digits}"),
-        // Many lists lack the +, and spreadsheets take the 0 of a mobile number away.
+        // Many lists omit the +, and spreadsheets drop the leading 0 of a mobile number.
         (None, None) => {
             let korean = digits.strip_prefix("82").or(digits.strip_prefix("10").and(Some(digits.as_str())));
             let rest = korean.map(|rest| rest.trim_start_matches('0')).filter(|rest| is_korean(rest));
@@ -43,7 +41,7 @@ pub fn in_country(text: &str, country: Option<&str>) -> String {
     if let Some(rest) = number.strip_prefix("82") {
         return format!("0{}", rest.trim_start_matches('0'));
     }
-    // The 0 of calls at home is often left in. In Italy it belongs to the number.
+    // The trunk prefix 0 is often left in. In Italy it is part of the number.
     match number.split_at(calling_code(&number).len()) {
         ("39", _) => number,
         (code, national) => format!("{code}{}", national.trim_start_matches('0')),
@@ -65,8 +63,7 @@ fn digits_of(text: &str) -> Option<String> {
     (digits.len() >= SUBSCRIBER_DIGITS_MIN).then_some(digits)
 }
 
-/// Whether this may be a Korean subscriber's number without its 0: areas 2 to 6, services 5, 7 and 8, and mobile numbers 10,
-/// 11, 16 to 19.
+/// Whether this may be a Korean number without its 0: areas 2 to 6, services 5, 7 and 8, or mobile prefixes 10, 11 and 16 to 19.
 fn is_korean(rest: &str) -> bool {
     // 02-123-4567 to 0505-1234-5678
     (8..=11).contains(&rest.len())
@@ -77,7 +74,7 @@ fn is_korean(rest: &str) -> bool {
         }
 }
 
-/// Whether a text is a country's calling code; 1 with an area code is one, too. No code begins with another one's digits.
+/// Also accepts 1 with an area code. No calling code is a prefix of another.
 fn is_calling_code(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit())
         && match text.len() {
@@ -88,8 +85,7 @@ fn is_calling_code(text: &str) -> bool {
         }
 }
 
-/// The country's code at the beginning of an international number: 1 and 7 have one digit, these have two, the others
-/// three (ITU-T E.164, list of assigned codes).
+/// The calling code that starts an international number. 1 and 7 have one digit, `TWO` two, and all others three (ITU-T E.164).
 fn calling_code(digits: &str) -> &str {
     const TWO: &[&str] = &[
         "20", "27", "30", "31", "32", "33", "34", "36", "39", "40", "41", "43", "44", "45", "46", "47", "48",
@@ -109,8 +105,8 @@ pub fn sender(text: &str) -> Result<String, String> {
     digits(&domestic(&without_marks(text))).map_err(|why| format!("from: {why}"))
 }
 
-/// A recipient as the vendor takes it. Abroad it is the number without the country's code, which the payload's `country`
-/// gives. A 0 before a foreign number stays: in some countries it belongs to it.
+/// A recipient in the vendor's format. A foreign number loses its calling code, which the payload's `country` gives, but keeps a leading 0,
+/// which is part of the number in some countries.
 pub fn recipient(text: &str, country: Option<&str>) -> Result<String, String> {
     parse_recipient(text, country).map_err(|why| format!("{RECIPIENT_LABEL}{why}"))
 }
@@ -151,10 +147,10 @@ fn parse_recipient(text: &str, country: Option<&str>) -> Result<String, String> 
     digits(national)
 }
 
-/// Whether this can be somebody's number, in any way of writing it. Says what is wrong otherwise.
+/// Checks that the text is a plausible phone number, in any spelling.
 pub fn check(text: &str) -> Result<(), String> {
     let number = canonical(text);
-    // What does not begin with 0 then has another country's code.
+    // A canonical number without a leading 0 starts with a foreign calling code.
     let is_foreign =
         number.len() >= 9 && number.len() <= DIGITS_MAX && number.bytes().all(|byte| byte.is_ascii_digit());
     if is_foreign && !number.starts_with('0') {
@@ -163,7 +159,7 @@ pub fn check(text: &str) -> Result<(), String> {
     parse_recipient(&number, None).map(drop)
 }
 
-/// A recipient as `enqueue` stores it: domestic form, or `+` and the country's code, so that one person has one form.
+/// A recipient as `enqueue` stores it, in one form per number: domestic, or with `+` and the calling code.
 pub fn stored(text: &str, country: Option<&str>) -> Result<String, String> {
     let number = recipient(text, country)?;
     Ok(match abroad(country) {
@@ -172,9 +168,9 @@ pub fn stored(text: &str, country: Option<&str>) -> Result<String, String> {
     })
 }
 
-/// The `country` of a payload. Parsed only where the word is there at all: most payloads have none.
+/// The `country` of a payload. Most payloads lack the word, and are not parsed.
 pub fn country(payload: &str) -> Option<String> {
-    // (JSON may write any letter of it as an escape.)
+    // JSON may write any letter as an escape.
     if !payload.contains("\"country\"") && !payload.contains("\\u") {
         return None;
     }
@@ -261,7 +257,7 @@ mod tests {
         ] {
             assert_eq!(recipient(text, Some(country)).as_deref(), Ok(sent), "{text}");
             assert_eq!(stored(text, Some(country)).as_deref(), Ok(kept), "{text}");
-            // What was stored is sent as the same number.
+            // The stored form is sent to the same number.
             assert_eq!(recipient(kept, Some(country)).as_deref(), Ok(sent), "{text}");
         }
         assert!(recipient("+44 20 0000 0000", Some("1")).is_err());

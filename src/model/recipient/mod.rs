@@ -25,7 +25,6 @@ pub(crate) use self::search::RecipientSearch;
 /// Maximum length of a recipient in characters, as in the schema.
 const CHARS_MAX: usize = 200;
 
-/// A valid recipient.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Recipient {
     Phone(Phone),

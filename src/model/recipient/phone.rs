@@ -13,7 +13,6 @@ const DIGITS_MAX: usize = 16;
 /// The maximum number of digit groups in one number, as in `00 33 (0) 6 00 00 00 01`.
 const GROUPS_MAX: usize = 8;
 
-/// A phone number.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Phone {
     /// Such as `+821000000001`.
@@ -39,7 +38,7 @@ struct Reading {
     is_guess: bool,
 }
 
-/// The most likely reading, if it can be somebody's number.
+/// The most likely reading, if it is a plausible phone number.
 pub(super) fn best(digits: &Digits, origin: Origin) -> Option<Phone> {
     let Reading { e164, validity, is_guess } = readings(digits, origin).into_iter().next()?;
     let has_prefix = digits.has_plus || digits.text.starts_with('0');

@@ -50,7 +50,6 @@ pub(super) enum Validity {
     Assigned,
 }
 
-/// The compiled patterns of one region.
 pub(super) struct Plan {
     metadata: &'static Metadata,
     exit_code: Option<Regex>,

@@ -107,7 +107,6 @@ fn unpunctuated(text: &str) -> String {
     spelling::clean(text).replace(['-', ' ', '(', ')', '.'], "")
 }
 
-/// Only the ASCII letters and digits, in lower case.
 fn folded(text: &str) -> String {
     spelling::clean(text)
         .chars()

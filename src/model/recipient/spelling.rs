@@ -11,7 +11,6 @@ const ZEROS: [u32; 16] = [
     0x17e0,
 ];
 
-/// A text that consists of digits and punctuation.
 #[derive(Debug)]
 pub(super) struct Digits {
     /// ASCII digits only.
@@ -52,7 +51,6 @@ pub(super) fn clean(text: &str) -> String {
     trim(&text.nfkc().filter(|character| !is_invisible(*character)).map(plain).collect::<String>())
 }
 
-/// The form in which ids are compared.
 pub(super) fn id(text: &str) -> String {
     text.trim_matches(|character: char| character.is_whitespace() || is_invisible(character)).nfc().collect()
 }

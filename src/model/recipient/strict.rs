@@ -11,7 +11,7 @@ const GROUPS_MAX: usize = 6;
 /// Like [`Recipient::parse`], but refuses abbreviated numbers, and ids that look like a damaged number.
 pub(crate) fn parse(text: &str, region: Region) -> Result<Recipient, RecipientError> {
     let parsed = Recipient::parse(text, region);
-    // Nearly every row of a large list.
+    // Fast path for nearly every row of a large list.
     if text.starts_with("010")
         && text.len() <= 13
         && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-')
@@ -38,7 +38,6 @@ pub(crate) fn parse(text: &str, region: Region) -> Result<Recipient, RecipientEr
     }
 }
 
-/// Whether a text has nothing but the digits and punctuation of a phone number.
 pub(crate) fn is_numeric(text: &str) -> bool {
     spelling::clean(text).chars().all(|character| character.is_ascii_digit() || "+-()., ".contains(character))
 }

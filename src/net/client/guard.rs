@@ -1,8 +1,7 @@
-//! Counts the bytes of a request that are handed to a connection, before they are: only zero proves that nothing was sent.
+//! Counts request bytes before they are written to a connection. Only a count of zero proves that nothing was sent.
 //!
-//! ureq runs a call wholly on the calling thread, so the record is in a thread-local. [`Guard`] is around ureq's connectors for
-//! proxy, TCP and TLS; what passes through it is the request and nothing else. It also refuses a second request or a second
-//! connection within one call, whatever ureq does.
+//! ureq runs a call entirely on the calling thread, so the record is thread-local. [`Guard`] wraps ureq's proxy, TCP and TLS connectors, so
+//! it sees only the request. It also refuses a second request or connection within one call, whatever ureq does.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,33 +17,31 @@ use super::tls::Tls;
 use crate::base::clock;
 use crate::model::message::Timing;
 
-/// No setting comes near it; it keeps the sum of a time and a duration from overflowing.
+/// Far above any setting. Prevents an overflow of `Instant + Duration`.
 const CONNECT_TIMEOUT_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// What the running call has done with its transport. One a thread; valid only inside a [`Call`].
+/// What this thread's current [`Call`] has done with its transport.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Wire {
     active: bool,
-    /// A probe: every write is refused, which is how it ends.
+    /// A probe ends when its first write is refused.
     probe: bool,
-    /// Name, connect and TLS must be over by then.
+    /// Deadline for DNS, connect and TLS.
     connect_by: Option<Instant>,
-    /// The first request byte must leave before this moment.
+    /// Deadline for the first request byte.
     begin_before: Option<Instant>,
-    /// It came to the first byte too late.
     pub(super) too_late: bool,
-    /// Nesting of [`Guard::connect`]: a CONNECT proxy runs the whole chain once more inside it.
+    /// Nesting of [`Guard::connect`]: a CONNECT proxy runs the whole chain again.
     depth: u32,
-    /// Connections opened; 0 with a request written = a kept one was used.
+    /// Connections opened. Zero if the request reused an idle one.
     connects: u32,
-    /// Request bytes handed to the transport, counted before it is called.
+    /// Request bytes, counted before the transport is called.
     pub(super) attempted: usize,
     first_byte: Option<Instant>,
-    /// Answer bytes were seen.
-    answered: bool,
-    /// The connection that took the request; 0 = none yet.
+    response_seen: bool,
+    /// The id of the connection that carries the request, or 0.
     owner: u64,
-    /// Writes and connects that the fuse refused.
+    /// Refused writes and connects.
     pub(super) refused: u32,
 }
 
@@ -61,7 +58,7 @@ fn wire<T>(change: impl FnOnce(&mut Wire) -> T) -> T {
     })
 }
 
-/// One call on this thread. Dropping it, also by a panic, leaves the record inactive, and inactive = no writes.
+/// One call on this thread. Dropping it, even in a panic, deactivates the record, which blocks all writes.
 pub(super) struct Call {
     pub(super) begun: Instant,
 }
@@ -74,7 +71,6 @@ impl Call {
         Self { begun }
     }
 
-    /// The request must begin before this moment, or not at all.
     pub(super) fn begin_before(&self, moment: Option<Instant>) {
         wire(|w| w.begin_before = moment);
     }
@@ -101,7 +97,6 @@ impl Drop for Call {
     }
 }
 
-/// The fuse: what it refuses never happens, whatever ureq does above it.
 #[derive(Debug, thiserror::Error)]
 #[error("a second request within one call was refused")]
 pub(super) struct Refused;
@@ -110,14 +105,13 @@ fn refused() -> Error {
     Error::Other(Box::new(Refused))
 }
 
-/// Until when the running call has to be connected.
 pub(super) fn connect_by() -> Option<Instant> {
     wire(|w| w.connect_by)
 }
 
 type Plain = ChainedConnector<(), ChainedConnector<(), (), ConnectProxyConnector>, TcpConnector>;
 
-/// The outermost connector: proxy, TCP and TLS inside, the record around them.
+/// The outermost connector, which records what passes through the proxy, TCP and TLS connectors.
 #[derive(Debug)]
 pub(super) struct Guard(ChainedConnector<(), Plain, Tls>);
 
@@ -145,12 +139,12 @@ impl Connector<()> for Guard {
             before
         });
         let _depth = Depth;
-        // No call on this thread, or its request is out already: no connection can be of use.
+        // This thread has no active call, or its request was already written.
         let Some(connect_by) = before.connect_by.filter(|_| before.active && before.attempted == 0) else {
             wire(|w| w.refused += 1);
             return Err(refused());
         };
-        // ureq bounds look-up and connect one after the other; together they must keep the call's one bound.
+        // ureq times DNS and connect separately, but they must share one deadline.
         let left = connect_by.saturating_duration_since(Instant::now());
         if left.is_zero() {
             return Err(Error::Timeout(ureq::Timeout::Connect));
@@ -169,7 +163,7 @@ impl Connector<()> for Guard {
             register_shutdown: details.register_shutdown.clone(),
         };
         let transport = self.0.connect(&details, chained)?;
-        // ureq grants each step a little grace beyond its bound; ours has none, and nothing is sent yet.
+        // ureq lets each step overrun its timeout slightly. Our deadline is strict, and nothing is sent yet.
         if Instant::now() >= connect_by {
             return Err(Error::Timeout(ureq::Timeout::Connect));
         }
@@ -182,11 +176,10 @@ impl Connector<()> for Guard {
     }
 }
 
-/// A connection whose writes are recorded.
 #[derive(Debug)]
 pub(super) struct Guarded {
     inner: Box<dyn Transport>,
-    /// 0: the connection to a proxy, below the one that carries the request; not recorded.
+    /// 0 for the underlying connection to a proxy, whose writes are not recorded.
     id: u64,
 }
 
@@ -201,11 +194,11 @@ impl Transport for Guarded {
         }
         let allowed = wire(|w| {
             let mine = w.owner == 0 || w.owner == self.id;
-            // An inactive record means that ureq writes on a thread we do not watch: then nothing may be written.
             if w.attempted == 0 && w.begin_before.is_some_and(|moment| clock::mono() >= moment) {
                 w.too_late = true;
             }
-            let allowed = w.active && !w.probe && mine && !w.answered && !w.too_late;
+            // An inactive record means that ureq is writing from a thread that we do not watch.
+            let allowed = w.active && !w.probe && mine && !w.response_seen && !w.too_late;
             if allowed {
                 w.owner = self.id;
                 w.attempted += amount;
@@ -224,7 +217,7 @@ impl Transport for Guarded {
     fn await_input(&mut self, timeout: NextTimeout) -> Result<bool, Error> {
         let more = self.inner.await_input(timeout)?;
         if more && self.id != 0 {
-            wire(|w| w.answered = true);
+            wire(|w| w.response_seen = true);
         }
         Ok(more)
     }
@@ -250,7 +243,7 @@ mod tests {
 
     use super::*;
 
-    /// An agent as careless as ureq's defaults: follows ten redirects, keeps connections.
+    /// An agent with ureq's defaults: it follows ten redirects and reuses connections.
     fn careless_agent() -> Agent {
         Agent::with_parts(
             Agent::config_builder().proxy(None).timeout_global(Some(Duration::from_secs(10))).build(),
@@ -259,14 +252,13 @@ mod tests {
         )
     }
 
-    /// Answers every request with this status and location on a kept connection; counts requests.
+    /// Responds to every request with this redirect, keeps the connection open, and counts requests.
     fn redirecting_server(status: u16, location: Option<&str>) -> (SocketAddr, Arc<AtomicUsize>) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let location = location.map_or_else(|| format!("http://{address}/other"), str::to_owned);
         let seen = Arc::new(AtomicUsize::new(0));
         let count = seen.clone();
-        // Lives until the test's process ends; at most a few connections come.
         std::thread::spawn(move || {
             for stream in listener.incoming() {
                 let (mut stream, count, location) = (stream.unwrap(), count.clone(), location.clone());
@@ -275,7 +267,7 @@ mod tests {
                     let mut text = Vec::new();
                     while let Ok(bytes @ 1..) = stream.read(&mut buffer) {
                         text.extend_from_slice(&buffer[..bytes]);
-                        // The body of every request here ends in '!', a GET has none.
+                        // Every request body here ends in '!'. A GET has none.
                         if text.ends_with(b"!") || (text.starts_with(b"GET") && text.ends_with(b"\r\n\r\n")) {
                             count.fetch_add(1, Ordering::SeqCst);
                             text.clear();
@@ -314,7 +306,7 @@ mod tests {
             let record = call.record();
             assert!(record.attempted > 0, "{status}: {error}");
             assert_eq!(seen.load(Ordering::SeqCst), 1, "{status}");
-            // ureq itself gives up on 307 and 308; the others meet the fuse.
+            // ureq itself gives up on 307 and 308. The guard refuses the others.
             assert_eq!(record.refused > 0, status < 307, "{status}: {error}");
         }
     }

@@ -1,8 +1,7 @@
-//! The HTTP client: one request for each call, and an honest account of whether any of it left.
+//! The HTTP client. It makes one request per call, and reports whether any of it was sent.
 //!
-//! It follows no redirect, repeats no request, and heeds no proxy of the environment. "Not sent" means that no byte of the
-//! request was handed to a connection: `guard.rs` counts them. An error alone does not tell: the same reset or timeout comes
-//! before and after the request.
+//! It never follows redirects, retries, or uses proxy environment variables. "Not sent" means that no request byte was handed to a
+//! connection, as counted in `guard.rs`. An error alone is no proof: the same reset or timeout can occur before or after the request.
 
 pub(crate) mod date;
 mod guard;
@@ -27,31 +26,27 @@ use crate::base::json;
 use crate::model::message::{NotSentProof, Timing};
 use crate::model::reason::ReasonCode;
 
-/// Largest answer body that is read, bytes; a vendor's answer has a few hundred.
+/// Maximum size of a response body. A vendor's typical response has a few hundred bytes.
 pub const ANSWER_BYTES_MAX: u64 = 256 * 1024;
-/// Largest answer head, bytes. It must fit into the buffer, or ureq reports a disconnect instead.
+/// Must fit in `BUFFER_BYTES`, or ureq reports a disconnect instead.
 const ANSWER_HEAD_BYTES_MAX: usize = 16 * 1024;
-/// Input and output buffer of a connection, bytes.
 const BUFFER_BYTES: usize = 32 * 1024;
 
-/// How the client names itself.
 const USER_AGENT: &str = concat!("onceward/", env!("CARGO_PKG_VERSION"));
-/// Ends the result of [`Client::connect_only`].
 pub(crate) const NO_REQUEST: &str = "; no request was made";
-/// Headers that belong to the client: a wrong length hangs the call with the head already gone, and a request
-/// in two steps is two chances to be unsure.
+/// Callers may not set these. A wrong length hangs the call after the headers are sent, and a two-step request can fail at either step.
 const OWN_HEADERS: [&str; 3] = ["content-length", "transfer-encoding", "expect"];
 
-/// How a destination's client is set up.
+/// The settings of a destination's client.
 #[derive(Clone, Debug)]
 pub struct ClientSettings {
-    /// Whole-call bound: name, connect, TLS, send, answer, body.
+    /// Timeout for the whole call, from DNS to the end of the response body.
     pub timeout: Duration,
-    /// Bound on name + connect + TLS, at most `timeout`.
+    /// Timeout for DNS, connect and TLS together. Capped at `timeout`.
     pub connect_timeout: Duration,
-    /// A kept connection is reused only while idle for less; zero = never.
+    /// Maximum idle time of a reused connection. Zero disables reuse.
     pub keep_alive: Duration,
-    /// At most this many idle connections are kept (the destination's threads).
+    /// Maximum number of idle connections.
     pub idle_max: usize,
     /// CA bundle; `None` = the system's.
     pub ca_file: Option<PathBuf>,
@@ -59,45 +54,44 @@ pub struct ClientSettings {
     pub proxy: Option<String>,
 }
 
-/// What one exchange came to.
+/// The result of one request.
 #[derive(Debug)]
 pub enum Exchange {
     /// No byte of the request was handed to the transport.
     NotSent {
-        /// For people: no url, no body.
+        /// Contains no URL and no body.
         reason: String,
         /// The evidence.
         proof: NotSentProof,
-        /// The moment until which it had to begin had passed.
+        /// The `begin_before` deadline had passed.
         too_late: bool,
     },
-    /// A whole answer.
+    /// A complete response.
     Answered(Answer),
-    /// Anything else: the request may be there.
+    /// The server may have received the request.
     Unknown {
         /// The status, if its line was read.
         status: Option<u16>,
-        /// For people.
+        /// What went wrong.
         reason: String,
     },
 }
 
-/// A whole HTTP answer.
+/// A complete HTTP response.
 #[derive(Debug)]
 pub struct Answer {
     /// Status code.
     pub status: u16,
-    /// The body, at most [`ANSWER_BYTES_MAX`] (unless the client was made for lists).
+    /// At most [`ANSWER_BYTES_MAX`], unless the client has its own limit.
     pub body: Vec<u8>,
-    /// Its length was given by Content-Length or chunks and kept; if not, the end is not proven.
+    /// Content-Length or chunked encoding proves that the body is complete.
     pub framed: bool,
     /// Names in lower case.
     pub headers: Vec<(String, String)>,
 }
 
 impl Answer {
-    /// The body, if it is JSON that is whole. An object or a list ends with its bracket; of a number without a proven end there
-    /// may be more.
+    /// The body as JSON. Without framing, only an object or array counts, because a number could be truncated.
     pub fn json(&self) -> Option<Value> {
         json::strict(&self.body).filter(|json| self.framed || json.is_object() || json.is_array())
     }
@@ -108,27 +102,25 @@ impl Answer {
     }
 }
 
-/// One destination's HTTP client; shared by its threads.
+/// One destination's HTTP client, shared by its workers.
 pub struct Client {
     settings: ClientSettings,
     proxy: Option<Proxy>,
     tls: Tls,
     resolver: CachedResolver,
-    /// Built anew after a panic inside ureq: its pool's lock may be poisoned.
+    /// Rebuilt after a panic inside ureq, which may poison the lock of its pool.
     agent: Mutex<Option<Agent>>,
     answer_bytes_max: u64,
 }
 
-/// Where a call goes, as far as people may read it.
-struct FarEnd {
+struct Peer {
     secure: bool,
     /// `host:port` without credentials, path or query, and the proxy if there is one.
     name: String,
 }
 
 impl Client {
-    /// Builds the client; fails on an unreadable or empty CA file or a bad proxy. The system's CA store is read
-    /// only when an `https` url is used, so plain HTTP needs none. Opens no connection.
+    /// Opens no connection. Fails on an unreadable or empty CA file, or an invalid proxy. The system's CA store is read only for `https`.
     pub fn new(settings: &ClientSettings) -> Result<Self, String> {
         Ok(Self {
             proxy: settings.proxy.as_deref().map(read_proxy).transpose()?,
@@ -140,21 +132,20 @@ impl Client {
         })
     }
 
-    /// Reads answers of up to this many bytes; for lists, which are longer than answers to a message.
+    /// Sets the size limit of response bodies, for long lists.
     pub fn with_answers_up_to(mut self, bytes: u64) -> Self {
         self.answer_bytes_max = bytes;
         self
     }
 
-    /// POSTs once. Never follows, never retries, refuses a second request within the call.
+    /// Makes one POST, without redirects or retries.
     ///
-    /// `Content-Length` is set here; a caller's own, like `Transfer-Encoding` and `Expect`, is refused unsent.
+    /// If `headers` has `Content-Length`, `Transfer-Encoding` or `Expect`, nothing is sent.
     pub fn post_once(&self, url: &str, headers: &[(&str, &str)], body: &[u8]) -> (Exchange, Timing) {
         self.post_before(None, url, headers, body)
     }
 
-    /// As [`Client::post_once`], unless the first byte of the request could not leave before `begin_before`: look-up,
-    /// connect and TLS may take seconds.
+    /// Like [`Client::post_once`], but sends nothing unless the first byte can leave before `begin_before`. Connecting may take seconds.
     pub fn post_before(
         &self,
         begin_before: Option<Instant>,
@@ -165,16 +156,15 @@ impl Client {
         self.exchange(begin_before, Method::POST, url, headers, body)
     }
 
-    /// GETs once, under the same rules; for reading from a vendor (reports, probes), never for a message.
+    /// Makes one GET under the same rules. For queries, never for a message.
     pub fn get_once(&self, url: &str, headers: &[(&str, &str)]) -> (Exchange, Timing) {
         self.exchange(None, Method::GET, url, headers, ())
     }
 
-    /// A harmless probe: looks the name up, connects on a new connection (through the proxy, if set), shakes
-    /// hands over TLS for `https`, and hangs up without a request byte. Both texts are for people.
+    /// Opens a new connection, including any proxy and TLS handshake, and closes it without a request. Returns a text for the operator.
     pub fn connect_only(&self, url: &str) -> Result<String, String> {
-        let far_end = self.far_end(url)?;
-        // A fresh agent: an idle connection of the real one would prove nothing.
+        let peer = self.peer(url)?;
+        // A new agent, because reusing an idle connection would prove nothing.
         let agent = self.build_agent();
         let call = Call::begin(self.connect_timeout(), true);
         let result = catch_unwind(AssertUnwindSafe(|| agent.get(url).call()));
@@ -182,10 +172,10 @@ impl Client {
         drop(call);
         match result {
             _ if wire.refused > 0 => {
-                let how = if far_end.secure { "connected with TLS" } else { "connected (no TLS)" };
-                Ok(format!("{how}: {} in {}{NO_REQUEST}", far_end.name, reasons::spoken(took)))
+                let how = if peer.secure { "connected with TLS" } else { "connected (no TLS)" };
+                Ok(format!("{how}: {} in {}{NO_REQUEST}", peer.name, reasons::format_duration(took)))
             }
-            Ok(Err(error)) => Err(self.unsent_reason(&error, &far_end)),
+            Ok(Err(error)) => Err(self.unsent_reason(&error, &peer)),
             Ok(Ok(_)) => Err(ReasonCode::Internal
                 .with("the HTTP client ended the probe without a connection; please report this")),
             Err(_) => {
@@ -202,15 +192,15 @@ impl Client {
         headers: &[(&str, &str)],
         body: impl AsSendBody,
     ) -> (Exchange, Timing) {
-        let ready = self.far_end(url).and_then(|far_end| {
+        let ready = self.peer(url).and_then(|peer| {
             match headers.iter().find(|(name, _)| OWN_HEADERS.contains(&name.to_ascii_lowercase().as_str())) {
                 Some((name, _)) => Err(ReasonCode::Misconfigured.with(format_args!(
                     "the header {name} is set automatically; remove it from the settings"
                 ))),
-                None => Ok((self.agent(), far_end)),
+                None => Ok((self.agent(), peer)),
             }
         });
-        let (agent, far_end) = match ready {
+        let (agent, peer) = match ready {
             Ok(ready) => ready,
             Err(reason) => return (not_sent(reason), Timing::default()),
         };
@@ -218,7 +208,7 @@ impl Client {
         let call = Call::begin(self.connect_timeout(), false);
         call.begin_before(begin_before);
         let mut status = None;
-        // The body is read inside too: a panic there has a request behind it like any other loss.
+        // Also covers reading the body, where a panic is an unknown outcome.
         let result = catch_unwind(AssertUnwindSafe(|| {
             let request = Request::builder().method(method).uri(url);
             let request =
@@ -240,7 +230,7 @@ impl Client {
                 proof: NotSentProof::vendor_only(),
                 too_late: true,
             },
-            Ok(Err(error)) if wire.attempted == 0 => not_sent(self.unsent_reason(&error, &far_end)),
+            Ok(Err(error)) if wire.attempted == 0 => not_sent(self.unsent_reason(&error, &peer)),
             Ok(Err(error)) => {
                 Exchange::Unknown { status, reason: reasons::unknown(&error, status, self.settings.timeout) }
             }
@@ -254,16 +244,15 @@ impl Client {
         (exchange, timing)
     }
 
-    fn unsent_reason(&self, error: &Error, far_end: &FarEnd) -> String {
-        reasons::unsent(error, &far_end.name, self.proxy.is_some(), self.connect_timeout())
+    fn unsent_reason(&self, error: &Error, peer: &Peer) -> String {
+        reasons::unsent(error, &peer.name, self.proxy.is_some(), self.connect_timeout())
     }
 
-    /// Name, connect and TLS together.
     fn connect_timeout(&self) -> Duration {
         self.settings.connect_timeout.min(self.settings.timeout)
     }
 
-    fn far_end(&self, url: &str) -> Result<FarEnd, String> {
+    fn peer(&self, url: &str) -> Result<Peer, String> {
         let uri = url
             .parse::<Uri>()
             .map_err(|_| ReasonCode::Misconfigured.with("invalid URL; check `url` in the settings"))?;
@@ -283,7 +272,7 @@ impl Client {
         if let Some(proxy) = &self.proxy {
             name.push_str(&format!(" through the proxy {}:{}", proxy.host(), proxy.port()));
         }
-        Ok(FarEnd { secure, name })
+        Ok(Peer { secure, name })
     }
 
     fn agent(&self) -> Agent {
@@ -316,7 +305,7 @@ impl Client {
     }
 }
 
-/// The only place of the client that makes the proof; every caller has looked at `attempted` or not yet called ureq.
+/// Creates the proof. Callers must have checked that `attempted` is zero, or not have called ureq yet.
 fn not_sent(reason: String) -> Exchange {
     Exchange::NotSent { reason, proof: NotSentProof::vendor_only(), too_late: false }
 }
@@ -330,7 +319,7 @@ fn read_answer(response: &mut Response<Body>, bytes_max: u64) -> Result<Answer, 
             (name.as_str().to_owned(), String::from_utf8_lossy(value.as_bytes()).into_owned())
         })
         .collect();
-    // ureq takes any end of the connection, a reset too, for the end of a body without a length.
+    // For a body without a length, ureq takes any disconnect, even a reset, as its end.
     let chunked = response.version() == Version::HTTP_11
         && headers.iter().any(|(name, value)| {
             name == "transfer-encoding"
@@ -343,10 +332,10 @@ fn read_answer(response: &mut Response<Body>, bytes_max: u64) -> Result<Answer, 
 }
 
 fn read_proxy(text: &str) -> Result<Proxy, String> {
-    // Said without the text itself: it may carry a password.
+    // Does not quote the text, which may contain a password.
     let bad = || "the proxy must be given as http://HOST:PORT or https://HOST:PORT; check `proxy`".to_owned();
     let proxy = Proxy::new(text).map_err(|_| bad())?;
-    // A SOCKS proxy would be passed over without a word, since that feature is not compiled in.
+    // ureq would silently bypass a SOCKS proxy, because that feature is not compiled in.
     match proxy.protocol() {
         ProxyProtocol::Http | ProxyProtocol::Https if !proxy.host().is_empty() => Ok(proxy),
         _ => Err(bad()),

@@ -1,4 +1,4 @@
-//! What went wrong, in words for people. Never a path, a query, a header's value or a body.
+//! Error texts for operators. They never include a path, a query, a header value or a body.
 
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -12,9 +12,8 @@ use super::tls::NoCertificates;
 use super::{ANSWER_BYTES_MAX, ANSWER_HEAD_BYTES_MAX};
 use crate::model::reason::ReasonCode;
 
-/// Why nothing was sent. Says host and port, never the rest of the url.
 pub(super) fn unsent(error: &Error, name: &str, proxied: bool, connect_timeout: Duration) -> String {
-    let connect_timeout = spoken(connect_timeout);
+    let connect_timeout = format_duration(connect_timeout);
     match error {
         Error::Timeout(ureq::Timeout::Resolve) => ReasonCode::Unreachable
             .with(format_args!("DNS lookup of {name} timed out after {connect_timeout}")),
@@ -52,9 +51,9 @@ pub(super) fn unsent(error: &Error, name: &str, proxied: bool, connect_timeout: 
     }
 }
 
-/// Why the outcome is unknown although (some of) the request was handed over.
+/// Why the outcome is unknown, after at least part of the request was written.
 pub(super) fn unknown(error: &Error, status: Option<u16>, timeout: Duration) -> String {
-    let timeout = spoken(timeout);
+    let timeout = format_duration(timeout);
     match (error, status) {
         (Error::Timeout(_), None) => ReasonCode::Timeout.with(format_args!("no response within {timeout}")),
         (Error::Timeout(_), Some(_)) => ReasonCode::ConnectionLost
@@ -92,7 +91,6 @@ fn is_closed(kind: ErrorKind) -> bool {
     )
 }
 
-/// What TLS said, if it was TLS that failed.
 pub fn tls_reason(error: &std::io::Error) -> Option<String> {
     let error = error.get_ref()?.downcast_ref::<rustls::Error>()?;
     Some(match error {
@@ -117,15 +115,14 @@ pub fn tls_reason(error: &std::io::Error) -> Option<String> {
             "the server requires a client certificate".into()
         }
         rustls::Error::AlertReceived(alert) => {
-            format!("the server refused with the alert {}", apart(&format!("{alert:?}")))
+            format!("the server refused with the alert {}", split_camel_case(&format!("{alert:?}")))
         }
         rustls::Error::InvalidMessage(_) => "the server does not speak TLS on this port".into(),
         other => other.to_string(),
     })
 }
 
-/// `HandshakeFailure` as the words that other tools print: `handshake failure`.
-fn apart(name: &str) -> String {
+fn split_camel_case(name: &str) -> String {
     let mut words = String::new();
     let mut small = false;
     for letter in name.chars() {
@@ -138,8 +135,8 @@ fn apart(name: &str) -> String {
     words
 }
 
-/// A duration as people say it: `15 s`, `1.5 s`, `300 ms`.
-pub(super) fn spoken(duration: Duration) -> String {
+/// `15 s`, `1.5 s` or `300 ms`.
+pub(super) fn format_duration(duration: Duration) -> String {
     match duration.as_millis() {
         ms if ms >= 1000 && ms.is_multiple_of(1000) => format!("{} s", ms / 1000),
         ms if ms >= 1000 => format!("{:.1} s", duration.as_secs_f64()),
@@ -158,7 +155,7 @@ mod tests {
             (AlertDescription::UnknownCA, "unknown ca"),
             (AlertDescription::NoApplicationProtocol, "no application protocol"),
         ] {
-            assert_eq!(apart(&format!("{alert:?}")), words);
+            assert_eq!(split_camel_case(&format!("{alert:?}")), words);
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Looks names up: cached, within the time of the call, with one thread for each name. (ureq's own resolver starts a thread for
-//! each call, and leaves it behind for as long as the system's resolver blocks.)
+//! A caching DNS resolver with a timeout and at most one thread per name. ureq's own resolver starts a thread per call, and leaks it for as
+//! long as the system's resolver blocks.
 
 use std::collections::HashMap;
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -12,32 +12,29 @@ use ureq::http::Uri;
 use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
 use ureq::unversioned::transport::NextTimeout;
 
-/// A look-up this young is used without asking again.
+/// Cached addresses are used without a new lookup for this long.
 const FRESH: Duration = Duration::from_secs(60);
-/// A look-up this young is used when asking again fails or is slow: a wrong old address costs a failed
-/// connect (certainly not sent), a dead name server would cost every message.
+/// Stale addresses are used for this long if a new lookup fails or is slow. A wrong address only costs a failed connect, which is certainly
+/// not sent, while a dead name server would stop every message.
 const USABLE: Duration = Duration::from_secs(3600);
-/// How long a call that holds a usable old address waits for the fresh one.
+/// How long a call with stale addresses waits for a new lookup.
 const STALE_WAIT: Duration = Duration::from_millis(250);
-/// Bound of a look-up when the call gives none (the client always gives one).
 const WAIT_MAX: Duration = Duration::from_secs(30);
-/// As many addresses as ureq's answer can hold.
+/// The capacity of ureq's `ResolvedSocketAddrs`.
 const ADDRESSES_MAX: usize = 16;
-/// A look-up thread needs no deep stack.
 const STACK_BYTES: usize = 256 * 1024;
 
-/// A failed look-up, told apart from every other error by its type.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(super) struct LookupFailed(String);
 
-/// How a name is looked up; the system's way except in tests. Gets `host:port`.
+/// Resolves `host:port`. Tests replace it.
 type Lookup = fn(&str) -> std::io::Result<Vec<SocketAddr>>;
 
-/// The resolver; clones share one cache. It holds one entry a destination, so it needs no eviction.
+/// Clones share one cache, which has one entry per destination and so needs no eviction.
 #[derive(Clone, Debug)]
 pub(super) struct CachedResolver {
-    shared: Arc<(Mutex<HashMap<String, Name>>, Condvar)>,
+    shared: Arc<(Mutex<HashMap<String, CacheEntry>>, Condvar)>,
     lookup: Lookup,
 }
 
@@ -47,23 +44,19 @@ impl Default for CachedResolver {
     }
 }
 
-/// What is known of one `host:port`.
 #[derive(Debug, Default)]
-struct Name {
+struct CacheEntry {
     addresses: Vec<SocketAddr>,
-    /// When `addresses` were learnt.
-    learnt: Option<Instant>,
-    /// A look-up thread is at work.
-    running: bool,
-    /// Look-ups ended so far; a waiter sees by it that one ended after it began to wait.
-    ended: u64,
-    /// Why the last one failed.
-    failure: Option<String>,
+    resolved_at: Option<Instant>,
+    resolving: bool,
+    /// Lets a waiter detect that a lookup has finished since it began to wait.
+    lookups_done: u64,
+    last_error: Option<String>,
 }
 
-impl Name {
+impl CacheEntry {
     fn younger_than(&self, age: Duration) -> Option<&[SocketAddr]> {
-        self.learnt.filter(|at| at.elapsed() < age).map(|_| self.addresses.as_slice())
+        self.resolved_at.filter(|at| at.elapsed() < age).map(|_| self.addresses.as_slice())
     }
 }
 
@@ -72,12 +65,12 @@ impl CachedResolver {
         Self { shared: Arc::default(), lookup }
     }
 
-    fn names(&self) -> MutexGuard<'_, HashMap<String, Name>> {
-        // Every change under this lock is a plain assignment, so a poisoned map is still a good one.
+    fn names(&self) -> MutexGuard<'_, HashMap<String, CacheEntry>> {
+        // Every change under this lock is a plain assignment, so a poisoned map is still valid.
         self.shared.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The addresses of `host:port`, or why there are none; `None` when `end` came first.
+    /// Resolves `host:port`. `None` if the deadline `end` passes first.
     pub(super) fn addresses(&self, name: &str, end: Instant) -> Option<Result<Vec<SocketAddr>, String>> {
         if let Ok(address) = name.parse() {
             return Some(Ok(vec![address]));
@@ -87,26 +80,26 @@ impl CachedResolver {
         if let Some(addresses) = entry.younger_than(FRESH) {
             return Some(Ok(addresses.to_vec()));
         }
-        let ended_before = entry.ended;
+        let done_before = entry.lookups_done;
         let mut end = end;
         if entry.younger_than(USABLE).is_some() {
             end = end.min(Instant::now() + STALE_WAIT);
         }
-        if !entry.running {
+        if !entry.resolving {
             match self.start_lookup(name) {
-                Ok(()) => entry.running = true,
+                Ok(()) => entry.resolving = true,
                 Err(error) => return Some(Err(format!("cannot start a resolver thread ({error})"))),
             }
         }
         loop {
             let entry = names.entry(name.to_owned()).or_default();
             let left = end.saturating_duration_since(Instant::now());
-            if entry.ended != ended_before || left.is_zero() {
+            if entry.lookups_done != done_before || left.is_zero() {
                 if let Some(addresses) = entry.younger_than(USABLE) {
                     return Some(Ok(addresses.to_vec()));
                 }
-                if entry.ended != ended_before {
-                    return Some(Err(entry.failure.clone().unwrap_or_else(|| "no address".to_owned())));
+                if entry.lookups_done != done_before {
+                    return Some(Err(entry.last_error.clone().unwrap_or_else(|| "no address".to_owned())));
                 }
                 return None;
             }
@@ -123,16 +116,16 @@ impl CachedResolver {
                 let found = (resolver.lookup)(&name);
                 let mut names = resolver.names();
                 let entry = names.entry(name).or_default();
-                entry.running = false;
-                entry.ended += 1;
+                entry.resolving = false;
+                entry.lookups_done += 1;
                 match found {
                     Ok(addresses) if !addresses.is_empty() => {
                         entry.addresses = addresses;
-                        entry.learnt = Some(Instant::now());
-                        entry.failure = None;
+                        entry.resolved_at = Some(Instant::now());
+                        entry.last_error = None;
                     }
-                    Ok(_) => entry.failure = Some("no address".to_owned()),
-                    Err(error) => entry.failure = Some(without_prefix(&error.to_string())),
+                    Ok(_) => entry.last_error = Some("no address".to_owned()),
+                    Err(error) => entry.last_error = Some(without_prefix(&error.to_string())),
                 }
                 resolver.shared.1.notify_all();
             })
@@ -140,7 +133,7 @@ impl CachedResolver {
     }
 }
 
-/// std puts "failed to lookup address information: " before the system's words; ours come before it already.
+/// Our own error text already says that the lookup failed.
 fn without_prefix(text: &str) -> String {
     text.strip_prefix("failed to lookup address information: ").unwrap_or(text).to_owned()
 }
@@ -222,12 +215,11 @@ mod tests {
         assert_eq!(resolver.addresses("old.test:9", in_ms(5_000)), failed);
         let address: SocketAddr = "127.0.0.1:9".parse().unwrap();
         for (age, expected) in [(FRESH, Some(Ok(vec![address]))), (USABLE, failed)] {
-            // A machine that started a minute ago cannot show an hour-old answer; skip rather than mislead.
-            let learnt = Instant::now().checked_sub(age).expect("an earlier instant");
+            let resolved_at = Instant::now().checked_sub(age).expect("an earlier instant");
             let mut names = resolver.names();
             let entry = names.get_mut("old.test:9").unwrap();
             entry.addresses = vec![address];
-            entry.learnt = Some(learnt);
+            entry.resolved_at = Some(resolved_at);
             drop(names);
             assert_eq!(resolver.addresses("old.test:9", in_ms(5_000)), expected);
         }

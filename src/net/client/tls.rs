@@ -1,5 +1,5 @@
-//! TLS on top of a connection. ureq's own connector cannot be told to trust a self-signed certificate, as `openssl req -x509`
-//! makes it: such a certificate calls itself an authority, and authorities may not be servers.
+//! The TLS connector. ureq's own cannot trust a self-signed certificate from `openssl req -x509`, which is marked as a CA and is therefore
+//! refused as a server certificate.
 
 use std::fmt;
 use std::io::{Read, Write};
@@ -25,21 +25,19 @@ use super::guard;
 const SYSTEM_STORE_HINT: &str =
     "install ca-certificates, check SSL_CERT_FILE and SSL_CERT_DIR, or set `ca_file`";
 
-/// Puts TLS on a connection, where the address asks for it.
 #[derive(Clone, Debug)]
 pub(super) struct Tls {
     ca_file: Option<PathBuf>,
-    /// Made when it is first needed: without https nobody needs certificates.
+    /// Loaded on first use, because plain HTTP needs no certificates.
     config: Arc<OnceLock<Arc<ClientConfig>>>,
 }
 
-/// The certificates cannot be used.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(super) struct NoCertificates(String);
 
 impl Tls {
-    /// Trusts the certificates in this file, or those that the system trusts. Fails if a file that is named cannot be used.
+    /// Trusts `ca_file`, or else the system's CA store. Fails if `ca_file` is unusable.
     pub(super) fn new(ca_file: Option<&Path>) -> Result<Self, String> {
         let tls = Self { ca_file: ca_file.map(Path::to_owned), config: Arc::default() };
         if ca_file.is_some() {
@@ -58,7 +56,7 @@ impl Tls {
     }
 }
 
-/// Trusts the certificates in this file, or those that the system trusts.
+/// A configuration that trusts `ca_file`, or else the system's CA store.
 pub fn config(ca_file: Option<&Path>) -> Result<ClientConfig, String> {
     let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
         .with_safe_default_protocol_versions()
@@ -122,7 +120,7 @@ impl ServerCertVerifier for Verifier {
     ) -> Result<ServerCertVerified, rustls::Error> {
         let verified = self.authorities.verify_server_cert(certificate, others, name, ocsp, now);
         let is_self_signed = match &verified {
-            // It says so only after it has looked at the dates, and before it looks at the name.
+            // webpki returns this error after it has checked the dates, but before it checks the name.
             Err(rustls::Error::InvalidCertificate(CertificateError::Other(why))) => {
                 why.0.downcast_ref() == Some(&webpki::Error::CaUsedAsEndEntity)
             }
@@ -176,7 +174,7 @@ impl<In: Transport> Connector<In> for Tls {
         let connection = ClientConnection::new(config, name);
         let mut connection = connection.map_err(|error| Error::Io(std::io::Error::other(error)))?;
         let mut socket = TransportAdapter::new(transport.boxed(), details.current_time.clone());
-        // Name, connect and handshake share one bound.
+        // DNS, connect and handshake share one deadline.
         let left = guard::connect_by().map(|end| end.saturating_duration_since(Instant::now()));
         socket.set_timeout(
             left.map_or(details.timeout, |left| NextTimeout { after: left.into(), ..details.timeout }),
@@ -188,7 +186,6 @@ impl<In: Transport> Connector<In> for Tls {
     }
 }
 
-/// A connection with TLS.
 pub(super) struct Encrypted {
     buffers: LazyBuffers,
     stream: StreamOwned<ClientConnection, TransportAdapter>,

@@ -1,8 +1,7 @@
-//! From a message's payload to the body of `/v3/message`, checked before any request.
+//! Validates a payload and encodes it as the body of `/v3/message`.
 //!
-//! The payload is `{"type": "at", "content": {"at": {…}}, "resend": …, "recontent": …, "country": …, "userinfo": …,
-//! "from": …}` in the vendor's own field names; account, from, to and refkey are added here. Limits are those of
-//! BIZAPI v3.11.1 (2026-07-20). Reasons name fields and sizes, never a text or a number.
+//! The payload uses the vendor's field names: `{"type": "at", "content": {"at": {…}}, …}`. This module adds `account`, `from`, `to` and
+//! `refkey`. Limits are from BIZAPI v3.11.1 (2026-07-20). Errors name fields and sizes, never a text or a phone number.
 
 use serde_json::{Map, Value};
 
@@ -14,16 +13,13 @@ use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::{self, frozen};
 
-/// The reference field, bytes of UTF-8 (limit written since v3.0.1, 2023-02-22).
+/// In UTF-8. Documented since v3.0.1 (2023-02-22).
 const REFKEY_BYTES_MAX: usize = 32;
-/// Department code for billing, bytes.
+/// `userinfo` is a department code for billing.
 const USERINFO_BYTES_MAX: usize = 50;
-/// Country code, characters.
 const COUNTRY_CHARS_MAX: usize = 5;
-/// A reseller's identification, digits.
 const RESELLERCODE_DIGITS: usize = 9;
 
-/// What kind of channel a type is: decides which fallbacks it may have.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Channel {
     Text,
@@ -32,7 +28,6 @@ enum Channel {
     Talktalk,
 }
 
-/// The types that `/v3/message` takes.
 const TYPES: [(Channel, &[&str]); 4] = [
     (Channel::Text, &["sms", "lms", "mms"]),
     (Channel::Kakao, &["at", "ai", "ut", "ui", "uw", "ul", "uc", "um", "up", "ua"]),
@@ -40,7 +35,6 @@ const TYPES: [(Channel, &[&str]); 4] = [
     (Channel::Talktalk, &["ntalk"]),
 ];
 
-/// Encodes, or says why the vendor would never take it.
 pub fn body(settings: &BizPpurioSettings, message: &Message) -> Result<Vec<u8>, Unfit> {
     let message = &*super::neutral::to_native(settings, message)?;
     let refkey = message.message_id.as_str();
@@ -104,7 +98,7 @@ fn known_fields(payload: &Map<String, Value>) -> Result<(), Unfit> {
         match key.as_str() {
             "type" | "content" | "resend" | "recontent" | "country" | "userinfo" | "resellercode"
             | "from" => {}
-            // A reservation cannot be taken back, and a past time sends at once.
+            // A message scheduled at the vendor cannot be cancelled, and a past time sends at once.
             "sendtime" => {
                 return Err(Unfit::payload(
                     "\"sendtime\" is not supported; give the row a not_before_ms instead",
@@ -115,7 +109,7 @@ fn known_fields(payload: &Map<String, Value>) -> Result<(), Unfit> {
                     "{key:?} is added by the agent; take it out of the payload"
                 )));
             }
-            // Anything may stand there by mistake, a number too. Only what looks like a name is repeated.
+            // A key could be a phone number by mistake, so only an identifier is quoted.
             name if name.len() <= 30
                 && name.bytes().all(|byte| byte.is_ascii_alphabetic() || byte == b'_') =>
             {
@@ -133,7 +127,6 @@ fn known_fields(payload: &Map<String, Value>) -> Result<(), Unfit> {
     Ok(())
 }
 
-/// The channel of a type; says since when a removed one is gone.
 fn channel(kind: &str) -> Result<Channel, Unfit> {
     if let Some((channel, _)) = TYPES.iter().find(|(_, names)| names.contains(&kind)) {
         return Ok(*channel);
@@ -146,7 +139,7 @@ fn channel(kind: &str) -> Result<Channel, Unfit> {
     }))
 }
 
-/// `resend` and `recontent`: who may follow whom, and that each fallback could really go out.
+/// Checks `resend` and `recontent`: the order of the channels, and that each fallback can be sent.
 fn fallbacks(
     payload: &Map<String, Value>,
     main: Channel,
@@ -173,7 +166,7 @@ fn fallbacks(
         };
     };
     let first_channel = channel(first)?;
-    // The vendor's table (operations guide).
+    // From the vendor's operations guide.
     let allowed = match main {
         Channel::Text | Channel::Talktalk => false,
         Channel::Kakao => matches!(first_channel, Channel::Text | Channel::Rcs),
@@ -198,7 +191,7 @@ fn fallbacks(
             ));
         }
     }
-    // Without a text of its own an SMS fallback takes the main one, and silently does not go if that is too long.
+    // An SMS fallback without its own text reuses the main text, and is silently dropped if that is too long.
     for kind in [Some(first), second].into_iter().flatten() {
         if kind == "sms" && recontent.is_none_or(|recontent| !recontent.contains_key("sms")) {
             content::check_reused_as_sms(main_part, abroad)?;
@@ -207,7 +200,6 @@ fn fallbacks(
     Ok(())
 }
 
-/// A text field of an object: absent, or text.
 pub(super) fn text<'a>(object: &'a Map<String, Value>, key: &str) -> Result<Option<&'a str>, Unfit> {
     match object.get(key) {
         None => Ok(None),
@@ -224,7 +216,6 @@ fn object<'a>(payload: &'a Map<String, Value>, key: &str) -> Result<Option<&'a M
     }
 }
 
-/// The one way to say that something is too long.
 pub(super) fn too_long(what: &str, measured: usize, unit: &str, allowed: usize) -> Unfit {
     Unfit::new(ReasonCode::TooLong.with(format_args!("{what} has {measured} {unit}, {allowed} are allowed")))
 }

@@ -1,4 +1,4 @@
-//! What fits, what does not and why. No reason repeats a number or a text.
+//! Valid and invalid payloads. No error quotes a phone number or a text.
 
 use serde_json::json;
 

@@ -1,5 +1,4 @@
-//! What BizPpurio's reports say became of a message. Answers to our own requests have other codes with the same numbers: see
-//! [`super::codes`].
+//! The result codes in BizPpurio's delivery reports. Responses reuse the numbers with other meanings: see [`super::codes`].
 //! Source: bizppurio.github.io, response codes, BIZAPI v3.11.1, 2026-07-20.
 
 mod table;
@@ -8,19 +7,18 @@ use self::table::RANGES;
 use crate::model::reason::ReasonCode;
 use crate::model::reports::{Delivery, OptOutScope, Progress};
 
-/// One row.
+/// A result code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ReportCode {
     /// The number.
     pub code: u16,
-    /// What it says of the customer's phone. None: nobody can say (timeouts beyond the vendor, "success uncertain").
+    /// `None` if delivery is uncertain, as after a timeout beyond the vendor.
     pub delivery: Option<Delivery>,
-    /// In our words.
+    /// An English description.
     pub meaning: &'static str,
 }
 
 impl ReportCode {
-    /// The text to store for a report with this code.
     pub(super) fn reason(&self) -> String {
         let code = match self.code {
             4410 | 4414 | 5103 | 6606 | 6622 | 6630 | 7308 | 8212 | 8818 | 9214 => {
@@ -78,7 +76,7 @@ const DELIVERED: Option<Delivery> = Some(Delivery::Delivered);
 const UNDELIVERED: Option<Delivery> = Some(Delivery::Undelivered);
 const UNCERTAIN: Option<Delivery> = None;
 
-/// The table, by number; a code without a row is for a person to look up.
+/// Sorted by code. An operator has to look up an unlisted code.
 pub const REPORT_CODES: &[ReportCode] = &{
     let mut rows = [ReportCode { code: 0, delivery: UNCERTAIN, meaning: "" }; count()];
     let (mut range, mut at) = (0, 0);
@@ -104,7 +102,7 @@ const fn count() -> usize {
     count
 }
 
-/// The row of a result, as a report writes it.
+/// Finds a report's result code in [`REPORT_CODES`].
 pub fn look_up(code: &str) -> Option<&'static ReportCode> {
     let code: u16 = code.trim().parse().ok()?;
     REPORT_CODES.binary_search_by_key(&code, |row| row.code).ok().map(|index| &REPORT_CODES[index])

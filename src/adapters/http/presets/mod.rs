@@ -8,7 +8,6 @@ pub(crate) struct HttpPreset {
     pub sandbox_path: &'static str,
     /// All keys except `name`, `type` and `url`.
     pub keys: &'static str,
-    /// The files that `keys` refers to.
     pub secrets: &'static [&'static str],
 }
 

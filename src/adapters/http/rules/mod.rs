@@ -13,7 +13,6 @@ use crate::net::pace;
 
 const REDIRECTED: &str = "redirected, not followed; set `url` to the new address";
 
-/// Reads one whole answer.
 pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
     let status = answer.status;
     let unknown = |why: &str| Outcome::Unknown {
@@ -21,12 +20,12 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
         reason: ReasonCode::UnclearResponse.with(format_args!("status {status}: {why}")),
     };
     match status {
-        // They ask for the same request elsewhere, so nothing was done.
+        // These ask for the same request at another URL, so it was not processed.
         307 | 308 => {
             let reason = refusal_code(status).with(format_args!("status {status}: {REDIRECTED}"));
             return not_sent(NotSentKind::Refused, Some(status.to_string()), reason);
         }
-        // These may follow work that was done, so no rule may call them *not sent*.
+        // These may follow a processed request, so no rule may classify them as *not sent*.
         301..=303 => return unknown(REDIRECTED),
         _ => {}
     }

@@ -1,38 +1,37 @@
 //! Escapes inserted values, so that nothing in a message can change the structure of a body.
 //!
-//! In JSON, each inserted value is marked, and a walk over the result sees where it is: inside quotes a text is escaped, outside of
-//! them it gets its own quotes. So `"{{ recipient }}"` and `{{ recipient }}` are both right.
+//! In JSON, each inserted value is marked, and a second pass escapes a string inside quotes or adds quotes outside them. So `"{{ recipient
+//! }}"` and `{{ recipient }}` both work.
 
 use minijinja::value::{Value, ValueKind};
 use minijinja::{Error, ErrorKind, HtmlEscape, Output};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-/// Marks around inserted pieces while rendering. Control characters cannot be part of JSON, so data never
-/// contains them once escaped, and a template that contains one is refused.
+/// Delimit inserted values during rendering. Escaped data never contains control characters, and a template with a mark is refused.
 const TEXT: char = '\u{1}';
 const STRUCTURE: char = '\u{2}';
 const SCALAR: char = '\u{3}';
 const END: char = '\u{4}';
 pub(super) const MARKS: [char; 4] = [TEXT, STRUCTURE, SCALAR, END];
 
-/// What is encoded in a form or an address. Some servers do not decode what needs no encoding.
+/// Characters to percent-encode in a form or URL. Unreserved ones are exempt, because some servers do not decode them.
 pub const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// How inserted values are escaped, decided by the content type.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Escaping {
-    /// Inside quotes as JSON text; objects and lists as JSON.
+    /// JSON strings, objects and arrays.
     Json,
     /// Percent-encoded (`application/x-www-form-urlencoded`).
     Form,
     /// `&amp;` and the like (XML and HTML).
     Markup,
-    /// Not at all.
+    /// No escaping.
     Plain,
 }
 
 impl Escaping {
-    /// By the media type, parameters ignored.
+    /// Chooses by media type, ignoring its parameters.
     pub fn of(content_type: &str) -> Self {
         let media = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
         match media.as_str() {
@@ -45,12 +44,11 @@ impl Escaping {
     }
 }
 
-/// Writes one inserted value.
 pub(super) fn insert(output: &mut Output, value: &Value, escaping: Escaping) -> Result<(), Error> {
     if value.is_undefined() {
         return Err(Error::from(ErrorKind::UndefinedError));
     }
-    // What `tojson` made, and blocks captured with `set`: escaped and marked already.
+    // The output of `tojson` and of `set` blocks is already escaped and marked.
     if value.is_safe()
         && let Some(text) = value.as_str()
     {
@@ -82,14 +80,13 @@ pub(super) fn to_json(value: &Value, escaping: Escaping) -> Result<Value, Error>
     let json = serde_json::to_string(value).map_err(|_| Error::from(ErrorKind::BadSerialization))?;
     Ok(match escaping {
         Escaping::Json => Value::from_safe_string(format!("{STRUCTURE}{json}{END}")),
-        // Elsewhere JSON is text like any other and still has to be escaped.
+        // In other formats, JSON is ordinary text and still needs escaping.
         _ => Value::from(json),
     })
 }
 
 fn marked(value: &Value) -> Result<String, Error> {
-    // Escaped text that was captured with `set` and then joined with other text, so that it would be escaped twice;
-    // or data with such characters, which no receiver can mean.
+    // Marks come from invalid data, or from a `set` block that was joined with other text and would be escaped twice.
     if value.as_str().is_some_and(|text| text.contains(MARKS)) {
         return Err(Error::from(ErrorKind::BadSerialization));
     }
@@ -101,7 +98,7 @@ fn marked(value: &Value) -> Result<String, Error> {
     })
 }
 
-/// Takes the marks out and makes sure that each piece stands where it cannot break out.
+/// Removes the marks, and checks that no inserted value can break out of its position.
 pub(super) fn walk(rendered: &str) -> Result<String, &'static str> {
     let mut body = String::with_capacity(rendered.len() + 16);
     let mut inside_quotes = false;
@@ -124,7 +121,7 @@ pub(super) fn walk(rendered: &str) -> Result<String, &'static str> {
                     body.push('"');
                 }
             }
-            // Pieces are whole by themselves; only the template's own characters open and close quotes.
+            // Only the template's own characters open and close quotes.
             (_, Some(_)) => body.push(character),
             (_, None) => {
                 body.push(character);

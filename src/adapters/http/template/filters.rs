@@ -13,7 +13,6 @@ use crate::model::content::Number;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::{self, Region};
 
-/// Why a filter refuses a value.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 pub(super) enum BadInput {
     #[error("the value is already escaped by tojson or a set block; apply the filter earlier")]

@@ -1,6 +1,6 @@
-//! `body` of a destination: a template that makes a request's body from a message.
+//! A destination's `body` template, which renders a message as a request body.
 //!
-//! What comes from a message can never change the structure of the body. Errors never repeat a value.
+//! Message data can never change the structure of the body. Errors never quote a value.
 
 mod escaping;
 mod filters;
@@ -17,7 +17,6 @@ pub(crate) use self::variables::{Scope, Variables};
 use crate::base::json::place;
 use crate::model::reason::ReasonCode;
 
-/// Why a message does not fit a template.
 pub(crate) struct RenderError {
     pub code: ReasonCode,
     pub detail: String,
@@ -57,7 +56,7 @@ impl Template {
         }
         let mut environment = Environment::empty();
         environment.set_undefined_behavior(UndefinedBehavior::Strict);
-        // The escaping itself is the formatter's; this makes the engine treat what `set` captures as done.
+        // The formatter does the escaping. This only makes the engine treat `set` blocks as already escaped.
         environment.set_auto_escape_callback(|_| AutoEscape::Custom("row".into()));
         environment.set_formatter(move |output, _, value| insert(output, value, escaping));
         filters::add_all(&mut environment, escaping);
@@ -69,8 +68,8 @@ impl Template {
         Ok(template)
     }
 
-    /// Fills it with a made-up message. Only what the payload has no say in is a mistake: with another payload, a condition
-    /// may come out differently, and a number may stand where a text was made up.
+    /// Renders a sample message. Only errors that are independent of the payload count: a real payload may take another branch, or have a
+    /// number where the sample has a string.
     fn try_out(&self, source: &str, scope: Scope<'_>) -> Result<(), String> {
         let template =
             self.environment.get_template("body").map_err(|error| without_values(&error, source))?;
@@ -115,7 +114,7 @@ impl Template {
     }
 }
 
-/// What is wrong, and where in the template; the error's own detail could repeat a value.
+/// Describes the error and its position. The library's own text could quote a value.
 fn without_values(error: &Error, source: &str) -> String {
     let what = match error.kind() {
         ErrorKind::UndefinedError => "a field is missing".to_owned(),

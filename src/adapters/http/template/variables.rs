@@ -24,7 +24,6 @@ const ALWAYS: [&str; 9] = [
 ];
 const NEUTRAL: [&str; 3] = ["text", "subject", "type"];
 
-/// Decides which variables a template may use.
 #[derive(Clone, Copy)]
 pub(crate) struct Scope<'a> {
     pub is_neutral: bool,
@@ -32,7 +31,7 @@ pub(crate) struct Scope<'a> {
 }
 
 impl Scope<'_> {
-    /// Checks the dotted paths that a template uses, and makes up a message that has them.
+    /// Checks the dotted paths that a template uses, and builds a sample message that has them.
     pub(super) fn sample(self, paths: &HashSet<String>) -> Result<Value, String> {
         let mut payload = serde_json::Value::Null;
         for path in paths {
@@ -79,14 +78,11 @@ fn make_up(mut place: &mut serde_json::Value, fields: &[&str]) {
     }
 }
 
-/// The values for one message.
 pub(crate) struct Variables<'a> {
     pub message: &'a Message,
     pub recipient: &'a str,
-    /// The text of a neutral payload.
     pub sms: Option<&'a Sms>,
     pub secrets: &'a BTreeMap<String, Secret>,
-    /// For the phone number filters.
     pub region: Region,
 }
 
@@ -113,7 +109,7 @@ impl<'a> Variables<'a> {
     }
 }
 
-/// Commands that only validate a message load no secrets. Their stand-in passes as both text and number.
+/// Commands that only validate a message load no secrets. The placeholder `0` is valid as a string and as a number.
 fn revealed(secrets: &BTreeMap<String, Secret>) -> Value {
     let mut values = BTreeMap::new();
     for (name, secret) in secrets {
