@@ -1,4 +1,4 @@
-//! `[[destination]]`: where messages go. What every destination has, and what each type adds.
+//! The settings of a `[[destination]]`.
 
 use std::any::Any;
 use std::path::{Path, PathBuf};
@@ -22,7 +22,7 @@ use crate::settings::values::{
 /// `[[destination]]`
 #[derive(Clone, PartialEq, Debug)]
 pub struct DestinationSettings {
-    /// Unique.
+    /// Unique among the destinations.
     pub name: String,
     /// The value of `type`.
     pub type_name: &'static str,
@@ -35,19 +35,19 @@ pub struct DestinationSettings {
     pub url: String,
     /// `[agent] region`
     pub(crate) region: Region,
-    /// Longest time of a whole request.
+    /// Timeout of a whole request.
     pub timeout: Duration,
-    /// Longest time until it is connected.
+    /// Timeout for connecting.
     pub connect_timeout: Duration,
-    /// Requests at the same time.
+    /// Maximum concurrent requests.
     pub threads: usize,
-    /// Most requests.
+    /// Maximum request rate.
     pub rate: Option<Rate>,
-    /// So many unknown outcomes in a row close it; 0 = never.
+    /// Consecutive unknown outcomes that trip the circuit breaker; 0 = never.
     pub close_after_unknown: u32,
     /// A lower balance causes a warning; 0 = never. The default depends on the currency.
     pub low_balance: Option<u32>,
-    /// A connection is used again only if it was idle for less.
+    /// Maximum idle time of a reused connection.
     pub keep_alive: Duration,
     /// Trusted certificates; otherwise the system's.
     pub ca_file: Option<PathBuf>,
@@ -55,7 +55,7 @@ pub struct DestinationSettings {
     pub proxy: Option<String>,
 }
 
-/// What the type of a destination needs.
+/// The settings specific to a destination type.
 #[derive(Clone, PartialEq, Debug)]
 #[expect(clippy::large_enum_variant, reason = "a handful per program, made once")]
 pub enum VendorSettings {
@@ -79,7 +79,7 @@ impl VendorSettings {
 }
 
 impl DestinationSettings {
-    /// Returns its name, and its settings unless its type cannot even be guessed. `above` and `names` describe the destinations before it.
+    /// Returns the name, and the settings unless the type is unrecognizable. `above` and `names` describe the earlier destinations.
     pub(crate) fn read(
         section: Section<'_>,
         threads: u32,
@@ -166,13 +166,13 @@ impl DestinationSettings {
         (destination.name.clone(), kind.map(|_| destination))
     }
 
-    /// So many messages can be sent within about a second, at most four times as many as there are workers.
+    /// How many messages the rate limit allows in about a second, capped at four per worker.
     pub fn soon(&self) -> u32 {
         let by_rate = self.rate.map_or(u128::MAX, |rate| 1 + 1_000_000_000 / rate.gap().as_nanos().max(1));
         by_rate.min(4 * self.threads as u128) as u32
     }
 
-    /// Whether this is the practice vendor, `onceward sandbox`: nobody gets what goes there.
+    /// Whether this is the mock vendor, `onceward sandbox`, which delivers nothing.
     pub fn is_practice(&self) -> bool {
         self.url.trim_end_matches('/') == "http://127.0.0.1:7790"
             || self.url.starts_with("http://127.0.0.1:7790/sandbox/")
@@ -206,19 +206,19 @@ fn name(text: &str) -> Option<String> {
     ((1..=40).contains(&text.len()) && text.bytes().all(fits)).then(|| text.to_owned())
 }
 
-/// How delivery reports come back.
+/// How delivery reports are received.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Reports {
-    /// Not at all.
+    /// Disabled.
     Off,
-    /// The agent asks for them this often.
+    /// The agent polls at this interval.
     Poll(Duration),
-    /// The vendor calls us. The secret is part of the address.
+    /// The vendor calls a URL that contains this secret.
     Webhook(Secret),
 }
 
 impl Reports {
-    /// Checks a `webhook_secret`.
+    /// Validates a `webhook_secret`.
     pub(crate) fn fits_in_url(secret: &str) -> Result<(), String> {
         let usable = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
         match (16..=200).contains(&secret.len()) && secret.bytes().all(usable) {

@@ -1,5 +1,4 @@
-//! Adapters: each speaks with one kind of vendor. It encodes a message, makes one request, and says what the answer means. What
-//! follows from that is decided elsewhere.
+//! One adapter per vendor: it encodes a message, makes one request and classifies the response. The dispatcher decides on retries.
 
 pub mod bizppurio;
 mod capabilities;
@@ -29,33 +28,33 @@ use crate::model::reports::{LookedUp, Report};
 use crate::net::client::{self, Answer, Exchange};
 use crate::net::pace;
 
-/// Longer values of a vendor are no ids and no codes.
+/// Maximum length of a vendor's id or code.
 const SHORT_TEXT_CHARS_MAX: usize = 200;
 
-/// A message as a request, ready to be sent.
+/// An encoded request, ready to be sent.
 pub struct Prepared {
     /// The body.
     pub body: Vec<u8>,
     /// Headers that depend on the message.
     pub headers: Vec<(String, String)>,
-    /// The request's first byte leaves before this moment, or not at all.
+    /// Deadline for writing the request's first byte.
     pub begin_before: Option<Instant>,
 }
 
-/// What was found out about a message that can be sent.
+/// The result of validating a sendable message.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Fit {
-    /// The recipient as it should be stored, where that differs from what was given.
+    /// The normalized recipient, if it differs from the input.
     pub recipient: Option<String>,
-    /// Texts with a limit, as the vendor counts them.
+    /// The sizes of length-limited texts, as the vendor counts them.
     pub sizes: Vec<Sized>,
 }
 
-/// Why a message could never be sent as it is.
+/// Why a message is invalid for its vendor.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct Unfit {
-    /// For people. It may name fields and sizes, never a number or a text.
+    /// Shown to operators. May name fields and sizes, but never a recipient or message text.
     pub reason: String,
 }
 
@@ -66,12 +65,11 @@ impl From<crate::model::content::ContentError> for Unfit {
 }
 
 impl Unfit {
-    /// For this reason.
+    /// Wraps a reason.
     pub fn new(reason: impl Into<String>) -> Self {
         Self { reason: reason.into() }
     }
 
-    /// The payload does not have the vendor's format.
     fn payload(detail: impl std::fmt::Display) -> Self {
         Self::new(ReasonCode::InvalidPayload.with(detail))
     }
@@ -90,7 +88,7 @@ pub trait Vendor: Send + Sync {
     /// Encodes a message. Uses no clock and no network.
     fn prepare(&self, message: &Message) -> Result<Prepared, Unfit>;
 
-    /// Logs in, if that is necessary. It carries no message, so whatever goes wrong is [`Outcome::NotSent`].
+    /// Logs in if necessary. No message is involved, so every failure is [`Outcome::NotSent`].
     fn ready(&self) -> Result<(), Box<Reply>> {
         Ok(())
     }
@@ -103,54 +101,52 @@ pub trait Vendor: Send + Sync {
     /// Sends a message, with one request at most. Never retries, and follows no redirect.
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply;
 
-    /// Whether the receiver drops repeats of a message id, as the settings say. Only then is a message with an unknown
-    /// outcome sent again.
+    /// Whether the vendor is configured to deduplicate by message id. Only then is an unknown outcome retried.
     fn deduplicates(&self) -> bool {
         false
     }
 
-    /// Where the vendor keeps reports to be fetched, if it does.
+    /// The vendor's delivery reports, if they can be polled.
     fn report_source(&self) -> Option<&dyn ReportSource> {
         None
     }
 
-    /// Asks the vendor once what became of a message. None if it cannot be asked, or does not say so clearly.
+    /// Asks the vendor for a message's status. `None` if lookups are unsupported or the response is inconclusive.
     fn look_up(&self, _message_id: &MessageId) -> Option<LookedUp> {
         None
     }
 
-    /// Connects, and logs in where there is a login, without a message. Both texts are for people.
+    /// Tests the connection and any login without sending a message. Both results are texts for the operator.
     fn probe(&self) -> Result<String, String>;
 }
 
-/// Reports that wait at the vendor until we say that they are on our disk. They go to whoever asks first, so there is one
-/// asker for each account.
+/// Polls delivery reports, which the vendor keeps until they are confirmed. Polling consumes them, so each account has one poller.
 pub trait ReportSource: Send + Sync {
     /// Names the account; holds no secret.
     fn account(&self) -> String;
-    /// Fetches what waits, the oldest first. It comes again until it is confirmed.
+    /// Fetches unconfirmed reports, oldest first.
     fn fetch(&self) -> Result<Fetched, NoReports>;
-    /// Says that reports are stored.
+    /// Tells the vendor that these reports are stored durably.
     fn confirm(&self, receipts: &[String]) -> Result<(), NoReports>;
 }
 
-/// What the vendor had to report.
+/// One page of polled reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fetched {
     /// The reports.
     pub reports: Vec<Report>,
-    /// The vendor's ids by which they are confirmed.
+    /// The ids to pass to [`ReportSource::confirm`].
     pub receipts: Vec<String>,
-    /// There may be more.
+    /// Whether more reports may be waiting.
     pub more: bool,
 }
 
-/// Why reports cannot be fetched or confirmed now; nothing is lost by it.
+/// A failure to fetch or confirm reports. No report is lost.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NoReports {
-    /// For people, without secrets.
+    /// Shown to operators. Contains no secret.
     pub reason: String,
-    /// The vendor asks for a pause.
+    /// The backoff that the vendor requested.
     pub wait: Option<std::time::Duration>,
 }
 
@@ -167,7 +163,7 @@ pub(crate) fn build(settings: &DestinationSettings) -> Result<Arc<dyn contract::
     settings.adapter().build(settings, &client)
 }
 
-/// An exchange as a reply; `read` is asked about whole answers only.
+/// Classifies an HTTP exchange. `read` is called only for a complete response.
 fn reply(exchange: Exchange, timing: Timing, read: impl FnOnce(&Answer) -> Outcome) -> Reply {
     let (outcome, http_status, pause) = match exchange {
         Exchange::NotSent { reason, proof, too_late } => {
@@ -194,7 +190,7 @@ fn not_sent(kind: NotSentKind, code: Option<String>, reason: String) -> Outcome 
     Outcome::NotSent { kind, code, reason, proof: NotSentProof::vendor_only() }
 }
 
-/// A code or an id in an answer, if it is one: text or a number, not long, and without control characters.
+/// Reads a vendor's code or id: a short string or number without control characters.
 fn short_text(value: &Value) -> Option<String> {
     let text = match value {
         Value::String(text) => text.trim().to_owned(),
@@ -206,7 +202,7 @@ fn short_text(value: &Value) -> Option<String> {
     fits.then_some(text)
 }
 
-/// The right to send one message is none to send another. A mix-up is our bug, and the panic becomes an unknown outcome.
+/// A mismatch is a bug. The panic is reported as an unknown outcome.
 fn must_be_claimed(sending: &Sending, message: &Message) {
     assert_eq!(sending.message_id(), &message.message_id, "the claim is for another message");
 }

@@ -10,7 +10,7 @@ pub mod fitness {
     pub use crate::policy::fitness::check;
 }
 
-/// Makes the adapter of a destination. Opens no connection. Fails if the CA file or the proxy cannot be used.
+/// Builds the adapter of a destination without connecting. Fails if the CA file or the proxy is unusable.
 pub fn build(settings: &crate::config::DestinationSettings) -> Result<std::sync::Arc<dyn Vendor>, String> {
     Ok(crate::adapters::build(settings)?)
 }
@@ -21,7 +21,7 @@ pub mod bizppurio {
 
     #[doc(hidden)]
     pub mod reports {
-        /// The body of a webhook call: one report, or a list. None if it is no JSON.
+        /// Parses a webhook body with one report or a list. `None` if it is not JSON.
         pub fn read_body(body: &[u8]) -> Option<Vec<crate::model::reports::Report>> {
             Some(crate::adapters::bizppurio::reports::read_all(body)?.into_iter().map(Into::into).collect())
         }

@@ -23,19 +23,19 @@ use crate::store::inbox::{Arrival, Filter, Inbox, Matches, ReportsTaken, Turn};
 const PLAIN: Scope<'static> = Scope { is_neutral: false, secrets: &BTreeMap::new() };
 
 impl Delivery {
-    /// The new state of a message that was reported so, if it gets one.
+    /// The status that this report gives a message, if it changes.
     pub fn settles(self, status: Status) -> Option<Status> {
         status_after_report(status, Some(self))
     }
 }
 
 impl Template {
-    /// Compiles it, and refuses one that no message could fill.
+    /// Compiles a template. Fails if no message could fill it.
     pub fn compile(source: &str, escaping: Escaping) -> Result<Self, String> {
         Self::compile_in(source, escaping, PLAIN)
     }
 
-    /// Fills in one message, or says why it does not fit, without repeating a value.
+    /// Renders a message. Errors contain none of its values.
     pub fn render(&self, message: &Message) -> Result<Vec<u8>, String> {
         let variables = Variables {
             message,
@@ -49,7 +49,7 @@ impl Template {
 }
 
 impl SettingsError {
-    /// Whether all that is missing are secrets that only the service is given.
+    /// Whether the only problems are missing secrets that only the service receives (`credential:`, `env:`).
     pub fn is_for_the_service(&self) -> bool {
         let for_it =
             |problem: &Problem| ["(credential:", "(env:"].iter().any(|kind| problem.what.starts_with(kind));
@@ -65,7 +65,7 @@ impl Environment {
 }
 
 impl Inbox {
-    /// Opens the file anew and makes its WAL durable: after a commit that reported an error and may be in the file all the same.
+    /// Reopens the file and makes its WAL durable. Call it after a failed commit, which may still have been written.
     pub fn reopen(&mut self) -> Result<(), DbError> {
         self.distrust_wal();
         self.reconnect()
@@ -73,9 +73,9 @@ impl Inbox {
 }
 
 impl Filter {
-    /// The messages that it leaves before `before`, newest first, at most so many.
-    pub fn find(&self, inbox: &Connection, before: i64, most: u32) -> rusqlite::Result<Matches> {
-        self.find_in(Region::KOREA, inbox, before, most)
+    /// Up to `limit` matching messages with an id below `before`, newest first.
+    pub fn find(&self, inbox: &Connection, before: i64, limit: u32) -> rusqlite::Result<Matches> {
+        self.find_in(Region::KOREA, inbox, before, limit)
     }
 }
 
@@ -85,7 +85,7 @@ impl Turn<'_> {
         self.next_lookup_except(destination, &[])
     }
 
-    /// Takes in what the vendor of this destination reports.
+    /// Stores a destination's delivery reports.
     pub fn take_reports(
         &self,
         destination: &DestinationName,
@@ -94,8 +94,7 @@ impl Turn<'_> {
         self.take_vendor_reports(destination, &reports.iter().cloned().map(Into::into).collect::<Vec<_>>())
     }
 
-    /// Takes a message over, which stays behind until [`Turn::confirm`]. It is the first of its ordering_key, whatever is on hold here,
-    /// unless it was fetched to be put on hold itself.
+    /// Ingests a message, blocked until [`Turn::confirm`]. Unless it arrives HELD, it does not wait for others with its `ordering_key`.
     pub fn take_over_shared(&self, source: &str, arrival: &Arrival) -> rusqlite::Result<MessageId> {
         self.take_over_shared_rendered(source, arrival, None)
     }
@@ -107,14 +106,14 @@ impl Destination {
         self.settings.capabilities().lookup && self.look_ups_in_flight().is_empty()
     }
 
-    /// A worker looks a message up.
+    /// Records that a lookup has started.
     pub fn start_look_up(&mut self, now: Instant) {
         self.start_look_up_of(UNNAMED, now);
     }
 }
 
 impl Operator {
-    /// Takes reports in. Once this returns without a refusal they are on disk; until then the vendor has to post them again.
+    /// Stores the reports of a webhook call. They are durable on success; otherwise the vendor must post them again.
     pub fn take_reports(&self, destination: &str, secret: &str, body: &[u8]) -> Result<(), Refusal> {
         let request = WebhookRequest {
             method: "POST",
@@ -128,7 +127,7 @@ impl Operator {
 }
 
 impl Changes<'_> {
-    /// All messages that the filter leaves.
+    /// Applies the change to all matching messages.
     pub fn all(&self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
         self.all_where(filter, |_| true, done)
     }

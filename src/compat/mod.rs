@@ -1,4 +1,4 @@
-//! What exists only for Rust programs that were written against an earlier release. Nothing else in this crate imports it.
+//! API kept for Rust callers of earlier releases. Nothing else in this crate imports it.
 
 pub mod adapter;
 mod methods;

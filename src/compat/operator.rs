@@ -1,4 +1,4 @@
-//! Everything that a person can ask or do, as typed [`Request`]s. The hidden modules are the paths of release 0.1.0.
+//! Operator queries and actions, as typed [`Request`]s. The hidden modules are the paths of release 0.1.0.
 
 use std::path::Path;
 
@@ -20,8 +20,8 @@ pub mod backup {
     pub use crate::operations::maintenance::backup::backup;
     use crate::operations::maintenance::restore::run;
 
-    /// Puts the databases of a backup in their places. Those that are there are merged in and set aside. The agent has to be stopped, and
-    /// so have programs that use the outbox. Afterwards nothing is sent until `adopt`.
+    /// Restores a backup. The existing databases are merged into it and set aside. The agent and all applications that use the
+    /// outbox must be stopped. Nothing is sent until `adopt`.
     ///
     /// Returns the number of opt-outs that are newer than the backup, or `None` if the previous `outbox.db` is unreadable.
     pub fn restore(state_dir: &Path, folder: &Path) -> Result<Option<usize>, Refusal> {
@@ -69,7 +69,7 @@ pub mod init {
     pub use crate::operations::maintenance::init::{Made, cannot, make_folder};
     use crate::operations::maintenance::init::{Owner, init_for};
 
-    /// Makes what is missing. If root runs this, everything belongs to the service's user, and the program goes on as that user.
+    /// Creates the missing state files. If run as root, it gives them to the service user and continues as that user.
     /// `secret` is a file beside the settings that only the agent may read.
     pub fn init(state_dir: &Path, secret: &Path) -> Result<Made, Refusal> {
         init_for(Owner::Service, state_dir, &[secret.to_owned()])
@@ -164,7 +164,7 @@ pub mod words {
         any_of, count, host, masked, outbox, reason, sentence, span, time,
     };
 
-    /// Whether a message waits for a person because it may have been sent already, by another agent or a copy of this one.
+    /// Whether a message is held because another agent, or a copy of this one, may have sent it.
     pub fn may_be_sent(reason: Option<&str>) -> bool {
         matches!(code(reason), Some(ReasonCode::Adopted | ReasonCode::MayBeSent))
     }

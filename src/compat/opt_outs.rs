@@ -16,19 +16,19 @@ use crate::store::outbox::suppress::rows;
 use crate::store::outbox::suppress::search::Matches;
 
 impl OptOuts {
-    /// A list that has all of this one, and can have more.
+    /// An empty list that extends `first`.
     pub fn beyond(first: Arc<OptOuts>) -> Self {
         Self { first: Some(first), by_recipient: HashMap::new() }
     }
 
-    /// Adds a row of the list, however its number is written.
+    /// Adds an opt-out. The recipient may be in any spelling.
     pub fn add(&mut self, recipient: &str, opt_out: OptOut) {
         for key in recipient::keys(recipient, Region::KOREA) {
             self.by_recipient.entry(key.into()).or_default().push(opt_out.clone());
         }
     }
 
-    /// Why the message is not sent, if its recipient has opted out of it.
+    /// The reason for skipping the message, if its recipient has opted out.
     pub fn judge(&self, message: &Message) -> Option<String> {
         if let Some(reason) = self.first.as_ref().and_then(|first| first.judge(message)) {
             return Some(reason);

@@ -4,7 +4,7 @@
 pub mod inbox {
     pub use crate::store::inbox::*;
 
-    /// Begins the reason of a message that another agent has now.
+    /// The reason prefix of a message that now belongs to another agent.
     pub const GIVEN_AWAY: &str = "GIVEN_AWAY:";
 }
 
@@ -32,7 +32,7 @@ pub mod outbox {
         pub mod people {
             pub use crate::store::outbox::postgres::people::*;
 
-            /// Begins the reason of a row that another agent may have sent.
+            /// The reason prefix of a row that another agent may have sent.
             pub const REASSIGNED: &str = "REASSIGNED:";
         }
     }
@@ -68,29 +68,28 @@ pub mod outbox {
             use crate::store::outbox::sqlite::install::install_as;
             use crate::store::outbox::sqlite::waiting::list_before;
 
-            /// The next rows after that one, each with the state in which it begins here: as the outbox knows it, or HELD.
-            pub fn rows_after(path: &Path, id: i64, most: u32) -> Result<Vec<(Row, InitialStatus)>, DbError> {
+            /// Up to `max` rows after `id`, each with its initial status: its final status in the outbox, or else HELD.
+            pub fn rows_after(path: &Path, id: i64, max: u32) -> Result<Vec<(Row, InitialStatus)>, DbError> {
                 let initial = |state| match state {
                     RowState::Ended(status, reason) => InitialStatus::Ended(status, reason),
                     RowState::Open { holds, .. } => InitialStatus::Hold(
                         Holds::parse(Some(&holds)).with(&Holds::parse(Some(MAY_BE_SENT))).to_string(),
                     ),
                 };
-                Ok(states_after(path, id, most)?
+                Ok(states_after(path, id, max)?
                     .into_iter()
                     .map(|(row, state)| (row, initial(state)))
                     .collect())
             }
 
-            /// Makes the outbox tables in an application's file, and changes nothing else in it. Tells which agent the file belongs to: a
-            /// new one belongs to this.
+            /// Creates the outbox tables in an application's file. Returns the agent that owns the outbox: `agent` if it is new.
             pub fn install(path: &Path, name: &str, agent: &str) -> Result<String, DbError> {
                 install_as(path, name, agent, None).map(|installed| installed.owner.unwrap_or_default())
             }
 
-            /// Those that the filter leaves, newest first. (All of them are PENDING.)
-            pub fn list(path: &Path, filter: &Filter, most: u32) -> Result<Vec<Row>, DbError> {
-                list_before(Region::KOREA, path, filter, i64::MAX, most)
+            /// The matching rows that are not yet ingested, newest first.
+            pub fn list(path: &Path, filter: &Filter, limit: u32) -> Result<Vec<Row>, DbError> {
+                list_before(Region::KOREA, path, filter, i64::MAX, limit)
             }
         }
     }

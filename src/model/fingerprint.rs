@@ -1,7 +1,6 @@
-//! A short hash of what is sent. By it, a message that comes again is known when its text has long been wiped.
+//! A short hash of a message's content, which identifies duplicates even after the text is redacted.
 //!
-//! It covers kind, recipient and payload, each in one form, with NUL between them. `3:` is the version of these forms: only
-//! fingerprints of one version can be compared.
+//! It covers the canonical kind, recipient and payload. The prefix `3:` is a version; different versions are not comparable.
 
 use std::borrow::Cow;
 
@@ -12,12 +11,12 @@ use super::recipient::frozen;
 use crate::base::json;
 use crate::model::message::Message;
 
-/// `3:` and 32 hex digits.
+/// The fingerprint of a message: `3:` and 32 hex digits.
 pub fn of(message: &Message) -> String {
     of_parts(&message.kind, &message.recipient, &message.payload)
 }
 
-/// The same from the three parts. A wiped row of an outbox has its fingerprint as its payload.
+/// Like [`of`], from the individual columns. Also accepts a redacted row.
 pub fn of_parts(kind: &str, recipient: &str, payload: &str) -> String {
     if let Some(fingerprint) = of_wiped(recipient, payload) {
         return fingerprint.to_owned();
@@ -31,13 +30,13 @@ pub fn of_parts(kind: &str, recipient: &str, payload: &str) -> String {
     format!("3:{}", hex(&context.finish().as_ref()[..16]))
 }
 
-/// The fingerprint in the place of a payload that is wiped.
+/// The fingerprint that a redacted outbox row stores as its payload.
 pub fn of_wiped<'p>(recipient: &str, payload: &'p str) -> Option<&'p str> {
     let is_fingerprint = payload.len() == 34 && payload.starts_with("3:");
     (recipient.is_empty() && is_fingerprint).then_some(payload)
 }
 
-/// Whether two fingerprints prove two contents: those of two versions prove nothing.
+/// Whether the contents provably differ. False if the versions differ.
 pub fn tells_apart(a: &str, b: &str) -> bool {
     let version = |text: &str| text.split_once(':').map(|(version, _)| version.to_owned());
     a != b && version(a).is_some() && version(a) == version(b)
@@ -50,21 +49,20 @@ pub(crate) fn original_key(stored_key: &str) -> Option<&str> {
     (hash.len() == 32 && hash.iter().all(u8::is_ascii_hexdigit)).then_some(key)
 }
 
-/// Lower-case hex digits.
 pub(crate) fn hex(bytes: &[u8]) -> String {
     let digit = |value: u8| char::from_digit(u32::from(value), 16).unwrap_or('0');
     bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]).collect()
 }
 
-/// So many random bytes as hex digits.
+/// Random bytes in hex.
 pub(crate) fn random<const BYTES: usize>() -> String {
     let mut bytes = [0; BYTES];
     getrandom::fill(&mut bytes).expect("the system gives random numbers");
     hex(&bytes)
 }
 
-/// The same JSON gives the same text: keys sorted, no spaces. Where two different texts could become one (numbers that
-/// are no 64-bit integers, a key named twice) and where it is no JSON, the text stays as it is.
+/// Normalizes JSON: sorted keys, no whitespace. The text is left unchanged if it is invalid, or if normalizing could lose
+/// information (duplicate keys, numbers other than 64-bit integers).
 pub fn canonical(payload: &str) -> Cow<'_, str> {
     match json::strict(payload.as_bytes()) {
         Some(value) if is_exact(&value) => Cow::Owned(value.to_string()),

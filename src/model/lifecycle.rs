@@ -1,12 +1,11 @@
-//! The life of a message: its states, and the one table of legal moves. The trigger `inbox_move` in `schema.sql` says
-//! the same.
+//! Message states and their legal transitions. The trigger `inbox_move` in `schema.sql` enforces the same table.
 
 use std::fmt;
 
 use Status::*;
 use rusqlite::types::{FromSql, FromSqlError, FromSqlResult, ToSql, ToSqlOutput, ValueRef};
 
-/// Where a message is in its life.
+/// The state of a message.
 #[derive(
     Clone,
     Copy,
@@ -23,21 +22,21 @@ use rusqlite::types::{FromSql, FromSqlError, FromSqlResult, ToSql, ToSqlOutput, 
 #[schemars(rename = "MessageStatus")]
 #[serde(rename_all = "UPPERCASE")]
 pub enum Status {
-    /// It waits for its turn.
+    /// Queued, scheduled or waiting for a retry.
     Pending,
-    /// A request may be under way. On disk before the request begins.
+    /// A request may be in flight. Stored on disk before the request begins.
     Sending,
     /// The vendor accepted it.
     Sent,
-    /// The vendor refused it for good.
+    /// The vendor rejected it permanently.
     Failed,
-    /// Nobody knows whether it was sent. Never sent again by itself.
+    /// The outcome is unknown. It is not retried.
     Error,
-    /// A person must look first.
+    /// Stopped for review by an operator.
     Held,
     /// It is invalid, or its retries are exhausted.
     Parked,
-    /// It is not allowed: an opt-out, or a test system.
+    /// Blocked by an opt-out or by `allowed_recipients`.
     Skipped,
     /// Its deadline has passed.
     Expired,
@@ -46,11 +45,11 @@ pub enum Status {
 }
 
 impl Status {
-    /// All of them, in the order in which people read them.
+    /// All states, in display order.
     pub const ALL: [Self; 10] =
         [Pending, Sending, Sent, Failed, Error, Held, Parked, Skipped, Expired, Cancelled];
 
-    /// As it stands in the databases.
+    /// The stored form.
     pub fn as_str(self) -> &'static str {
         match self {
             Pending => "PENDING",
@@ -66,17 +65,17 @@ impl Status {
         }
     }
 
-    /// Reads the column's text.
+    /// Parses the stored form.
     pub fn parse(text: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|status| status.as_str().eq_ignore_ascii_case(text))
     }
 
-    /// What the producer's row says: the message is on its way until it has ended.
+    /// The status of the outbox row: PUBLISHED until the message is finished.
     pub fn in_outbox(self) -> &'static str {
         if self.is_finished() { self.as_str() } else { "PUBLISHED" }
     }
 
-    /// Whether nothing more happens by itself.
+    /// Whether the agent has finished with the message. Includes ERROR.
     pub fn is_finished(self) -> bool {
         !matches!(self, Pending | Sending | Held | Parked)
     }
@@ -86,18 +85,18 @@ impl Status {
         matches!(self, Pending | Held | Parked)
     }
 
-    /// Whether a person has to do something.
+    /// Whether the message needs an operator's attention.
     pub fn needs_a_person(self) -> bool {
         matches!(self, Error | Held | Parked)
     }
 
-    /// Whether a message may go from this state to the other.
+    /// Whether the transition to `next` is legal.
     pub fn may_become(self, next: Self) -> bool {
         MOVES.iter().any(|(from, to, _)| *from == self && to.contains(&next))
     }
 }
 
-/// From, to, when. Besides these, a message that was CANCELLED in doubt can turn out to be SENT, FAILED or ERROR.
+/// The legal transitions: from, to, cause. A message that was CANCELLED in doubt can also become SENT, FAILED or ERROR.
 pub const MOVES: &[(Status, &[Status], &str)] = &[
     (Pending, &[Sending], "claimed for a free worker, in a synced commit"),
     (Pending, &[Skipped, Expired, Parked], "no longer allowed; too late; its destination was removed"),

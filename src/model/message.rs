@@ -1,6 +1,4 @@
-//! What travels through the program: the message, the right to send it, and what came of it.
-//!
-//! `Debug` of a [`Message`] prints neither recipient nor payload, so that no phone number gets into a log.
+//! A message, the permission to send it, and the outcome of a request.
 
 use std::fmt;
 use std::sync::Arc;
@@ -8,8 +6,7 @@ use std::time::Duration;
 
 use crate::model::reason::ReasonCode;
 
-/// The id a message carries for its whole life, to the vendor's reference field and back in reports.
-/// Made by the default of `outbox.message_id`: `ow-` + milliseconds in hex + 64 random bits, 30 bytes.
+/// A message's permanent id, sent to the vendor as a reference. By default `ow-`, milliseconds and 64 random bits in hex: 30 bytes.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct MessageId(Arc<str>);
 
@@ -20,7 +17,7 @@ pub struct DestinationName(Arc<str>);
 macro_rules! text_newtype {
     ($name:ident) => {
         impl $name {
-            /// Wraps the text as it is.
+            /// Wraps the text without validation.
             pub fn new(text: impl AsRef<str>) -> Self {
                 Self(Arc::from(text.as_ref()))
             }
@@ -57,9 +54,9 @@ text_newtype!(DestinationName);
 /// Message class: decides the hours in which a message may be sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Hash)]
 pub enum Class {
-    /// Something happened that the customer must know: any hour.
+    /// May be sent at any hour.
     Transactional,
-    /// Advertising: only inside the class's window.
+    /// May be sent only within the sending hours.
     Advertising,
 }
 
@@ -71,7 +68,7 @@ impl Class {
             Class::Advertising => "ADVERTISING",
         }
     }
-    /// Reads the column's text.
+    /// Parses the stored form.
     pub fn parse(text: &str) -> Option<Self> {
         match text {
             "TRANSACTIONAL" => Some(Class::Transactional),
@@ -81,40 +78,39 @@ impl Class {
     }
 }
 
-/// What to deliver: the facts of one outbox row.
+/// The content of one outbox row. `Debug` omits recipient and payload, to keep phone numbers out of logs.
 #[derive(Clone)]
 pub struct Message {
-    /// The vendor-side reference, unique for ever.
+    /// The unique reference sent to the vendor.
     pub message_id: MessageId,
-    /// From business keys; one event is one row.
+    /// Identifies the event, for deduplication.
     pub dedup_key: String,
-    /// What it is about, e.g. `GRADE_RENEWAL`; routes go by it.
+    /// The event type, such as `GRADE_RENEWAL`. Routes match on it.
     pub kind: String,
     /// Decides the sending hours.
     pub class: Class,
-    /// Where to, resolved.
+    /// The destination after routing.
     pub destination: DestinationName,
-    /// To whom: a phone number or whatever the destination understands.
+    /// A phone number, or another address that the destination accepts.
     pub recipient: String,
-    /// Everything to be sent, as JSON text, at its value when the event happened.
+    /// The content as JSON text.
     pub payload: String,
-    /// Messages of one key go one after another.
+    /// Messages with the same key are sent one at a time, in order.
     pub ordering_key: Option<String>,
     /// 0 (most urgent) to 9.
     pub priority: u8,
-    /// When the program wants it sent, UTC milliseconds: its due time, or its creation.
+    /// The scheduled time, or else the creation time, in UTC milliseconds.
     pub not_before_ms: i64,
     /// Deadline, UTC milliseconds.
     pub expires_at_ms: Option<i64>,
     /// When the row was written, UTC milliseconds.
     pub created_at_ms: i64,
-    /// W3C trace context, handed on to the vendor call and the logs.
+    /// W3C trace context, passed to the vendor and the logs.
     pub traceparent: Option<String>,
 }
 
 impl Message {
-    /// The trace context, if it has the shape that W3C gives it (version 00): only then does it go into logs, attempt
-    /// rows and to the vendor, since a producer may put any text there. A broken one never holds a message back.
+    /// The trace context, if it is valid W3C version 00. Applications can store any text, so an invalid value is ignored.
     pub fn trace_context(&self) -> Option<&str> {
         let text = self.traceparent.as_deref()?;
         let mut parts = text.split('-');
@@ -151,7 +147,7 @@ impl Message {
         }
     }
 
-    /// The end of a log line about this message: its trace context, or nothing.
+    /// A log suffix with the trace context, or an empty string.
     pub fn traced(&self) -> String {
         self.trace_context().map(|trace| format!(" traceparent={trace}")).unwrap_or_default()
     }
@@ -167,72 +163,71 @@ impl fmt::Debug for Message {
     }
 }
 
-/// Why a request is *certainly* not at the vendor, sorted by what happens next.
+/// Why a message was *certainly* not sent, which determines what happens next.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NotSentKind {
-    /// Name look-up, connect, TLS, proxy: the destination closes, the message loses no attempt.
+    /// DNS, TCP, TLS or the proxy failed. Closes the destination; does not count as an attempt.
     Unreachable,
-    /// 429 and the like: the destination waits (at least this long), the message loses no attempt.
+    /// Rate-limited. The destination waits at least this long; does not count as an attempt.
     Throttled(Option<Duration>),
-    /// The account as a whole is refused (password, address list, suspended): the destination closes with an
-    /// alert, the message loses no attempt.
+    /// The account is refused (password, IP allowlist, suspension). Closes the destination with an alert; does not count as an attempt.
     Denied,
-    /// The moment until which the request had to begin passed while it connected: the rules are asked again.
+    /// The message must wait, or the deadline for starting the request passed while connecting. The policies are checked again.
     Postponed,
-    /// The rules forbid it (an opt-out, a test system): SKIPPED.
+    /// Blocked by an opt-out or by `allowed_recipients`: SKIPPED.
     NotAllowed,
-    /// Its deadline or its last day has passed: EXPIRED.
+    /// It can no longer be sent before its deadline, or within its sending hours: EXPIRED.
     Expired,
-    /// The vendor refused to look at it, for a reason that may pass: counts as an attempt, tried again, then PARKED.
+    /// A temporary refusal. Counts as an attempt; the message is retried, and finally PARKED.
     Refused,
 }
 
-/// What one vendor call told us, sorted by what may happen next. `Unknown` is never folded into another.
+/// The outcome of one request. `Unknown` must never be treated as one of the others.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outcome {
-    /// The vendor took it: SENT.
+    /// Accepted by the vendor: SENT.
     Accepted {
         /// The vendor's code (or the HTTP status).
         code: String,
-        /// The vendor's own id for it.
+        /// The vendor's id for the message.
         vendor_ref: Option<String>,
     },
-    /// The vendor read it and said no for good: FAILED.
+    /// Permanently rejected: FAILED.
     Rejected {
         /// The vendor's code (or the HTTP status).
         code: String,
         /// The code's meaning, never the vendor's free text (which may repeat a number).
         reason: String,
     },
-    /// Proven not to be at the vendor: the claim is released.
+    /// Provably not sent: the claim is released.
     NotSent {
         /// What happens next.
         kind: NotSentKind,
-        /// The vendor's code (or the HTTP status), where there was an answer.
+        /// The vendor's code or the HTTP status, if any.
         code: Option<String>,
-        /// For people.
+        /// Shown to operators.
         reason: String,
         /// The evidence.
         proof: NotSentProof,
     },
-    /// Anything else: ERROR, never sent again.
+    /// May have been sent: ERROR, unless the vendor deduplicates retries.
     Unknown {
-        /// The vendor's code (or the HTTP status), where there was an answer.
+        /// The vendor's code or the HTTP status, if any.
         code: Option<String>,
-        /// For people.
+        /// Shown to operators.
         reason: String,
     },
 }
 
-/// Evidence that the vendor has not taken a message: the HTTP client has not handed over a byte, the vendor documents the refusal,
-/// or the worker's final check has made no request at all. Nobody else makes one, so no claim is taken back on a guess.
+/// Proof that a message was not sent: the HTTP client wrote no bytes, the vendor returned a documented refusal, or the worker's
+/// final check stopped the request. No other code may create one, so that no message is retried on a guess.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NotSentProof {
     _private: (),
 }
 
 impl NotSentProof {
-    /// For `adapter/` alone.
+    /// Only for `adapters` and `net::client`.
     pub(crate) fn vendor_only() -> Self {
         Self { _private: () }
     }
@@ -242,17 +237,17 @@ impl NotSentProof {
     pub fn for_tests() -> Self {
         Self { _private: () }
     }
-    /// For the worker's final check: the adapter was not even asked.
+    /// Only for the worker's final check.
     pub(crate) fn before_the_request() -> Self {
         Self { _private: () }
     }
 }
 
-/// The right to make one request for one message: its SENDING row is on disk. Only the dispatcher makes one, after its
-/// commit. Whoever drops it without an answer, say in a panic, reports "unknown".
+/// Permission to make one request for one message, whose SENDING row is on disk. Dropping it without [`Sending::finish`], as in a
+/// panic, reports an unknown outcome.
 pub struct Sending {
     message_id: MessageId,
-    /// The dispatcher has checked its times relative to its arrival, so it may go although the clock is not trusted.
+    /// The dispatcher checked the message's times relative to its arrival, so it may be sent while the clock is untrusted.
     pub(crate) is_timed_by_arrival: bool,
     /// The state of the opt-out list against which the dispatcher checked the message.
     pub(crate) cleared_at: Option<LogPosition>,
@@ -261,12 +256,12 @@ pub struct Sending {
     report: Option<Box<dyn FnOnce(Finished) + Send>>,
 }
 
-/// What came of a [`Sending`].
+/// The result of a [`Sending`].
 #[derive(Clone, Debug)]
 pub struct Finished {
     /// When the request began, UTC milliseconds.
     pub started_at_ms: i64,
-    /// The answer.
+    /// The adapter's reply.
     pub reply: Reply,
 }
 
@@ -278,7 +273,7 @@ pub(crate) struct LogPosition {
 }
 
 impl Sending {
-    /// For the dispatcher alone, after its commit.
+    /// Only for the dispatcher, after its commit.
     pub(crate) fn committed(message_id: MessageId, report: impl FnOnce(Finished) + Send + 'static) -> Self {
         Self {
             message_id,
@@ -298,7 +293,7 @@ impl Sending {
     pub fn message_id(&self) -> &MessageId {
         &self.message_id
     }
-    /// Reports what came of it.
+    /// Reports the result to the dispatcher.
     pub fn finish(mut self, finished: Finished) {
         if let Some(report) = self.report.take() {
             report(finished);
@@ -316,30 +311,30 @@ impl Drop for Sending {
     }
 }
 
-/// How long the parts of a call took.
+/// The durations of a request's phases.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Timing {
-    /// Name look-up, TCP and TLS; zero on a kept connection.
+    /// DNS, TCP and TLS; zero on a reused connection.
     pub connecting: Duration,
-    /// From the first request byte to the end of the answer.
+    /// From the first request byte to the end of the response.
     pub answering: Duration,
 }
 
-/// What an adapter hands back after one request.
+/// An adapter's result for one request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Reply {
-    /// What it means.
+    /// The classified result.
     pub outcome: Outcome,
-    /// The HTTP status line, where one was read.
+    /// The HTTP status code, if one was received.
     pub http_status: Option<u16>,
-    /// Where the time went.
+    /// How long the request took.
     pub timing: Timing,
     /// The vendor asks the whole destination to slow down (`RateLimit-*` with nothing remaining, `Retry-After`).
     pub pause: Option<Duration>,
 }
 
 impl Reply {
-    /// An outcome that no answer brought.
+    /// A reply without an HTTP response.
     pub fn without_answer(outcome: Outcome) -> Self {
         Self { outcome, http_status: None, timing: Timing::default(), pause: None }
     }

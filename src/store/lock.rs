@@ -1,7 +1,6 @@
-//! One agent for each state folder. A command that writes while the agent is down counts as one.
+//! Allows one agent per state directory. A command that writes while the agent is stopped takes the same lock.
 //!
-//! The lock is on the folder `inbox/` itself: a lock file could be deleted and made again. The kernel knows who holds it,
-//! and takes it back when the process ends.
+//! The `flock` is on the directory `inbox/`, because a lock file could be deleted and recreated. It ends with the process.
 
 use std::fs::File;
 use std::io::ErrorKind;
@@ -11,29 +10,29 @@ use rustix::fs::{FlockOperation, flock};
 
 use crate::store::db::holder;
 
-/// Held for as long as this lives.
+/// Releases the lock when dropped.
 #[derive(Debug)]
 pub struct Lock {
     _folder: File,
 }
 
-/// Why the lock cannot be had.
+/// Why the lock could not be taken.
 #[derive(Debug, thiserror::Error)]
 pub enum LockError {
-    /// Somebody has it.
+    /// Another process holds it.
     #[error("{} is in use by {holder}. Stop it first, or set another state_dir", state_dir.display())]
     InUse {
         /// The state folder.
         state_dir: PathBuf,
-        /// `pid 12 [onceward]`.
+        /// Such as `pid 12 [onceward]`.
         holder: String,
     },
-    /// There is no such folder, or this user may not use it.
+    /// The directory is missing or inaccessible.
     #[error("{}: {error}{}", folder.display(), if error.kind() == ErrorKind::NotFound { ". Run `onceward init` first" } else { "" })]
     Io {
         /// The folder.
         folder: PathBuf,
-        /// Why.
+        /// The cause.
         error: std::io::Error,
     },
 }

@@ -1,4 +1,4 @@
-//! The one place that reads the clocks, and whether the time of day can be trusted.
+//! All clock reads, and the decision whether the wall clock can be trusted.
 //!
 //! It is trusted when the system reports a synchronised clock, when the clock of a database server or a vendor agrees, or after ten
 //! minutes without a jump. Waits are measured by [`mono`], which never jumps.
@@ -14,30 +14,30 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
 use rustix::time::{ClockId, clock_gettime};
 
-/// So long without a jump, and a clock is trusted that nobody synchronises.
+/// An unsynchronised clock is trusted after this long without a jump.
 pub(crate) const STEADY: Duration = Duration::from_secs(600);
-/// A difference between the two clocks that no slow correction makes.
+/// A larger change of the wall clock relative to [`mono`] is a jump, not a gradual correction.
 pub const JUMP_MS: i64 = 2_000;
 
-/// The time of day.
+/// A reading of the wall clock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Now {
     /// UTC milliseconds.
     pub ms: i64,
-    /// Whether it can be trusted.
+    /// Whether the clock is trusted.
     pub trusted: bool,
-    /// If not: when it will be at the latest, unless it jumps, UTC milliseconds.
+    /// When an untrusted clock becomes trusted unless it jumps, in UTC milliseconds.
     pub trusted_from_ms: i64,
 }
 
 impl Now {
-    /// A time that is not in doubt.
+    /// A trusted reading.
     pub fn sure(ms: i64) -> Self {
         Self { ms, trusted: true, trusted_from_ms: ms }
     }
 }
 
-/// The time of day, for stamps; 0 before 1970.
+/// The wall clock in UTC milliseconds, for timestamps; 0 before 1970.
 #[expect(clippy::disallowed_methods, reason = "this is the one place")]
 pub fn wall_ms() -> i64 {
     #[cfg(debug_assertions)]
@@ -45,11 +45,10 @@ pub fn wall_ms() -> i64 {
         return now.ms;
     }
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    ms(since).saturating_add(from_a_test("ONCEWARD_CLOCK_FILE")).saturating_add(ms(skipped()))
+    ms(since).saturating_add(test_value("ONCEWARD_CLOCK_FILE")).saturating_add(ms(skipped()))
 }
 
-/// For measuring how long something takes, or for how long to wait. Unlike `Instant::now`, it goes on while the machine is
-/// suspended: meanwhile others may have given up on this agent.
+/// The monotonic clock. Unlike `Instant::now`, it keeps running while the machine is suspended, so that leases expire.
 pub fn mono() -> Instant {
     #[cfg(debug_assertions)]
     if let Some(mono) = simulated::mono() {
@@ -59,24 +58,23 @@ pub fn mono() -> Instant {
     begin + since_boot().saturating_sub(at_begin) + skipped()
 }
 
-/// A moment of [`mono`] in milliseconds since boot. Unlike an `Instant`, it can be stored and compared after a restart of the agent,
-/// as long as the [`boot_id`] is the same.
+/// Converts a [`mono`] instant to milliseconds since boot, which stay valid across restarts with the same [`boot_id`].
 pub(crate) fn uptime_ms(moment: Instant) -> i64 {
     let (begin, at_begin) = begin();
     ms((at_begin + moment.saturating_duration_since(begin))
         .saturating_sub(begin.saturating_duration_since(moment)))
 }
 
-/// Identifies this boot of this machine. If the system does not tell, it identifies this process.
+/// Identifies this boot of the machine or, failing that, this process.
 pub(crate) fn boot_id() -> &'static str {
     static ID: OnceLock<String> = OnceLock::new();
     ID.get_or_init(|| match std::fs::read_to_string("/proc/sys/kernel/random/boot_id") {
-        Ok(id) if !id.trim().is_empty() && from_a_test("ONCEWARD_REBOOTED_FILE") == 0 => id.trim().to_owned(),
+        Ok(id) if !id.trim().is_empty() && test_value("ONCEWARD_REBOOTED_FILE") == 0 => id.trim().to_owned(),
         _ => format!("{}-{}", std::process::id(), since_boot().as_nanos()),
     })
 }
 
-/// One moment, as an `Instant` and as time since boot.
+/// A reference point, as an `Instant` and as time since boot.
 fn begin() -> (Instant, Duration) {
     static BEGIN: OnceLock<(Instant, Duration)> = OnceLock::new();
     *BEGIN.get_or_init(|| (Instant::now(), since_boot()))
@@ -87,7 +85,7 @@ fn since_boot() -> Duration {
     Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec as u32)
 }
 
-/// The time of day, for decisions.
+/// The wall clock and its trust status, for decisions.
 pub fn now() -> Now {
     #[cfg(debug_assertions)]
     if let Some(now) = simulated::now() {
@@ -101,7 +99,7 @@ pub fn now() -> Now {
     Now { ms: wall_ms, trusted, trusted_from_ms: wall_ms + ms(STEADY.saturating_sub(steady_for)) }
 }
 
-/// The clock of another machine shows the same as this one's, or another time. The first is as good as ten steady minutes.
+/// Records a comparison with another machine's clock. Agreement counts as ten minutes without a jump; a mismatch restarts that wait.
 pub fn compared(is_same: bool) {
     set_steady_for(if is_same { STEADY } else { Duration::ZERO });
 }
@@ -115,82 +113,82 @@ pub(crate) fn set_steady_for(span: Duration) {
     }
 }
 
-/// Whether a test has set this process's clock apart from that of its machine.
+/// Whether a test has offset this process's wall clock.
 pub(crate) fn is_set_by_a_test() -> bool {
-    from_a_test("ONCEWARD_CLOCK_FILE") != 0
+    test_value("ONCEWARD_CLOCK_FILE") != 0
 }
 
 static WATCH: Mutex<Option<Watch>> = Mutex::new(None);
 
-/// Notices jumps of the wall clock by comparing it with the other one.
+/// Detects jumps of the wall clock by comparing it with the monotonic clock.
 struct Watch {
     last: (Instant, i64),
     steady_since: Instant,
-    /// When the system was asked last, and what it said. Asking each time would be a waste.
-    asked: Option<(Instant, bool)>,
+    /// Caches the kernel's synchronisation status.
+    sync_status: Option<(Instant, bool)>,
 }
 
 impl Watch {
     fn new(mono: Instant, wall_ms: i64) -> Self {
-        Self { last: (mono, wall_ms), steady_since: mono, asked: None }
+        Self { last: (mono, wall_ms), steady_since: mono, sync_status: None }
     }
 
     fn trusts(&mut self, mono: Instant, wall_ms: i64, is_synchronised: impl Fn() -> bool) -> bool {
         let expected_ms = self.last.1.saturating_add(ms(mono.saturating_duration_since(self.last.0)));
         if (wall_ms - expected_ms).abs() > JUMP_MS {
             self.steady_since = mono;
-            self.asked = None;
+            self.sync_status = None;
         }
         self.last = (mono, wall_ms);
         if wall_ms < built_ms() {
             return false;
         }
         let steady_for = mono.saturating_duration_since(self.steady_since);
-        let enough_for_a_test = from_a_test("ONCEWARD_CLOCK_STEADY_FILE");
-        if enough_for_a_test > 0 {
-            return ms(steady_for) >= enough_for_a_test;
+        let test_steady_ms = test_value("ONCEWARD_CLOCK_STEADY_FILE");
+        if test_steady_ms > 0 {
+            return ms(steady_for) >= test_steady_ms;
         }
         steady_for >= STEADY
-            || match self.asked {
+            || match self.sync_status {
                 Some((at, answer)) if mono.saturating_duration_since(at) < Duration::from_secs(1) => answer,
                 _ => {
                     let answer = is_synchronised();
-                    self.asked = Some((mono, answer));
+                    self.sync_status = Some((mono, answer));
                     answer
                 }
             }
     }
 }
 
-/// When this program was built, UTC milliseconds: no clock before that is right.
+/// The build time in UTC milliseconds. A clock that shows an earlier time is wrong.
 pub fn built_ms() -> i64 {
     static BUILT: OnceLock<i64> = OnceLock::new();
     *BUILT.get_or_init(|| env!("ONCEWARD_BUILT_S").parse::<i64>().unwrap_or(0).saturating_mul(1_000))
 }
 
-/// A time as the clocks of a zone show it.
+/// Converts UTC milliseconds to local time.
 pub fn local(ms: i64, zone: &TimeZone) -> ZonedDateTime {
     Timestamp::from_millisecond(ms).unwrap_or_default().to_zoned_datetime(zone.clone())
 }
 
-/// Milliseconds of a span.
+/// A duration in milliseconds.
 pub fn ms(span: Duration) -> i64 {
     i64::try_from(span.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// Microseconds of a span.
+/// A duration in microseconds.
 pub fn us(span: Duration) -> i64 {
     i64::try_from(span.as_micros()).unwrap_or(i64::MAX)
 }
 
-/// How much time a test has skipped, by both clocks.
+/// The time by which a test has advanced both clocks.
 fn skipped() -> Duration {
-    Duration::from_millis(from_a_test("ONCEWARD_SKIPPED_FILE").unsigned_abs())
+    Duration::from_millis(test_value("ONCEWARD_SKIPPED_FILE").unsigned_abs())
 }
 
-/// Debug builds only: a number of milliseconds in the file that the variable names, read anew each time.
+/// Debug builds only: reads a number from the file that the environment variable names, on every call.
 #[cfg(debug_assertions)]
-fn from_a_test(variable: &'static str) -> i64 {
+fn test_value(variable: &'static str) -> i64 {
     static FILES: Mutex<Vec<(&str, Option<String>)>> = Mutex::new(Vec::new());
     let mut files = FILES.lock().unwrap_or_else(PoisonError::into_inner);
     let known = files.iter().position(|(name, _)| *name == variable);
@@ -204,7 +202,7 @@ fn from_a_test(variable: &'static str) -> i64 {
 
 #[cfg(not(debug_assertions))]
 #[inline(always)]
-fn from_a_test(_variable: &'static str) -> i64 {
+fn test_value(_variable: &'static str) -> i64 {
     0
 }
 

@@ -1,4 +1,4 @@
-//! Clocks of the simulation: what this thread sees as the time. Debug builds only.
+//! Simulated clocks for the current thread. Debug builds only.
 
 use std::cell::Cell;
 use std::time::Instant;
@@ -10,17 +10,17 @@ thread_local! {
     static TIME: Cell<Option<(Instant, Now)>> = const { Cell::new(None) };
 }
 
-/// From now on this thread sees these clocks.
+/// Sets both clocks for this thread.
 pub fn set(mono: Instant, now: Now) {
     TIME.set(Some((mono, now)));
 }
 
-/// Whoever waits for the dispatcher on this thread calls this instead.
+/// Sets a hook that this thread calls instead of blocking on the dispatcher.
 pub fn on_wait(hook: fn()) {
     ON_WAIT.set(Some(hook));
 }
 
-/// False outside of a simulation.
+/// Runs the [`on_wait`] hook. Returns false if none is set.
 pub(crate) fn wait() -> bool {
     ON_WAIT.get().map(|hook| hook()).is_some()
 }

@@ -1,7 +1,6 @@
-//! What vendors say later: whether a message has reached the customer.
+//! Delivery reports: a vendor's later notices of whether a message reached the customer.
 //!
-//! Reports come early, late, twice and out of order, and they contradict each other. The resulting delivery does not
-//! depend on the order: one "delivered" is enough, and nothing takes it back.
+//! Reports can be early, repeated, out of order or contradictory. The result does not depend on their order: "delivered" always wins.
 
 mod vendor;
 
@@ -14,14 +13,14 @@ pub(crate) use self::vendor::{
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 
-/// One report.
+/// A delivery report.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Report {
-    /// What it says about what, in the vendor's ids. The same again is a repeat.
+    /// The deduplication key, built from the vendor's ids.
     pub item: String,
-    /// Our reference; empty if it names none.
+    /// Empty if the report has no message id.
     pub message_id: MessageId,
-    /// Whether the customer has it, if the report says so.
+    /// The result, if the report has one.
     pub delivery: Option<Delivery>,
     /// The vendor's code.
     pub code: Option<String>,
@@ -29,7 +28,7 @@ pub struct Report {
     pub text: String,
 }
 
-/// What the vendor says became of a message with an unknown outcome.
+/// The result of looking up a message with an unknown outcome.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LookedUp {
     /// SENT, FAILED, or PENDING if the vendor never received it.
@@ -43,14 +42,14 @@ pub struct LookedUp {
 /// Whether a message has reached the customer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Delivery {
-    /// It has.
+    /// The customer has it.
     Delivered,
-    /// It has not, and will not.
+    /// Delivery has failed permanently.
     Undelivered,
 }
 
 impl Delivery {
-    /// As it stands in the database.
+    /// The stored form.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Delivered => "DELIVERED",

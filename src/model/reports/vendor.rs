@@ -23,7 +23,7 @@ pub(crate) struct VendorReport {
     pub opt_out: Option<OptOutScope>,
 }
 
-/// How far a message has come.
+/// The delivery state that a report describes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum Progress {
     /// Delivery is still open: the message is queued or under way, or its fallback is.
@@ -85,7 +85,6 @@ impl OptOutScope {
     pub const TEXTS: Self = Self { channel: "sms", class: None };
 }
 
-/// An entry of a vendor's opt-out list.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct VendorOptOut {
     /// With `+` and the country code, so that it does not depend on `[agent] region`.
@@ -126,7 +125,6 @@ pub struct Resemblance {
     pub status: String,
 }
 
-/// The funds left in an account.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Balance {
     pub amount: f64,

@@ -1,14 +1,13 @@
-//! Who holds a database: the kernel's list of locks, read for people (F19). Looks only; opens no database.
+//! Names the processes that lock a database, for error messages. Reads `/proc/locks`, and opens no database.
 //!
-//! SQLite's locks are byte ranges: of `-shm` 120 is the write lock, 121 the checkpoint's, 123 to 127 are readers' marks;
-//! of the file itself a WRITE range at 2^30 is exclusive. What every open connection has (a shared range, byte 128) holds
-//! nobody up and is left out.
+//! SQLite locks byte ranges. In `-shm`, byte 120 is the write lock, 121 the checkpoint lock, and 123 to 127 are read marks. In the
+//! main file, a WRITE lock at 2^30 is exclusive. The shared locks that every connection holds block nobody, and are ignored.
 
 use std::path::Path;
 
 use super::{beside, place};
 
-/// `; held by pid 12 [sqlite3] (write lock)`, or nothing where nobody is seen but us.
+/// `; held by pid 12 [sqlite3] (write lock)`, or empty if no other holder is visible.
 pub fn in_words(path: &Path) -> String {
     let list = std::fs::read_to_string("/proc/locks").unwrap_or_default();
     let mut holders = parse(&list, place(path), place(&beside(path, "-shm")));
@@ -18,7 +17,7 @@ pub fn in_words(path: &Path) -> String {
     if named.is_empty() { String::new() } else { format!("; held by {}", named.join(", ")) }
 }
 
-/// Who holds a lock on a folder as a whole, like `pid 12 [onceward]`.
+/// The process that holds a `flock` on a directory, such as `pid 12 [onceward]`.
 pub fn of_folder(path: &Path) -> Option<String> {
     let list = std::fs::read_to_string("/proc/locks").ok()?;
     let place = Some(place(path)?);
@@ -31,18 +30,18 @@ pub fn of_folder(path: &Path) -> Option<String> {
 /// `pid 12 [sqlite3]`; the name only where this user may see it.
 fn process(pid: u32) -> String {
     let command = std::fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
-    // A process chooses its own name: none of it may break a line.
+    // A process chooses its own name, which must not inject line breaks.
     let command: String = command.trim().chars().filter(|c| !c.is_control()).collect();
     if command.is_empty() { format!("pid {pid}") } else { format!("pid {pid} [{command}]") }
 }
 
 type Id = Option<(u64, u64)>;
 
-/// Process and lock of all who hold something.
+/// Returns the pid and lock name of each holder.
 fn parse(list: &str, file: Id, shm: Id) -> Vec<(u32, &'static str)> {
     let mut holders = Vec::new();
     for line in list.lines() {
-        // `1: POSIX  ADVISORY  WRITE 1234 08:01:5678 120 120`; one that waits has `->` after the number.
+        // `1: POSIX  ADVISORY  WRITE 1234 08:01:5678 120 120`. A blocked process has `->` after the number.
         let words: Vec<&str> = line.split_whitespace().collect();
         let &[_, _, _, kind, pid, id, from, to] = words.as_slice() else { continue };
         let (Ok(pid), Some(id), Ok(from)) = (pid.parse(), file_id(id), from.parse::<u64>()) else { continue };

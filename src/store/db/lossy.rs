@@ -1,4 +1,4 @@
-//! Reading rows that damage or a careless UPDATE may have changed. One such row must not fail a query about all the others.
+//! Reads damaged rows leniently, so that one of them does not fail a whole query.
 
 use rusqlite::types::{FromSql, ValueRef};
 use rusqlite::{Row, RowIndex};

@@ -11,7 +11,6 @@ use rusqlite::{Connection, OptionalExtension, TransactionBehavior};
 use super::{DbError, Use};
 use crate::base::{kill, systemd};
 
-/// `inbox.db`.
 pub(crate) const INBOX: Store = Store {
     meta_table: "meta",
     unmarked_version: None,
@@ -66,7 +65,6 @@ pub(crate) const POSTGRES: Migrations = Migrations(&[
 pub(crate) struct Migrations(&'static [&'static str]);
 
 impl Migrations {
-    /// The version that this program writes.
     pub(crate) fn latest(&self) -> u32 {
         self.0.len() as u32 + 1
     }
@@ -121,7 +119,7 @@ impl Store {
         self.version_of(connection, &TableName::default())
     }
 
-    /// The same for an outbox that may have another name.
+    /// Like [`Self::version`], for a renamed outbox.
     pub(crate) fn version_of(&self, connection: &Connection, table: &TableName) -> rusqlite::Result<u32> {
         let sql =
             format!("SELECT CAST(value AS TEXT) FROM {} WHERE key = 'schema'", table.rename(self.meta_table));
@@ -133,7 +131,7 @@ impl Store {
         }
     }
 
-    /// For a salvaged file that has the tables of the latest format. A stored version stays.
+    /// Marks a salvaged file as having the latest format, unless it has a stored version.
     pub(crate) fn assume_latest(&self, connection: &Connection) -> rusqlite::Result<()> {
         let sql = format!("INSERT OR IGNORE INTO {} (key, value) VALUES ('schema', ?1)", self.meta_table);
         connection.execute(&sql, [self.migrations.latest()]).map(drop)

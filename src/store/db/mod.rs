@@ -1,7 +1,6 @@
-//! Opening SQLite files, and what their errors mean.
+//! Opens SQLite files and classifies their errors.
 //!
-//! Database files are never opened, read or copied by other means than SQLite: closing such a file would drop SQLite's
-//! locks on it, and two processes could write at once.
+//! Only SQLite may open a database file. Closing another descriptor would release SQLite's locks, allowing two writers at once.
 
 pub mod holder;
 mod lossy;
@@ -33,16 +32,16 @@ macro_rules! from_row {
 }
 pub(crate) use from_row;
 
-/// How long to wait for somebody else's lock.
+/// How long to wait for another connection's lock.
 pub const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What is wrong with a database file, sorted by what a person does about it.
+/// A database error, classified by how an operator fixes it.
 #[derive(Debug, thiserror::Error)]
 pub enum DbError {
     /// There is no such file.
     #[error("{}: no such database", .0.display())]
     Missing(PathBuf),
-    /// This user may not use it.
+    /// The user lacks permission.
     #[error("{}: permission denied", .0.display())]
     NotPermitted(PathBuf),
     /// Another process holds its lock.
@@ -61,7 +60,7 @@ pub enum DbError {
         /// What is wrong, and what to do.
         reason: String,
     },
-    /// Anything else that SQLite says.
+    /// Any other SQLite error.
     #[error("{}: {source}", path.display())]
     Sqlite {
         /// The file.
@@ -72,7 +71,7 @@ pub enum DbError {
 }
 
 impl DbError {
-    /// SQLite's error, with the file's name and a meaning.
+    /// Classifies a SQLite error and adds the path.
     pub fn new(path: &Path, source: rusqlite::Error) -> Self {
         let path = path.to_owned();
         match source.sqlite_error_code() {
@@ -92,7 +91,7 @@ impl DbError {
         }
     }
 
-    /// This error as the reason why a source cannot be used.
+    /// This error as the status reason of a source.
     pub(crate) fn source_reason(&self) -> String {
         let code = match self {
             Self::Missing(_) => ReasonCode::SourceMissing,
@@ -103,13 +102,13 @@ impl DbError {
         code.with(self)
     }
 
-    /// An error with our own words.
+    /// Creates a [`Self::Unusable`].
     pub fn unusable(path: &Path, reason: impl Into<String>) -> Self {
         Self::Unusable { path: path.to_owned(), reason: reason.into() }
     }
 }
 
-/// Whether an error is about the database as a whole (locked, full, broken) and not about one row.
+/// Whether an error concerns the whole database (locked, full, corrupt) rather than one row.
 pub fn is_about_the_file(error: &rusqlite::Error) -> bool {
     use ErrorCode::*;
     matches!(
@@ -131,7 +130,7 @@ pub fn is_about_the_file(error: &rusqlite::Error) -> bool {
     )
 }
 
-/// Whether this user may write the file and make the files that SQLite puts beside it.
+/// Whether the file and its directory, where SQLite creates the WAL, are writable.
 fn may_write(path: &Path) -> bool {
     let allowed = |path: &Path| rustix::fs::access(path, rustix::fs::Access::WRITE_OK).is_ok();
     allowed(path) && path.parent().is_none_or(allowed)
@@ -148,7 +147,7 @@ pub enum Use {
     Reading,
 }
 
-/// Finds out without SQLite whether there is a file that this user may use.
+/// Checks that the file exists and is not empty, without opening it.
 pub fn check_file(path: &Path) -> Result<(), DbError> {
     match std::fs::metadata(path) {
         Ok(meta) if meta.len() == 0 => Err(DbError::unusable(path, "is empty. Restore a backup")),
@@ -192,7 +191,7 @@ pub fn create(path: &Path, schema: &str) -> Result<Connection, DbError> {
 fn prepare(connection: Connection, purpose: Use) -> rusqlite::Result<Connection> {
     connection.busy_timeout(BUSY_TIMEOUT)?;
     connection.set_prepared_statement_cache_capacity(192);
-    // Plans do not depend on bound values; else SQLite plans some statements anew at each run.
+    // Otherwise SQLite replans some statements whenever their bound values change.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     connection
         .execute_batch("PRAGMA temp_store = MEMORY; PRAGMA mmap_size = 0; PRAGMA cache_size = -2000; PRAGMA secure_delete = ON")?;
@@ -232,7 +231,6 @@ pub(crate) fn try_truncate_wal(connection: &Connection) -> rusqlite::Result<()> 
     truncated
 }
 
-/// Whether an error only means that another connection holds a lock.
 pub(crate) fn is_busy(error: &rusqlite::Error) -> bool {
     matches!(error.sqlite_error_code(), Some(ErrorCode::DatabaseBusy | ErrorCode::DatabaseLocked))
 }
@@ -248,13 +246,13 @@ pub fn schema(part: &str) -> &'static str {
     all.split("-- part: ").find_map(|text| text.strip_prefix(part)).unwrap_or_default()
 }
 
-/// Device and inode of a file. Looks at it without opening it.
+/// The device and inode of a file, read without opening it.
 pub fn place(path: &Path) -> Option<(u64, u64)> {
     use std::os::unix::fs::MetadataExt;
     std::fs::metadata(path).ok().map(|meta| (meta.dev(), meta.ino()))
 }
 
-/// Where an open database lies. What is written to a file that has been moved, replaced or deleted is lost.
+/// Detects that an open database was moved, replaced or deleted, which would lose further writes.
 #[derive(Debug)]
 pub struct FilePlace {
     path: PathBuf,
@@ -262,12 +260,12 @@ pub struct FilePlace {
 }
 
 impl FilePlace {
-    /// The place of a file that was just opened.
+    /// Records the identity of a file that was just opened.
     pub fn of(path: &Path) -> Self {
         Self { path: path.to_owned(), id: place(path) }
     }
 
-    /// Fails if another file lies there now, or none.
+    /// Fails if the path now names another file, or none.
     pub fn check(&self) -> Result<(), String> {
         match place(&self.path) {
             id if id == self.id => Ok(()),
@@ -283,14 +281,14 @@ impl FilePlace {
     }
 }
 
-/// `outbox.db` and `-wal`: `outbox.db-wal`.
+/// Appends a suffix, such as `-wal`, to a path.
 pub fn beside(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.to_owned().into_os_string();
     name.push(suffix);
     name.into()
 }
 
-/// Our own words in SQLite's error type.
+/// Wraps a custom message in SQLite's error type.
 pub fn other(text: impl Into<String>) -> rusqlite::Error {
     rusqlite::Error::ToSqlConversionFailure(text.into().into())
 }

@@ -29,7 +29,6 @@ impl<'a> NamedRow<'a> {
         self.row.get_ref(self.index(column)?)
     }
 
-    /// See [`Lossy::lossy`].
     pub(crate) fn lossy<T: FromSql>(&self, column: &str) -> Result<T> {
         self.row.lossy(self.index(column)?)
     }

@@ -10,8 +10,7 @@ use scheduled_thread_pool::ScheduledThreadPool;
 
 use super::{DbError, FilePlace, Use};
 
-/// Maximum number of idle connections.
-const IDLE_MAX: u32 = 4;
+const IDLE_CONNECTIONS_MAX: u32 = 4;
 /// Far more than the server has threads. A thread may hold several readers, so waiting for a free one could deadlock.
 const SIZE_MAX: u32 = 1_024;
 
@@ -95,7 +94,7 @@ impl Deref for Reader<'_> {
 
 impl Drop for Reader<'_> {
     fn drop(&mut self) {
-        if self.0.state().idle_connections >= IDLE_MAX {
+        if self.0.state().idle_connections >= IDLE_CONNECTIONS_MAX {
             *self.1 = None;
         }
     }

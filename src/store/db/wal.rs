@@ -42,7 +42,7 @@ impl From<RewriteError> for rusqlite::Error {
     }
 }
 
-/// Verifies, rewrites and syncs all commits in the WAL. Fails as locked, without waiting, during a write.
+/// Verifies, rewrites and syncs all commits in the WAL. Fails with SQLITE_BUSY at once if another connection is writing.
 pub(crate) fn try_make_durable(connection: &mut Connection) -> Result<(), RewriteError> {
     connection.busy_timeout(std::time::Duration::ZERO)?;
     let result = make_durable(connection);
@@ -54,7 +54,7 @@ pub(crate) fn try_make_durable(connection: &mut Connection) -> Result<(), Rewrit
 pub(crate) fn make_durable(connection: &mut Connection) -> Result<(), RewriteError> {
     let result = rewrite(connection);
     match result {
-        // Frees disk space if no reader objects. A failure loses nothing, because the WAL is durable.
+        // Frees disk space unless a reader uses the WAL. A failure loses nothing, because the WAL is durable.
         Ok(()) => drop(super::try_truncate_wal(connection)),
         // A checkpoint does not verify the frames that it copies.
         Err(RewriteError::Damaged) => super::skip_checkpoint_on_close(connection),

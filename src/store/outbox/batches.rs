@@ -11,7 +11,7 @@ use crate::store::db::{self, Use};
 use crate::store::inbox;
 use crate::store::inbox::admin::batches::PREFIX;
 
-/// What the first upload fixes for all later ones. It has no personal data, and is never deleted.
+/// The settings of a batch, fixed by its first upload. Has no personal data, and is never deleted.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Definition {
     pub(crate) name: String,

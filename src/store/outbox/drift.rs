@@ -8,8 +8,7 @@ use std::ops::RangeInclusive;
 
 use crate::model::reason::ReasonCode;
 
-/// Differences that a reason names. The others are counted.
-const LISTED: usize = 5;
+const MAX_LISTED: usize = 5;
 
 /// In the order of creation.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -32,7 +31,7 @@ pub(crate) struct Object {
     pub(crate) name: String,
 }
 
-/// Each object with its definition, in a form that harmless respelling does not change.
+/// Each object with its normalized definition.
 pub(crate) type Shape = BTreeMap<Object, String>;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -118,7 +117,7 @@ impl Drift {
         self.objects().any(|object| object.kind == Kind::Table && object.name == name)
     }
 
-    /// What to tell the operator, unless the schema is intact.
+    /// The warning for the operator. `None` if the schema is intact.
     pub(crate) fn reason(&self, source: &str) -> Option<String> {
         let effect = if self.stops_sending() {
             "Its messages are not sent"
@@ -140,8 +139,8 @@ impl fmt::Display for Drift {
         let is_implied = |object: &Object| object.kind != Kind::Table && self.lacks_table(&object.table);
         let mut parts: Vec<String> =
             self.differences.iter().filter(|one| !is_implied(&one.object)).map(ToString::to_string).collect();
-        if parts.len() > LISTED {
-            let more = parts.drain(LISTED..).count();
+        if parts.len() > MAX_LISTED {
+            let more = parts.drain(MAX_LISTED..).count();
             parts.push(format!("and {more} more"));
         }
         f.write_str(&parts.join(", "))

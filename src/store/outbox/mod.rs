@@ -1,5 +1,4 @@
-//! Where programs insert their messages. A relay works with any [`Outbox`]: it looks, exchanges and waits. `sqlite.rs` has
-//! those that belong to one agent, `shared/` the interface to those that several agents share.
+//! The tables that applications insert into, behind the [`Outbox`] trait. `sqlite/` serves one agent, `shared/` and `postgres/` several.
 
 pub(crate) mod batches;
 pub(crate) mod drift;
@@ -20,89 +19,87 @@ use crate::model::message::{Message, MessageId};
 use crate::store::db::DbError;
 use crate::store::inbox::{InitialStatus, Record, SourceKind, StatusChange};
 
-/// What waits in an outbox.
+/// The result of polling an outbox.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Look {
-    /// The number of the last change of status that was written there. Smaller than before: it is an old copy.
+    /// The number of the last status change written back. If it decreases, the outbox was restored.
     pub last_change: i64,
-    /// Rows that are not PUBLISHED yet; counted up to about a thousand. (In a shared outbox: those that this agent has claimed, and
-    /// one if there are others.)
+    /// Rows to ingest, counted up to about 1,000. A shared outbox counts this agent's claims, and only the presence of other work.
     pub waiting: u32,
-    /// Only where several agents share the outbox.
+    /// Set only by a shared outbox.
     pub permission: Option<Permission>,
 }
 
-/// What an outbox that several agents share allows this one.
+/// An agent's lease on a shared outbox.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Permission {
-    /// Until then it may begin to send messages from there. None: it has to compare its own with the outbox first.
+    /// The agent may start requests until then. `None`: it must reconcile first.
     pub until: Option<Instant>,
-    /// So many agents share the outbox, and the vendors' rates.
+    /// The number of running agents, which share the rate limits.
     pub agents: u32,
-    /// Why nobody may send anything from there now, until a person does something.
+    /// Why all agents must wait: one of them has not reconciled since a failover.
     pub held: Option<String>,
-    /// Nobody may yet. That passes by itself.
+    /// All agents must wait briefly, because the database was just set up or has failed over.
     pub is_new: bool,
-    /// What else people should know.
+    /// A warning for the operator.
     pub notice: Option<String>,
 }
 
-/// What has come of comparing.
+/// The result of a reconciliation.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Compared {
-    /// Rows of the inbox whose messages belong to another agent now.
+    /// Inbox rows whose messages now belong to another agent.
     pub lost: Vec<i64>,
-    /// Rows of the inbox whose messages another agent may have sent: nobody knows. A person decides.
+    /// Inbox rows whose messages another agent may have sent. They become HELD.
     pub doubtful: Vec<i64>,
-    /// All others may be sent. If not, other agents have still to put back what they know.
+    /// Whether the remaining messages may be sent. Otherwise the agent reconciles again.
     pub may_send: bool,
 }
 
-/// What a relay would take.
+/// Which rows a relay wants to claim.
 #[derive(Clone, Default, Debug)]
 pub struct Wanted<'a> {
-    /// At most so many rows.
+    /// Maximum number of rows.
     pub most: u32,
-    /// The rest is for shared outboxes: whatever this agent cannot send soon is left to the others.
+    /// Shared outboxes only: destinations with a full prefetch buffer, whose rows are left to other agents.
     pub busy: &'a [String],
-    /// By these, a row's kind tells its destination.
+    /// Shared outboxes only: the routes that map a row's kind to its destination.
     pub routes: &'a [Route],
-    /// Advertising may be sent now.
+    /// Shared outboxes only: whether advertising may be sent now.
     pub advertising: bool,
 }
 
 /// A row that the agent has claimed.
 #[derive(Clone, Debug)]
 pub struct Row {
-    /// Where it lies.
+    /// Its table and id.
     pub place: Place,
-    /// What it says; the destination may still be empty.
+    /// Its content. The destination may still be empty.
     pub message: Message,
-    /// If set, the message begins in this state, whatever the rules say: a column cannot be read, or another agent may have sent
-    /// it.
+    /// Overrides the initial status, for example if a column is invalid or another agent may have sent the message.
     pub initial: Option<InitialStatus>,
 }
 
-/// A row that the agent has on its disk.
+/// A row that is durable in the inbox.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Taken {
-    /// Where it lies.
+    /// Its table and id.
     pub place: Place,
-    /// The message that it stands for. Not its own id if the agent knew the message already.
+    /// The id in the inbox. For a duplicate, this is the original's id.
     pub message_id: MessageId,
 }
 
-/// Where a row lies.
+/// The table and id of a row.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Place {
     /// In `outbox`.
     Outbox(i64),
-    /// In `outbox_conflict`: its key is known, with other content.
+    /// In `outbox_conflict`: a known key with different content.
     Conflict(i64),
 }
 
 impl Place {
-    /// The row's number there.
+    /// The row id.
     pub fn id(self) -> i64 {
         match self {
             Self::Outbox(id) | Self::Conflict(id) => id,
@@ -110,23 +107,22 @@ impl Place {
     }
 }
 
-/// An outbox. Whatever fails here fails for this outbox alone.
+/// A relay's view of one outbox. Its errors do not affect other outboxes.
 pub trait Outbox: Send {
-    /// What there is to do. Writes nothing.
+    /// Polls for work, without changing any message.
     fn look(&mut self) -> Result<Look, DbError>;
-    /// In one transaction: marks `taken` rows as PUBLISHED, writes changes of status, and claims the new rows that are wanted.
-    /// Claims are synced, and everything that was committed before with them. A row that was claimed and never marked comes
-    /// again.
+    /// In one transaction: marks `taken` rows PUBLISHED, writes statuses back, and claims new rows. A claim is synced, together with
+    /// all earlier commits. A claimed row is returned again until it is marked PUBLISHED.
     fn exchange(
         &mut self,
         taken: &[Taken],
         changes: &[StatusChange],
         wanted: &Wanted<'_>,
     ) -> Result<Vec<Row>, DbError>;
-    /// Only for a shared outbox: puts back what it has forgotten of this agent's messages. `told` is the last change among them.
-    /// The `last` ones are all that could still be sent.
+    /// Reconciles a shared outbox with one batch of inbox records, restoring the rows that it has lost. `told` is the last status change
+    /// in the batch. The `last` batch has every message that could still be sent.
     ///
-    /// `runs` are this agent's starts, the present one last. None if the outbox has seen another one last: then this is a copy.
+    /// `runs` are the ids of this agent's starts, the current one last. Returns `None` if the outbox detects a copy of this agent.
     fn compare(
         &mut self,
         _runs: &[String],
@@ -140,7 +136,7 @@ pub trait Outbox: Send {
     fn batch_limit(&self) -> Option<u32> {
         None
     }
-    /// Deletes some of the rows that ended before then. True if there may be more.
+    /// Deletes some rows that finished before `before_ms`. True if there may be more.
     fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError>;
     /// Like [`Self::delete_old`], but keeps the rows whose message id `is_retained`: a row's time may come from a wrong clock.
     fn delete_old_except(
@@ -150,12 +146,12 @@ pub trait Outbox: Send {
     ) -> Result<bool, DbError> {
         self.delete_old(before_ms)
     }
-    /// Its requests to cancel and reschedule, if it supports them.
+    /// The cancel and reschedule requests, if supported.
     #[doc(hidden)]
     fn requests(&mut self) -> Option<&mut dyn requests::RequestTable> {
         None
     }
-    /// Its further operations, if several agents share it.
+    /// The additional operations of a shared outbox.
     #[doc(hidden)]
     fn shared(&mut self) -> Option<&mut dyn shared::SharedOutbox> {
         None
@@ -170,22 +166,21 @@ pub trait Outbox: Send {
     fn rows_with_keys(&mut self, _keys: &[&str]) -> Result<Vec<Row>, DbError> {
         Ok(Vec::new())
     }
-    /// Records that this comparison is complete.
+    /// Records that the comparison after a repair is complete.
     #[doc(hidden)]
     fn acknowledge_repair(&mut self) -> Result<(), DbError> {
         Ok(())
     }
-    /// Nothing to do for now: closes what should not stay open, and waits until a program commits, somebody wakes it, or the
-    /// time is over.
+    /// Closes an application's file, and blocks until an application commits, the waker fires or `longest` has passed.
     fn wait(&mut self, longest: Duration);
 }
 
 /// An outbox that the agent serves.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Source {
-    /// `outbox`, or the name from `source add`. It is the namespace of the dedup_keys.
+    /// `outbox`, or the name from `source add`. Keys are deduplicated per source.
     pub name: String,
-    /// The file.
+    /// The file, or the URL of a shared outbox.
     pub path: PathBuf,
 }
 
@@ -195,5 +190,5 @@ impl Source {
     }
 }
 
-/// The name of `outbox.db`.
+/// The name of the built-in source, `outbox.db`.
 pub const OWN: &str = "outbox";

@@ -18,6 +18,6 @@ pub trait RequestTable {
     fn unanswered(&mut self, selection: Selection<'_>) -> Result<Vec<OutboxRequest>, DbError>;
     /// Writes answers in one transaction with the revisions that they promise. Returns how many answers were written.
     fn write_back(&mut self, answers: &[Answer], revisions: &[Revision]) -> Result<usize, DbError>;
-    /// Deletes some requests that were answered before then. True if there may be more.
+    /// Deletes some requests that were answered before `before_ms`. True if there may be more.
     fn delete_answered(&mut self, before_ms: i64) -> Result<bool, DbError>;
 }

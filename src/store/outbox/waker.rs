@@ -1,4 +1,4 @@
-//! Wakes a thread that waits in poll(2): a relay, because its outbox should hear of a new status, or because it should stop.
+//! Wakes a relay from poll(2), to write statuses back or to stop.
 
 use std::os::fd::OwnedFd;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,12 +17,12 @@ struct Inner {
     stopped: AtomicBool,
 }
 
-/// The wakers of all relays, which come and go.
+/// The wakers of all running relays.
 #[derive(Clone, Debug, Default)]
 pub struct Wakers(Arc<Mutex<Vec<Weak<Inner>>>>);
 
 impl Wakers {
-    /// A new one.
+    /// Creates and registers a waker.
     pub fn add(&self) -> std::io::Result<Waker> {
         let waker = Waker::new()?;
         self.0.lock().unwrap_or_else(PoisonError::into_inner).push(Arc::downgrade(&waker.0));
@@ -37,7 +37,7 @@ impl Wakers {
 }
 
 impl Waker {
-    /// One that has not woken anybody yet.
+    /// Creates an unsignalled waker.
     pub fn new() -> std::io::Result<Self> {
         let fd = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
         Ok(Self(Arc::new(Inner { fd, woken: AtomicBool::new(false), stopped: AtomicBool::new(false) })))
@@ -65,7 +65,7 @@ impl Waker {
         self.0.woken.load(Ordering::SeqCst)
     }
 
-    /// Lets the next [`Waker::wake`] wake again. Call it before you look for work, so that nothing is missed in between.
+    /// Re-arms [`Waker::wake`]. Call it before looking for work, so that no wakeup is lost.
     pub fn reset(&self) {
         self.0.woken.store(false, Ordering::SeqCst);
     }
@@ -82,12 +82,12 @@ impl Waker {
         self.0.stopped.load(Ordering::SeqCst)
     }
 
-    /// For poll(2).
+    /// The eventfd to poll.
     pub fn fd(&self) -> &OwnedFd {
         &self.0.fd
     }
 
-    /// After poll(2): makes the file descriptor wait again.
+    /// Clears the eventfd after poll(2).
     pub(super) fn drain(&self) {
         let _ = rustix::io::read(&self.0.fd, &mut [0u8; 8]);
     }

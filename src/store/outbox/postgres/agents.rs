@@ -9,8 +9,8 @@ use crate::model::reason::ReasonCode;
 use crate::store::db::DbError;
 use crate::store::outbox::shared::{Reassigned, SharingAgent};
 
-/// So long after it was seen last, an agent begins no more requests, however the clocks differ a little.
-const QUIET: Duration = Duration::from_secs(45);
+/// An agent starts no request this long after its last heartbeat: the lease, plus a margin for clock drift.
+const SILENCE_MIN: Duration = Duration::from_secs(45);
 
 pub(super) fn last_applied_change(server: &mut Server, agent: &str) -> Result<Option<i64>, DbError> {
     let rows = server.ask("SELECT told FROM onceward.agent WHERE id = $1", &[(&agent, Type::TEXT)])?;
@@ -18,7 +18,7 @@ pub(super) fn last_applied_change(server: &mut Server, agent: &str) -> Result<Op
 }
 
 impl Server {
-    /// Who shares the outbox, and holds what.
+    /// The registered agents, with the number of messages that each owns.
     pub fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError> {
         let rows = self.ask(
             "SELECT agent.id, version, (extract(epoch FROM seen_at) * 1000)::bigint AS seen_at_ms,
@@ -39,11 +39,10 @@ impl Server {
         Ok(rows.iter().map(agent).collect())
     }
 
-    /// Gives the messages of an agent that never comes back to another one. What was certainly not sent is free again; the other
-    /// agent takes the rest over as ERROR. If the first one comes back after all, it sends nothing of it.
+    /// Reassigns a lost agent's messages. Rows that it certainly did not send become unclaimed, and `to` ingests the rest as ERROR.
+    /// If the lost agent returns, it sends none of them.
     ///
-    /// Refuses as long as a request of that agent can be under way, which takes at most `longest`: a person could not find out what
-    /// becomes of it.
+    /// Refuses while one of its requests could still be in flight. `longest` is the longest request timeout.
     pub fn reassign(
         &mut self,
         from: &String,
@@ -51,11 +50,11 @@ impl Server {
         last_seen: &str,
         longest: Duration,
     ) -> Result<Reassigned, DbError> {
-        let longest_ms = self.patience.as_millis();
+        let longest_ms = self.timeout.as_millis();
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
             client.batch_execute(&format!("SET LOCAL statement_timeout = {longest_ms}")).await?;
-            let silent_s = (QUIET + longest).as_secs() as i64;
+            let silent_s = (SILENCE_MIN + longest).as_secs() as i64;
             let seen = client
                 .query_typed_one(
                     "SELECT extract(epoch FROM clock_timestamp() - seen_at)::bigint FROM onceward.agent WHERE id = $1 FOR UPDATE",
@@ -68,7 +67,7 @@ impl Server {
             }
             let reason = ReasonCode::Reassigned.with(format_args!("it may have been sent by the agent {from}, which was last seen at {last_seen}"));
             let forgotten = ReasonCode::MayBeSent.with(format_args!("it may have been sent by the agent {from}, which has not been seen since the database failed over"));
-            // The server has forgotten commits, and nobody is left who knows what this agent has sent: so that may be anything.
+            // The agent never reconciled after a failover, so it may have sent any row that looks unclaimed.
             let held = client
                 .execute_typed(
                     "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = coalesce(reason, $3), claimed_by = $2,

@@ -23,7 +23,7 @@ const DEFINITIONS: &str = "
 
 const DEFINE: &str = "INSERT INTO onceward.outbox_key (dedup_key, content) SELECT * FROM unnest($1, $2) ORDER BY 1 ON CONFLICT DO NOTHING";
 
-/// Without it, two uploads could both find a key unused, and the trigger would store the second row as a conflict.
+/// Without this lock, two uploads could both find a key unused, and the trigger would store the second row as a conflict.
 const LOCK_UPLOADS: &str = "SELECT pg_advisory_xact_lock('onceward.outbox_key'::regclass::oid::bigint)";
 
 const INSERT: &str = "

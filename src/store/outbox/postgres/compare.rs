@@ -1,5 +1,5 @@
-//! Before an agent sends again: after its start, after a failover that has forgotten commits, or after a person has given its
-//! messages to another agent. `tests/model/shared.rs` tries the rules in every order of events.
+//! Reconciles the inbox with the shared outbox: at startup, after a failover or after `source reassign`. `tests/model/shared.rs`
+//! checks these rules in every interleaving.
 
 use std::collections::HashSet;
 
@@ -11,63 +11,58 @@ use crate::model::reason::{self, ReasonCode};
 use crate::store::inbox::{Record, reason_in_outbox};
 use crate::store::outbox::Compared;
 
-/// A schema that was just created replaces an earlier one if an agent remembers that. It then gets the whole wait of a failover.
+/// If an agent has records from before a new schema, the schema replaces a lost one, and needs the full wait of a failover.
 const RESTART_FIRST_WAIT: &str =
     "UPDATE onceward.server SET since = clock_timestamp() WHERE since > clock_timestamp() - interval '57 s'";
 
-/// What the server has under the key of a message.
+/// What the outbox has under a message's key.
 pub(super) enum Found {
-    /// Another agent has it, or may have sent it.
-    Anothers,
-    /// A row that is nobody's yet, or this agent's new one.
+    /// Another agent owns the row, or may have sent it.
+    OwnedByOther,
+    /// A row that is unclaimed, or newly claimed by this agent.
     Free,
     /// The row was deleted.
-    OnlyItsKey,
+    KeyOnly,
     Nothing,
 }
 
-fn reason_there(mine: &Record) -> Option<&str> {
+fn outbox_reason(mine: &Record) -> Option<&str> {
     reason_in_outbox(mine.status, mine.delivery.as_deref(), mine.reason.as_deref())
 }
 
-/// What comes of it.
 pub(super) enum Joined {
     Compared(Compared),
-    /// The server has seen a start of this agent that is not among `runs`: of a copy, or of what this is a copy of.
+    /// The database knows a run of this agent that is not in `runs`, so one of the two is a copy.
     IsCopy,
-    /// Then, in UTC milliseconds, the agent was seen on another machine, so short a time ago that it may still send.
+    /// The agent was seen on another machine at this time (UTC milliseconds), recently enough to hold a lease.
     SeenElsewhere(i64),
 }
 
-/// An agent that compares its messages.
+/// One batch of a reconciliation. See [`Outbox::compare`](super::Outbox::compare).
 pub(super) struct Comparing<'a> {
     pub(super) agent: &'a String,
-    /// Its starts, the present one last.
     pub(super) runs: &'a [String],
-    /// The server that has this agent's opt-outs, because the relay publishes them after each look.
-    pub(super) looked_at: Option<&'a str>,
-    /// Who shared the outbox before.
-    pub(super) others: &'a Vec<String>,
+    /// The server id at the last heartbeat. The relay has published its opt-outs only to that server.
+    pub(super) last_server_id: Option<&'a str>,
+    pub(super) known_agents: &'a Vec<String>,
     pub(super) mine: &'a [Record],
-    /// The last change among them.
-    pub(super) told: i64,
-    /// These are the last ones: all that could still be sent.
-    pub(super) last: bool,
+    pub(super) cursor: i64,
+    pub(super) is_last: bool,
 }
 
 impl Comparing<'_> {
-    /// Puts back what the server has forgotten, and finds out which messages another agent has now.
+    /// Restores the rows that the database has lost, and finds the messages that now belong to another agent.
     pub(super) async fn run(&self, client: &Client) -> Result<Joined, Error> {
         client.batch_execute(BEGIN).await?;
-        if let Some(looked_at) = self.looked_at.filter(|_| self.last)
+        if let Some(last_server_id) = self.last_server_id.filter(|_| self.is_last)
             && client.query_typed_one("SELECT onceward.server_id()", &[]).await?.get::<_, &str>(0)
-                != looked_at
+                != last_server_id
         {
             client.batch_execute("ROLLBACK").await?;
             return Ok(Joined::Compared(Compared::default()));
         }
-        // Nobody claims meanwhile, nor in the next 30 s if this is another server than before.
-        // So this must not wait for a program that has locked a row and does not commit: it is tried again.
+        // This lock blocks all claims, so time out and retry rather than wait for a row that an application has locked.
+        // If the server id has changed, the UPDATE blocks claims for another 30 s.
         client
             .batch_execute("SELECT FROM onceward.server FOR UPDATE; SET LOCAL lock_timeout = '200ms'")
             .await?;
@@ -76,7 +71,7 @@ impl Comparing<'_> {
                 "UPDATE onceward.server SET id = onceward.server_id(), since = clock_timestamp() WHERE id <> onceward.server_id()",
             )
             .await?;
-        // If the last start was in the same place, it has ended: only one agent at a time gets the lock there.
+        // An earlier run in the same state directory has ended, because this run holds the directory's lock.
         let before = client
             .query_typed_opt(
                 "SELECT seen_at IS NULL AS was_given_up, compared IS NOT DISTINCT FROM onceward.server_id() AS is_same_server,
@@ -87,34 +82,35 @@ impl Comparing<'_> {
                 &[(self.agent, Type::TEXT), (&self.runs, Type::TEXT_ARRAY), (&self.runs.last(), Type::TEXT)],
             )
             .await?;
-        let (mut was_given_up, mut is_same_server) = (false, false);
+        let (mut was_reassigned, mut is_same_server) = (false, false);
         if let Some(before) = before {
             let seen_elsewhere = before.get::<_, Option<i64>>("seen_elsewhere_ms").map(Joined::SeenElsewhere);
             if let Some(refused) = if before.get("is_copy") { Some(Joined::IsCopy) } else { seen_elsewhere } {
                 client.batch_execute("ROLLBACK").await?;
                 return Ok(refused);
             }
-            (was_given_up, is_same_server) = (before.get("was_given_up"), before.get("is_same_server"));
-        } else if !self.mine.is_empty() || !self.others.is_empty() {
+            (was_reassigned, is_same_server) = (before.get("was_given_up"), before.get("is_same_server"));
+        } else if !self.mine.is_empty() || !self.known_agents.is_empty() {
             client.batch_execute(RESTART_FIRST_WAIT).await?;
         }
-        if !was_given_up && !is_same_server {
-            // A forgotten agent may have sent what looks new here. It is listed again, and everybody waits for it.
+        if !was_reassigned && !is_same_server {
+            // An agent lost in the failover may have sent rows that look new. Register it again, so that all agents wait for it.
             for sql in [
                 "INSERT INTO onceward.agent (id, version, seen_at, told) SELECT id, '', clock_timestamp(), 0 FROM unnest($1) AS id
                  ON CONFLICT (id) DO NOTHING",
                 "UPDATE onceward.agent SET seen_at = clock_timestamp()
                   WHERE id = ANY ($1) AND seen_at IS NULL AND compared IS DISTINCT FROM onceward.server_id()",
             ] {
-                client.execute_typed(sql, &[(self.others, Type::TEXT_ARRAY)]).await?;
+                client.execute_typed(sql, &[(self.known_agents, Type::TEXT_ARRAY)]).await?;
             }
         }
         self.join(client).await?;
-        let all_known = self.last && client.query_typed_one("SELECT onceward.all_known()", &[]).await?.get(0);
+        let all_known =
+            self.is_last && client.query_typed_one("SELECT onceward.all_known()", &[]).await?.get(0);
         if all_known {
             super::requests::reopen(client, self.mine).await?;
         }
-        if !was_given_up {
+        if !was_reassigned {
             self.hand_back(client, is_same_server).await?;
             self.restore_holds(client).await?;
         }
@@ -122,14 +118,14 @@ impl Comparing<'_> {
         let current: Vec<Record> =
             self.mine.iter().filter(|one| !outdated.contains(&one.id)).cloned().collect();
         let mut compared =
-            Comparing { mine: &current, ..*self }.put_back(client, !was_given_up, all_known).await?;
+            Comparing { mine: &current, ..*self }.put_back(client, !was_reassigned, all_known).await?;
         compared.lost.extend(outdated);
         client.batch_execute("COMMIT").await?;
         Ok(Joined::Compared(compared))
     }
 
     async fn join(&self, client: &Client) -> Result<(), Error> {
-        let join = if self.last {
+        let join = if self.is_last {
             "INSERT INTO onceward.agent (id, version, told, run, seen_at, compared)
              VALUES ($1, $2, $3, $4, clock_timestamp(), onceward.server_id())
              ON CONFLICT (id) DO UPDATE SET version = $2, told = greatest(onceward.agent.told, $3), run = $4,
@@ -145,7 +141,7 @@ impl Comparing<'_> {
                 &[
                     (self.agent, Type::TEXT),
                     (&version, Type::TEXT),
-                    (&self.told, Type::INT8),
+                    (&self.cursor, Type::INT8),
                     (&self.runs.last(), Type::TEXT),
                 ],
             )
@@ -153,14 +149,13 @@ impl Comparing<'_> {
             .map(drop)
     }
 
-    /// `was_listed`: no person has given this agent's messages away. Then what it has sent was sent, whoever else has put the row
-    /// back. What waits here and belongs to nobody there may have been sent by another agent, until all have put back what they
-    /// know.
-    async fn put_back(&self, client: &Client, was_listed: bool, all_known: bool) -> Result<Compared, Error> {
+    /// Writes this agent's records to the outbox. If it is `registered` (not reassigned), its final statuses override other agents'
+    /// claims. It reclaims an unclaimed row only once `all_known`, because another agent may have sent the message.
+    async fn put_back(&self, client: &Client, registered: bool, all_known: bool) -> Result<Compared, Error> {
         let keys: Vec<&str> = self.mine.iter().map(|one| one.message.dedup_key.as_str()).collect();
         let ids: Vec<&str> = self.mine.iter().map(|one| one.message.message_id.as_str()).collect();
         let statuses: Vec<&str> = self.mine.iter().map(|one| one.status.in_outbox()).collect();
-        let reasons: Vec<Option<&str>> = self.mine.iter().map(reason_there).collect();
+        let reasons: Vec<Option<&str>> = self.mine.iter().map(outbox_reason).collect();
         let times: Vec<i64> = self.mine.iter().map(|one| one.updated_at_ms).collect();
         let found = client
             .query_typed(
@@ -179,13 +174,13 @@ impl Comparing<'_> {
                     (&statuses, Type::TEXT_ARRAY),
                     (&reasons, Type::TEXT_ARRAY),
                     (&times, Type::INT8_ARRAY),
-                    (&was_listed, Type::BOOL),
+                    (&registered, Type::BOOL),
                     (&all_known, Type::BOOL),
                 ],
             )
             .await?;
-        if self.last {
-            // It was given away here, and the server has forgotten that. A person looks at it.
+        if self.is_last {
+            // The inbox gave these messages away, but the database has lost that. They become ERROR.
             let reason = ReasonCode::Reassigned.with("the agent that owned it has no record of it");
             client
                 .execute_typed(
@@ -205,17 +200,16 @@ impl Comparing<'_> {
             let waits = !one.status.is_finished();
             let is_doubted = one.holds().has(ReasonCode::MayBeSent);
             match self.find(client, one).await? {
-                Found::Anothers => compared.lost.push(one.id),
-                // The agent that had it since has ended it: before that, its row cannot be deleted.
-                Found::OnlyItsKey if !was_listed => compared.lost.push(one.id),
-                // A finished row is put back even without its text: `erase` wipes events that are recent enough to be inserted again.
+                Found::OwnedByOther => compared.lost.push(one.id),
+                // Only finished rows are deleted, so the next owner has finished the message.
+                Found::KeyOnly if !registered => compared.lost.push(one.id),
+                // Restore finished rows even if redacted: `erase` wipes events that are recent enough to be inserted again.
                 _ if one.wiped && waits => {}
-                // Another agent may have had it, and a failover has forgotten that. Or a person has settled it here after its row
-                // was deleted.
-                Found::OnlyItsKey if waits && !is_doubted => compared.doubtful.push(one.id),
-                Found::OnlyItsKey => {}
-                // Another agent may have had it, so long ago that its key was deleted, too. Or the server has forgotten it.
-                Found::Nothing if waits && !is_doubted && !was_listed => compared.doubtful.push(one.id),
+                // Another agent may have sent it before a failover, or an operator requeued it after its row was deleted.
+                Found::KeyOnly if waits && !is_doubted => compared.doubtful.push(one.id),
+                Found::KeyOnly => {}
+                // Another agent may have sent it so long ago that its key has expired, or a failover lost the row.
+                Found::Nothing if waits && !is_doubted && !registered => compared.doubtful.push(one.id),
                 Found::Nothing | Found::Free if waits && !all_known => {}
                 Found::Nothing | Found::Free => self.insert_again(client, one).await?,
             }
@@ -224,7 +218,6 @@ impl Comparing<'_> {
         Ok(compared)
     }
 
-    /// What the server has under the key of a message whose row is not as it was.
     pub(super) async fn find(&self, client: &Client, mine: &Record) -> Result<Found, Error> {
         let row = client
             .query_typed_opt(
@@ -233,22 +226,21 @@ impl Comparing<'_> {
             )
             .await?;
         if let Some(row) = row {
-            return Ok(if row.get(0) { Found::Anothers } else { Found::Free });
+            return Ok(if row.get(0) { Found::OwnedByOther } else { Found::Free });
         }
         let key = "SELECT FROM onceward.outbox_key WHERE dedup_key = $1";
         let key = client.query_typed_opt(key, &[(&mine.message.dedup_key, Type::TEXT)]).await?;
-        Ok(if key.is_some() { Found::OnlyItsKey } else { Found::Nothing })
+        Ok(if key.is_some() { Found::KeyOnly } else { Found::Nothing })
     }
 
-    /// Puts back a row that the server has forgotten.
+    /// Restores a row that the database has lost.
     pub(super) async fn insert_again(&self, client: &Client, mine: &Record) -> Result<(), Error> {
         let (message, status) = (&mine.message, mine.status.in_outbox());
         let (key, id, class) = (&message.dedup_key, message.message_id.as_str(), message.class.as_str());
-        // If its program is just inserting the event again, this waits for it.
+        // Blocks while the application is inserting the same key again.
         let insert_key = "INSERT INTO onceward.outbox_key (dedup_key) VALUES ($1) ON CONFLICT DO NOTHING";
         client.execute_typed(insert_key, &[(key, Type::TEXT)]).await?;
-        // If it has done so, our row takes the place of that one. Another event under its key gets a key
-        // of its own, and waits for a person; unless another agent has put it back already.
+        // Our row replaces a reinserted duplicate. Different content moves to a conflict key and is held, unless that key exists.
         client
             .execute_typed(
                 "DELETE FROM onceward.outbox WHERE dedup_key = $1 AND status = 'PENDING'
@@ -272,7 +264,7 @@ impl Comparing<'_> {
                 &[(key, Type::TEXT)],
             )
             .await?;
-        // There is a row if this agent has claimed the event again already.
+        // Conflicts if this agent has already claimed the reinserted event.
         client
             .execute_typed(
                 "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, message_id, class, destination, priority,
@@ -294,7 +286,7 @@ impl Comparing<'_> {
                     (&message.traceparent, Type::TEXT),
                     (&message.created_at_ms, Type::INT8),
                     (&status, Type::TEXT),
-                    (&reason_there(mine), Type::TEXT),
+                    (&outbox_reason(mine), Type::TEXT),
                     (&mine.updated_at_ms, Type::INT8),
                     (self.agent, Type::TEXT),
                     (&message.ordering_key, Type::TEXT),

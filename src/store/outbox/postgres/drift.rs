@@ -11,7 +11,7 @@ use crate::store::db::migrate::POSTGRES;
 use crate::store::outbox::Row;
 use crate::store::outbox::drift::{Drift, Kind, Object, Shape};
 
-/// How often everything is compared while the triggers are unchanged.
+/// Interval of the full comparison while the triggers are unchanged.
 const COMPARE_EVERY: Duration = Duration::from_secs(10);
 
 /// Changes when a trigger on the outbox or its function changes. Deduplication depends on these, so this is read before every claim.
@@ -62,7 +62,6 @@ impl Server {
         Ok(drift)
     }
 
-    /// Compares the outbox with its expected schema.
     pub(crate) fn drift(&mut self) -> Result<Drift, DbError> {
         let version = self.format_version()?;
         let actual: Shape = self.ask(CATALOG, &[])?.iter().map(describe).collect();

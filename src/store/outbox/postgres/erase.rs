@@ -12,8 +12,7 @@ use crate::store::db::DbError;
 use crate::store::inbox::privacy::erase::cancel_reason;
 use crate::store::inbox::{Record, reason_in_outbox};
 
-/// A condition that keeps every text that can match the search whose needle is the given parameter. A text with few ASCII
-/// digits and other characters may have its digits in another script.
+/// An SQL prefilter for a recipient search. Keeps non-ASCII text with few ASCII digits, whose digits may be in another script.
 pub(super) fn may_match(text: &str, needle: &str) -> String {
     format!(
         "(strpos(lower(regexp_replace({text}, '[^0-9A-Za-z]', '', 'g')), {needle}) > 0
@@ -38,7 +37,6 @@ impl Server {
         Ok(rows)
     }
 
-    /// See [`SharedStore::request_cancels`](crate::store::outbox::shared::SharedStore::request_cancels).
     pub(crate) fn request_cancels(&mut self, keys: &[&str]) -> Result<Vec<(String, i64)>, DbError> {
         const HAS_OLD_AGENT: &str = "SELECT FROM onceward.agent WHERE seen_at IS NOT NULL AND onceward.release_order(version) < '{0,2,0}'";
         const INSERT: &str = "INSERT INTO onceward.outbox_request (dedup_key, action) SELECT unnest($1), 'cancel' RETURNING dedup_key, id";
@@ -59,7 +57,7 @@ impl Server {
         })
     }
 
-    /// Writes the final status of one of this agent's rows. While the agent is stopped, no relay does that.
+    /// While the agent is stopped, no relay writes the final status back.
     pub(crate) fn finish_own(&mut self, record: &Record, this: &str) -> Result<(), DbError> {
         let reason = reason_in_outbox(record.status, record.delivery.as_deref(), record.reason.as_deref());
         self.run(async |client| {
@@ -83,7 +81,6 @@ impl Server {
         })
     }
 
-    /// Cancels the rows that no agent has claimed, and wipes those and the finished ones.
     pub(crate) fn wipe(&mut self, rows: &[SharedRow]) -> Result<(), DbError> {
         const FOUND: &str = "(dedup_key, recipient) IN (SELECT * FROM unnest($1, $2))";
         let (keys, recipients): (Vec<&str>, Vec<&str>) =

@@ -15,18 +15,18 @@ impl PostgresOutbox {
         changes: &[StatusChange],
         wanted: &Wanted<'_>,
     ) -> Result<Vec<Row>, DbError> {
-        let (agent, run, claims) = (&self.agent, &self.run, wanted.most > 0 && self.has_right_clock);
-        // Of several changes of a message, only the last counts.
-        let mut to_tell = std::mem::take(&mut self.untold);
+        let (agent, run, claims) = (&self.agent, &self.run, wanted.most > 0 && self.clocks_agree);
+        // Keep only the last change of each message.
+        let mut to_write = std::mem::take(&mut self.deferred);
         for change in changes {
-            to_tell.retain(|known| known.message_id != change.message_id);
-            to_tell.push(change.clone());
+            to_write.retain(|known| known.message_id != change.message_id);
+            to_write.push(change.clone());
         }
-        // If this fails, they are compared and told again.
-        let told = std::mem::take(&mut self.told).max(changes.last().map_or(0, |last| last.change));
+        // After a failure the cursor stays reset, so that reconciliation writes these changes again.
+        let cursor = std::mem::take(&mut self.cursor).max(changes.last().map_or(0, |last| last.change));
         let done = self.server.run(async |client| {
             client.batch_execute(BEGIN).await?;
-            // Locks our own row, too: a person who gives our messages away has to wait.
+            // Also locks this agent's row, which blocks `source reassign`.
             let known = client
                 .execute_typed(
                     &format!(
@@ -39,22 +39,22 @@ impl PostgresOutbox {
                 client.batch_execute("ROLLBACK").await?;
                 return Ok(None);
             }
-            let untold = tell(client, agent, &to_tell, told).await?;
+            let deferred = write_changes(client, agent, &to_write, cursor).await?;
             let rows = if claims { claim(client, agent, wanted).await? } else { Vec::new() };
             client.batch_execute("COMMIT").await?;
-            Ok(Some((rows, untold)))
+            Ok(Some((rows, deferred)))
         })?;
-        self.doubts = done.is_none();
-        let Some((rows, untold)) = done else {
+        self.needs_reconcile = done.is_none();
+        let Some((rows, deferred)) = done else {
             return Err(self.server.error("this agent no longer owns some of its messages"));
         };
-        to_tell.retain(|change| untold.contains(&change.message_id));
-        (self.told, self.untold) = (told, to_tell);
+        to_write.retain(|change| deferred.contains(&change.message_id));
+        (self.cursor, self.deferred) = (cursor, to_write);
         Ok(rows)
     }
 }
 
-/// From here on, and not before, this agent may send them. Returns how many are still its own.
+/// The agent may send these rows only after this commits. Returns how many it still owns.
 async fn mark_published(
     client: &tokio_postgres::Client,
     agent: &String,
@@ -75,23 +75,22 @@ async fn mark_published(
         .await
 }
 
-/// Tells rows what became of their messages, up to the change `told`. Returns those that a program has locked, perhaps to delete them,
-/// and has not committed yet: they hear it later, and nobody waits for that.
-async fn tell(
+/// Writes statuses back, up to the change `cursor`. Skips the rows that an application has locked, and returns their ids.
+async fn write_changes(
     client: &tokio_postgres::Client,
     agent: &String,
     changes: &[StatusChange],
-    told: i64,
+    cursor: i64,
 ) -> Result<Vec<MessageId>, tokio_postgres::Error> {
     if changes.is_empty() {
         return Ok(Vec::new());
     }
-    // Other content under a key that the agent knows has the key KEY#FINGERPRINT there.
+    // The inbox stores a key conflict as KEY#FINGERPRINT, while its outbox row may have the plain key.
     let rows: Vec<(&str, &StatusChange)> = changes
         .iter()
         .flat_map(|one| {
-            let known_here = one.dedup_key.rsplit_once('#').map(|(key, _)| key);
-            [Some(one.dedup_key.as_str()), known_here].into_iter().flatten().map(move |key| (key, one))
+            let plain_key = one.dedup_key.rsplit_once('#').map(|(key, _)| key);
+            [Some(one.dedup_key.as_str()), plain_key].into_iter().flatten().map(move |key| (key, one))
         })
         .collect();
     let keys: Vec<&str> = rows.iter().map(|(key, _)| *key).collect();
@@ -121,13 +120,13 @@ async fn tell(
         )
         .await?;
     let locked: Vec<MessageId> = locked.iter().map(|row| MessageId::new(row.get::<_, String>(0))).collect();
-    // After a restart, all are told again from there on.
+    // The stored cursor stays before the first skipped change, so that a restart repeats it.
     let first_locked =
         changes.iter().filter(|one| locked.contains(&one.message_id)).map(|one| one.change).min();
     client
         .execute_typed(
             "UPDATE onceward.agent SET told = greatest(told, $2) WHERE id = $1",
-            &[(agent, Type::TEXT), (&first_locked.map_or(told, |first| first - 1), Type::INT8)],
+            &[(agent, Type::TEXT), (&first_locked.map_or(cursor, |first| first - 1), Type::INT8)],
         )
         .await?;
     let wiped = rows.iter().filter(|(_, one)| one.fingerprint.is_some());
@@ -150,7 +149,7 @@ async fn tell(
     Ok(locked)
 }
 
-/// Claims new rows, and returns them with those that were claimed before and never marked.
+/// Claims new rows. Also returns earlier claims that are not PUBLISHED yet.
 async fn claim(
     client: &tokio_postgres::Client,
     agent: &String,

@@ -35,7 +35,7 @@ impl SharedOutbox for PostgresOutbox {
     }
 
     fn prepare_to_stop(&mut self, timeout: Duration) {
-        (self.server.patience, self.told, self.untold) = (timeout, 0, Vec::new());
+        (self.server.timeout, self.cursor, self.deferred) = (timeout, 0, Vec::new());
     }
 
     fn leave(&mut self) -> Result<(), DbError> {

@@ -1,4 +1,4 @@
-//! Inserts messages as any program does. For the bridge from RabbitMQ, which several hosts can run.
+//! Inserts messages as an application would, for the bridges.
 
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
@@ -34,7 +34,7 @@ pub(super) async fn commit_durably(client: &Client, rows_inserted: u64) -> Resul
 }
 
 impl Server {
-    /// Which database this is, also after a failover.
+    /// Identifies the database. A failover does not change it.
     pub fn id(&mut self) -> Result<String, DbError> {
         let sql = "SELECT split_part(onceward.server_id(), '/', 1) || '/' || current_database()";
         Ok(self.ask(sql, &[])?[0].get(0))
@@ -68,20 +68,20 @@ impl Server {
         if refused.is_none() || rows.len() == 1 {
             return Ok(vec![refused; rows.len()]);
         }
-        // One of them was refused, and the server does not say which.
+        // The server does not say which row it refused, so bisect.
         let (first, rest) = rows.split_at(rows.len() / 2);
         Ok([self.insert(first)?, self.insert(rest)?].concat())
     }
 }
 
-/// Why a row can never be stored, if that is what went wrong. Other words than ours may repeat what is in it.
+/// The reason, if the error permanently rejects a row. Quotes only our trigger's messages, because PostgreSQL's may contain row data.
 fn refusal(error: &tokio_postgres::Error) -> Option<String> {
     let error = error.as_db_error()?;
     match error.code() {
         &SqlState::CHECK_VIOLATION => Some(error.message().trim_start_matches("onceward: ").to_owned()),
         // Also the refusal of all writes before a transaction ID wraparound. The trigger limits every indexed value.
         &SqlState::PROGRAM_LIMIT_EXCEEDED => None,
-        // It does not fit its column, or is nested too deeply.
+        // A value does not fit its column, or is nested too deeply.
         code if code.code().starts_with("22") || code.code().starts_with("54") => {
             Some(format!("PostgreSQL cannot store the message (SQLSTATE {})", code.code()))
         }

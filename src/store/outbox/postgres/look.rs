@@ -10,28 +10,28 @@ use crate::model::reason::ReasonCode;
 use crate::store::db::DbError;
 use crate::store::outbox::{Look, Permission};
 
-/// So long after it has heard from the server, an agent may begin to send what it has claimed there.
+/// How long after a heartbeat an agent may start requests for the messages that it has claimed.
 ///
-/// The times in the SQL here and beside this file follow from it: an agent shows itself every 5 s. After 25 s without a sign it sends
-/// nothing more: others have its share of the rates, and it may be started elsewhere. 30 s after a failover, all that are alive have
-/// come back. After 45 s and the longest request, its messages can be given away.
+/// The intervals in the SQL follow from this. A heartbeat is stored every 5 s. After 25 s without one, the agent loses its share of the
+/// rate limits and may start on another machine. 30 s after a failover, every live agent has noticed it. After 45 s plus the longest
+/// request timeout, the agent's messages can be reassigned.
 const LEASE: Duration = Duration::from_secs(20);
 
-/// Messages have times, and all agents have to mean about the same by them.
-const APART_MS: i64 = 300_000;
+/// All agents must roughly agree on send times and deadlines.
+const CLOCK_SKEW_MAX_MS: i64 = 300_000;
 
 impl PostgresOutbox {
     pub(super) fn heartbeat(&mut self) -> Result<Look, DbError> {
         let began = clock::mono();
         let me =
-            [(&self.agent as _, Type::TEXT), (&self.run as _, Type::TEXT), (&self.beat as _, Type::INT8)];
+            [(&self.agent as _, Type::TEXT), (&self.run as _, Type::TEXT), (&self.beats as _, Type::INT8)];
         let sql = "SELECT * FROM onceward.look($1, $2, $3)";
         let row = self.server.query(sql, &me)?.remove(0);
-        self.beat = row.get("beat");
-        self.looked_at = row.get("this_server");
-        self.has_right_clock = (clock::wall_ms() - row.get::<_, i64>("now_ms")).abs() < APART_MS;
-        if self.server.has_own_clock || !self.has_right_clock {
-            clock::compared(self.has_right_clock); // else it is the same clock
+        self.beats = row.get("beat");
+        self.last_server_id = row.get("this_server");
+        self.clocks_agree = (clock::wall_ms() - row.get::<_, i64>("now_ms")).abs() < CLOCK_SKEW_MAX_MS;
+        if self.server.has_own_clock || !self.clocks_agree {
+            clock::compared(self.clocks_agree); // a local database shares this clock
         }
         let is_known = row.get::<_, Option<bool>>("is_known").unwrap_or(false);
         // Whenever the database may have lost commits, it no longer knows any agent.
@@ -61,27 +61,27 @@ impl PostgresOutbox {
                     "the database was just set up or has failed over. Sending starts after 3 seconds for a new schema with new agents, and otherwise within 30 seconds",
                 ),
             )
-        } else if !self.has_right_clock {
+        } else if !self.clocks_agree {
             Some(ReasonCode::Clock.with("the database's clock differs from this server's by more than five minutes. Ingestion is suspended until the \
              clocks are synchronised"))
         } else {
             missing
         };
         let permission = Permission {
-            until: (is_known && !self.doubts).then(|| began + LEASE),
+            until: (is_known && !self.needs_reconcile).then(|| began + LEASE),
             agents: row.get::<_, i64>("agents_alive").clamp(1, 1_000) as u32,
             held,
             notice,
             is_new: row.get("is_new"),
         };
-        let waiting = if self.has_right_clock { row.get::<_, i64>("rows_waiting") as u32 } else { 0 };
+        let waiting = if self.clocks_agree { row.get::<_, i64>("rows_waiting") as u32 } else { 0 };
         if !is_known || permission.held.is_some() || permission.is_new {
-            // All is compared again, from what the server has heard for certain.
-            (self.told, self.untold) = (0, Vec::new());
+            // Reconcile from the cursor that the database has committed.
+            (self.cursor, self.deferred) = (0, Vec::new());
         }
         Ok(Look {
-            last_change: row.get::<_, Option<i64>>("told").unwrap_or(0).max(self.told),
-            waiting: waiting + self.untold.len() as u32,
+            last_change: row.get::<_, Option<i64>>("told").unwrap_or(0).max(self.cursor),
+            waiting: waiting + self.deferred.len() as u32,
             permission: Some(permission),
         })
     }

@@ -46,13 +46,11 @@ pub(crate) const REFUSE_OLD_AGENTS: &str =
     concat!("SELECT onceward.require_agents('", env!("CARGO_PKG_VERSION"), "');\n");
 
 impl Server {
-    /// Whether a migration has added this table yet.
     pub(super) fn has_table(&mut self, name: &'static str) -> Result<bool, DbError> {
         let sql = format!("SELECT pg_catalog.to_regclass('onceward.{name}') IS NOT NULL");
         self.run(async |client| client.query_typed_one(&sql, &[]).await?.try_get(0))
     }
 
-    /// Runs [`script`] in one transaction.
     pub(crate) fn migrate(&mut self, drift: &Drift) -> Result<(), DbError> {
         self.run(async |client| client.batch_execute(&script(drift)).await)?;
         match self.drift()? {
@@ -63,7 +61,6 @@ impl Server {
         }
     }
 
-    /// Runs [`REFUSE_OLD_AGENTS`].
     pub(crate) fn refuse_old_agents(&mut self) -> Result<(), DbError> {
         let sql = format!("{}; {REFUSE_OLD_AGENTS} COMMIT", super::BEGIN);
         self.run(async |client| client.batch_execute(&sql).await)

@@ -1,11 +1,10 @@
 //! An outbox in PostgreSQL, which several agents share. `schema.postgres.sql` has its tables.
 //!
-//! Why no message is sent by two agents: a row belongs to the agent in `claimed_by`, and an agent begins to send only after
-//! PostgreSQL has committed that the row is PUBLISHED *and* its own. So a row that is PUBLISHING was not sent by this agent, and can be
-//! given to another one at any time; one that is PUBLISHED may have been sent, and another agent gets it as ERROR. Until it has
-//! done so, the row is PUBLISHING with a `reason` that says so: `onceward.is_doubtful`.
+//! No message is sent by two agents: a row belongs to the agent in `claimed_by`, which sends it only after committing the status
+//! PUBLISHED. A PUBLISHING row was therefore not sent, and can be reassigned at any time. A PUBLISHED row may have been sent, so its
+//! next owner ingests it as ERROR. Until then, the row is PUBLISHING with a `reason` that `onceward.is_doubtful` recognizes.
 //!
-//! All of it works behind PgBouncer in transaction mode: nothing outlives a transaction, and statements have no names.
+//! To support PgBouncer in transaction mode, no state outlives a transaction, and statements are unnamed.
 
 mod agents;
 mod batches;
@@ -49,71 +48,65 @@ use crate::config::Route;
 use crate::store::db::DbError;
 use crate::store::inbox::{Record, StatusChange};
 
-/// New rows are looked for this often: behind PgBouncer nobody can wake us.
+/// Poll interval for new rows. LISTEN does not work behind PgBouncer.
 const POLL: Duration = Duration::from_millis(250);
 
-/// Begins a transaction that is on disk once it is committed, and that the server ends if we vanish. Nobody else's functions or
-/// operators come in between. JIT compilation would take far longer than any of our statements. Only a warning reveals that a commit
-/// has not waited for its standby.
+/// Begins a durable transaction, which the server aborts if the agent vanishes. The `search_path` excludes other users' functions and
+/// operators. JIT would take longer than any of our statements. Only a warning reveals that a commit did not wait for its standby.
 const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL synchronous_commit = on; SET LOCAL statement_timeout = '10s';
                      SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL search_path = pg_catalog, pg_temp;
                      SET LOCAL jit = off; SET LOCAL client_min_messages = warning";
 
-/// This agent is listed, this is its latest start, and it has compared its messages with this server.
+/// The agent is registered, `$2` is its latest run, and it has reconciled with this server.
 const IS_KNOWN: &str = "seen_at IS NOT NULL AND run = $2 AND compared = (SELECT onceward.server_id())";
 
-/// One agent's view of it.
+/// One agent's connection to a shared outbox.
 pub struct PostgresOutbox {
     server: Server,
     agent: String,
-    /// Which start of it this is. Empty until it has compared.
+    /// The id of this start of the agent. Empty before the first reconciliation.
     run: String,
-    /// The server's identity at the last look.
-    looked_at: Option<String>,
-    /// How often the server had seen this agent at the last look. It never counts down.
-    beat: Option<i64>,
-    /// When it was seen last in another place, by the server's clock. If that goes on, one of the two is a copy.
-    seen_elsewhere: Option<i64>,
+    last_server_id: Option<String>,
+    /// The database's heartbeat counter for this agent. A decrease reveals a restore.
+    beats: Option<i64>,
+    /// This agent's last heartbeat from another machine. If it advances, one of the two is a copy.
+    seen_elsewhere_ms: Option<i64>,
     opt_outs: OptOutReplica,
     waker: Waker,
-    /// Keys are remembered this long after their rows are gone.
-    keys: Duration,
-    /// Messages were not ours any more. They have to be compared.
-    doubts: bool,
-    /// Who shares the outbox. After a failover, the server may have forgotten one of them.
+    key_retention: Duration,
+    needs_reconcile: bool,
+    /// The registered agents, in case a failover loses one.
     agents: Vec<String>,
-    /// The last change of status that rows have heard of here, and changes that have to wait: a program has locked their rows.
-    told: i64,
-    untold: Vec<StatusChange>,
-    /// Old rows are looked for after this one.
-    cleaned_to: i64,
-    /// The server's clock shows about the same as this agent's. If not, it claims nothing.
-    has_right_clock: bool,
-    /// Whether `onceward.outbox_request` is known to exist.
-    has_requests: bool,
+    /// The last status change written back, and the changes deferred because an application has locked their rows.
+    cursor: i64,
+    deferred: Vec<StatusChange>,
+    retention_cursor: i64,
+    /// If false, the agent claims nothing.
+    clocks_agree: bool,
+    request_table_exists: bool,
     next_unowned_requests: Instant,
 }
 
 impl PostgresOutbox {
-    /// Connects to nothing yet. `agent` is its [`name_there`], `own` its `outbox.db`.
-    pub fn new(server: Server, agent: String, own: PathBuf, waker: Waker, keys: Duration) -> Self {
+    /// Does not connect yet. `agent` is the [`name_there`], and `own` the path of `outbox.db`.
+    pub fn new(server: Server, agent: String, own: PathBuf, waker: Waker, key_retention: Duration) -> Self {
         Self {
             opt_outs: OptOutReplica::new(&server.settings.name, own),
             server,
             agent,
             run: String::new(),
-            looked_at: None,
-            beat: None,
-            seen_elsewhere: None,
+            last_server_id: None,
+            beats: None,
+            seen_elsewhere_ms: None,
             waker,
-            keys,
-            doubts: false,
+            key_retention,
+            needs_reconcile: false,
             agents: Vec::new(),
-            told: 0,
-            untold: Vec::new(),
-            cleaned_to: 0,
-            has_right_clock: true,
-            has_requests: false,
+            cursor: 0,
+            deferred: Vec::new(),
+            retention_cursor: 0,
+            clocks_agree: true,
+            request_table_exists: false,
             next_unowned_requests: clock::mono(),
         }
     }
@@ -143,20 +136,20 @@ impl Outbox for PostgresOutbox {
         let comparing = Comparing {
             agent: &self.agent,
             runs,
-            looked_at: self.looked_at.as_deref(),
-            others: &self.agents,
+            last_server_id: self.last_server_id.as_deref(),
+            known_agents: &self.agents,
             mine,
-            told,
-            last,
+            cursor: told,
+            is_last: last,
         };
         let joined = self.server.run(async |client| comparing.run(client).await)?;
         self.run = runs.last().cloned().unwrap_or_default();
-        self.doubts &= !last;
-        self.has_requests = false; // a restored database may be from before the migration
+        self.needs_reconcile &= !last;
+        self.request_table_exists = false; // a restored database may be from before the migration
         match joined {
             Joined::Compared(compared) => Ok(Some(compared)),
             Joined::IsCopy => Ok(None),
-            Joined::SeenElsewhere(at_ms) => match self.seen_elsewhere.replace(at_ms) {
+            Joined::SeenElsewhere(at_ms) => match self.seen_elsewhere_ms.replace(at_ms) {
                 Some(before_ms) if before_ms < at_ms => Ok(None),
                 _ => Err(self.server.error(
                     "an agent with the same identity was just seen on another machine, or on this one before a reboot. \
@@ -204,12 +197,12 @@ impl Outbox for PostgresOutbox {
     }
 }
 
-/// The routes as `onceward.goes_to` knows them.
+/// The routes as arguments for `onceward.goes_to`.
 fn patterns(routes: &[Route]) -> (Vec<String>, Vec<&str>) {
     routes.iter().map(|route| (like(&route.kind), route.destination.as_str())).unzip()
 }
 
-/// A pattern as LIKE knows it.
+/// Converts a `*` pattern to a LIKE pattern.
 fn like(pattern: &str) -> String {
     pattern.replace('\\', "\\\\").replace('%', "\\%").replace('_', "\\_").replace('*', "%")
 }

@@ -43,7 +43,7 @@ impl Server {
     }
 }
 
-/// A disk snapshot keeps the server's identity, but the agents record it in `onceward.server` like a failover.
+/// Changes whenever commits may have been lost. A restored disk snapshot keeps the server id, but changes `onceward.server`.
 pub(super) fn epoch(server: &mut Server) -> Result<String, DbError> {
     let sql = "SELECT concat_ws('/', onceward.server_id(), (SELECT id || '/' || extract(epoch FROM since) FROM onceward.server))";
     Ok(server.query(sql, &[])?[0].get(0))

@@ -36,7 +36,7 @@ pub(super) fn pause_orders(server: &mut Server, this: &str) -> Result<Option<Pau
     let before_ms = clock::wall_ms();
     let rows = server.query(sql, &[(&this, Type::TEXT)])?;
     let after_ms = clock::wall_ms();
-    // The smallest offset that fits, so that a slow query does not look like a wrong clock.
+    // The smallest offset consistent with both readings, so that a slow query does not look like a wrong clock.
     let offset = |database_ms: i64| (before_ms - database_ms).max(0) + (after_ms - database_ms).min(0);
     let clock_offset_ms = rows.first().map_or(0, |row| offset(row.get("now_ms")));
     let orders =

@@ -1,4 +1,4 @@
-//! What people ask and do about a shared outbox.
+//! Operator queries and actions on a shared outbox.
 
 use tokio_postgres::types::{ToSql, Type};
 
@@ -14,12 +14,12 @@ use crate::store::outbox::shared::SearchPage;
 pub use crate::store::outbox::shared::{Among, Reassigned, SharedRow, SharingAgent};
 use crate::store::outbox::sqlite::waiting::OutboxPage;
 
-/// How a message stands, as far as its row tells: see [`reason_in_outbox`](crate::store::inbox::reason_in_outbox).
+/// Derives a message's inbox status from its row. See [`reason_in_outbox`](crate::store::inbox::reason_in_outbox).
 pub(super) const STATUS: &str = "CASE WHEN status NOT IN ('PUBLISHING', 'PUBLISHED') THEN status
                            WHEN status = 'PUBLISHING' OR reason IS NULL THEN 'PENDING'
                            WHEN reason ~ '^(HOLD|LIMIT_[A-Z_]+|ROW_CHANGED|OTHER_CONTENT|ADOPTED|MAY_BE_SENT):' THEN 'HELD' ELSE 'PARKED' END";
 
-/// No agent has it, or it is on its way to this one. (Written so that it fits the indexes.)
+/// Unclaimed, or claimed by agent `$1` but not yet PUBLISHED. The redundant terms match the partial indexes.
 const FREE: &str = "(status = 'PENDING' AND NOT is_aside OR status = 'PENDING' AND is_aside OR status = 'PUBLISHING' AND claimed_by = $1)";
 
 /// The endings of recipients that are not four digits, with one index lookup for each distinct ending.
@@ -30,8 +30,8 @@ const ODD_TAILS: &str = "WITH RECURSIVE known (tail) AS (
   SELECT tail FROM known WHERE tail !~ '^[0-9]{4}$'";
 
 impl Server {
-    /// What no agent has yet. Of each kind at most so many are counted.
-    pub fn waiting(&mut self, most: u32) -> Result<Load, DbError> {
+    /// Counts unclaimed messages, up to `limit` of each kind.
+    pub fn waiting(&mut self, limit: u32) -> Result<Load, DbError> {
         let rows = self.ask(
             "SELECT count(*) FILTER (WHERE due_ms <= now_ms) AS waiting, min(due_ms) FILTER (WHERE due_ms <= now_ms) AS oldest_ms,
                     count(*) FILTER (WHERE due_ms > now_ms) AS later, min(due_ms) FILTER (WHERE due_ms > now_ms) AS next_ms
@@ -42,7 +42,7 @@ impl Server {
                       AND (row.kind, row.destination, row.class, row.priority) = (kind.kind, kind.destination, kind.class, kind.priority)
                     ORDER BY coalesce(not_before_ms, 0), id LIMIT $1) AS row
                  UNION ALL (SELECT coalesce(not_before_ms, created_at_ms, 0) FROM onceward.outbox WHERE is_aside LIMIT $1)) AS row",
-            &[(&i64::from(most), Type::INT8)],
+            &[(&i64::from(limit), Type::INT8)],
         )?;
         let count = |row: &tokio_postgres::Row, column: &str| row.get::<_, i64>(column) as u32;
         let load = |row| Load {
@@ -62,7 +62,6 @@ impl Server {
         Ok(self.ask(sql, &[])?.iter().map(|row| row.get("id")).collect())
     }
 
-    /// The keys of rows that `this` agent has claimed and may not have stored yet.
     pub(crate) fn claimed_keys(&mut self, this: &str, limit: u32) -> Result<Vec<String>, DbError> {
         let sql =
             "SELECT dedup_key FROM onceward.outbox WHERE claimed_by = $1 AND status = 'PUBLISHING' LIMIT $2";
@@ -76,23 +75,22 @@ impl Server {
         Ok(self.rows(sql, &[(&name, Type::TEXT)], this)?.pop())
     }
 
-    /// Of messages that a person names, those that no agent has.
+    /// The unclaimed messages with these ids or keys.
     pub fn free(&mut self, names: &[String], this: &str) -> Result<Vec<SharedRow>, DbError> {
         let sql = format!("{FREE} AND (message_id = ANY ($2) OR dedup_key = ANY ($2))");
         self.rows(&sql, &[(&this, Type::TEXT), (&names, Type::TEXT_ARRAY)], this)
     }
 
-    /// Messages that a filter leaves and that `this` agent does not have, at most so many. (It may just have got some of them.)
+    /// Up to `limit` matching messages that `this` agent does not own, or is still ingesting.
     pub fn search(
         &mut self,
         filter: &Filter,
         routes: &[Route],
         this: &str,
-        most: u32,
+        limit: u32,
         among: Among,
     ) -> Result<Vec<SharedRow>, DbError> {
-        let rows =
-            self.search_page(filter, routes, this, SearchPage { among, before: i64::MAX, limit: most })?;
+        let rows = self.search_page(filter, routes, this, SearchPage { among, before: i64::MAX, limit })?;
         Ok(rows.into_iter().map(|(_, row)| row).collect())
     }
 
@@ -103,13 +101,14 @@ impl Server {
         this: &str,
         page: SearchPage,
     ) -> Result<Vec<(i64, SharedRow)>, DbError> {
-        let SearchPage { among, before, limit: most } = page;
+        let SearchPage { among, before, limit } = page;
         let search = filter.recipient(self.region);
         let (tail, needle) = search.as_ref().map(|search| (search.tail(), search.needle())).unzip();
         // SQL only narrows the recipients, so the limit applies afterwards.
-        let (may_match, limit) = (may_match("recipient", "$3"), search.is_none().then_some(i64::from(most)));
+        let (may_match, sql_limit) =
+            (may_match("recipient", "$3"), search.is_none().then_some(i64::from(limit)));
         let key = like(filter.key.as_deref().unwrap_or("*"));
-        // Other content under that key has its own fingerprint, too.
+        // An exact key also matches its conflicts, KEY#FINGERPRINT.
         let other = if filter.key.as_ref().is_some_and(|key| !key.contains('*')) { "#_:%" } else { "" };
         let kind = like(filter.kind.as_deref().unwrap_or("*"));
         let states = filter.states().unwrap_or(Status::ALL.to_vec());
@@ -135,7 +134,7 @@ impl Server {
                 (&kind, Type::TEXT),
                 (&filter.since_ms.unwrap_or(0), Type::INT8),
                 (&states, Type::TEXT_ARRAY),
-                (&limit, Type::INT8),
+                (&sql_limit, Type::INT8),
                 (&filter.undelivered, Type::BOOL),
                 (&filter.destination.as_deref().unwrap_or_default(), Type::TEXT),
                 (&kinds, Type::TEXT_ARRAY),
@@ -148,13 +147,12 @@ impl Server {
             rows.retain(|(_, row)| {
                 search.matches(&row.record.message.recipient, &row.record.message.payload)
             });
-            rows.truncate(most as usize);
+            rows.truncate(limit as usize);
         }
         Ok(rows)
     }
 
-    /// Gives rows that wait to `this` agent, which puts them on hold for that reason. Returns the ids of all that are on their way to it
-    /// then; none if it may not take any now.
+    /// Claims rows for `this` agent to ingest on hold, if it may claim now. Returns those of `ids` that it is ingesting.
     pub fn fetch(&mut self, ids: &[String], this: &str, reason: &str) -> Result<Vec<String>, DbError> {
         self.run(async |client| {
             client.batch_execute(&format!("{BEGIN}; SELECT FROM onceward.server FOR UPDATE")).await?;
@@ -177,12 +175,12 @@ impl Server {
         })
     }
 
-    /// The next rows of `this` agent after that one, for comparing.
-    pub fn page(&mut self, this: &str, after: i64, most: u32) -> Result<OutboxPage, DbError> {
+    /// The next page of `this` agent's rows, for comparison with the inbox.
+    pub fn page(&mut self, this: &str, after: i64, limit: u32) -> Result<OutboxPage, DbError> {
         let rows = self.ask(
             "SELECT id, dedup_key, message_id, status, (SELECT told FROM onceward.agent WHERE id = $1) AS told FROM onceward.outbox
               WHERE claimed_by = $1 AND id > $2 ORDER BY id LIMIT $3",
-            &[(&this, Type::TEXT), (&after, Type::INT8), (&i64::from(most), Type::INT8)],
+            &[(&this, Type::TEXT), (&after, Type::INT8), (&i64::from(limit), Type::INT8)],
         )?;
         let last_change = rows.first().and_then(|row| row.get("told")).unwrap_or(0);
         let rows = rows
@@ -217,7 +215,7 @@ impl Server {
         rows.iter().map(read).collect()
     }
 
-    /// Tries a transaction as the agent needs it, and returns what could make a failover forget messages.
+    /// Tests a transaction, and returns warnings about settings that can lose commits.
     pub fn check(&mut self) -> Result<Vec<&'static str>, DbError> {
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;
@@ -239,7 +237,7 @@ impl Server {
     }
 }
 
-/// Reads [`MESSAGE`] and what follows it.
+/// Reads the columns that `rows_with_ids` selects.
 fn shared_row(
     row: &tokio_postgres::Row,
     source: &str,
@@ -260,7 +258,7 @@ fn shared_row(
         wiped: message.recipient.is_empty(),
         ..Record::not_ingested(message, source)
     };
-    // This agent is about to write it down.
+    // A row that this agent is still ingesting counts as unclaimed.
     let is_on_its_way = is_claimed && agent.as_deref() == Some(this);
     Ok((row.try_get("id")?, SharedRow { record, agent: agent.filter(|_| !is_on_its_way) }))
 }

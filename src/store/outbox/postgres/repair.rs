@@ -10,10 +10,10 @@ UPDATE onceward.outbox AS o SET reason = 'MAY_BE_SENT: its dedup_key may have be
   FROM onceward.outbox_key AS k
  WHERE k.dedup_key = o.dedup_key AND o.status IN ('PENDING', 'PUBLISHING') AND o.reason IS NULL AND NOT k.xmin = o.xmin";
 
-/// What the triggers would have done meanwhile.
+/// Does the work that the missing triggers skipped.
 const RESTORE_ROWS: &str = include_str!("repair.sql");
 
-/// A request names its message by an id that it may lack, or that the repair may have replaced.
+/// Relinks unanswered requests to their messages, whose ids may be missing or replaced by the repair.
 const RELINK_REQUESTS: &str = "\
 UPDATE onceward.outbox_request AS r SET request_id = coalesce(nullif(request_id, ''), gen_random_uuid()::text),
        message_id = (SELECT message_id FROM onceward.outbox WHERE dedup_key = r.dedup_key)

@@ -76,7 +76,7 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
     })
 }
 
-/// See [`new_opt_outs`]. Readers of the log report a damaged row.
+/// The `related` argument of [`new_opt_outs`]. Skips damaged rows, which the log's readers report.
 async fn related(client: &Client, added: &[&LogEntry]) -> Result<Vec<LogEntry>, Error> {
     let subjects: Vec<String> =
         added.iter().filter(|entry| entry.can_cause_opt_out()).map(|entry| hash(entry.subject())).collect();

@@ -64,10 +64,10 @@ impl RequestTable for PostgresOutbox {
 type Parameter<'a> = (&'a (dyn ToSql + Sync), Type);
 
 impl PostgresOutbox {
-    /// Asks each time until the table exists: a request can follow the migration at once.
+    /// Caches only a positive result, because a request can follow the migration at once.
     fn has_request_table(&mut self) -> Result<bool, DbError> {
-        self.has_requests = self.has_requests || self.server.run(has_table)?;
-        Ok(self.has_requests)
+        self.request_table_exists = self.request_table_exists || self.server.run(has_table)?;
+        Ok(self.request_table_exists)
     }
 
     fn requests_of_claimed(&mut self, keys: &[&str]) -> Result<Vec<OutboxRequest>, DbError> {
@@ -95,7 +95,7 @@ impl PostgresOutbox {
 
     /// Leaves time between batches, because an agent claims no new messages while it ingests rows to cancel.
     fn handle_unowned(&mut self) -> Result<(), DbError> {
-        if self.has_right_clock && self.next_unowned_requests <= clock::mono() {
+        if self.clocks_agree && self.next_unowned_requests <= clock::mono() {
             self.server.commit("SELECT onceward.handle_unowned_requests($1)", (&self.agent, Type::TEXT))?;
             self.next_unowned_requests = clock::mono() + POLL;
         }
@@ -119,7 +119,6 @@ impl PostgresOutbox {
 }
 
 impl Server {
-    /// Inserts a request as an application would, and returns its row. `None` if the outbox needs a migration.
     pub(crate) fn request_reschedule(
         &mut self,
         key: &str,
@@ -137,7 +136,6 @@ impl Server {
         })
     }
 
-    /// `None` until an agent has answered.
     pub(crate) fn decision(&mut self, request: i64) -> Result<Option<Decision>, DbError> {
         let sql = "SELECT result, reason FROM onceward.outbox_request WHERE id = $1 AND result IS NOT NULL";
         let rows = self.ask(sql, &[(&request, Type::INT8)])?;
@@ -179,8 +177,8 @@ impl Server {
     }
 }
 
-/// Before an agent reclaims waiting messages whose rows are free or lost. Another agent may have answered their requests from the
-/// database alone, so those have to be applied in this agent's inbox too.
+/// Reopens the requests of waiting messages whose rows are unclaimed or lost, before this agent reclaims them. Another agent may have
+/// answered them from the database alone, so they must be applied to this inbox too.
 pub(super) async fn reopen(client: &Client, mine: &[Record]) -> Result<(), Error> {
     let keys: Vec<&String> =
         mine.iter().filter(|one| !one.status.is_finished()).map(|one| &one.message.dedup_key).collect();

@@ -12,10 +12,10 @@ impl PostgresOutbox {
         before_ms: i64,
         is_retained: &dyn Fn(&str) -> bool,
     ) -> Result<bool, DbError> {
-        let (after, keys_ms) = (self.cleaned_to, clock::ms(self.keys));
+        let (after, keys_ms) = (self.retention_cursor, clock::ms(self.key_retention));
         let (next, keys) = self.server.run(async |client| {
             client.batch_execute(BEGIN).await?;
-            // The time of the claim is by the server's clock, which covers other agents' rows.
+            // `claimed_at_ms` comes from the database's clock, which protects the rows of an agent whose clock is wrong.
             let page = client
                 .query_typed_one(
                     "WITH page AS MATERIALIZED (SELECT id, message_id, status, updated_at_ms, claimed_at_ms FROM onceward.outbox
@@ -30,7 +30,7 @@ impl PostgresOutbox {
                 .await?;
             let old = page.try_get::<_, Vec<i64>>("ids")?.into_iter().zip(page.try_get::<_, Vec<&str>>("message_ids")?);
             let ids: Vec<i64> = old.filter(|(_, message_id)| !is_retained(message_id)).map(|(id, _)| id).collect();
-            // Their keys stay. What a program has locked stays, too, until the next time.
+            // The keys stay. Rows that an application has locked are left for the next pass.
             let delete = "DELETE FROM onceward.outbox WHERE id IN (SELECT id FROM onceward.outbox WHERE id = ANY ($1) FOR UPDATE SKIP LOCKED)";
             client.execute_typed(delete, &[(&ids, Type::INT8_ARRAY)]).await?;
             let keys = client
@@ -44,7 +44,7 @@ impl PostgresOutbox {
             client.batch_execute("COMMIT").await?;
             Ok((page.try_get::<_, Option<i64>>("next")?, keys))
         })?;
-        self.cleaned_to = next.unwrap_or(0);
+        self.retention_cursor = next.unwrap_or(0);
         Ok(super::reports::delete_expired(&mut self.server)? || next.is_some() || keys > 0)
     }
 }

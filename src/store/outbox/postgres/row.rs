@@ -9,7 +9,6 @@ use crate::model::reason::{Holds, Reason, ReasonCode};
 use crate::store::inbox::InitialStatus;
 use crate::store::outbox::{Place, Row};
 
-/// What [`read`] reads.
 pub(super) const MESSAGE: &str = "id, message_id, dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, \
                        expires_at_ms, traceparent, created_at_ms, reason, ordering_key";
 

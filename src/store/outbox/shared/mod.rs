@@ -29,7 +29,7 @@ pub(crate) fn connect(source: &SourceSettings) -> Result<Box<dyn SharedStore>, D
     }
 }
 
-/// How an agent is called there. Two names for one database, by mistake, are two agents: else each message would go twice.
+/// An agent's name in a shared outbox. It includes the source, so that a database configured twice does not send each message twice.
 pub fn name_there(agent: &str, source: &str) -> String {
     format!("{agent}:{source}")
 }

@@ -1,5 +1,4 @@
-//! Applies a shared outbox's log of opt-outs and removals to `suppress` in this agent's `outbox.db`. `relay/shared/opt_outs.rs` has the
-//! other direction.
+//! Applies a shared outbox's opt-out log to `suppress` in `outbox.db`. `engine/relay/shared/opt_outs.rs` has the other direction.
 
 use std::collections::{BTreeMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
@@ -17,9 +16,9 @@ use crate::store::inbox::{self, Inbox};
 use crate::store::outbox::suppress::rows;
 use crate::store::outbox::suppress::search::Matches;
 
-/// Repeating an opt-out gives its row the later time, even if the insert is ignored. Otherwise an earlier removal that is still on its
-/// way would lift it. A value that is too large for milliseconds is replaced too, because no removal could lift that row. This
-/// does not depend on the local clock, which may be wrong. Programs may write seconds, and use a SQLite without `iif`.
+/// Repeating an opt-out updates its time even if the insert is ignored, so that an earlier removal that arrives late does not lift it.
+/// A time too large for milliseconds is replaced too, because no removal could lift that row. The local clock may be wrong, so it is not
+/// used. Applications may write seconds, and may use a SQLite without `iif`.
 const RENEW_ON_INSERT: &str = "
     CREATE TRIGGER IF NOT EXISTS suppress_renew BEFORE INSERT ON suppress
     BEGIN
@@ -174,8 +173,8 @@ impl OptOutReplica {
         let row = |text| OptOutRow::new(text, &change.scope, change.note.as_deref(), change.at_ms);
         let (verbatim, stored) =
             (row(&change.recipient), recipient::stored_form(&change.recipient, self.region));
-        // A program's own row must not come back in a second spelling, which its DELETE would miss. The table refuses an empty
-        // recipient; a blank one is stored, so that `check` reports it.
+        // Keep the spelling of an application's own row, because its DELETE would miss a normalized copy. Also keep a blank recipient,
+        // which `check` reports; the table would refuse an empty one.
         let keeps_spelling = stored.is_empty() || rows::exists(outbox, &verbatim.identity)?;
         Ok(if keeps_spelling { verbatim } else { row(&stored) })
     }

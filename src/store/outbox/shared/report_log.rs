@@ -47,7 +47,6 @@ impl LogEntry {
     }
 }
 
-/// An opt-out of the recipient of a message.
 pub(crate) struct MessageOptOut<'a> {
     pub(crate) message_id: &'a str,
     pub(crate) scope: OptOut,

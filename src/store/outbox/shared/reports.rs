@@ -26,7 +26,7 @@ pub(crate) struct ReportExchange {
 
 struct Log {
     store: Box<dyn SharedStore>,
-    /// The last failure. Callers that were waiting for the lock by then do not each wait for a timeout.
+    /// Callers that were waiting for the lock during a failure share its error, instead of each waiting for a timeout.
     failure: Option<(Instant, String)>,
 }
 
@@ -71,7 +71,7 @@ impl ReportExchange {
         }
     }
 
-    /// Makes the reports durable for their owners.
+    /// Appends the reports about other agents' messages to the shared logs.
     pub(crate) fn pass_on(&self, Stored { mut taken, foreign }: Stored) -> Result<ReportsTaken, String> {
         if !foreign.is_empty() {
             let entries: Vec<LogEntry> = foreign.into_iter().map(LogEntry::Report).collect();

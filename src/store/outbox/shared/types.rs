@@ -6,12 +6,12 @@ use crate::policy::consent::OptOut;
 use crate::store::inbox::Record;
 use crate::store::inbox::shared::pauses::PauseOrder;
 
-/// A message as its row tells it.
+/// A message as read from a shared outbox.
 #[derive(Clone, Debug)]
 pub struct SharedRow {
-    /// What is known here. PENDING: it has not ended, and waits for no person.
+    /// PENDING stands for any unfinished message that needs no attention.
     pub record: Record,
-    /// Which agent has it. None: it still waits for one.
+    /// The owning agent. `None` if the row is unclaimed.
     pub agent: Option<String>,
 }
 
@@ -20,30 +20,29 @@ pub struct SharedRow {
 pub struct SharingAgent {
     /// Its id.
     pub id: String,
-    /// Whether it is the one that asks.
+    /// Whether it is the agent that answers this request.
     pub is_this: bool,
-    /// Its program's version.
+    /// Its Onceward version.
     pub version: String,
-    /// When it was last seen, by the server's clock, UTC milliseconds. None: its messages were given to another agent.
+    /// Its last heartbeat by the database's clock, in UTC milliseconds. Null once its messages were reassigned.
     pub seen_at_ms: Option<i64>,
-    /// So many messages are with it, and not finished or in ERROR.
+    /// The number of its messages that are unfinished or in ERROR.
     pub holds: i64,
-    /// Since when the oldest of them, UTC milliseconds.
+    /// When the oldest of those messages was claimed, in UTC milliseconds.
     pub since_ms: Option<i64>,
 }
 
-/// Where to search.
+/// The scope and order of a search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Among {
-    /// All that this agent does not have, newest first.
+    /// Messages that this agent does not own, newest first.
     All,
-    /// What no agent has, newest first.
+    /// Unclaimed messages, newest first.
     Waiting,
-    /// The same, oldest first.
+    /// Unclaimed messages, oldest first.
     WaitingInLine,
 }
 
-/// One page of a search.
 #[derive(Clone, Copy)]
 #[cfg_attr(not(feature = "postgres"), allow(dead_code))]
 pub(crate) struct SearchPage {
@@ -53,29 +52,28 @@ pub(crate) struct SearchPage {
     pub(crate) limit: u32,
 }
 
-/// What was given to another agent.
+/// The result of `source reassign`.
 pub enum Reassigned {
-    /// So it was done.
+    /// The numbers of affected messages.
     Done {
-        /// So many may have been sent, and become ERROR.
+        /// Possibly sent; they become ERROR.
         doubtful: u64,
-        /// So many were never claimed, as far as the server remembers. They become HELD.
+        /// Possibly sent in commits that a failover lost; they become HELD.
         held: u64,
-        /// So many go out.
+        /// Certainly not sent; they are queued again.
         free: u64,
     },
-    /// The agent was seen so many seconds ago, and it has to be so many.
+    /// The agent may be alive: the seconds since its last heartbeat, and the seconds required.
     TooEarly(i64, i64),
 }
 
-/// What an import has found.
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct ImportCounts {
     pub(crate) total: u64,
     pub(crate) added: u64,
     /// Events that the application had already inserted again, and that no agent had claimed yet.
     pub(crate) held: u64,
-    /// The same, but claimed: the import came too late for them.
+    /// Reinserted events that were already claimed, so the import came too late.
     pub(crate) claimed: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Reading an outbox anew, as a whole, to take it over from another agent. The file is open only for one batch at a time.
+//! Reads a whole outbox for `onceward adopt`. The file is open only for one batch at a time.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ use crate::store::inbox::recovery::adopt::RowState;
 use crate::store::inbox::{InitialStatus, RESTORE_TOKEN};
 use crate::store::outbox::{Place, Row, Source};
 
-/// The agent that a file belongs to, if it belongs to one.
+/// The agent that owns a file, if any.
 pub fn served_by(source: &Source) -> Result<Option<String>, DbError> {
     let outbox = OutboxFile::open(&source.path, Use::Application)?;
     let found = meta(&outbox, "name").and_then(|name| Ok((name, meta(&outbox, "served_by")?)));
@@ -26,12 +26,11 @@ pub fn served_by(source: &Source) -> Result<Option<String>, DbError> {
     }
 }
 
-/// See [`RESTORE_TOKEN`].
 pub(crate) fn restore_token(path: &Path) -> Result<Option<String>, DbError> {
     meta(&OutboxFile::open(path, Use::Application)?, RESTORE_TOKEN).map_err(|error| DbError::new(path, error))
 }
 
-/// The next rows after that one, each with what the outbox knows of it.
+/// The rows after `id`, each with its state in the outbox.
 pub(crate) fn states_after(path: &Path, id: i64, limit: u32) -> Result<Vec<(Row, RowState)>, DbError> {
     let outbox = OutboxFile::open(path, Use::Application)?;
     let rows = || -> rusqlite::Result<_> {
@@ -89,7 +88,7 @@ pub(crate) fn answered_cancels(path: &Path, after: i64, limit: u32) -> Result<Ve
     cancels().map_err(|error| DbError::new(path, error))
 }
 
-/// From now on the file belongs to this agent, and no other one claims anything there.
+/// Makes `agent` the file's owner, so that no other agent can claim its rows.
 pub fn take(source: &Source, agent: &str) -> Result<(), DbError> {
     let outbox = OutboxFile::open(&source.path, Use::Application)?;
     outbox.execute(BIND, [&source.name, agent]).map(drop).map_err(|error| DbError::new(&source.path, error))

@@ -27,7 +27,7 @@ const EARLIER_IN_LINE: &str = "
     SELECT id FROM outbox WHERE ordering_key = (SELECT ordering_key FROM outbox WHERE id = ?1) AND id < ?1
        AND (status = 'PENDING' OR status = 'PUBLISHING') ORDER BY id";
 
-/// Claims up to `limit` new rows, including those that were claimed before and never marked.
+/// Claims up to `limit` rows, including earlier claims that are not PUBLISHED yet.
 pub(super) fn claim(tx: &OutboxFile, version: u32, limit: u32) -> rusqlite::Result<Vec<Row>> {
     let ids = if version >= PRIORITY_VERSION {
         by_priority(tx, limit as usize)?

@@ -61,7 +61,6 @@ fn is_tolerable(file: &OutboxFile, Difference { object, is_missing }: &Differenc
     }
 }
 
-/// Compares a file with its expected schema.
 pub(crate) fn inspect(path: &Path) -> Result<Drift, DbError> {
     let file = OutboxFile::open(path, Use::Application)?;
     file.snapshot()

@@ -62,7 +62,7 @@ impl Eraser {
         Ok(found)
     }
 
-    /// An open row needs its erased message in the inbox. Conflicts are wiped in place, because the relay deletes them by id.
+    /// Skips an open row unless the inbox has its erased message. Conflicts are wiped in place, because the relay deletes them by id.
     pub(crate) fn wipe(&self, rows: &[CustomerRow], erased: &[Option<Record>]) -> rusqlite::Result<()> {
         let tx = self.0.transaction_with_behavior(TransactionBehavior::Immediate)?;
         for (row, record) in rows.iter().zip(erased) {

@@ -53,7 +53,6 @@ impl OutboxFile {
         })
     }
 
-    /// See [`db::wal::try_make_durable`].
     pub(crate) fn try_make_durable(&mut self) -> Result<()> {
         Ok(db::wal::try_make_durable(&mut self.connection)?)
     }

@@ -20,7 +20,7 @@ pub(crate) struct Installed {
     pub(crate) drift: Drift,
 }
 
-/// Like [`install`]. Without `table`, an existing outbox keeps its name and a new one is called `outbox`.
+/// Without `table`, an existing outbox keeps its name and a new one is called `outbox`.
 pub(crate) fn install_as(
     path: &Path,
     source: &str,

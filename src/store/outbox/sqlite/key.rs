@@ -26,9 +26,9 @@ pub(super) fn is_verbatim(key: &str) -> bool {
     !key.contains('#') && !key.starts_with(BINARY_KEY_PREFIX)
 }
 
-/// The outbox rows that stand for a message and that the agent has taken over.
+/// The ids of the ingested outbox rows of a message.
 pub(super) fn rows_of(outbox: &OutboxFile, key: &str, message_id: &MessageId) -> rusqlite::Result<Vec<i64>> {
-    // A message that was set aside for its other content is known as KEY#FINGERPRINT.
+    // The inbox stores a key conflict as KEY#FINGERPRINT.
     let without_fingerprint = key.rsplit_once('#').map(|(key, _)| key);
     let bytes = original_bytes(key);
     let as_text = bytes.as_deref().map(|bytes| ToSqlOutput::Borrowed(ValueRef::Text(bytes)));

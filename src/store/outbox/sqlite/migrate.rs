@@ -20,7 +20,7 @@ const NO_CASCADE: &str = "PRAGMA foreign_keys = OFF;\n";
 /// The migration to this version recreates `outbox_conflict` and `outbox_meta`.
 const COLUMN_TYPES_VERSION: u32 = 5;
 
-/// A file, and what the agent knows about it in case the file has lost it.
+/// A file to migrate, with the metadata to restore if the file has lost it.
 pub(crate) struct Migration<'a> {
     pub(crate) path: &'a Path,
     pub(crate) source: &'a str,

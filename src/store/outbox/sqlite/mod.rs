@@ -1,7 +1,7 @@
 //! An outbox in SQLite: `outbox.db`, or the same tables in an application's own file.
 //!
-//! An application's file is open only while the relay works in it: an idle connection would damage the file when somebody
-//! copies a backup over it. Its journal mode stays as the application has it.
+//! An application's file keeps its journal mode, and is open only while the relay works in it: an idle connection would corrupt a
+//! backup that is copied over the file.
 
 pub mod adopt;
 pub(crate) mod batches;
@@ -46,15 +46,14 @@ use crate::store::inbox::StatusChange;
 const BIND: &str =
     "INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('name', ?1), ('served_by', ?2), ('told', 0)";
 
-/// One file.
+/// A relay's connection to one SQLite outbox.
 pub struct SqliteOutbox {
     source: Source,
-    /// The agent that this outbox belongs to.
     agent: String,
     connection: Option<OutboxFile>,
-    /// Of `outbox.db`: a sync of its WAL may have failed before it was opened. See [`db::wal`].
+    /// Only for `outbox.db`: a sync of its WAL may have failed before it was opened. See [`db::wal`].
     wal_in_doubt: bool,
-    /// Of `outbox.db`, which must not be replaced under the agent. Applications do so with their files.
+    /// Only for `outbox.db`, which must not be replaced while the agent runs. An application may replace its own file.
     place: Option<FilePlace>,
     watch: Watch,
     detector: drift::Detector,
@@ -62,14 +61,13 @@ pub struct SqliteOutbox {
     drift: Drift,
     schema_cookie: i64,
     pace: Pace,
-    /// Old rows are looked for after this one.
-    cleaned_to: i64,
+    retention_cursor: i64,
     /// The ids of the last requests that this agent made durable.
     synced_requests: HashSet<String>,
 }
 
 impl SqliteOutbox {
-    /// Opens nothing yet.
+    /// Does not open the file yet.
     pub fn new(source: Source, agent: &str, waker: Waker) -> Self {
         let watch = Watch::new(&source.path, waker);
         Self {
@@ -83,7 +81,7 @@ impl SqliteOutbox {
             drift: Drift::default(),
             schema_cookie: 0,
             pace: Pace::default(),
-            cleaned_to: 0,
+            retention_cursor: 0,
             synced_requests: HashSet::new(),
         }
     }
@@ -110,7 +108,7 @@ impl SqliteOutbox {
         }
         check_owner(&snapshot, &self.source, &self.agent)?;
         drop(snapshot);
-        keep_log_short(file.connection()).map_err(failed)?;
+        keep_wal_short(file.connection()).map_err(failed)?;
         self.place = self.is_own().then(|| FilePlace::of(path));
         self.connection = Some(file);
         self.wal_in_doubt = self.is_own();
@@ -118,7 +116,7 @@ impl SqliteOutbox {
         Ok(())
     }
 
-    /// Runs `work` on the open file, and gives its errors the file's name.
+    /// Runs `work` on the open file, and closes the file after an error.
     fn with<T>(&mut self, work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>) -> Result<T, DbError> {
         self.connect()?;
         let Some(connection) = &mut self.connection else {
@@ -166,13 +164,13 @@ impl Outbox for SqliteOutbox {
         changes: &[StatusChange],
         wanted: &Wanted<'_>,
     ) -> Result<Vec<Row>, DbError> {
-        let most = wanted.most;
+        let limit = wanted.most;
         let (own, agent) = (self.is_own(), self.agent.clone());
         std::thread::sleep(self.pace.pause(clock::mono()));
         let (rows, data_version, commit_began) = self.with(|connection| {
             if own {
-                // What only tells a status may be lost in a power cut: it is told again.
-                connection.execute_batch(if most > 0 {
+                // A status write-back needs no sync, because it is repeated if a power cut loses it.
+                connection.execute_batch(if limit > 0 {
                     "PRAGMA synchronous = FULL"
                 } else {
                     "PRAGMA synchronous = NORMAL"
@@ -186,7 +184,7 @@ impl Outbox for SqliteOutbox {
             let data_version = tx.prepare_cached("PRAGMA data_version")?.query_row([], |row| row.get(0))?;
             mark_published(&tx, taken)?;
             write_changes(&tx, changes)?;
-            let rows = if most > 0 { claim::claim(&tx, version, most)? } else { Vec::new() };
+            let rows = if limit > 0 { claim::claim(&tx, version, limit)? } else { Vec::new() };
             let commit_began = clock::mono();
             tx.commit()?;
             Ok((rows, data_version, commit_began))
@@ -249,9 +247,8 @@ fn meta(connection: &OutboxFile, key: &str) -> rusqlite::Result<Option<String>> 
         .optional()
 }
 
-/// We write far more into the log than the programs do. Copying it back is our work, before it is long enough for SQLite to
-/// let a program do it in the middle of its own commit.
-fn keep_log_short(connection: &Connection) -> rusqlite::Result<()> {
+/// The relay writes most of the WAL, so it checkpoints early. Otherwise an application's commit would pay for the checkpoint.
+fn keep_wal_short(connection: &Connection) -> rusqlite::Result<()> {
     connection.query_row("PRAGMA wal_autocheckpoint = 500", [], |_| Ok(()))
 }
 
@@ -277,17 +274,17 @@ fn check_owner(connection: &OutboxFile, source: &Source, agent: &str) -> Result<
     Ok(())
 }
 
-/// Writes under which name, and for which agent, this file is served. `told` begins anew: this agent's numbers are its own.
+/// Records the file's source name and owner. Resets the write-back cursor `told`, because each agent numbers its own changes.
 pub fn bind(connection: &Connection, name: &str, agent: &str) -> rusqlite::Result<()> {
     connection.execute(BIND, [name, agent]).map(drop)
 }
 
-/// Commits something that changes nothing.
+/// Tests write access with a no-op UPDATE.
 pub fn prove(connection: &Connection) -> rusqlite::Result<()> {
     connection.execute("UPDATE outbox_meta SET value = value WHERE key = 'schema'", []).map(drop)
 }
 
-/// Where `outbox.db` lies.
+/// The path of `outbox.db`.
 pub fn own_path(state_dir: &Path) -> PathBuf {
     state_dir.join("outbox/outbox.db")
 }

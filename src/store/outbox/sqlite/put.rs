@@ -1,4 +1,4 @@
-//! Puts messages into `outbox.db`, as any program does.
+//! Inserts messages into `outbox.db`, as an application would.
 
 use rusqlite::{Connection, Error, OptionalExtension, TransactionBehavior, params};
 
@@ -7,16 +7,16 @@ use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 
-/// What became of a message.
+/// The result of inserting a message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Inserted {
-    /// It is new; this is its id.
+    /// Inserted with this id.
     New(String),
-    /// It is there already, under this id.
+    /// A duplicate of the message with this id.
     Same(String),
-    /// Its key stands for another content, which has this id.
+    /// A key conflict with the message that has this id.
     OtherContent(String),
-    /// The outbox refuses it: `priority must be 0 to 9`.
+    /// Rejected with a reason, such as `priority must be 0 to 9`.
     Refused(String),
 }
 
@@ -66,7 +66,7 @@ fn put_one(tx: &Connection, message: &Message) -> rusqlite::Result<Inserted> {
     if let Some((id, known)) = &first
         && !fingerprint::tells_apart(known, &fingerprint::of(message))
     {
-        return Ok(Inserted::Same(String::clone(id))); // the same content in other words is no conflict
+        return Ok(Inserted::Same(String::clone(id))); // equivalent content is not a conflict
     }
     let scheduled = message.not_before_ms > 0;
     let inserted = tx

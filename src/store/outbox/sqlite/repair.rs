@@ -143,8 +143,8 @@ fn with_their_columns(new: &Definition, old: &Definition, columns: &[Column]) ->
     format!("{list}{theirs}{end}")
 }
 
-/// Of rows with the same key, the one that the agent took first keeps it. Unfinished others go where the trigger would have put them,
-/// so that the agent ignores a repeat and holds different content. Finished others stay under a derived key.
+/// Among rows with the same key, the first claimed one keeps it. Unfinished duplicates move to the conflict table, so that the agent
+/// ignores a repeat and holds different content. Finished duplicates get a derived key.
 fn separate_duplicates(table: &str) -> [String; 3] {
     let is_duplicate = format!(
         "rowid IN (SELECT at FROM (

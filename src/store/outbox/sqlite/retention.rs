@@ -11,7 +11,7 @@ impl SqliteOutbox {
     ) -> Result<bool, DbError> {
         const PAGE: &str =
             "SELECT id, message_id, status, updated_at_ms FROM outbox WHERE id > ?1 ORDER BY id LIMIT 10000";
-        let after = self.cleaned_to;
+        let after = self.retention_cursor;
         let next = self.with(|connection| {
             let last: Option<i64> = connection.query_row(
                 &format!("SELECT CASE count(*) WHEN 10000 THEN max(id) END FROM ({PAGE})"),
@@ -35,7 +35,7 @@ impl SqliteOutbox {
             }
             Ok(if old.len() == 500 { old.last().map(|(id, _)| *id) } else { last })
         })?;
-        self.cleaned_to = next.unwrap_or(0);
+        self.retention_cursor = next.unwrap_or(0);
         Ok(next.is_some())
     }
 }

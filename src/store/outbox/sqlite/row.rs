@@ -15,7 +15,7 @@ pub(super) const MESSAGE: &str =
     "dedup_key, kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms,
                        expires_at_ms, traceparent, created_at_ms";
 
-/// Reads a row as far as it can be read. Only a damaged file, or a careless hand, puts text into a number.
+/// A value of the wrong type, from corruption or a manual edit, parks the message instead of failing the read.
 pub(super) fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
     let row = db::NamedRow::new(row)?;
     let unreadable = std::cell::Cell::new(None);

@@ -83,7 +83,7 @@ const INSERT: &str =
     "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES ('ORDER:7', 'K', '1', '{}')";
 const OTHER: &str =
     "INSERT INTO outbox (dedup_key, kind, recipient, payload) VALUES ('ORDER:7', 'K', '2', '{}')";
-/// What an old copy of the file looks like to us: rows are missing, and the last number is smaller.
+/// Simulates a restored outbox: rows are missing, and the write-back cursor has decreased.
 const OLD_COPY: &str = "DELETE FROM outbox; UPDATE outbox_meta SET value = 0 WHERE key = 'told'";
 
 #[test]

@@ -1,4 +1,4 @@
-//! What the agent has not taken over yet, for people who ask. Only reads, and gives up soon where the file is locked.
+//! Read-only operator queries about rows that are not ingested yet.
 
 use std::path::Path;
 
@@ -12,16 +12,15 @@ use crate::store::db::{DbError, Lossy, Use};
 use crate::store::inbox::Filter;
 use crate::store::outbox::{Place, Row};
 
-/// The agent may have a row on its disk that is still to be marked PUBLISHED. Such rows are at the front of the queue.
+/// How many rows at the front of the queue may be in the inbox without being marked PUBLISHED.
 const CLAIMED_MAX: u32 = 512;
 
-/// How many messages wait in an outbox, and since when the oldest, UTC milliseconds. `is_taken` knows the keys that the
-/// agent has on its disk.
+/// The number of waiting rows, and the oldest one's creation time in UTC milliseconds. `is_taken` tells if the inbox has a key.
 pub fn count(
     path: &Path,
     is_taken: impl Fn(&str) -> rusqlite::Result<bool>,
 ) -> Result<(u32, Option<i64>), DbError> {
-    look(path, |outbox| {
+    with_file(path, |outbox| {
         let outbox = outbox.snapshot()?;
         let mut count: u32 = outbox.query_row(
             "SELECT count(*) FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING'",
@@ -66,9 +65,9 @@ pub(crate) fn list_before(
     path: &Path,
     filter: &Filter,
     before: i64,
-    most: u32,
+    limit: u32,
 ) -> Result<Vec<Row>, DbError> {
-    look(path, |outbox| matching(outbox, region, filter, before, most))
+    with_file(path, |outbox| matching(outbox, region, filter, before, limit))
 }
 
 fn matching(
@@ -76,9 +75,9 @@ fn matching(
     region: Region,
     filter: &Filter,
     before: i64,
-    most: u32,
+    limit: u32,
 ) -> rusqlite::Result<Vec<Row>> {
-    let mut values: Vec<Value> = vec![most.into(), before.into()];
+    let mut values: Vec<Value> = vec![limit.into(), before.into()];
     let mut conditions = filter.conditions(&mut values);
     if let Some(since_ms) = filter.since_ms {
         values.push(since_ms.into());
@@ -89,10 +88,10 @@ fn matching(
     find(outbox, &format!("AND +id < ?2 {conditions} ORDER BY id DESC LIMIT ?1"), values)
 }
 
-/// The one with this message id or key.
+/// The waiting row with this message id or key.
 pub fn named(path: &Path, name: &str) -> Result<Option<Row>, DbError> {
     let sql = "AND (message_id = ?1 OR dedup_key = ?1) ORDER BY message_id = ?1 DESC LIMIT 1";
-    Ok(look(path, |outbox| find(outbox, sql, vec![name.to_owned().into()]))?.pop())
+    Ok(with_file(path, |outbox| find(outbox, sql, vec![name.to_owned().into()]))?.pop())
 }
 
 fn find(outbox: &OutboxFile, and: &str, values: Vec<Value>) -> rusqlite::Result<Vec<Row>> {
@@ -104,23 +103,23 @@ fn find(outbox: &OutboxFile, and: &str, values: Vec<Value>) -> rusqlite::Result<
         .collect()
 }
 
-fn look<T>(path: &Path, work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>) -> Result<T, DbError> {
-    // Whoever opens a file whose program has died in a transaction must be able to take that back.
+fn with_file<T>(path: &Path, work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>) -> Result<T, DbError> {
+    // Read-write, so that SQLite can roll back the journal of a crashed application.
     let outbox = OutboxFile::open(path, Use::Application)?;
     work(&outbox).map_err(|error| DbError::new(path, error))
 }
 
-/// Rows of an outbox, for comparing, and the number of the last change of status that was written there.
+/// A page of outbox rows, for comparison with the inbox.
 pub struct OutboxPage {
-    /// See [`crate::store::outbox::Look`].
+    /// The number of the last status change written back.
     pub last_change: i64,
-    /// Row, key, message id and status.
+    /// Row id, key, message id and status.
     pub rows: Vec<(i64, String, String, String)>,
 }
 
-/// The next rows after that one, finished or not.
-pub fn page(path: &Path, after: i64, most: u32) -> Result<OutboxPage, DbError> {
-    look(path, |outbox| {
+/// The rows with an id above `after`, in any status.
+pub fn page(path: &Path, after: i64, limit: u32) -> Result<OutboxPage, DbError> {
+    with_file(path, |outbox| {
         let snapshot = outbox.snapshot()?;
         let last_change =
             snapshot.query_row("SELECT value FROM outbox_meta WHERE key = 'told'", [], |row| row.get(0))?;
@@ -128,7 +127,7 @@ pub fn page(path: &Path, after: i64, most: u32) -> Result<OutboxPage, DbError> {
             .prepare(
                 "SELECT id, dedup_key, message_id, status FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2",
             )?
-            .query_map((after, most), |row| {
+            .query_map((after, limit), |row| {
                 Ok((
                     row.get("id")?,
                     key::read(row.get_ref("dedup_key")?).unwrap_or_default(),

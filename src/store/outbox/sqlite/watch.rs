@@ -1,7 +1,6 @@
-//! Notices that a program has committed, without polling.
+//! Detects an application's commits without polling.
 //!
-//! inotify tells that somebody wrote to the database's files. In WAL mode that is shortly *before* the commit can be seen,
-//! so the relay looks again a few times, with growing pauses.
+//! In WAL mode, an inotify event (a *hint*) arrives shortly before the commit is visible, so the relay looks several times, with backoff.
 
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
@@ -24,12 +23,11 @@ fn next_pause(pause: Duration) -> Option<Duration> {
     (next < Duration::from_millis(600)).then_some(next)
 }
 
-/// The watch over one database.
 #[derive(Debug)]
 pub(super) struct Watch {
     path: PathBuf,
     name: Vec<u8>,
-    /// The folder's events. None where inotify is not to be had; then the relay polls.
+    /// `None` if inotify is unavailable, in which case the relay polls.
     events: Option<OwnedFd>,
     waker: Waker,
     place: Option<(u64, u64)>,
@@ -55,13 +53,13 @@ impl Watch {
         }
     }
 
-    /// Whether another file lies there than at the last call.
+    /// Whether the file was replaced since the last call.
     pub(super) fn was_replaced(&mut self) -> bool {
         let place = db::place(&self.path);
         std::mem::replace(&mut self.place, place) != place
     }
 
-    /// The relay is about to look. What was written since its last look may become visible only shortly after.
+    /// A write since the last look may not be visible yet, so it schedules another look.
     pub(super) fn before_look(&mut self) {
         if self.events.is_none() {
             self.events = self.watch_folder().ok();
@@ -76,7 +74,7 @@ impl Watch {
         self.has_hint();
         self.next_look = Some(PAUSE_AFTER_COMMIT);
         if found_rows {
-            // This settles where about four in five first looks succeed.
+            // Converges on a pause after which about four in five first looks succeed.
             let factor = if self.is_first_look { 0.97 } else { 1.12 };
             self.first_pause = self.first_pause.mul_f32(factor).clamp(FIRST_PAUSE.0, FIRST_PAUSE.1);
         }
@@ -90,7 +88,7 @@ impl Watch {
         Ok(events)
     }
 
-    /// Waits for a hint, for the next look after one, for the waker, or until the time is over.
+    /// Blocks until a hint arrives, the next look is due, the waker fires or `longest` has passed.
     pub(super) fn wait(&mut self, longest: Duration) {
         let wait = self.next_look.map_or(longest, |pause| pause.min(longest));
         let timeout = Timespec { tv_sec: wait.as_secs() as i64, tv_nsec: i64::from(wait.subsec_nanos()) };

@@ -7,13 +7,12 @@ use crate::base::clock::wall_ms;
 use crate::store::inbox::StatusChange;
 use crate::store::outbox::{Place, Taken};
 
-/// Tells rows what became of their messages. A row that the agent has not taken over yet may be another event under a key
-/// that was used before (the application put an old copy of its file back, say): it hears nothing, and is taken over first.
+/// Skips rows that are not ingested yet: after a restore of the application's file, they may be other events under a reused key.
 pub(super) fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> rusqlite::Result<()> {
     let Some(last) = changes.last() else { return Ok(()) };
     let mut update =
         tx.prepare_cached("UPDATE outbox SET status = ?2, reason = ?3, updated_at_ms = ?4 WHERE id = ?1")?;
-    // After the status: a trigger keeps what is not finished from being changed.
+    // Runs after the status update, because a trigger refuses changes to unfinished rows.
     let mut wipe = tx.prepare_cached("UPDATE outbox SET recipient = '', payload = ?2 WHERE id = ?1")?;
     let mut update_by_key = tx.prepare_cached(
         "UPDATE outbox SET status = ?3, reason = ?4, updated_at_ms = ?5

@@ -11,7 +11,6 @@ use crate::model::recipient::Region;
 use crate::store::db::Lossy;
 use crate::store::inbox::opt_outs::{Change, Entry, OptOutRow};
 
-/// Consecutive entries.
 pub(crate) struct Batch {
     pub changes: Vec<Change>,
     /// The last entry. `None` if the log is incomplete, and the two lists have to be merged.
@@ -29,7 +28,6 @@ pub(crate) fn is_installed(outbox: &Connection) -> rusqlite::Result<bool> {
         .query_row([], |row| row.get(0))
 }
 
-/// The latest entry.
 pub(crate) fn head(outbox: &Connection) -> rusqlite::Result<Option<LogPosition>> {
     outbox
         .prepare_cached("SELECT seq, token FROM suppress_log ORDER BY seq DESC LIMIT 1")?
@@ -37,7 +35,6 @@ pub(crate) fn head(outbox: &Connection) -> rusqlite::Result<Option<LogPosition>>
         .optional()
 }
 
-/// The entries after `cursor`.
 pub(crate) fn read(outbox: &Connection, cursor: LogPosition, regions: &[Region]) -> rusqlite::Result<Batch> {
     let mut select = outbox.prepare_cached("SELECT * FROM suppress_log WHERE seq >= ?1 ORDER BY seq")?;
     let mut rows = select.query([cursor.seq])?;
@@ -85,7 +82,6 @@ pub(crate) fn trim(outbox: &Connection, cursor: LogPosition) -> rusqlite::Result
     Ok(())
 }
 
-/// Whether [`trim`] has anything to do.
 pub(crate) fn needs_trim(outbox: &Connection, cursor: LogPosition) -> rusqlite::Result<bool> {
     outbox
         .prepare_cached(

@@ -9,18 +9,16 @@ use tokio::time::{Instant, timeout_at};
 use tokio_postgres::{AsyncMessage, Client, Config, Connection, NoTls, Socket, config as driver};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
-use super::errors::{in_words, may_depend_on_tls, no_response};
+use super::errors::{describe, may_depend_on_tls, no_response};
 use super::stagger::first_success;
-use super::{PATIENCE, statement, tls};
+use super::{TIMEOUT, statement, tls};
 use crate::config::SourceSettings;
 use crate::settings::postgres_url::{ChannelBinding, Host, PostgresUrl, SslMode, Target};
 
 /// Longest wait for one address before the next is tried as well.
 const HEAD_START: Duration = Duration::from_secs(2);
-/// Default timeout of the TCP handshake.
 const TCP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// An open connection.
 pub(super) struct Session {
     pub(super) client: Client,
     /// The address of the server or of its pooler. `None` for a Unix socket.
@@ -54,7 +52,6 @@ struct Connector<'a> {
     deadline: Instant,
 }
 
-/// Why one handshake failed.
 struct Failure {
     text: String,
     may_depend_on_tls: bool,
@@ -62,7 +59,7 @@ struct Failure {
 
 impl From<tokio_postgres::Error> for Failure {
     fn from(error: tokio_postgres::Error) -> Self {
-        Self { text: in_words(&error), may_depend_on_tls: may_depend_on_tls(&error) }
+        Self { text: describe(&error), may_depend_on_tls: may_depend_on_tls(&error) }
     }
 }
 
@@ -73,7 +70,7 @@ impl Connector<'_> {
     }
 
     async fn within_timeout<T>(&self, step: impl Future<Output = Result<T, String>>) -> Result<T, String> {
-        let limit = self.url.tcp.connect_timeout.unwrap_or(PATIENCE).min(self.timeout);
+        let limit = self.url.tcp.connect_timeout.unwrap_or(TIMEOUT).min(self.timeout);
         timeout_at(self.deadline.min(Instant::now() + limit), step).await.map_err(|_| no_response(limit))?
     }
 
@@ -156,19 +153,18 @@ async fn check_target(client: &Client, target: Target) -> Result<(), String> {
         ),
         Target::Primary => ("SELECT WHERE pg_catalog.pg_is_in_recovery()", "the server is a standby"),
     };
-    let rows = statement(client, sql, &[]).await.map_err(|error| in_words(&error))?;
+    let rows = statement(client, sql, &[]).await.map_err(|error| describe(&error))?;
     if rows.is_empty() { Ok(()) } else { Err(problem.into()) }
 }
 
-/// The options that are the same for every attempt.
 fn driver_config(url: &PostgresUrl) -> Config {
     let mut config = Config::new();
     config
         .application_name(url.application_name.as_deref().unwrap_or("onceward"))
         .connect_timeout(url.tcp.connect_timeout.unwrap_or(TCP_TIMEOUT))
-        .tcp_user_timeout(url.tcp.user_timeout.unwrap_or(PATIENCE))
+        .tcp_user_timeout(url.tcp.user_timeout.unwrap_or(TIMEOUT))
         .keepalives(url.tcp.keepalives)
-        .keepalives_idle(url.tcp.keepalives_idle.unwrap_or(PATIENCE))
+        .keepalives_idle(url.tcp.keepalives_idle.unwrap_or(TIMEOUT))
         .channel_binding(match url.tls.channel_binding {
             ChannelBinding::Disable => driver::ChannelBinding::Disable,
             ChannelBinding::Prefer => driver::ChannelBinding::Prefer,

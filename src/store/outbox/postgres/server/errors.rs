@@ -14,8 +14,8 @@ pub(super) fn no_response(timeout: Duration) -> String {
     format!("did not respond within {} s", timeout.as_secs())
 }
 
-/// What is wrong, and what to do. Details are left out: they may repeat a row.
-pub(super) fn in_words(error: &Error) -> String {
+/// Omits the error's details, which may quote a row.
+pub(super) fn describe(error: &Error) -> String {
     if let Some(error) = error.as_db_error() {
         return server_error(error).into();
     }
@@ -31,7 +31,7 @@ pub(super) fn in_words(error: &Error) -> String {
 pub(super) fn may_depend_on_tls(error: &Error) -> bool {
     match error.code() {
         // PgBouncer reports every refusal as a protocol violation.
-        Some(&SqlState::PROTOCOL_VIOLATION) => !in_words(error).contains("authentication failed"),
+        Some(&SqlState::PROTOCOL_VIOLATION) => !describe(error).contains("authentication failed"),
         Some(code) => *code == SqlState::INVALID_AUTHORIZATION_SPECIFICATION,
         None => !matches!(
             io_cause(error).map(io::Error::kind),

@@ -1,4 +1,4 @@
-//! The connection to a PostgreSQL server. Gives up on one that does not answer, and connects anew after every error.
+//! The connection to a PostgreSQL server. Each call has a timeout, and reconnects after an error.
 
 mod connect;
 mod errors;
@@ -16,7 +16,7 @@ use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Row};
 
 use self::connect::{Session, connect};
-use self::errors::{in_words, no_response};
+use self::errors::{describe, no_response};
 use crate::base::clock;
 use crate::config::SourceSettings;
 use crate::model::recipient::Region;
@@ -24,16 +24,15 @@ use crate::net::client::date::is_own_address;
 use crate::store::db::DbError;
 use crate::store::db::migrate::POSTGRES;
 
-/// Longest time of one piece of work, with connecting.
-const PATIENCE: Duration = Duration::from_secs(15);
+/// Default timeout of a call, including connecting.
+const TIMEOUT: Duration = Duration::from_secs(15);
 
-/// How often an open connection checks whether the schema has been migrated.
-const VERSION_EVERY: Duration = Duration::from_secs(1);
+const VERSION_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A server, connected or not.
+/// A PostgreSQL server, connected on first use.
 pub struct Server {
     pub(super) settings: SourceSettings,
-    pub(super) patience: Duration,
+    pub(super) timeout: Duration,
     /// For searches by recipient.
     pub(super) region: Region,
     runtime: Option<Runtime>,
@@ -47,7 +46,7 @@ pub struct Server {
 }
 
 impl Drop for Server {
-    /// The system may still look up a name, for half a minute. Nobody waits for that.
+    /// Does not wait for a pending DNS lookup, which can take half a minute.
     fn drop(&mut self) {
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
@@ -56,11 +55,11 @@ impl Drop for Server {
 }
 
 impl Server {
-    /// Connects to nothing yet.
+    /// Does not connect yet.
     pub fn new(settings: &SourceSettings) -> Self {
         Self {
             settings: settings.clone(),
-            patience: PATIENCE,
+            timeout: TIMEOUT,
             region: Region::KOREA,
             runtime: None,
             session: None,
@@ -76,19 +75,19 @@ impl Server {
         self
     }
 
-    /// The same for somebody who does not wait so long.
-    pub fn with_patience(mut self, patience: Duration) -> Self {
-        self.patience = patience;
+    /// Sets the timeout of each call.
+    pub fn with_patience(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
         self
     }
 
-    /// Asks one question, which ends on the server, too, before nobody waits for it any more.
+    /// Runs a read-only query. The server cancels it before the client's timeout, so that it is never left running.
     pub(super) fn ask(
         &mut self,
         sql: &str,
         values: &[(&(dyn ToSql + Sync), Type)],
     ) -> Result<Vec<Row>, DbError> {
-        let longest = self.patience.as_millis() / 2;
+        let longest = self.timeout.as_millis() / 2;
         self.run(async |client| {
             client
                 .batch_execute(&format!(
@@ -110,7 +109,7 @@ impl Server {
         self.run(async |client| statement(client, sql, values).await)
     }
 
-    /// Does a piece of work on the connection. After an error nothing of an open transaction stays.
+    /// Runs `work`. An error closes the connection, which rolls back any open transaction.
     ///
     /// Unless it reads only the system catalogs, `work` must start with [`super::BEGIN`], which sets the isolation level.
     pub(super) fn run<T>(
@@ -135,7 +134,7 @@ impl Server {
         &mut self,
         work: impl AsyncFnOnce(&Client) -> Result<T, tokio_postgres::Error>,
     ) -> Result<T, String> {
-        let timeout = self.patience;
+        let timeout = self.timeout;
         let deadline = tokio::time::Instant::now() + timeout;
         let open = self.session.take().filter(|session| !session.client.is_closed());
         let is_check_due = open.is_none() || self.next_version_check <= clock::mono();
@@ -147,7 +146,7 @@ impl Server {
             if is_check_due {
                 self.inspect(&session).await?;
             }
-            work(&session.client).await.map_err(|error| in_words(&error))
+            work(&session.client).await.map_err(|error| describe(&error))
         };
         let done = tokio::time::timeout_at(deadline, work).await.map_err(|_| no_response(timeout))??;
         self.session = Some(session);
@@ -158,29 +157,27 @@ impl Server {
     async fn inspect(&mut self, session: &Session) -> Result<(), String> {
         let sql = "SELECT pg_catalog.to_regclass('onceward.schema_version') IS NOT NULL AS has_version,
                           pg_catalog.inet_server_addr() AS address";
-        let row = statement(&session.client, sql, &[]).await.map_err(|error| in_words(&error))?.remove(0);
+        let row = statement(&session.client, sql, &[]).await.map_err(|error| describe(&error))?.remove(0);
         self.has_own_clock =
             is_another_machine(session.peer, row.get("address"), is_own_address) || clock::is_set_by_a_test();
         let stored: String = if row.get("has_version") {
             // Version 2 added the table. If it is empty, that is reported as drift.
             let sql = "SELECT coalesce(pg_catalog.max(version), 2)::text FROM onceward.schema_version";
-            statement(&session.client, sql, &[]).await.map_err(|error| in_words(&error))?[0].get(0)
+            statement(&session.client, sql, &[]).await.map_err(|error| describe(&error))?[0].get(0)
         } else {
             "1".into()
         };
         self.version = POSTGRES.supported(Some(stored.as_str()))?;
-        self.next_version_check = clock::mono() + VERSION_EVERY;
+        self.next_version_check = clock::mono() + VERSION_CHECK_INTERVAL;
         Ok(())
     }
 
-    /// The format version of the shared outbox.
     pub(crate) fn format_version(&mut self) -> Result<u32, DbError> {
         self.next_version_check = clock::mono();
         self.ask("SELECT 'onceward'::regnamespace::oid", &[])?; // fails if there is no outbox at all
         Ok(self.version)
     }
 
-    /// An error with the server's name.
     pub(super) fn error(&self, what: impl Into<String>) -> DbError {
         DbError::unusable(Path::new(&self.settings.url), what)
     }

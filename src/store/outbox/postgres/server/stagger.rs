@@ -1,4 +1,4 @@
-//! Tries alternatives in order, without letting a silent one use up the caller's time or giving up on a slow one.
+//! Staggers connection attempts, so that an unresponsive address does not use up the timeout and a slow one can still succeed.
 
 use std::future::poll_fn;
 use std::pin::Pin;
