@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use crate::base::clock;
 
-/// Longest wait for a running agent. A backup of a large database takes minutes.
-const PATIENCE: Duration = Duration::from_secs(600);
+/// Generous, because a backup of a large database takes minutes.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(600);
 const PING_EVERY: Duration = Duration::from_secs(2);
 const PING_TIMEOUT: Duration = Duration::from_secs(8);
 
@@ -22,7 +22,7 @@ impl<'a> AgentStream<'a> {
     pub(super) fn new(stream: UnixStream, socket: &'a Path) -> io::Result<Self> {
         stream.set_read_timeout(Some(PING_EVERY))?;
         stream.set_write_timeout(Some(PING_EVERY))?;
-        Ok(Self { stream, socket, deadline: clock::mono() + PATIENCE })
+        Ok(Self { stream, socket, deadline: clock::mono() + RESPONSE_TIMEOUT })
     }
 
     fn while_alive(

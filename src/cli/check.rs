@@ -1,4 +1,4 @@
-//! `check`: one verdict a line.
+//! `check`: prints one verdict per line.
 
 use std::path::Path;
 
@@ -26,7 +26,6 @@ pub struct Args {
     json: bool,
 }
 
-/// Runs the command.
 pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
     let settings = Settings::load(path)?;
     let (count, file) = (settings.destinations.len(), settings.file.clone());

@@ -43,11 +43,10 @@ pub enum Source {
     Remove(RemoveSource),
 }
 
-/// Runs `source`.
 pub fn source(context: &Context, what: Source) -> Result<(), Refusal> {
     match what {
         Source::Add { name, file, table } => {
-            // The agent has another working directory.
+            // The agent runs in a different working directory.
             let path = std::path::absolute(&file)
                 .map_err(|error| Refusal::new(Kind::Usage, format!("{}: {error}", file.display())))?;
             outln!("{}", context.ask(&AddSourceTable { name, path, table })?);
@@ -73,7 +72,7 @@ fn list(context: &Context, json: bool) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The age of a heartbeat whose lease is over. A clean stop backdates the heartbeat by as much.
+/// The age at which a heartbeat's lease expires. A clean stop backdates the heartbeat by this much.
 const INACTIVE_AFTER_MS: i64 = 25_000;
 
 fn agent_row(one: &SharingAgent) -> Vec<String> {
@@ -125,7 +124,7 @@ pub struct FolderArgs {
     folder: PathBuf,
 }
 
-/// Copies both databases. Not through the agent: root may save to any place.
+/// Bypasses the agent, so that root can save the backup anywhere.
 pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     let (settings, _) = Settings::load_despite_mistakes(settings)?;
     let (state_dir, zone) = (&settings.agent.state_dir, &settings.agent.timezone);
@@ -157,14 +156,12 @@ pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Puts the databases of a backup in place.
 pub fn restore(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
     let (settings, _) = Settings::load_despite_mistakes(settings)?;
     outln!("{}", restore::run(&settings.agent.state_dir, &args.folder)?);
     Ok(())
 }
 
-/// Deletes what retention would delete over the next days.
 pub fn purge(context: &Context) -> Result<(), Refusal> {
     let purged = context.ask(&Purge {})?;
     outln!(
@@ -175,7 +172,6 @@ pub fn purge(context: &Context) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Goes on with databases that were restored or copied.
 pub fn adopt(context: &Context, args: &AdoptArgs) -> Result<(), Refusal> {
     let adopted = if args.moved { context.ask(&AdoptMoved {})? } else { context.ask(&Adopt {})? };
     outln!("{}", adopted.text);

@@ -1,5 +1,4 @@
-//! `demo`: the whole path in one go, with a stand-in vendor that makes faults. Ends with each message's status beside the
-//! vendor's own count.
+//! `demo`: sends sample messages to a sandbox vendor that injects faults, and prints each status beside the vendor's own counts.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -19,10 +18,9 @@ use crate::operations::messages::lines;
 use crate::operations::{AddOptOuts, Enqueue, Kind, Operator, Refusal, Request, Show};
 use crate::service::agent::Agent;
 
-/// Longest wait for the messages' ends.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// What happens, the recipient (whose last digits choose the vendor's fault), and how it has to end.
+/// The scenario, the recipient (whose last digits select the vendor's fault), and the expected status.
 const MESSAGES: [(&str, &str, Status); 8] = [
     ("accepted", "01000001234", Status::Sent),
     ("rate limited, then retried", "01000000429", Status::Sent),
@@ -42,7 +40,6 @@ pub struct Args {
     dir: Option<PathBuf>,
 }
 
-/// Runs the command.
 pub fn run(args: &Args) -> Result<(), Refusal> {
     let temporary = std::env::temp_dir().join(format!("onceward-demo-{}", std::process::id()));
     let folder = args.dir.clone().unwrap_or(temporary);
@@ -97,7 +94,7 @@ fn demo(folder: &Path) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The settings and databases of `init`, for this vendor and in a hurry.
+/// Creates settings and databases as `init` does, with short timeouts and retry intervals.
 fn settings(folder: &Path, vendor: &Sandbox) -> Result<Settings, Refusal> {
     let text = sample(&folder.join("state"), &folder.join("onceward.sock"))
         .replace("http://127.0.0.1:7790", &format!("http://{}", vendor.address()))
@@ -113,7 +110,7 @@ fn settings(folder: &Path, vendor: &Sandbox) -> Result<Settings, Refusal> {
     Ok(settings)
 }
 
-/// Puts the messages in, and waits for their ends: which, its id, and its status.
+/// Enqueues the messages and waits for their expected statuses. Returns each index, id and status.
 fn send(operator: &Operator) -> Result<Vec<(usize, String, Status)>, Refusal> {
     let who = "demo";
     let opt_out = AddOptOuts { recipients: vec!["010-0000-5678".into()], ..AddOptOuts::default() };
@@ -125,12 +122,12 @@ fn send(operator: &Operator) -> Result<Vec<(usize, String, Status)>, Refusal> {
         ))
     };
     let messages = MESSAGES.iter().enumerate().map(message).collect::<Result<Vec<_>, _>>()?;
-    // The same events again, as if the program had been started twice.
+    // Enqueue twice, as if the application had run twice.
     Enqueue { messages: messages.clone() }.answer(operator, who)?;
     let put = Enqueue { messages }.answer(operator, who)?.messages;
 
     let bar = ProgressBar::new(MESSAGES.len() as u64);
-    let end = clock::mono() + PATIENCE;
+    let end = clock::mono() + TIMEOUT;
     loop {
         let mut rows = Vec::new();
         for (at, put) in put.iter().enumerate() {

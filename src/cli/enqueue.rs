@@ -23,14 +23,12 @@ use crate::operations::text::moment::{future, send_time};
 use crate::operations::{Enqueue, Kind, Refusal, Show};
 use crate::policy::route;
 
-/// Maximum messages per request.
 const BATCH_MESSAGES: usize = 256;
 /// Maximum bytes per request, unless one line alone has more. Both fit into the API's body limit.
 const BATCH_BYTES: usize = onceward_wire::BODY_BYTES_MAX / 2;
-/// How often `--wait` looks.
-const LOOK: Duration = Duration::from_millis(100);
-/// What waits for so long has a reason that is worth a line.
-const A_MOMENT: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// `--wait` explains why a message is still queued after this delay.
+const EXPLAIN_AFTER: Duration = Duration::from_secs(1);
 
 /// Arguments of `enqueue`.
 #[derive(clap::Args)]
@@ -93,7 +91,6 @@ pub struct Args {
     dry_run: bool,
 }
 
-/// What became of the messages so far.
 #[derive(Default)]
 struct Tally {
     ids: Vec<String>,
@@ -133,7 +130,6 @@ impl Tally {
     }
 }
 
-/// Runs the command.
 pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     let input = args.file.as_deref().map(Input::open);
     let context = &Context::load(settings)?;
@@ -255,7 +251,7 @@ fn from_file(context: &Context, input: Input, json: bool, tally: &mut Tally) -> 
     put(context, batch, json, tally)
 }
 
-/// On a terminal only, and not for what is read in a moment.
+/// Shown only on a terminal, and only for large files.
 fn progress(length: Option<u64>) -> ProgressBar {
     let bar = match length {
         Some(length) if length > 1 << 20 && std::io::stderr().is_terminal() => ProgressBar::new(length),
@@ -265,7 +261,7 @@ fn progress(length: Option<u64>) -> ProgressBar {
     bar.with_style(style.unwrap_or_else(|_| ProgressStyle::default_bar()))
 }
 
-/// Puts messages into the outbox, and says what is wrong with some of them. Line 0 means that there is none.
+/// Enqueues a batch and prints its problems. The line number 0 marks a message from flags.
 fn put(
     context: &Context,
     batch: Vec<(u64, NewMessage)>,
@@ -337,8 +333,7 @@ fn put(
     Ok(())
 }
 
-/// Waits until no message moves by itself any more, and says for what. Says which were not sent, and what happened to a
-/// single one.
+/// Waits until no message is PENDING or SENDING. Prints the result of each unsent message, or of the only one.
 fn wait_for(context: &Context, ids: &[String]) -> Result<(), Refusal> {
     let mut all_sent = true;
     let begun = clock::mono();
@@ -355,11 +350,11 @@ fn wait_for(context: &Context, ids: &[String]) -> Result<(), Refusal> {
                 ));
             }
             let waits = Some((story.message.due_ms, story.message.reason));
-            if told != waits && clock::mono().saturating_duration_since(begun) > A_MOMENT {
+            if told != waits && clock::mono().saturating_duration_since(begun) > EXPLAIN_AFTER {
                 errln!("{id}: {}", story.next);
                 told = waits;
             }
-            std::thread::sleep(LOOK);
+            std::thread::sleep(POLL_INTERVAL);
         };
         let is_sent = story.message.status == Status::Sent;
         all_sent &= is_sent;

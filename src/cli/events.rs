@@ -30,7 +30,6 @@ pub struct Args {
     json: bool,
 }
 
-/// Runs `events`.
 pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
     let mut request = ReadEvents { after: args.after.clone(), wait: Duration::ZERO, limit: Some(LIMIT_MAX) };
     let mut next = Some(context.ask(&request)?);
@@ -52,8 +51,8 @@ pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The next page that has events, or `None` once nobody reads our output. Only an invalid cursor is fatal: while the agent restarts,
-/// requests can fail in many ways.
+/// The next page with events, or `None` once stdout is closed. Only an invalid cursor is fatal, because requests can fail in many ways
+/// while the agent restarts.
 fn wait_for_events(context: &Context, request: &ReadEvents) -> Result<Option<EventPage>, Refusal> {
     let mut is_failing = false;
     while !is_output_closed() {

@@ -1,4 +1,4 @@
-//! Arguments that say which messages are meant.
+//! The arguments that filter messages.
 
 use jiff::tz::TimeZone;
 
@@ -40,7 +40,7 @@ pub struct Filters {
 }
 
 impl Filters {
-    /// As a request wants it. `source` is `--source`, which also tells apart equal keys.
+    /// `source` is `--source`, which the callers declare because it also disambiguates keys.
     pub fn build(self, source: Option<String>, zone: &TimeZone) -> Result<Filter, Refusal> {
         let since_ms = self.since.map(|text| moment(&text, Towards::Past, zone)).transpose()?;
         Ok(Filter {

@@ -13,8 +13,7 @@ use crate::operations::sources::status::SourceStatus;
 use crate::operations::text::words;
 use crate::operations::{GetStatus, Kind, Pause, Refusal, Request, Resume, SwitchAllServers};
 
-/// How often `drain` looks.
-const LOOK: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Arguments of `status`.
 #[derive(clap::Args)]
@@ -26,7 +25,6 @@ pub struct StatusArgs {
     json: bool,
 }
 
-/// Tells how everything stands.
 pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
     let overview = context.ask(&args.wanted)?;
     if args.json {
@@ -45,7 +43,7 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
         outln!();
         print::table(&["ACCOUNT", "BALANCE", "CHECKED"], balances);
     }
-    // The agent's own outbox is worth a line only if something is unusual.
+    // Omit the table if the only outbox is healthy and empty.
     if overview.sources.len() > 1
         || overview.sources.iter().any(|source| !source.is_ok() || source.waiting != Some(0))
     {
@@ -81,7 +79,6 @@ fn balance_row(one: &DestinationStatus) -> Option<Vec<String>> {
     Some(vec![one.name.clone(), balance.to_string(), format!("{} ago", ago(balance.at_ms))])
 }
 
-/// An outbox in a table.
 pub fn source_row(one: &SourceStatus) -> Vec<String> {
     vec![
         one.name.clone(),
@@ -145,7 +142,6 @@ fn change_all(context: &Context, request: &SwitchAllServers) -> Result<(), Refus
     Ok(())
 }
 
-/// Pauses, or ends a pause.
 pub fn change(context: &Context, request: &impl Request<Answer = Flow>) -> Result<(), Refusal> {
     outln!("{}", context.ask(request)?.text);
     Ok(())
@@ -163,7 +159,7 @@ fn span(text: &str) -> Result<Duration, String> {
     parse_duration(text).ok_or_else(|| "expected a duration like 30s, 10m or 2h".into())
 }
 
-/// Waits until nothing is left to send. Whoever moves a server does not wait for what is due next week: it moves, too.
+/// Ignores messages that are due after the timeout: when a server is moved, they move with it.
 pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
     let (end, end_ms) = (clock::mono() + args.timeout, clock::wall_ms() + clock::ms(args.timeout));
     let zone = &context.settings.agent.timezone;
@@ -178,7 +174,7 @@ pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
                 words::time(next_ms, clock::wall_ms(), zone)
             )
         });
-        // Nobody knows what waits in an outbox that cannot be read.
+        // An unreadable outbox may still contain messages.
         let unread = overview.sources.iter().find(|one| one.waiting.is_none() && !one.is_ok());
         let is_empty = total.waiting + total.sending + overview.waiting_for_clock == 0 && unread.is_none();
         if is_empty && total.next_ms.is_none_or(|next_ms| next_ms > end_ms) {
@@ -194,7 +190,7 @@ pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
             let text = format!("the agent is not running, so {waits}. Start the agent first");
             return Err(Refusal::unavailable(text));
         }
-        // It goes on waiting, since a pause may end at any time.
+        // Keep waiting, because a pause may end at any time.
         let stuck = overview.destinations.iter().filter(|one| one.load.waiting + one.load.later > 0);
         let stuck = stuck.filter_map(|one| one.text.clone()).chain(later).collect::<Vec<_>>().join(" ");
         let why = if overview.sends { stuck } else { overview.text.clone() };
@@ -223,6 +219,6 @@ pub fn drain(context: &Context, args: &DrainArgs) -> Result<(), Refusal> {
                 ),
             ));
         }
-        std::thread::sleep(LOOK);
+        std::thread::sleep(POLL_INTERVAL);
     }
 }

@@ -52,7 +52,7 @@ pub(super) fn apply(
     outcome.and(report(request(batch)?))
 }
 
-/// Says what was done. What was named and not changed decides the exit code.
+/// Prints the result. Messages that were not changed determine the exit code.
 pub(super) fn report(changed: Changed) -> Result<(), Refusal> {
     outln!("{}", changed.text);
     for refused in &changed.refused {

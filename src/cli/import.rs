@@ -14,7 +14,6 @@ use crate::operations::opt_outs::{Covers, ImportOptOuts};
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 
-/// Maximum recipients per request.
 const BATCH_RECIPIENTS: usize = 10_000;
 /// Maximum bytes of recipients per request. Even fully escaped, they fit into the API's body limit.
 const BATCH_BYTES: usize = onceward_wire::BODY_BYTES_MAX / 8;
@@ -47,7 +46,6 @@ pub struct Args {
     note: Option<String>,
 }
 
-/// Runs the command.
 pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
     let input = Input::open(&args.file);
     let context = &Context::load(settings)?;
@@ -83,9 +81,8 @@ fn accepts_ids(settings: &Settings, covers: &Covers) -> bool {
 
 #[derive(Default)]
 struct Import {
-    /// The current batch.
     request: ImportOptOuts,
-    /// Where each recipient of the batch is in the file.
+    /// The position in the file of each recipient in `request`.
     places: Vec<String>,
     batch_bytes: usize,
     /// A dry run stores nothing, so repeats across batches are counted here.

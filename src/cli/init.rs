@@ -1,4 +1,4 @@
-//! `init`: a settings file and both databases. What is there already is kept.
+//! `init`: creates a settings file and both databases. Existing files are kept.
 
 use std::fs::{OpenOptions, Permissions};
 use std::io::{ErrorKind, Write};
@@ -35,7 +35,6 @@ fn presets() -> impl TypedValueParser<Value = Preset> {
         .try_map(|name| Preset::all().find(|preset| preset.name == name).ok_or("unknown vendor"))
 }
 
-/// Runs the command.
 pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     let config = args.dir.as_ref().map_or_else(|| config.to_owned(), |dir| dir.join("onceward.toml"));
     let config = std::path::absolute(&config).map_err(|error| cannot(&config, &error))?;
@@ -109,7 +108,7 @@ fn say(path: &Path, made: bool) {
     outln!("{} {}", if made { "created" } else { "kept" }, path.display());
 }
 
-/// True if it was written, false if there is one already.
+/// Returns false if the file already exists.
 pub fn write_new(path: &Path, mode: u32, text: &str) -> Result<bool, Refusal> {
     let file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path);
     // Root's umask must not hide the settings from the service.

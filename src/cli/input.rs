@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use crate::operations::{Kind, Refusal};
 
-/// An open file, or standard input for `-`.
 pub(super) struct Input {
     pub(super) reader: Box<dyn Read>,
     pub(super) name: PathBuf,

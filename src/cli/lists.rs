@@ -126,7 +126,6 @@ fn print_rows(title: &str, rows: &[RowRemark]) {
     }
 }
 
-/// `120 rows: 117 already sent, 3 new.`
 fn summary(report: &ListReport) -> String {
     let counts = [
         (report.known.sent, "already sent"),

@@ -1,4 +1,4 @@
-//! Log lines on stderr. The journal has the time by itself, and wants the level as a number.
+//! Logging to stderr. Under journald, lines have a numeric level and no timestamp.
 
 use std::io::Write;
 use std::sync::OnceLock;
@@ -9,10 +9,10 @@ use log::Level;
 use super::print::plain;
 use crate::base::clock;
 
-/// The zone of the settings, once they are read.
+/// Set once the settings are loaded.
 pub static ZONE: OnceLock<TimeZone> = OnceLock::new();
 
-/// Logs from this level on, unless `RUST_LOG` says otherwise.
+/// `RUST_LOG` overrides the `default` level.
 pub fn start(default: &str) {
     let in_journal = std::env::var_os("JOURNAL_STREAM").is_some();
     env_logger::Builder::new()

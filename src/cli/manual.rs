@@ -1,4 +1,4 @@
-//! `man` and `completions`: made from the table of commands.
+//! `man` and `completions`, generated from the clap definitions.
 
 use std::fs::File;
 use std::io::Write;
@@ -26,7 +26,6 @@ const ENVIRONMENT: [(&str, &str); 2] = [
     ("RUST_LOG", "log level: error, warn, info (the default) or debug"),
 ];
 
-/// Prints the manual page of the program, or of one command.
 pub fn man(command: Option<&str>) -> Result<(), Refusal> {
     let table = built_table();
     let page = match command {
@@ -37,7 +36,7 @@ pub fn man(command: Option<&str>) -> Result<(), Refusal> {
     Ok(write(page.ok_or_else(no_command)?, &mut std::io::stdout())?)
 }
 
-/// Writes the pages of the program and of all commands into a folder, as a package needs them.
+/// Writes the manual pages of the program and all commands, for packaging.
 pub fn all_pages(folder: &Path) -> Result<(), Refusal> {
     let table = built_table();
     let mut rest = vec![&table];
@@ -49,7 +48,7 @@ pub fn all_pages(folder: &Path) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// With the full name in each command, and without a page for `help`.
+/// Building gives each subcommand its full name. `help` gets no page.
 fn built_table() -> clap::Command {
     let mut table = table().disable_help_subcommand(true);
     table.build();
@@ -70,7 +69,6 @@ fn write(command: &clap::Command, out: &mut impl Write) -> std::io::Result<()> {
     more.to_writer(out)
 }
 
-/// Prints what a shell needs to complete commands and options.
 pub fn completions(shell: clap_complete::Shell) {
     clap_complete::generate(shell, &mut table(), "onceward", &mut std::io::stdout());
 }

@@ -21,7 +21,7 @@ use crate::operations::{
     Action, Change, ChangeOverLimit, Fate, Filter, Kind, Limit, Queue, Refusal, ReleaseRestored, Settle, Show,
 };
 
-/// On a terminal a list shows so much of a key. Its end tells most: there is the number of the order.
+/// On a terminal, a longer key is cut to its end, which usually has the order number.
 const KEY_WIDTH: usize = 24;
 
 /// Arguments of `queue`.
@@ -47,7 +47,6 @@ pub struct QueueArgs {
     json: bool,
 }
 
-/// Lists messages.
 pub fn queue(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
     let zone = &context.settings.agent.timezone;
     let filter = args.filters.build(args.source, zone)?;
@@ -57,7 +56,7 @@ pub fn queue(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
     let limit = args.limit.unwrap_or(50);
     let mut request = Queue { filter, limit, ..Queue::default() };
     let mut all = context.ask(&request)?;
-    // The agent gives long lists in pages.
+    // The agent paginates long lists.
     while let (Some(after), left @ 1..) = (all.next, limit.saturating_sub(all.messages.len() as u32)) {
         (request.after, request.limit) = (Some(after), left);
         let Page { messages, next, .. } = context.ask(&request)?;
@@ -68,9 +67,9 @@ pub fn queue(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
         return print::json(&all);
     }
     if !all.messages.is_empty() {
-        // The kind is part of most keys.
+        // No column for the kind, because most keys contain it.
         let mut heads = vec!["MESSAGE", "KEY", "STATUS", "TO", "SINCE", "REASON"];
-        // Where there is one, naming it in each line takes the room of the reason.
+        // With a single destination, that column would only take room from the reason.
         let has_choice = context.settings.destinations.len() > 1;
         if has_choice {
             heads.insert(4, "DESTINATION");
@@ -91,7 +90,7 @@ fn row(message: &Summary, with_destination: bool, zone: &TimeZone) -> Vec<String
     let reason = message.reason.as_deref().map(words::reason).or(message.delivery.as_deref());
     let at = message.agent.as_deref().map(|agent| format!("at {}", words::host(agent)));
     let reason: Vec<&str> = at.as_deref().into_iter().chain(due.as_deref()).chain(reason).collect();
-    // Other content under a known key has a long fingerprint behind it.
+    // Hide the long fingerprint that is appended to the key of a conflict.
     let is_other = Holds::parse(message.reason.as_deref()).has(ReasonCode::OtherContent);
     let key = message
         .dedup_key
@@ -122,7 +121,6 @@ pub struct ShowArgs {
     json: bool,
 }
 
-/// Tells everything about one message.
 pub fn show(context: &Context, args: &ShowArgs) -> Result<(), Refusal> {
     let story = context.ask(&args.request)?;
     if args.json {
@@ -258,12 +256,10 @@ pub struct CancelArgs {
     change: ChangeArgs,
 }
 
-/// Holds messages.
 pub fn hold(context: &Context, args: ChangeArgs) -> Result<(), Refusal> {
     change(context, Action::Hold, args, true)
 }
 
-/// Releases messages.
 pub fn release(context: &Context, args: ReleaseArgs) -> Result<(), Refusal> {
     let action = if args.now { Action::ReleaseNow } else { Action::Release };
     match args.over_limit {
@@ -310,7 +306,6 @@ fn confirm_unverified(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result
     }
 }
 
-/// Cancels messages.
 pub fn cancel(context: &Context, args: CancelArgs) -> Result<(), Refusal> {
     match args.over_limit {
         Some(limit) => change_over_limit(context, Action::Cancel, limit, args.change, true),
@@ -404,7 +399,6 @@ pub struct SettleArgs {
     list: ListArgs,
 }
 
-/// Settles messages whose outcome is unknown.
 pub fn settle(settings: &Path, mut args: SettleArgs) -> Result<(), Refusal> {
     if let Some(file) = args.list.from.take() {
         return vendor_list::run(settings, &file, args.list, args.note);

@@ -1,5 +1,4 @@
-//! The command line: arguments in, text out. What a command does is a request of [`crate::operations`]; how the request reaches
-//! the agent is in `reach.rs`.
+//! The command line. Each command runs a request from [`crate::operations`], which `reach.rs` routes to the agent.
 // Output goes through `print`, which escapes control characters.
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
@@ -49,7 +48,7 @@ use self::reach::Context;
 use crate::config;
 use crate::operations::{CreateLogin, Kind, Metrics, Pause, Refusal, Resume};
 
-/// What most people need, in the order in which they need it. The other commands are in the long help.
+/// The common commands, in order of use. The others appear only in the long help.
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Set up", &["init", "check", "run", "demo"]),
     (
@@ -72,7 +71,7 @@ const GROUPS: [(&str, &[&str]); 4] = [
     ("Data", &["backup", "restore", "adopt", "migrate", "source", "suppress"]),
 ];
 
-/// No list of packages shows which SQLite is compiled in.
+/// Includes the bundled SQLite version, which no package list shows.
 static VERSION: LazyLock<String> =
     LazyLock::new(|| format!("{} (SQLite {})", env!("CARGO_PKG_VERSION"), rusqlite::version()));
 
@@ -174,7 +173,7 @@ enum Command {
     Completions { shell: clap_complete::Shell },
 }
 
-/// Parses the arguments, runs the command, and says what went wrong.
+/// Parses the arguments, runs the command, and prints any error.
 pub fn main() -> ExitCode {
     let cli = match table().try_get_matches().and_then(|mut matches| Cli::from_arg_matches_mut(&mut matches))
     {
@@ -261,7 +260,7 @@ impl Command {
     }
 }
 
-/// Names the command that is meant, where its name is not like what people type first.
+/// Suggests a command for common guesses that are not similar to its name.
 fn suggest(error: &mut clap::Error) {
     let Some(ContextValue::String(given)) = error.get(ContextKind::InvalidSubcommand) else { return };
     let meant = match given.as_str() {
@@ -274,7 +273,7 @@ fn suggest(error: &mut clap::Error) {
     error.insert(ContextKind::SuggestedSubcommand, ContextValue::Strings(vec![meant.to_owned()]));
 }
 
-/// The table of commands, with its help in groups.
+/// The clap definition, with the commands grouped in the help.
 fn table() -> clap::Command {
     let table = Cli::command();
     let line = |command: &clap::Command| {

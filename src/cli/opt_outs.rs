@@ -1,4 +1,4 @@
-//! `suppress`: who gets nothing more.
+//! `suppress`: manages opt-outs.
 
 use std::path::Path;
 
@@ -27,7 +27,6 @@ pub enum Suppress {
     Import(super::import::Args),
 }
 
-/// Runs the command.
 pub fn run(settings: &Path, what: Suppress) -> Result<(), Refusal> {
     let context = || Context::load(settings);
     match what {
@@ -69,7 +68,7 @@ fn list(context: &Context, wanted: &ListOptOuts, json: bool) -> Result<(), Refus
     Ok(())
 }
 
-/// Says what was done. `name` tells which recipient is meant, by its place in the request.
+/// Prints the result. `name` maps an index in the request to its recipient.
 fn report(changed: &OptOutsChanged, name: impl Fn(usize) -> String) -> Result<(), Refusal> {
     outln!("{}", changed.text);
     for (at, why) in &changed.bad {

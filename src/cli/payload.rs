@@ -27,7 +27,6 @@ pub(super) struct PayloadArgs {
 }
 
 impl PayloadArgs {
-    /// Whether the payload has placeholders that only Onceward can fill in.
     pub(super) fn needs_rendering(&self) -> bool {
         self.template.is_some() || !self.variables.is_empty()
     }

@@ -1,4 +1,4 @@
-//! What commands print: tables that fit the terminal, JSON, times. Colours and cut lines are for terminals only.
+//! Output of commands: tables, JSON and times. Colours and truncation apply only on a terminal.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "all other output goes through this module")]
 
 use std::ffi::OsString;
@@ -49,12 +49,10 @@ pub fn csv(text: &str) -> Result<(), Refusal> {
     Ok(std::io::stdout().write_all(text.as_bytes())?)
 }
 
-/// Prints a line after a coloured label.
 pub fn labelled(label: &console::StyledObject<&'static str>, text: &str) {
     println!("{label}  {}", plain(text));
 }
 
-/// Prints a suggested command.
 pub fn command(purpose: &str, command: &str) {
     println!("  {} {}", plain(purpose), console::style(plain(command)).bold());
 }
@@ -70,13 +68,12 @@ pub fn usage(error: &clap::Error, mut arguments: impl Iterator<Item = OsString>)
     }
 }
 
-/// Prints rows below their heads.
 pub fn table(heads: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
     let mut table = TabWriter::new(Vec::new()).padding(2).ansi(true);
     let heads = heads.iter().map(|head| console::style(head).bold().to_string()).collect();
     let rows = rows.into_iter().map(|row| row.iter().map(|text| cell(text)).collect());
     for row in std::iter::once::<Vec<String>>(heads).chain(rows) {
-        let _ = writeln!(table, "{}", row.join("\t")); // a Vec takes everything
+        let _ = writeln!(table, "{}", row.join("\t")); // writing to a Vec cannot fail
     }
     let text = String::from_utf8(table.into_inner().unwrap_or_default()).unwrap_or_default();
     let terminal = console::Term::stdout();
@@ -88,7 +85,6 @@ pub fn table(heads: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
     }
 }
 
-/// Prints facts line by line, without those that are missing.
 pub fn facts(facts: &[(&str, Option<String>)]) {
     for (name, fact) in facts {
         if let Some(fact) = fact {
@@ -97,7 +93,7 @@ pub fn facts(facts: &[(&str, Option<String>)]) {
     }
 }
 
-/// The end of a long text, on a terminal. Elsewhere all of it.
+/// On a terminal, truncates a long text to its last `width` characters.
 pub fn end_of(text: &str, width: usize) -> String {
     let length = text.chars().count();
     if length <= width || !console::Term::stdout().is_term() {
@@ -106,17 +102,16 @@ pub fn end_of(text: &str, width: usize) -> String {
     std::iter::once('\u{2026}').chain(text.chars().skip(length - width + 1)).collect()
 }
 
-/// How long ago, like `3 min`.
+/// The time since `ms`, such as `3 min`.
 pub fn ago(ms: i64) -> String {
     words::span(clock::wall_ms().saturating_sub(ms))
 }
 
-/// A local time.
 pub fn time(ms: i64, zone: &TimeZone) -> String {
     clock::local(ms, zone).strftime("%Y-%m-%d %H:%M:%S").to_string()
 }
 
-/// A cell's text. The words that say how something stands have a colour.
+/// Escapes a cell, and colours status words.
 fn cell(text: &str) -> String {
     let text = plain(text).replace('\n', " ");
     let styled = console::style(&text);
@@ -128,7 +123,6 @@ fn cell(text: &str) -> String {
     }
 }
 
-/// Prints an answer for programs.
 pub fn json(answer: &impl Serialize) -> Result<(), Refusal> {
     let text =
         serde_json::to_string_pretty(answer).map_err(|error| Refusal::new(Kind::Io, error.to_string()))?;
@@ -136,7 +130,7 @@ pub fn json(answer: &impl Serialize) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The text without characters that steer a terminal: they are written out, as JSON writes them. Line breaks stay.
+/// Escapes terminal control and bidirectional characters as JSON does. Keeps line breaks.
 pub fn plain(text: &str) -> String {
     let steers = |c: char| {
         (c.is_control() && c != '\n')

@@ -1,8 +1,7 @@
-//! How a command reaches the agent: this is the one place that decides it.
+//! Routes a command's request to the agent.
 //!
-//! A running agent is asked over its socket, which also serves members of its group who cannot read the databases. While no
-//! agent runs, a question reads the databases itself. An action starts an agent without workers, which locks the folder and
-//! takes over what waits in the outboxes; then it acts, and the agent stops.
+//! A running agent is reached over its socket, which also serves group members who cannot read the databases. Without an agent, a query
+//! reads the databases directly. An action starts a temporary agent without workers, which takes the lock and ingests the outboxes first.
 
 use std::io::ErrorKind;
 use std::os::unix::net::UnixStream;
@@ -20,14 +19,13 @@ use crate::operations::sources::status;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::agent::Agent;
 
-/// If relays take over nothing for so long, they will not.
-const STANDSTILL: Duration = Duration::from_secs(2);
+const INGEST_STALL_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The settings, as far as a command needs them.
+/// The settings that a command runs with.
 pub struct Context {
-    /// As they could be read; secrets are not.
+    /// The valid settings, without secrets.
     pub settings: Arc<Settings>,
-    /// What is wrong in the file. It must not keep people from looking at their messages.
+    /// Errors in the settings file, which must not prevent queries.
     mistakes: Option<SettingsError>,
 }
 
@@ -41,19 +39,19 @@ impl Context {
         Ok(Self { mistakes, ..Self::new(settings)? })
     }
 
-    /// With settings that were read already. From here on root is the agent's user.
+    /// Uses settings that are already loaded. Root switches to the agent's user here.
     pub fn new(settings: Settings) -> Result<Self, Refusal> {
         user::become_owner_of(&settings.agent.state_dir)?;
         let _ = logging::ZONE.set(settings.agent.timezone.clone());
         Ok(Self { settings: Arc::new(settings), mistakes: None })
     }
 
-    /// Whether an agent runs and can be asked.
+    /// Whether an agent is listening on the socket.
     pub fn has_agent(&self) -> bool {
         UnixStream::connect(&self.settings.listen.socket).is_ok()
     }
 
-    /// Has a request answered, by a running agent or by ourselves.
+    /// Runs a request in the running agent, or else in this process.
     pub fn ask<R: Request>(&self, request: &R) -> Result<R::Answer, Refusal> {
         if let Some(answer) = ask_agent(&self.settings.listen.socket, request)? {
             return Ok(answer);
@@ -70,7 +68,6 @@ impl Context {
         })
     }
 
-    /// Answers a request in this process.
     fn answer<R: Request>(&self, request: &R) -> Result<R::Answer, Refusal> {
         if !R::ACTS {
             return request.answer(&Operator::new(self.settings.clone(), None), &who::this_user());
@@ -86,25 +83,25 @@ impl Context {
     }
 }
 
-/// Waits until the messages that were in the outboxes are the agent's, so that an action finds them.
+/// Waits until the outboxes are ingested, so that an action finds their messages.
 fn wait_for_relays(operator: &Operator) -> Result<(), Refusal> {
     let (mut least, mut since) = (u32::MAX, clock::mono());
     loop {
         let sources = status::files(operator, &*operator.read()?)?;
         let waiting: u32 = sources.iter().filter(|one| one.is_ok()).filter_map(|one| one.waiting).sum();
-        // Programs may go on inserting: more than before is no progress.
+        // Applications may keep inserting, so only a new minimum counts as progress.
         if waiting < least {
             (least, since) = (waiting, clock::mono());
         }
-        // After a restore nothing is taken over, for example.
-        if waiting == 0 || clock::mono().saturating_duration_since(since) > STANDSTILL {
+        // Ingestion can stall, for example after a restore.
+        if waiting == 0 || clock::mono().saturating_duration_since(since) > INGEST_STALL_TIMEOUT {
             return Ok(());
         }
         std::thread::sleep(Duration::from_millis(10));
     }
 }
 
-/// Asks the running agent; none if there is no agent.
+/// Sends a request to the running agent. Returns `None` if no agent is running.
 pub fn ask_agent<R: Request>(socket: &Path, request: &R) -> Result<Option<R::Answer>, Refusal> {
     let stream = match UnixStream::connect(socket) {
         Ok(stream) => stream,

@@ -17,10 +17,9 @@ use crate::operations::{GetStatus, Kind, Operator, Refusal, Request};
 use crate::service::agent::Agent;
 use crate::web::Server;
 
-/// How often systemd hears how things are, unless its watchdog wants it more often.
-const TELL_EVERY: Duration = Duration::from_secs(20);
+/// The interval of status updates to systemd, unless its watchdog sets one.
+const STATUS_INTERVAL: Duration = Duration::from_secs(20);
 
-/// Runs the agent until a signal stops it.
 pub fn run(path: &Path) -> Result<(), Refusal> {
     let signal = Signal::listen()?;
     let settings = Arc::new(Settings::load_with_secrets(path)?);
@@ -36,26 +35,26 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
         }
     };
     log::info!("onceward {} is ready. Settings: {}", env!("CARGO_PKG_VERSION"), path.display());
-    tell_systemd(&[NotifyState::Ready, NotifyState::Status("Started.")]);
+    notify_systemd(&[NotifyState::Ready, NotifyState::Status("Started.")]);
 
     let watchdog = sd_notify::watchdog_enabled();
-    let tick = watchdog.map_or(TELL_EVERY, |longest| longest / 3);
+    let tick = watchdog.map_or(STATUS_INTERVAL, |timeout| timeout / 3);
     let mut died = false;
     while !died && !signal.wait(tick)? {
-        // An answer proves that the dispatcher still turns. Without one systemd restarts us.
+        // A response proves that the dispatcher is alive. Without one, the watchdog restarts the agent.
         died = agent.dispatcher().write(|_| Ok(())).is_err() && agent.has_died();
-        tell_systemd(&[NotifyState::Watchdog]);
+        notify_systemd(&[NotifyState::Watchdog]);
         if std::env::var_os("NOTIFY_SOCKET").is_some()
             && let Ok(overview) = GetStatus::default().answer(&operator, "")
         {
-            tell_systemd(&[NotifyState::Status(&overview.text)]);
+            notify_systemd(&[NotifyState::Status(&overview.text)]);
         }
     }
     log::info!("stopping: waiting for requests in flight");
     operator.is_stopping.store(true, Ordering::Relaxed);
-    tell_systemd(&[NotifyState::Stopping]);
+    notify_systemd(&[NotifyState::Stopping]);
     agent.stop();
-    server.stop(); // last, so that vendors' reports are taken in and people can ask until the end
+    server.stop(); // last, so that webhooks and commands are served until the end
     if died {
         return Err(Refusal::new(
             Kind::Io,
@@ -72,7 +71,7 @@ struct Signal(UnixStream);
 impl Signal {
     fn listen() -> std::io::Result<Self> {
         let (receiver, sender) = UnixStream::pair()?;
-        // The second signal ends the process at once. That is safe: the next start settles what was being sent.
+        // A second signal exits at once. That is safe, because the next start recovers the messages in flight.
         let second = Arc::new(AtomicBool::new(false));
         for signal in [SIGTERM, SIGINT, SIGHUP] {
             signal_hook::flag::register_conditional_default(signal, second.clone())?;
@@ -82,9 +81,8 @@ impl Signal {
         Ok(Self(receiver))
     }
 
-    /// True once a signal has come.
-    fn wait(&self, longest: Duration) -> std::io::Result<bool> {
-        self.0.set_read_timeout(Some(longest))?;
+    fn wait(&self, timeout: Duration) -> std::io::Result<bool> {
+        self.0.set_read_timeout(Some(timeout))?;
         match (&self.0).read(&mut [0]) {
             Ok(_) => Ok(true),
             Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => Ok(false),
@@ -93,6 +91,6 @@ impl Signal {
     }
 }
 
-fn tell_systemd(states: &[NotifyState<'_>]) {
-    let _ = sd_notify::notify(states); // fails where there is no systemd
+fn notify_systemd(states: &[NotifyState<'_>]) {
+    let _ = sd_notify::notify(states); // fails without systemd
 }

@@ -1,4 +1,4 @@
-//! `sandbox`: the stand-in vendor.
+//! `sandbox`: runs the mock vendor.
 
 use std::net::SocketAddr;
 
@@ -31,13 +31,12 @@ pub struct Args {
     webhook_secret: Option<String>,
 }
 
-/// Runs until it is interrupted.
 pub fn run(args: Args) -> Result<(), Refusal> {
     let login = match args.login.as_deref().map(|login| login.split_once(':')) {
         Some(None) => return Err(Refusal::new(Kind::Usage, "--login: expected ACCOUNT:PASSWORD")),
         login => login.flatten().map(|(account, password)| (account.to_owned(), password.to_owned())),
     };
-    // Only the first fault that fits happens, and one of --fault may fit every message.
+    // Only the first matching fault is injected, and a --fault may match every message.
     let mut faults = if args.magic { magic_faults() } else { Vec::new() };
     faults.extend(args.faults);
     let options = Options { listen: args.listen, faults, login, webhook: args.webhook, ..Options::default() };

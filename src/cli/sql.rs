@@ -1,4 +1,4 @@
-//! `sql`: the sqlite3 shell on both databases, for reading only.
+//! `sql`: a read-only sqlite3 shell on both databases.
 
 use std::io::{self, BufRead, BufReader, IsTerminal};
 use std::os::unix::process::CommandExt;
@@ -78,6 +78,6 @@ fn zone_for_libc(zone: &TimeZone) -> String {
         return name.to_owned();
     }
     let offset = clock::local(clock::wall_ms(), zone).strftime("%:z").to_string();
-    // POSIX counts westwards.
+    // POSIX inverts the sign of the offset.
     format!("LOCAL{}{}", if offset.starts_with('-') { '+' } else { '-' }, &offset[1..])
 }

@@ -1,8 +1,8 @@
-//! Everything that a person can ask or do. Each question and each action is one typed [`Request`] with one typed answer or
-//! a [`Refusal`]. Command line, API and page are thin layers over this, and so say the same things.
+//! Operator queries and actions. Each is a typed [`Request`] that returns a typed response or a [`Refusal`]. The command line, the API and
+//! the page are thin layers over them.
 //!
-//! Questions read `inbox.db`. Actions go through the dispatcher. While the agent is down, the command runs the relays and
-//! the dispatcher itself, without workers.
+//! Queries read `inbox.db`. Actions go through the dispatcher. While the agent is down, a command runs the relays and the dispatcher
+//! itself, without workers.
 
 pub(crate) mod access;
 pub(crate) mod destinations;
@@ -74,43 +74,43 @@ use crate::store::inbox::recovery::moving::Retirement;
 use crate::store::inbox::{self, SourceKind, SourceState, Turn};
 use crate::store::outbox::shared::ReportExchange;
 
-/// A question or an action.
+/// A query or an action.
 pub trait Request: Serialize + DeserializeOwned + Send {
     /// Its name in the local API, like `status`.
     const NAME: &'static str;
-    /// Whether it changes something. While the agent is down, such a request runs with the relays and the dispatcher, which
-    /// have first taken over what waits in the outboxes; any other just reads the databases.
+    /// Whether the request needs the dispatcher. While the agent is down, such a request starts the relays and the dispatcher, and waits
+    /// for the outboxes to be ingested. Other requests open the databases directly.
     const ACTS: bool = false;
-    /// What it brings.
+    /// The response.
     type Answer: Serialize + DeserializeOwned;
-    /// Answers it. `who` is for the audit trail.
+    /// Runs the request. `who` is the user for the audit log.
     fn answer(&self, operator: &Operator, who: &str) -> Result<Self::Answer, Refusal>;
 }
 
-/// What requests are answered with.
+/// The context in which requests run.
 pub struct Operator {
     /// The settings.
     pub settings: Arc<Settings>,
-    /// The way to the dispatcher; none where a command only asks and the agent is down.
+    /// `None` while the agent is down, unless the request is an action.
     pub dispatcher: Option<ToDispatcher>,
-    /// The agent was told to stop, and finishes what is under way.
+    /// The agent is shutting down, and finishing requests in flight.
     pub is_stopping: AtomicBool,
     inbox: Pool,
     last_count: LastCount,
     /// For reports that arrive by webhook.
     report_exchange: ReportExchange,
-    /// Shared outboxes that have not answered in time: until when nobody waits for them again, and what is said of them.
-    silent: Mutex<HashMap<String, (Instant, String)>>,
+    /// Shared outboxes that timed out, each with the time until which it is skipped, and its error.
+    backoffs: Mutex<HashMap<String, (Instant, String)>>,
 }
 
-/// Each request has a line here, so that it can be asked for by its name.
+/// Registers the requests that the local API accepts by name.
 macro_rules! requests {
     ($($request:ident)*) => {
         /// The names of all requests.
         pub const REQUESTS: &[&str] = &[$($request::NAME),*];
 
         impl Operator {
-            /// Answers a request of the local API: its name and its JSON.
+            /// Runs a request of the local API, given its name and JSON body.
             pub fn answer(&self, name: &str, request: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {
                 match name {
                     $($request::NAME => self.answer_json::<$request>(request, who),)*
@@ -131,16 +131,16 @@ requests! {
 }
 
 impl Operator {
-    /// For a running agent, or, without a dispatcher, for questions while there is none.
+    /// `dispatcher` is `None` while the agent is down.
     pub fn new(settings: Arc<Settings>, dispatcher: Option<ToDispatcher>) -> Self {
         let inbox = Pool::new(&inbox::path(&settings.agent.state_dir));
         // An agent does not start if this fails, so no webhook arrives.
         let report_exchange = ReportExchange::new(&settings).unwrap_or_default();
-        let (last_count, silent) = Default::default();
-        Self { settings, dispatcher, is_stopping: false.into(), inbox, last_count, report_exchange, silent }
+        let (last_count, backoffs) = Default::default();
+        Self { settings, dispatcher, is_stopping: false.into(), inbox, last_count, report_exchange, backoffs }
     }
 
-    /// Why nothing is sent while no agent runs.
+    /// If no agent is running, explains that and how to start one.
     pub fn not_running(&self) -> Option<String> {
         if self.dispatcher.is_none()
             && self.read().is_ok_and(|reader| Retirement::exists(&reader).unwrap_or(false))
@@ -154,7 +154,6 @@ impl Operator {
         self.dispatcher.is_none().then(|| format!("the agent is not running. Start it with `{start}`"))
     }
 
-    /// Failures of the running agent's threads.
     pub(crate) fn health(&self) -> Health {
         self.dispatcher.as_ref().map(|dispatcher| dispatcher.health.clone()).unwrap_or_default()
     }
@@ -173,7 +172,7 @@ impl Operator {
         Ok(reader)
     }
 
-    /// Every outbox in a file, with its whole path.
+    /// The SQLite outboxes, with their full paths.
     pub fn sources(&self, reader: &Connection) -> Result<Vec<SourceState>, Refusal> {
         let mut sources = inbox::sources(reader)?;
         sources.retain(|source| source.kind() == SourceKind::File);
@@ -183,7 +182,7 @@ impl Operator {
         Ok(sources)
     }
 
-    /// The refusal of a destination that nobody knows.
+    /// The error for an unknown destination.
     pub fn no_destination(&self, name: &str) -> Refusal {
         let known: Vec<&str> = self.settings.destinations.iter().map(|one| one.name.as_str()).collect();
         Refusal::not_found(format!(
@@ -192,7 +191,7 @@ impl Operator {
         ))
     }
 
-    /// The outboxes that other servers may send from, too, as `shop, school`. Mostly there are none.
+    /// The names of the shared outboxes, such as `shop, school`. Empty if there are none.
     pub fn shared(&self) -> String {
         let names: Vec<&str> = self.settings.sources.iter().map(|one| one.name.as_str()).collect();
         names.join(", ")
@@ -210,7 +209,7 @@ impl Operator {
         self.dispatcher.as_ref().ok_or_else(|| Refusal::unavailable("the agent is not running"))
     }
 
-    /// Has something written, and waits until it is on disk.
+    /// Runs `work` in a turn of the dispatcher, and waits until it is on disk.
     pub fn write<T: Send + 'static>(
         &self,
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,

@@ -1,4 +1,4 @@
-//! Why something was not done, and what that is as an exit code and as an HTTP status: the one table of both.
+//! The error type of requests, and its mapping to exit codes and HTTP statuses.
 
 use std::fmt;
 use std::io::ErrorKind;
@@ -13,32 +13,32 @@ use crate::service::agent::StartError;
 use crate::store::db::DbError;
 use crate::store::lock::LockError;
 
-/// What kind of refusal.
+/// The category of an error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "RefusalKind")]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
-    /// The answer is no.
+    /// A check failed, or an action was refused.
     No,
-    /// The command line is wrong.
+    /// The arguments are invalid.
     Usage,
-    /// The data is wrong.
+    /// The data is invalid.
     BadData,
     /// There is no such file, message or destination.
     NotFound,
-    /// What is there does not allow it.
+    /// The current state does not allow the request.
     Conflict,
-    /// The agent does not run, or the vendor cannot be reached.
+    /// The agent is not running, or the vendor cannot be reached.
     Unavailable,
-    /// A file cannot be made.
+    /// A file cannot be created.
     CannotCreate,
     /// Reading or writing failed.
     Io,
-    /// It may work later.
+    /// A temporary failure.
     TryAgain,
-    /// This user may not.
+    /// Permission denied.
     NotPermitted,
-    /// The settings are wrong.
+    /// The settings are invalid.
     Settings,
 }
 
@@ -64,11 +64,11 @@ impl Kind {
 /// A refusal. Its text says what is wrong, where, and what to do.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Refusal {
-    /// What kind.
+    /// The category of the error.
     pub kind: Kind,
-    /// For people; no phone number, no message text, no secret.
+    /// A description for display. It contains no phone number, message text or secret.
     pub text: String,
-    /// The field that is wrong, if one is.
+    /// The invalid field, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub field: Option<String>,
     /// The line of the input, counted from 1.
@@ -77,11 +77,11 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    /// One without a field.
+    /// An error without a field.
     pub fn new(kind: Kind, text: impl Into<String>) -> Self {
         Self { kind, text: text.into(), field: None, line: None }
     }
-    /// One about a field.
+    /// An error in one field.
     pub fn in_field(kind: Kind, field: &str, text: impl Into<String>) -> Self {
         Self { field: Some(field.to_owned()), ..Self::new(kind, text) }
     }
@@ -90,15 +90,15 @@ impl Refusal {
         let kind = if error.kind() == ErrorKind::NotFound { Kind::NotFound } else { Kind::Io };
         Self::new(kind, format!("{}: {error}", path.display()))
     }
-    /// There is no such thing.
+    /// A [`Kind::NotFound`] error.
     pub fn not_found(text: impl Into<String>) -> Self {
         Self::new(Kind::NotFound, text)
     }
-    /// Somebody who is needed does not answer.
+    /// A [`Kind::Unavailable`] error.
     pub fn unavailable(text: impl Into<String>) -> Self {
         Self::new(Kind::Unavailable, text)
     }
-    /// It may work later.
+    /// A [`Kind::TryAgain`] error.
     pub fn try_again(text: impl Into<String>) -> Self {
         Self::new(Kind::TryAgain, text)
     }

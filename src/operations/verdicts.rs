@@ -9,35 +9,35 @@ use crate::store::outbox::drift::Drift;
 /// The answer to [`Check`](super::Check).
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Verdicts {
-    /// One for each thing.
+    /// One verdict per checked item.
     pub verdicts: Vec<Checked>,
 }
 
-/// What was found about one thing.
+/// The verdict on one item.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Checked {
-    /// Whether it is good.
+    /// The grade.
     pub verdict: Grade,
-    /// The thing, like `disk`.
+    /// The item, such as `disk`.
     pub what: String,
     /// What was found, and what to do.
     pub text: String,
 }
 
-/// How good something is.
+/// The severity of a verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Grade {
-    /// Good.
+    /// No problem was found.
     Ok,
-    /// It works, but not as somebody may expect.
+    /// It works, but may not behave as expected.
     Warning,
     /// It does not work.
     Bad,
 }
 
 impl Verdicts {
-    /// Adds one.
+    /// Adds a verdict.
     pub fn add(&mut self, verdict: Grade, what: &str, text: impl Into<String>) {
         self.verdicts.push(Checked { verdict, what: what.to_owned(), text: text.into() });
     }

@@ -1,12 +1,10 @@
-//! `POST /v1/ask/NAME`: how commands reach a running agent. The body is the request as JSON, the answer its answer or a
-//! refusal.
+//! `POST /v1/ask/NAME`: how commands reach a running agent. The request and its response or refusal are JSON.
 
 use onceward_wire::Answer;
 use serde::Serialize;
 
 use crate::operations::{Operator, Refusal};
 
-/// Answers the request with this name.
 pub fn by_name(operator: &Operator, name: &str, body: &[u8], who: &str) -> Answer {
     operator
         .answer(name, body, who)
@@ -20,7 +18,6 @@ pub fn refused(refusal: &Refusal) -> Answer {
     if status == 503 { answer.header("Retry-After", "10") } else { answer }
 }
 
-/// Anything as JSON.
 pub fn json(status: u16, value: &impl Serialize) -> Answer {
     match serde_json::to_vec(value) {
         Ok(body) => Answer::json(status, body),

@@ -1,4 +1,4 @@
-//! Who may ask over the loopback address. Whoever reaches the unix socket was let in by its file mode.
+//! Access control for the loopback listener. The Unix socket relies on its file mode.
 
 use std::net::SocketAddr;
 
@@ -7,28 +7,25 @@ use onceward_wire::{Answer, Head};
 use super::page;
 use crate::config::Secret;
 
-/// The token of `[listen]`, and the address that it guards.
 #[derive(Clone)]
 pub struct Token {
     address: SocketAddr,
-    /// Without one only what is open to everybody is answered: reports, for example.
+    /// Without a token, only the routes that need none are served, such as reports.
     token: Option<Secret>,
 }
 
 impl Token {
-    /// For this address.
     pub fn new(address: SocketAddr, token: Option<Secret>) -> Self {
         Self { address, token }
     }
 
-    /// Lets a request in, or says why not.
+    /// Admits a request, or returns the error response.
     pub fn admits(&self, head: &Head) -> Result<(), Answer> {
-        // Vendors post reports through a proxy, under any name; the secret in their path is checked with the report.
+        // Vendors post reports through a proxy, under any host name. The adapter authenticates them.
         if head.path().starts_with("/v1/reports/") {
             return Ok(());
         }
-        // A page of a stranger, open in a browser on this machine, can send requests here: then Origin names the stranger,
-        // or Host does (DNS rebinding).
+        // A foreign web page in a local browser can send requests here. Its name is then in Origin, or in Host (DNS rebinding).
         let origin = head.header("Origin").map(|origin| origin.trim_start_matches("http://"));
         if !head.header("Host").is_some_and(|host| self.is_us(host))
             || !origin.is_none_or(|host| self.is_us(host))
@@ -49,7 +46,7 @@ impl Token {
         Err(Answer::text(401, text).header("WWW-Authenticate", "Bearer"))
     }
 
-    /// Whether a name can only mean this machine. Its port may be another one: that of an ssh tunnel.
+    /// Whether a host name can only mean this machine. The port is ignored, because an ssh tunnel changes it.
     fn is_us(&self, host: &str) -> bool {
         let name = match host.rsplit_once(':') {
             Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,

@@ -1,8 +1,8 @@
-//! The local HTTP API, on a unix socket for members of its group and, if the settings want it, on a loopback address with a
-//! token. `api/` has what can be asked, `guard.rs` who may.
+//! The HTTP server, on a Unix socket for members of its group, and optionally on a loopback address with a token. `api/` has the routes,
+//! and `guard.rs` the access control.
 //!
-//! One thread waits for connections, and each connection has a thread of its own for as long as it lasts. Their number and
-//! every wait are bounded, so that slow or hostile clients cost nothing but their own connection.
+//! One thread accepts connections, and each connection has its own thread. Their number and every wait are bounded, so that a slow or
+//! hostile client blocks only its own connection.
 
 mod api;
 mod ask;
@@ -36,14 +36,12 @@ use crate::operations::Operator;
 use crate::operations::access::who;
 use crate::store::outbox::waker::Waker;
 
-/// Most connections at once, for each of the two ways in: strangers on one never keep people off the other.
+/// Per listener, so that a flood on one never blocks the other.
 const CONNECTIONS_MAX: usize = 32;
-/// Longest silence between two requests.
-const IDLE: Duration = Duration::from_secs(5);
-/// Longest time from a request's first byte to its last, and for a client to take its answer.
-const SLOWEST: Duration = Duration::from_secs(10);
-/// At the stop, requests under way may take so long.
-const LAST_ANSWERS: Duration = Duration::from_secs(5);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Bounds both reading a whole request and writing its response.
+const IO_TIMEOUT: Duration = Duration::from_secs(10);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The running server.
 pub struct Server {
@@ -54,24 +52,22 @@ pub struct Server {
 
 struct Shared {
     operator: Arc<Operator>,
-    /// Rings at the stop.
     waker: Waker,
     stopping: AtomicBool,
-    /// Cloned by each request while it is answered.
-    answering: Arc<()>,
+    /// Each request in flight holds a clone.
+    in_flight: Arc<()>,
     uploads: uploads::Slots,
 }
 
-/// One way in: the unix socket, or the loopback address with its token.
-struct Door {
-    listener: OwnedFd,
+struct Listener {
+    fd: OwnedFd,
     token: Option<Token>,
-    /// Cloned by each connection.
+    /// Each connection holds a clone.
     open: Arc<()>,
 }
 
 impl Server {
-    /// Listens, and answers from now on.
+    /// Binds the listeners and starts serving.
     pub fn start(settings: &ListenSettings, operator: Arc<Operator>) -> io::Result<Self> {
         let named = |place: &dyn std::fmt::Display| {
             let place = place.to_string();
@@ -79,40 +75,41 @@ impl Server {
         };
         let socket = settings.socket.clone();
         let listener = bind_socket(&socket).map_err(named(&socket.display()))?;
-        let mut doors = vec![Door { listener: listener.into(), token: None, open: Arc::default() }];
+        let mut listeners = vec![Listener { fd: listener.into(), token: None, open: Arc::default() }];
         if let Some(address) = settings.http {
             let listener = TcpListener::bind(address).map_err(named(&address))?;
             listener.set_nonblocking(true)?;
             let token = Some(Token::new(listener.local_addr()?, settings.token.clone()));
-            doors.push(Door { listener: listener.into(), token, open: Arc::default() });
+            listeners.push(Listener { fd: listener.into(), token, open: Arc::default() });
         }
         let shared = Arc::new(Shared {
             operator,
             waker: Waker::new()?,
             stopping: AtomicBool::new(false),
-            answering: Arc::default(),
+            in_flight: Arc::default(),
             uploads: uploads::Slots::default(),
         });
         let accepting = shared.clone();
-        let thread =
-            std::thread::Builder::new().name("listen".into()).spawn(move || accept(&accepting, &doors))?;
+        let thread = std::thread::Builder::new()
+            .name("listen".into())
+            .spawn(move || accept(&accepting, &listeners))?;
         Ok(Self { shared, thread, socket })
     }
 
-    /// Accepts nothing more, and gives requests under way a moment to end.
+    /// Stops accepting connections, and waits briefly for requests in flight.
     pub fn stop(self) {
         self.shared.stopping.store(true, Ordering::SeqCst);
         self.shared.waker.wake();
         let _ = self.thread.join();
         let _ = std::fs::remove_file(&self.socket);
-        let end = Instant::now() + LAST_ANSWERS;
-        while Arc::strong_count(&self.shared.answering) > 1 && Instant::now() < end {
+        let end = Instant::now() + SHUTDOWN_TIMEOUT;
+        while Arc::strong_count(&self.shared.in_flight) > 1 && Instant::now() < end {
             std::thread::sleep(Duration::from_millis(10));
         }
     }
 }
 
-/// Binds the socket. A file that nobody answers on is left from an agent that died.
+/// A socket file that refuses connections was left by a crashed agent, and is replaced.
 fn bind_socket(path: &Path) -> io::Result<UnixListener> {
     match UnixStream::connect(path) {
         Ok(_) => {
@@ -136,18 +133,17 @@ fn bind_socket(path: &Path) -> io::Result<UnixListener> {
     Ok(listener)
 }
 
-/// Hands each connection to a thread of its own.
-fn accept(shared: &Arc<Shared>, doors: &[Door]) {
+fn accept(shared: &Arc<Shared>, listeners: &[Listener]) {
     while !shared.stopping.load(Ordering::SeqCst) {
         let mut fds = vec![PollFd::new(shared.waker.fd(), PollFlags::IN)];
-        fds.extend(doors.iter().map(|door| PollFd::new(&door.listener, PollFlags::IN)));
+        fds.extend(listeners.iter().map(|listener| PollFd::new(&listener.fd, PollFlags::IN)));
         let _ = poll(&mut fds, None);
-        for door in doors {
-            let begun = match accept_with(&door.listener, SocketFlags::CLOEXEC) {
+        for listener in listeners {
+            let begun = match accept_with(&listener.fd, SocketFlags::CLOEXEC) {
                 Err(Errno::WOULDBLOCK) => continue,
-                // Of std's types for sockets this one does for both doors.
+                // `UnixStream` also works for a TCP socket.
                 accepted => {
-                    accepted.map_err(Into::into).and_then(|socket| serve(shared, socket.into(), door))
+                    accepted.map_err(Into::into).and_then(|socket| serve(shared, socket.into(), listener))
                 }
             };
             if let Err(error) = begun {
@@ -159,26 +155,26 @@ fn accept(shared: &Arc<Shared>, doors: &[Door]) {
     }
 }
 
-/// Answers one connection's requests, in a thread of its own.
-fn serve(shared: &Arc<Shared>, stream: UnixStream, door: &Door) -> io::Result<()> {
-    if Arc::strong_count(&door.open) > CONNECTIONS_MAX {
+fn serve(shared: &Arc<Shared>, stream: UnixStream, listener: &Listener) -> io::Result<()> {
+    if Arc::strong_count(&listener.open) > CONNECTIONS_MAX {
         return Ok(()); // closes it
     }
-    stream.set_write_timeout(Some(SLOWEST))?;
-    if door.token.is_some() {
+    stream.set_write_timeout(Some(IO_TIMEOUT))?;
+    if listener.token.is_some() {
         sockopt::set_tcp_nodelay(&stream, true)?;
     }
-    let (shared, open, token) = (shared.clone(), door.open.clone(), door.token.clone());
+    let (shared, open, token) = (shared.clone(), listener.open.clone(), listener.token.clone());
     let work = move || {
         let _open = open;
-        let mut connection = Connection::new(stream, IDLE, SLOWEST).with_body_limit(uploads::BYTES_MAX);
+        let mut connection =
+            Connection::new(stream, IDLE_TIMEOUT, IO_TIMEOUT).with_body_limit(uploads::BYTES_MAX);
         while !shared.stopping.load(Ordering::SeqCst) {
             let head = match connection.head() {
                 Ok(head) => head,
                 Err(NoRequest::Gone) => return,
                 Err(NoRequest::Bad(answer)) => return connection.refuse(&answer),
             };
-            let _answering = shared.answering.clone();
+            let _in_flight = shared.in_flight.clone();
             let is_upload = uploads::is_upload(&shared.operator, &head);
             let slot = match shared.uploads.admit(&head, is_upload) {
                 Ok(slot) => slot,

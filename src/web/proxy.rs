@@ -29,7 +29,6 @@ pub(super) fn origin(operator: &Operator, head: &Head) -> String {
     }
 }
 
-/// Admits a proxied request, on either listener.
 pub(super) fn admit(url: &PublicUrl, head: &Head) -> Result<(), Answer> {
     if head.path().starts_with("/v1/reports/") {
         return Ok(());

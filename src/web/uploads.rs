@@ -13,8 +13,7 @@ pub(super) const BYTES_MAX: usize = 16 << 20;
 pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 const CONCURRENT_MAX: usize = 2;
 
-/// The API paths that take a file.
-const LARGE: &[&str] = &[
+const UPLOAD_PATHS: &[&str] = &[
     "/v1/batches",
     "/v1/ask/preview_list",
     "/v1/ask/send_list",
@@ -28,7 +27,7 @@ pub(super) struct Slots(Arc<()>);
 
 /// Whether the request may take up to [`TIMEOUT`] and [`BYTES_MAX`].
 pub(super) fn is_upload(operator: &Operator, head: &Head) -> bool {
-    head.method == "POST" && (LARGE.contains(&head.path()) || page::is_upload(operator, head))
+    head.method == "POST" && (UPLOAD_PATHS.contains(&head.path()) || page::is_upload(operator, head))
 }
 
 impl Slots {

@@ -1,4 +1,4 @@
-//! `page`: a link that opens the page once, and the login that a browser gets for it.
+//! `page`: one-time login links, and the browser sessions that they create.
 
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
@@ -9,9 +9,8 @@ use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::admin::logins;
 use crate::store::inbox::{self, Login, StoredLogin};
 
-/// A link waits for so long to be opened.
-const LINK_MS: i64 = 10 * 60_000;
-/// A browser stays logged in for so long.
+const LINK_LIFETIME_MS: i64 = 10 * 60_000;
+/// The lifetime of a browser session.
 pub const BROWSER_MS: i64 = 30 * 86_400_000;
 
 /// The path of a link to the loopback address, which logs in as soon as it is opened.
@@ -66,7 +65,7 @@ impl CreateLogin {
 /// The answer to [`OpenPage`] and [`CreateLogin`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Link {
-    /// Where to go with a browser.
+    /// The URL to open in a browser.
     pub url: String,
 }
 
@@ -97,7 +96,7 @@ impl Request for CreateLogin {
         let login = Login { who: self.audit_name(who)?, may_act: !self.read_only };
         let send_lists = self.send_lists;
         operator.write(move |turn| {
-            turn.add_login_link(&link, &login, turn.now_ms + LINK_MS)?;
+            turn.add_login_link(&link, &login, turn.now_ms + LINK_LIFETIME_MS)?;
             if send_lists {
                 turn.allow_sending_lists(&link)?;
             }
@@ -112,7 +111,7 @@ impl Request for CreateLogin {
 }
 
 impl Operator {
-    /// Opens a link, and gives the browser its cookie. None if the link was used or is too old.
+    /// Consumes a link and returns the session cookie. `None` if the link is used or expired.
     pub fn open_link(&self, code: &str) -> Result<Option<String>, Refusal> {
         let cookie = random::<16>();
         let (link, browser) = (digest_of(code), digest_of(&cookie));
@@ -127,13 +126,12 @@ impl Operator {
         Ok(found.filter(|login| login.is_link))
     }
 
-    /// The session of the browser that has this cookie.
     pub(crate) fn session(&self, cookie: &str) -> Result<Option<StoredLogin>, Refusal> {
         let found = logins::find_login(&*self.read()?, &digest_of(cookie), clock::wall_ms())?;
         Ok(found.filter(|login| !login.is_link))
     }
 
-    /// Who has this cookie.
+    /// The login that this session cookie belongs to.
     pub fn login(&self, cookie: &str) -> Result<Option<Login>, Refusal> {
         Ok(inbox::login(&*self.read()?, &digest_of(cookie), clock::wall_ms())?)
     }

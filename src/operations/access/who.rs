@@ -1,4 +1,4 @@
-//! Who did something, as the audit trail names them.
+//! User names for the audit log.
 
 use std::os::unix::net::UnixStream;
 
@@ -6,7 +6,7 @@ use rustix::net::sockopt::socket_peercred;
 
 use crate::base::user;
 
-/// What the kernel shows for a user whom the agent's service (`PrivateUsers=yes`) does not have.
+/// The uid that the kernel reports for a user who is not mapped into the service's namespace (`PrivateUsers=yes`).
 const NOBODY: u32 = 65534;
 
 /// The user who started this process; under sudo, the user who called sudo.
@@ -16,8 +16,8 @@ pub fn this_user() -> String {
     std::env::var("SUDO_USER").ok().filter(is_valid).unwrap_or_else(|| name(user::caller().as_raw()))
 }
 
-/// The user at the other end of a local socket, by the kernel's word. `own_word` counts where the kernel cannot tell, and for
-/// root and the agent's user, who could write anything into the database.
+/// The user at the other end of a local socket, according to the kernel. The self-reported `own_word` is used if the kernel cannot tell,
+/// and for root and the agent's user, who could write anything into the database.
 pub fn peer(stream: &UnixStream, own_word: Option<&str>) -> String {
     let word = own_word
         .map(|word| word.chars().filter(|letter| matches!(letter, ' '..='~')).take(60).collect::<String>());

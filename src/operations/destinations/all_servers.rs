@@ -17,7 +17,6 @@ use crate::store::outbox::shared::SharedStore;
 const TIMEOUT: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(50);
 
-/// Pauses or resumes this server and every server that shares an outbox with it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SwitchAllServers {
@@ -39,7 +38,6 @@ pub(crate) struct AllServersState {
     pub(crate) failed_sources: Vec<String>,
 }
 
-/// An order that one shared outbox has stored.
 struct Published {
     store: Box<dyn SharedStore>,
     this: String,

@@ -11,7 +11,7 @@ use crate::model::condition::{DestinationCondition, Scope};
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::By;
 
-// (In all three, no destination, or `ALL`, is every one.)
+// In all three requests, `None` or `ALL` means every destination.
 
 /// Sends nothing more there, until [`Resume`]. Kept across restarts.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
@@ -32,26 +32,25 @@ pub struct Resume {
     pub destination: Option<String>,
 }
 
-/// Tries a closed destination now, instead of at its next time, and says what came of it.
+/// Probes a closed destination now instead of after its backoff, and reports the result.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Probe {
-    /// Only this one.
+    /// Limits the probe to this destination.
     pub destination: Option<String>,
 }
 
-/// The answer to all three.
+/// The sending state after a pause, resume or probe.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "SendingState")]
 pub struct Flow {
-    /// How it stands now, in a sentence or two.
+    /// The current state, in a sentence or two.
     pub text: String,
-    /// Whether messages can go there now.
+    /// Whether messages can be sent now.
     pub sends: bool,
 }
 
-/// How long an answer to a try is waited for.
-const PATIENCE: Duration = Duration::from_secs(10);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Request for Pause {
     const NAME: &'static str = "pause";
@@ -85,7 +84,7 @@ impl Request for Resume {
             true => "Resumed.",
             false => "Nothing was paused.",
         };
-        // Something else may still keep messages back: say so now, and not when somebody wonders.
+        // Report anything else that still blocks sending.
         Ok(Obstacles::now(operator)?.tell(begin, &names(operator, scope)))
     }
 }
@@ -103,9 +102,9 @@ impl Request for Probe {
         let dispatcher = operator.dispatcher.as_ref();
         let dispatcher = dispatcher.ok_or_else(|| Refusal::unavailable("the agent is not running"))?;
         dispatcher.send(Event::TryNow((scope != Scope::All).then(|| scope.as_str().to_owned())));
-        operator.write(|_| Ok(()))?; // the try is under way then, or waits for a message
+        operator.write(|_| Ok(()))?; // after this, the probe has started or awaits a message
         let asked_ms = clock::wall_ms();
-        let end = clock::mono() + PATIENCE;
+        let end = clock::mono() + PROBE_TIMEOUT;
         loop {
             let obstacles = Obstacles::now(operator)?;
             let is_tried = |name: &String| {
@@ -128,7 +127,7 @@ impl Request for Probe {
 }
 
 impl Obstacles<'_> {
-    /// How these destinations are, after a first sentence.
+    /// Describes the state of these destinations, after the sentence `begin`.
     pub(super) fn tell(&self, begin: &str, names: &[String]) -> Flow {
         let mut text = begin.to_owned();
         let states: Vec<_> = names.iter().map(|name| self.of(name)).collect();

@@ -1,4 +1,4 @@
-//! What keeps messages from going out, in one sentence: everything, or one destination.
+//! Explains what blocks sending, for the whole agent or for one destination.
 
 use std::sync::atomic::Ordering;
 
@@ -12,21 +12,21 @@ use crate::operations::{Operator, Refusal};
 use crate::store::inbox::recovery::moving::FinalMark;
 use crate::store::inbox::{self, DestinationRow};
 
-/// What is said of the practice vendor.
+/// Describes the sandbox vendor in warnings.
 pub const PRACTICE: &str =
     "the mock vendor, which delivers no real messages. Remove `url` from the settings to use the real vendor";
 
-/// How destinations are, at one moment.
+/// A snapshot of the state of all destinations.
 pub struct Obstacles<'a> {
     operator: &'a Operator,
     all: Vec<DestinationRow>,
-    /// Why the inbox has to be adopted first, and how.
+    /// Why the inbox needs `adopt`, and the command to run.
     copy: Option<String>,
     now_ms: i64,
 }
 
 impl<'a> Obstacles<'a> {
-    /// As they are now.
+    /// Reads the current state.
     pub fn now(operator: &'a Operator) -> Result<Self, Refusal> {
         let reader = operator.read()?;
         let command = match FinalMark::read(&reader)? {
@@ -41,12 +41,12 @@ impl<'a> Obstacles<'a> {
         Ok(Self { operator, all, copy, now_ms: clock::wall_ms() })
     }
 
-    /// Why nothing goes out at all.
+    /// The first reason why all sending is stopped.
     pub fn stopped(&self) -> Option<String> {
         self.stops().into_iter().next()
     }
 
-    /// What can stop all messages beside a pause, in a word; and why, if it does.
+    /// The faults that can stop all sending, each with its name and, if it is active, an explanation. Excludes pauses.
     pub fn causes(&self) -> [(&'static str, Option<String>); 4] {
         let Operator { dispatcher, settings, .. } = self.operator;
         let copy = self.copy.clone();
@@ -57,7 +57,7 @@ impl<'a> Obstacles<'a> {
         [("adopt", copy), ("not_running", self.operator.not_running()), ("database", trouble), ("disk", full)]
     }
 
-    /// Everything that stops all messages.
+    /// Every reason why all sending is stopped.
     pub fn stops(&self) -> Vec<String> {
         let stopping = self.operator.is_stopping.load(Ordering::Relaxed);
         let stopping =
@@ -67,7 +67,7 @@ impl<'a> Obstacles<'a> {
         stopping.into_iter().chain(told).chain(self.pause(Scope::All.as_str())).collect()
     }
 
-    /// How a destination is, without what waits for it.
+    /// The status of a destination, without its message counts.
     pub fn of(&self, name: &str) -> DestinationStatus {
         let open = DestinationStatus {
             name: name.to_owned(),
@@ -84,7 +84,7 @@ impl<'a> Obstacles<'a> {
             };
         }
         let find = |name: &str| self.all.iter().find(|known| known.name == name);
-        // A pause of everything is told once, and not for each destination.
+        // A global pause is reported once, not for each destination.
         for (paused, text) in [(find(name), self.pause(name)), (find(Scope::All.as_str()), None)] {
             if let Some(paused) = paused.filter(|known| known.paused_at_ms.is_some()) {
                 return DestinationStatus {
@@ -102,7 +102,7 @@ impl<'a> Obstacles<'a> {
         };
         let reason = known.reason.as_deref().map(|why| words::reason(why).to_owned());
         let why = reason.as_deref().unwrap_or("no reason given");
-        // Nobody tries while the agent does not run.
+        // A stopped agent does not retry.
         let is_running = self.operator.dispatcher.is_some();
         let until_ms = known.until_ms.filter(|ms| is_running && *ms > clock::wall_ms());
         let next = |begin: &str, now: &str| match until_ms.map(|ms| self.when(ms)) {
@@ -131,13 +131,13 @@ impl<'a> Obstacles<'a> {
         }
     }
 
-    /// Since when a person has paused everything, and why.
+    /// The start time and note of a global pause.
     pub fn all_paused(&self) -> Option<(i64, Option<String>)> {
         let all = self.all.iter().find(|known| known.name == Scope::All.as_str())?;
         Some((all.paused_at_ms?, all.paused_note.clone()))
     }
 
-    /// Says that a destination (or `ALL`) is paused, if it is.
+    /// Describes the pause of a destination (or `ALL`), if it is paused.
     pub fn pause(&self, name: &str) -> Option<String> {
         let known = self.all.iter().find(|known| known.name == name)?;
         let since = self.time(known.paused_at_ms?);
@@ -167,18 +167,18 @@ impl<'a> Obstacles<'a> {
         Some(text)
     }
 
-    /// Whether a destination is the practice vendor.
+    /// Whether a destination is the sandbox vendor.
     pub fn is_practice(&self, name: &str) -> bool {
         self.operator.settings.destination(name).is_some_and(DestinationSettings::is_practice)
     }
 
-    /// Which destinations are the practice vendor.
+    /// A warning for each destination that is the sandbox vendor.
     pub fn practice(&self) -> impl Iterator<Item = String> {
         let practice = self.operator.settings.destinations.iter().filter(|one| one.is_practice());
         practice.map(|one| format!("{} is {PRACTICE}.", one.name))
     }
 
-    /// Whose reports cannot be fetched, and why.
+    /// A warning for each destination whose delivery reports cannot be fetched.
     pub fn without_reports(&self) -> impl Iterator<Item = String> {
         let told = |one: &DestinationRow| {
             Some((one.name.clone(), words::reason(one.reports.as_deref()?).to_owned()))
@@ -202,7 +202,7 @@ impl<'a> Obstacles<'a> {
         }
     }
 
-    /// A local time.
+    /// Formats a time in the agent's zone.
     pub fn time(&self, ms: i64) -> String {
         words::time(ms, self.now_ms, &self.operator.settings.agent.timezone)
     }

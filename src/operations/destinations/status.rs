@@ -10,33 +10,33 @@ use crate::store::inbox::{AccountBalance, Load};
 /// One destination.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct DestinationStatus {
-    /// Its name.
+    /// The destination's name.
     pub name: String,
-    /// OPEN, WAITING (it asked to slow down), CLOSED (unreachable, or account trouble), PAUSED (by a person), or REMOVED (the settings do
-    /// not have it any more).
+    /// OPEN, WAITING (the vendor asked to slow down), CLOSED (unreachable, or account trouble), PAUSED (by an operator), or REMOVED (no
+    /// longer in the settings).
     pub state: String,
-    /// Why, in a few words.
+    /// The reason for the state.
     pub reason: Option<String>,
     /// The code of the reason, for programs.
     pub reason_code: Option<ReasonCode>,
-    /// The same in sentences, with what comes next.
+    /// The state and the next step, as sentences.
     pub text: Option<String>,
-    /// Since when, UTC milliseconds.
+    /// When the state began, UTC milliseconds.
     pub since_ms: Option<i64>,
-    /// The next try, UTC milliseconds.
+    /// The next retry, UTC milliseconds.
     pub until_ms: Option<i64>,
-    /// The account's balance, if the vendor tells it.
+    /// The account's balance, if the vendor reports it.
     pub balance: Option<AccountBalance>,
-    /// What waits for it.
+    /// The destination's backlog.
     #[serde(flatten)]
     pub load: Load,
-    /// What has ended today, by how.
+    /// Messages that finished today, by status.
     pub today: Vec<(lifecycle::Status, u32)>,
-    /// With `by_age`: how many have waited for up to each of [`AGES_S`], and then longer than the last.
+    /// With `by_age`: the number of queued messages in each bucket of [`AGES_S`], then the number of older ones.
     pub by_age: Vec<u32>,
 }
 
-/// The steps of `by_age`, in seconds.
+/// The upper bounds of the `by_age` buckets, in seconds.
 pub const AGES_S: [i64; 6] = [60, 600, 3_600, 6 * 3_600, 86_400, 3 * 86_400];
 
 impl DestinationStatus {
@@ -44,7 +44,7 @@ impl DestinationStatus {
         DestinationCondition::parse(&self.state)
     }
 
-    /// Whether messages can go there.
+    /// Whether the destination is OPEN.
     pub fn sends(&self) -> bool {
         self.condition() == Some(DestinationCondition::Open)
     }
@@ -55,7 +55,7 @@ impl DestinationStatus {
             && self.reason_code.is_some_and(ReasonCode::is_about_the_account)
     }
 
-    /// Whether a person has stopped just this one, and not all sending.
+    /// Whether the destination has its own pause, as opposed to a global one.
     pub fn is_stopped_alone(&self) -> bool {
         self.condition() == Some(DestinationCondition::Paused) && self.text.is_some()
     }

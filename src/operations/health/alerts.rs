@@ -1,4 +1,4 @@
-//! `check --alerts`: sends a test through every way in which people are alerted.
+//! `check --alerts`: sends a test alert to every hook.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,7 +6,7 @@ use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::alert;
 
-/// Tries the alerts.
+/// Sends test alerts.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TryAlerts {}

@@ -1,4 +1,4 @@
-//! `check`: whether everything is there that the agent needs, one verdict for each thing.
+//! `check`: tests everything that the agent needs, with one verdict per item.
 
 use std::path::{Path, PathBuf};
 
@@ -19,14 +19,14 @@ use crate::store::db::{DbError, Use};
 use crate::store::inbox::{self, SourceKind};
 use crate::store::outbox::sqlite;
 
-/// Tries everything once, with the settings as they are in the file now. A running agent reads them again for this: it alone
-/// may read some secrets, and it is the one that has to start with them.
+/// Tests everything with the current settings file. A running agent reloads the file itself, because only it may read some secrets, and it
+/// has to restart with them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Check {
-    /// Only this destination.
+    /// Limits the check to this destination.
     pub destination: Option<String>,
-    /// The settings file that is meant.
+    /// The settings file that the caller expects the agent to use.
     pub file: Option<PathBuf>,
 }
 
@@ -110,7 +110,7 @@ impl Request for Check {
 }
 
 impl Check {
-    /// The settings and secrets as an agent that starts now would read them. None if it could not, or if only the service can.
+    /// Loads the settings and secrets as a starting agent would. `None` if they are invalid, or only the service can read them.
     fn read_again(&self, operator: &Operator, verdicts: &mut Verdicts) -> Option<Settings> {
         let old = &operator.settings;
         let is_running = old.with_secrets;
@@ -147,7 +147,6 @@ impl Check {
     }
 }
 
-/// Reports opt-outs that cannot be indexed or that match nothing.
 fn opt_outs(verdicts: &mut Verdicts, operator: &Operator, settings: &Settings) -> Result<(), Refusal> {
     let Some(dispatcher) = &operator.dispatcher else { return Ok(()) };
     if let Err(error) = dispatcher.sync_opt_outs() {
@@ -160,7 +159,7 @@ fn opt_outs(verdicts: &mut Verdicts, operator: &Operator, settings: &Settings) -
     Ok(())
 }
 
-/// A commit that is really written and synced, and how long it took.
+/// Times a synced commit.
 fn commit(path: &Path, write: impl FnOnce() -> Result<(), String>) -> Result<String, String> {
     let begun = clock::mono();
     write()?;
@@ -190,7 +189,7 @@ fn free(state_dir: &Path) -> Result<String, String> {
     Ok(text)
 }
 
-/// Looks up the name, connects, agrees on TLS and logs in. Sends no message.
+/// Tests DNS, the connection, TLS and the login. Sends no message.
 fn destination(
     request: &Check,
     verdicts: &mut Verdicts,

@@ -11,8 +11,8 @@ use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::verdicts::Grade;
 use crate::store::inbox::AccountBalance;
 
-/// Has a closed destination tried now. Without credit or after unknown outcomes, a trial can cost a message. So a check of everything,
-/// which monitoring may run every minute, does not start one.
+/// Retries a closed destination now. Without credit or after unknown outcomes, a trial can cost a message, so a full check, which
+/// monitoring may run every minute, does not start one.
 pub(super) fn try_now(operator: &Operator, status: &DestinationStatus, is_named: bool) {
     let lacks_credit = matches!(status.reason_code, Some(ReasonCode::NoBalance | ReasonCode::AccountLimit));
     let is_harmless =

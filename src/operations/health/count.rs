@@ -1,5 +1,5 @@
-//! How much waits. To count a million messages takes half a second, and many pages may be open, each of which asks every few
-//! seconds. So such a count serves everybody for ten times as long as it took.
+//! Counts the backlog. Counting a million messages takes half a second, and every open page polls every few seconds, so a large count is
+//! cached for ten times as long as it took.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
@@ -12,24 +12,23 @@ use crate::model::message::DestinationName;
 use crate::operations::Operator;
 use crate::store::inbox::{self, Load};
 
-/// Fewer are always counted anew.
-const MANY: u32 = 50_000;
+const CACHE_THRESHOLD: u32 = 50_000;
 
-/// What waits.
+/// The backlog.
 #[derive(Clone, Debug)]
 pub struct Count {
     /// By destination.
     pub loads: Vec<(String, Load)>,
-    /// Only because the clock may be wrong.
+    /// Messages that wait only because the clock is not trusted.
     pub for_clock: u32,
 }
 
-/// The last count of many messages, and until when it serves.
+/// The cached count of a large backlog, and its expiry.
 #[derive(Debug, Default)]
 pub struct LastCount(Mutex<Option<(Instant, Count)>>);
 
 impl Operator {
-    /// Counts what waits. Whoever asks meanwhile gets the same answer.
+    /// Counts the backlog. Concurrent callers share a cached count.
     pub fn count(&self, reader: &Connection, now_ms: i64) -> rusqlite::Result<Count> {
         let mut last = self.last_count.0.lock().unwrap_or_else(PoisonError::into_inner);
         // One snapshot: a message that goes from SENDING back to PENDING must be in one of the counts.
@@ -42,9 +41,10 @@ impl Operator {
         }
         let count =
             Count { loads: inbox::loads(reader, now_ms)?, for_clock: inbox::wait_for_clock(reader, now_ms)? };
-        let is_much = count.loads.iter().map(|(_, load)| load.waiting + load.later).sum::<u32>() > MANY;
+        let is_large =
+            count.loads.iter().map(|(_, load)| load.waiting + load.later).sum::<u32>() > CACHE_THRESHOLD;
         let end = clock::mono();
-        *last = is_much.then(|| (end + 10 * end.saturating_duration_since(begun), count.clone()));
+        *last = is_large.then(|| (end + 10 * end.saturating_duration_since(begun), count.clone()));
         Ok(count)
     }
 }

@@ -20,26 +20,26 @@ pub struct Ledger {}
 pub struct Books {
     /// One sentence: "120,000 messages, each in exactly one state. Inbox and outboxes agree."
     pub text: String,
-    /// Whether they do.
+    /// Whether the inbox and the outboxes agree.
     pub agree: bool,
     /// All messages, by state.
     pub messages: Vec<(Status, u32)>,
-    /// What does not agree, or could not be compared: what, how many, and one of them.
+    /// Inconsistencies, and outboxes that could not be compared.
     pub findings: Vec<Finding>,
 }
 
-/// Something that should not be.
+/// One kind of inconsistency.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Finding {
-    /// What it is, and what to do.
+    /// The problem, as a sentence.
     pub text: String,
-    /// How many messages.
+    /// The number of affected messages.
     pub count: u32,
-    /// One of them.
+    /// An affected message or source.
     pub example: Option<String>,
 }
 
-/// Rows of an outbox that are read at once: its programs can write in between.
+/// Outbox rows per read. Applications can write between reads.
 const PAGE: u32 = 1_000;
 
 impl Request for Ledger {
@@ -73,7 +73,7 @@ impl Request for Ledger {
     }
 }
 
-/// Whatever an outbox was told must be what the inbox says. Counts what it has not been told yet.
+/// Checks the statuses in an outbox against the inbox. Returns the number that are not written back yet.
 fn compare(
     reader: &Connection,
     source: &mut dyn SourceStore,
@@ -99,7 +99,7 @@ fn compare(
                     findings
                         .add(&format!("A message is in {outbox}, but missing from the inbox."), message_id);
                 }
-                None => {} // finished, and deleted after its time
+                None => {} // finished, and deleted by retention
                 Some(entry) if entry.change.is_some_and(|change| change > page.last_change) => late += 1,
                 Some(entry) if entry.status.in_outbox() != status || entry.message_id != *message_id => {
                     findings.add(&format!("The inbox and {outbox} show different statuses."), message_id);

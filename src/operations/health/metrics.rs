@@ -1,8 +1,6 @@
-//! `metrics`: how everything stands, as Prometheus reads it. Most numbers are those of `status`, and none goes through old
-//! messages.
+//! `metrics`: Prometheus metrics. Most come from `status`, and none scans old messages.
 //!
-//! Labels hold nothing that programs have written: a destination that the settings do not have is `OTHER`. Counters
-//! keep the series of a destination that was removed.
+//! Labels never contain values from applications: an unknown destination is `OTHER`. Counters keep the series of a removed destination.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -48,11 +46,9 @@ impl Request for Metrics {
     }
 }
 
-/// Metrics in the order in which people read them.
 #[derive(Debug)]
 struct Figures(Vec<(MetricType, &'static str, &'static str, Vec<Series>)>);
 
-/// Labels and a value.
 type Series = (Vec<(&'static str, String)>, f64);
 
 impl Figures {
@@ -158,7 +154,7 @@ impl Figures {
         gauge("outbox_ok", "0 if the agent cannot use this outbox.", ok);
         let waiting = source(&|one| one.waiting.map(f64::from));
         gauge("outbox_messages", "Messages in this outbox that have not been ingested yet.", waiting);
-        // What waits in PostgreSQL waits for any agent, and perhaps for a destination that is paused: nothing is wrong then.
+        // PostgreSQL rows wait for any agent, and perhaps for a paused destination, so their age indicates no problem.
         let is_file = |one: &&SourceStatus| one.kind() == SourceKind::File;
         let oldest = source(&|one| Some(one).filter(is_file)?.waiting.map(|_| age(one.oldest_ms)));
         gauge("outbox_oldest_age_seconds", help, oldest);
@@ -192,7 +188,7 @@ impl Figures {
             trusted,
         );
 
-        // The names of counters get `_total`.
+        // The encoder appends `_total` to these names.
         let mut counter = |name, help, series| page.0.push((MetricType::Counter, name, help, series));
         counter("messages_enqueued", "Messages ingested from all outboxes.", vec![plain(enqueued as f64)]);
         let help = "Messages that ended in this status. A settled ERROR counts again, with its new status.";
@@ -225,7 +221,7 @@ fn flag(is_so: bool) -> f64 {
     f64::from(u8::from(is_so))
 }
 
-/// Counts by destination and state. What has not happened yet is 0, so that its first time is seen as a change.
+/// Counts by destination and state. Missing series are 0, so that their first increase is visible.
 fn by_state(
     destinations: &BTreeSet<String>,
     label: &'static str,

@@ -1,4 +1,4 @@
-//! `status`: is it sending, what waits, and what needs a person.
+//! `status`: the sending state, the backlog, and what needs attention.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,7 +6,7 @@ use super::count::Count;
 use crate::base::clock;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::destinations::status::{AGES_S, DestinationStatus};
-use crate::operations::sources::status::{COUNTED, SourceStatus, sources};
+use crate::operations::sources::status::{COUNT_LIMIT, SourceStatus, sources};
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::Policy;
@@ -28,35 +28,35 @@ pub struct GetStatus {
 /// The answer to [`GetStatus`].
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Overview {
-    /// The agent's id, which its outboxes carry, too.
+    /// The agent's id, which its outboxes also record.
     pub agent: String,
-    /// One sentence: "Sending. 14 wait, the oldest for 3 min. 2 need you."
+    /// A summary: "Sending. 14 queued (oldest 3 min). 2 need attention."
     pub text: String,
-    /// Further sentences, the worst first: what is wrong or unusual, why, and what to do. Empty if all is well.
+    /// Problems and warnings with advice, the most serious first. Empty if all is well.
     pub remarks: Vec<String>,
-    /// Whether messages can go out now, at least to one destination.
+    /// Whether at least one destination can send now.
     pub sends: bool,
-    /// Since when a person has stopped all sending, UTC milliseconds.
+    /// When an operator paused all sending, UTC milliseconds.
     pub paused_at_ms: Option<i64>,
-    /// Why, in their words.
+    /// The operator's note on that pause.
     pub paused_note: Option<String>,
-    /// What else stops all sending, in a word and in a sentence.
+    /// A fault that stops all sending: its name and an explanation.
     pub fault: Option<(String, String)>,
     /// Kinds of threads that failed within the last two minutes, such as `relay`. `remarks` has the causes.
     #[serde(default)]
     pub failing_threads: Vec<String>,
-    /// Messages that have reached their customers today, by their vendors' reports.
+    /// Messages reported as delivered today.
     pub delivered_today: u32,
     /// Messages that wait and expire within 24 hours.
     pub expiring: u32,
-    /// When the first of them does, UTC milliseconds.
+    /// The earliest of those deadlines, UTC milliseconds.
     pub expires_at_ms: Option<i64>,
     /// Messages that wait only because the clock is not trusted. `total` counts them as due later.
     #[serde(default)]
     pub waiting_for_clock: u32,
-    /// What waits in all, in outboxes too.
+    /// The total backlog, including outboxes.
     pub total: Load,
-    /// More may wait in PostgreSQL than were counted.
+    /// The count of a PostgreSQL outbox reached its limit, so the backlog may be larger.
     pub more: bool,
     /// Each destination of the settings, and others that messages still name.
     pub destinations: Vec<DestinationStatus>,
@@ -77,7 +77,7 @@ impl Request for GetStatus {
         let obstacles = Obstacles::now(operator)?;
         let reader = operator.read()?;
         let settings = &operator.settings;
-        // In the direction in which messages move, so that one that moves meanwhile is counted twice rather than missed.
+        // Count outboxes before the inbox, so that a message ingested meanwhile is counted twice rather than missed.
         let sources = if self.destination.is_none() { sources(operator, &reader)? } else { Vec::new() };
         let now_ms = clock::wall_ms();
         let Count { mut loads, for_clock } = operator.count(&reader, now_ms)?;
@@ -116,7 +116,7 @@ impl Request for GetStatus {
         }
         let (expiring, expires_at_ms) = inbox::deadlines(&reader, now_ms + DAY_MS)?;
         let is_cut = |source: &SourceStatus| {
-            source.kind() == SourceKind::Shared && source.waiting.unwrap_or(0) + source.later >= COUNTED
+            source.kind() == SourceKind::Shared && source.waiting.unwrap_or(0) + source.later >= COUNT_LIMIT
         };
         let stops = obstacles.stops();
         let (paused_at_ms, paused_note) = obstacles.all_paused().unzip();
@@ -161,7 +161,6 @@ impl Request for GetStatus {
     }
 }
 
-/// What comes first, and further sentences.
 fn tell(
     overview: &Overview,
     stops: &[String],
@@ -210,7 +209,7 @@ fn tell(
     if total.undelivered > 0 {
         counts += &format!(" {} undelivered in the last 7 days.", total.undelivered);
     }
-    // A reason is long enough for a line of its own.
+    // The reason is long, so the counts get their own line.
     if overview.sends {
         text += &format!(" {counts}");
     } else {

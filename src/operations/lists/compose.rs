@@ -29,7 +29,7 @@ pub(super) struct Composer<'a> {
     template: Template,
     /// Each variable with its column.
     variables: Vec<(String, u32)>,
-    /// What all rows share. Its key is that of the batch.
+    /// The fields that all rows share, with the batch's key.
     pub(super) blank: Message,
     secret: hmac::Key,
     region: Region,

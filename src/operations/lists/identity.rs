@@ -15,7 +15,6 @@ use crate::store::outbox::batches::Definition;
 pub(super) struct Batch {
     pub(super) definition: Definition,
     pub(super) members: Members,
-    /// The definition is not stored yet.
     pub(super) is_new: bool,
 }
 

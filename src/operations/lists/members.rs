@@ -54,7 +54,7 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
     operator.batch_source(OWN).batch_members(query, &mut add)?;
     // Last, because it has the latest status.
     batches::members(&*operator.read()?, query, &mut add)?;
-    // An event stands where its latest copy does, unless that ended unsent.
+    // An event has the status of its latest copy, unless that copy ended unsent.
     for ((row, _), copy) in copies {
         let is_unsent = matches!(copy.status, Some(Status::Cancelled | Status::Skipped | Status::Expired))
             && !copy.is_in_doubt;

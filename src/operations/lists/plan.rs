@@ -21,10 +21,8 @@ use crate::operations::{Operator, Refusal};
 use crate::store::inbox::queue::limits::RecentTexts;
 
 const ROWS_MAX: usize = 200_000;
-/// Rows per search of the opt-out list.
 const OPT_OUT_CHUNK: usize = 1_000;
 
-/// A valid row.
 #[derive(Clone, Copy)]
 pub(super) struct Checked {
     pub(super) row: u32,
@@ -231,7 +229,6 @@ impl<'a> Plan<'a> {
         self.additions.iter().filter(|row| !row.is_opted_out)
     }
 
-    /// Composes a valid row again.
     pub(super) fn message(&self, row: u32) -> Message {
         let row = self.composer.mailing.sheet().rows_from(row).next().expect("the row was read before");
         self.composer.compose(&row).expect("the row was checked before").1

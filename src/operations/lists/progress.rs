@@ -1,4 +1,4 @@
-//! `batch`: lists batches, and shows how far one is.
+//! `batch`: lists batches, and shows their progress.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -10,7 +10,6 @@ use crate::model::content::FinalText;
 use crate::model::lifecycle::Status;
 use crate::model::reason::Reason;
 
-/// Each list of rows in a report ends after this many entries.
 const LISTED_MAX: usize = 200;
 
 /// Every row counts in exactly one of `new`, `opted_out`, `known`, `changed`, `repeated` and `invalid`.
@@ -59,7 +58,7 @@ impl ListReport {
     }
 }
 
-/// Messages of a batch, by how far they are.
+/// Messages of a batch, counted by progress.
 #[derive(Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct Counts {
     pub(crate) sent: u32,

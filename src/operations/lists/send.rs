@@ -149,7 +149,6 @@ impl ListOptions {
         Ok(plan.report)
     }
 
-    /// Completes the report with the facts that all rows share, and with the confirmation.
     fn describe(&self, plan: &mut Plan<'_>, batch: &Definition, time_ms: Option<i64>) {
         let (report, mailing) = (&mut plan.report, &plan.composer.mailing);
         report.batch.clone_from(&batch.name);

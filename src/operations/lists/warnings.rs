@@ -13,7 +13,6 @@ use crate::model::message::{Class, Message};
 use crate::policy::{Policy, Stage, Verdict};
 use crate::store::inbox;
 
-/// How long after `adopt` a preview mentions the restore.
 const RESTORE_WARNING_MS: i64 = 30 * 86_400_000;
 
 impl Plan<'_> {

@@ -1,5 +1,4 @@
-//! `backup`: both databases as plain SQLite files in a folder. It reads the files by itself, with or without an agent, and so works
-//! for root, too, who may save to any place.
+//! `backup`: copies both databases into a folder as plain SQLite files. It bypasses the agent, so that root can save anywhere.
 
 use std::fs::{File, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -30,7 +29,7 @@ pub(super) fn copy_both(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Res
         store.open(&path, Use::Reading)?;
     }
     make_empty_folder(folder)?;
-    // The outbox first: what had left it by then is in the inbox that is copied after it.
+    // Outbox first: any message ingested by then is in the inbox, which is copied later.
     for Database { path, name, .. } in databases(state_dir) {
         let copy = folder.join(name);
         copy_database(&path, &copy)?;
@@ -60,10 +59,8 @@ pub(super) fn make_empty_folder(folder: &Path) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// One of our two databases.
 pub(super) struct Database {
     pub(super) path: PathBuf,
-    /// Its file name in a backup.
     pub(super) name: &'static str,
     pub(super) mode: u32,
     pub(super) store: Store,
@@ -76,12 +73,12 @@ pub(super) fn databases(state_dir: &Path) -> [Database; 2] {
     ]
 }
 
-/// Makes a copy by SQLite itself, as of one moment. A damaged file fails.
+/// Makes a consistent snapshot. Fails on a damaged file.
 pub(super) fn copy_database(from: &Path, to: &Path) -> Result<(), Refusal> {
     let reader = db::open(from, Use::Reading)?;
     let copy = || {
         reader.execute("VACUUM INTO ?1", [to.to_string_lossy()])?;
-        // A file without a log can be read from any medium.
+        // A file without a WAL can be read from any medium.
         let copy = Connection::open(to)?;
         copy.query_row("PRAGMA journal_mode = DELETE", [], |_| Ok(()))
     };

@@ -1,4 +1,4 @@
-//! `init`: makes both databases, with the folders and rights that they need. What is there already stays as it is.
+//! `init`: creates both databases, with their folders and permissions. Existing files are kept.
 
 use std::fs::{DirBuilder, File, Permissions};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown};
@@ -14,7 +14,7 @@ use crate::store::inbox::{self, Inbox, Witness};
 use crate::store::lock::Lock;
 use crate::store::outbox::{OWN, sqlite};
 
-/// Which databases were made. An inbox without its outbox is the sign of a loss: `adopt` comes next.
+/// Which databases were created. A new inbox beside an existing outbox means that the inbox was lost, and needs `adopt`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Made {
     /// `inbox.db`
@@ -28,15 +28,14 @@ pub struct Made {
 pub(crate) enum Owner {
     /// The service's user, if it exists.
     Service,
-    /// The user who runs the command.
     Caller,
 }
 
-/// As [`init`], with a choice of owner. An initialised state folder keeps its owner.
+/// Creates the missing folders and databases. An initialised state folder keeps its owner.
 pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> Result<Made, Refusal> {
     make_top_folders(new_owner, state_dir, secrets)?;
     user::become_owner_of(state_dir)?;
-    // Programs of the group write to the outbox; the inbox is the agent's alone.
+    // Applications in the group write to the outbox. Only the agent uses the inbox.
     make_folder(&state_dir.join("outbox"), 0o2770)?;
     make_folder(&state_dir.join("inbox"), 0o700)?;
     let _lock = Lock::take(state_dir)?;
@@ -55,7 +54,7 @@ pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) 
     Ok(Made { inbox: made_inbox, outbox: made_outbox })
 }
 
-/// The folders that only root may be able to make.
+/// Creates the folders that may need root.
 fn make_top_folders(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> Result<(), Refusal> {
     let is_new = !state_dir.join("inbox").exists();
     make_folder(state_dir, 0o755)?;
@@ -76,18 +75,18 @@ fn make_top_folders(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> 
         .try_for_each(|path| chown(path, Some(uid), Some(gid)).map_err(|error| cannot(path, &error)))
 }
 
-/// Makes a folder with exactly these rights, unless it is there.
+/// Creates a folder with exactly this mode, unless it exists.
 pub fn make_folder(path: &Path, mode: u32) -> Result<(), Refusal> {
     if path.is_dir() {
         return Ok(());
     }
-    // mkdir gives no set-group-id bit, and heeds the umask.
+    // mkdir applies the umask, and ignores the set-group-id bit.
     let made = DirBuilder::new().recursive(true).mode(mode & 0o777).create(path);
     made.and_then(|()| std::fs::set_permissions(path, Permissions::from_mode(mode)))
         .map_err(|error| cannot(path, &error))
 }
 
-/// Makes a whole database under another name, and then puts it in its place. False if there is one.
+/// Creates a database under a temporary name, then renames it. Returns false if it already exists.
 fn make(
     path: &Path,
     mode: u32,
@@ -106,8 +105,8 @@ fn make(
     Ok(true)
 }
 
-/// Gives a closed database its final name. Whatever lies there is set aside, never overwritten; so are the `-wal` and `-shm`
-/// of a lost file, which would damage the new one.
+/// Renames a closed database to `path`. Existing files are set aside, never overwritten. That includes the `-wal` and `-shm` of a lost
+/// file, which would corrupt the new one.
 pub(super) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Refusal> {
     let time = clock::local(clock::wall_ms(), &TimeZone::UTC);
     let name = time.strftime(".old-%Y%m%dT%H%M%SZ").to_string();
@@ -124,7 +123,7 @@ pub(super) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Ref
         }
     }
     let folder = path.parent().unwrap_or(Path::new("."));
-    // What root makes belongs to the folder's owner all the same.
+    // A file that root creates must still belong to the folder's owner.
     let owner = std::fs::metadata(folder).map_err(|error| cannot(folder, &error))?;
     let given = if user::is_root() { chown(new, Some(owner.uid()), Some(owner.gid())) } else { Ok(()) };
     given
@@ -134,7 +133,6 @@ pub(super) fn put_in_place(new: &Path, path: &Path, mode: u32) -> Result<(), Ref
         .map_err(|error| cannot(path, &error))
 }
 
-/// Removes what an earlier try has left.
 pub(super) fn remove(path: &Path) -> Result<(), Refusal> {
     let files: Vec<PathBuf> = ["", "-wal", "-shm", "-journal"].map(|suffix| db::beside(path, suffix)).into();
     files
@@ -143,7 +141,7 @@ pub(super) fn remove(path: &Path) -> Result<(), Refusal> {
         .try_for_each(|file| std::fs::remove_file(file).map_err(|error| cannot(file, &error)))
 }
 
-/// The refusal for a file or folder that cannot be made.
+/// The error for a file or folder that cannot be created.
 pub fn cannot(path: &Path, error: &std::io::Error) -> Refusal {
     let kind = match error.kind() {
         std::io::ErrorKind::PermissionDenied => Kind::NotPermitted,

@@ -24,7 +24,6 @@ pub(crate) struct Migrate {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct MigrationScript(pub(crate) Migrate);
 
-/// An outbox to migrate.
 struct Target<'a> {
     name: String,
     source: AnySource<'a>,
@@ -108,7 +107,6 @@ impl Target<'_> {
         Ok(self.audit(operator, who, change)? + &self.advice(&drift)?)
     }
 
-    /// What the operator still has to do after a repair.
     fn advice(&mut self, drift: &Drift) -> Result<String, Refusal> {
         if !drift.stops_sending() {
             return Ok(String::new());

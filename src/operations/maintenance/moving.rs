@@ -58,7 +58,7 @@ pub(crate) fn final_backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> 
         .map_err(|error| DbError::new(&outbox_path, error).into())
         .and_then(|()| backup::copy_both(state_dir, zone, folder));
     if copied.is_err() && earlier.is_none() {
-        // No folder is final, so this server may go on.
+        // No final backup exists, so this server may continue.
         retirement::lift(&outbox).map_err(|error| DbError::new(&outbox_path, error))?;
         let turn = inbox.begin(clock::wall_ms(), "")?;
         Retirement::remove(&turn).and_then(|()| turn.commit())?;

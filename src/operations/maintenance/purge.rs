@@ -11,13 +11,12 @@ use crate::service::maintenance::OwnFiles;
 use crate::store::inbox::Erasure;
 use crate::store::inbox::events::EventRetention;
 
-/// How long `purge` waits for a relay that makes no progress.
-const RELAY_TIMEOUT: Duration = Duration::from_secs(15);
+const RELAY_STALL_TIMEOUT: Duration = Duration::from_secs(15);
 const POLL: Duration = Duration::from_millis(20);
 /// Outlasts ordinary transactions, including those of our own relays. After a longer reader, the maintenance thread truncates our WALs.
 const TRUNCATE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Deletes texts, numbers and keys whose time is over.
+/// Deletes texts, numbers and keys whose retention period has ended.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Purge {}
@@ -25,9 +24,9 @@ pub struct Purge {}
 /// The answer to [`Purge`].
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Purged {
-    /// Messages that lost their text and their number.
+    /// Messages whose text and number were deleted.
     pub wiped: usize,
-    /// Messages that are gone, with their keys.
+    /// Messages that were deleted entirely, including their keys.
     pub forgotten: usize,
 }
 
@@ -59,7 +58,7 @@ impl Request for Purge {
     }
 }
 
-/// Removes what is left of wiped messages from the bytes of both files. Returns those in which a reader still holds the WAL.
+/// Removes remnants of wiped messages from both files. Returns the files whose WAL a reader still holds.
 pub(super) fn erase(operator: &Operator) -> Result<Vec<PathBuf>, Refusal> {
     let files = OwnFiles::new(&operator.settings.agent.state_dir);
     let erasure = Erasure::read(&*operator.read()?)?;
@@ -67,7 +66,7 @@ pub(super) fn erase(operator: &Operator) -> Result<Vec<PathBuf>, Refusal> {
     while let Some(change) = files.awaited_change(erasure)? {
         if change != awaited {
             (awaited, since) = (change, clock::mono());
-        } else if clock::mono() > since + RELAY_TIMEOUT {
+        } else if clock::mono() > since + RELAY_STALL_TIMEOUT {
             return Err(Refusal::try_again("outbox.db is not being updated (see `onceward status`)"));
         }
         std::thread::sleep(POLL);

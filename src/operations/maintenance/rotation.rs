@@ -24,7 +24,6 @@ use crate::store::inbox::{self, Inbox};
 const MANIFEST: &str = "backup.json";
 const FILES: [&str; 3] = [MANIFEST, "inbox.db", "outbox.db"];
 
-/// The result of [`rotate`].
 pub(crate) struct Rotated {
     pub(crate) created: PathBuf,
     pub(crate) deleted: Vec<PathBuf>,
@@ -35,7 +34,6 @@ pub(crate) struct Rotated {
 #[derive(Serialize, Deserialize)]
 struct Manifest {
     agent: String,
-    /// The name of the backup's directory.
     name: String,
     /// Counts this agent's backups in the parent directory.
     number: u64,
@@ -133,7 +131,6 @@ fn intact(folder: &Path) -> Option<Manifest> {
         .then_some(manifest)
 }
 
-/// The size of everything in a backup but its manifest.
 fn sizes(folder: &Path) -> io::Result<BTreeMap<String, u64>> {
     let mut sizes = BTreeMap::new();
     for entry in fs::read_dir(folder)? {

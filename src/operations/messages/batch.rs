@@ -1,5 +1,4 @@
-//! Carries out what people want done with messages: looks at each, plans its change, and has the changes written in turns
-//! that stay short.
+//! Applies an operator's action to messages: plans each change, then writes the changes in short turns.
 
 use std::collections::HashSet;
 
@@ -15,16 +14,15 @@ use crate::operations::{Filter, Kind, Operator, Refusal};
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{self, By, Move, Record, Turn};
 
-/// Messages of one turn: other events wait for it.
+/// Messages per turn of the dispatcher, which delays other events.
 pub(super) const BATCH: usize = 256;
-/// An answer names no more messages that were left as they were.
 const REFUSED_MAX: usize = 100;
 pub(super) const RETRIES_STOPPED: &str = "it may have been sent already. Retries have stopped, and it is now in ERROR: ask the vendor, then use `onceward settle`";
 
-/// What was done.
+/// The result of an action.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Changed {
-    /// One sentence: "12 messages are held." or "No message matches ..."
+    /// One sentence: "12 messages are on hold." or "No message matches ..."
     pub text: String,
     /// Number of messages that were changed, or would be in a dry run.
     pub changed: u32,
@@ -33,7 +31,7 @@ pub struct Changed {
     /// How many of those were in doubt: their retries have stopped, and they became ERROR instead.
     #[serde(default)]
     pub retries_stopped: u32,
-    /// The first of them, and why.
+    /// The first 100 unchanged messages, with reasons.
     pub refused: Vec<Unchanged>,
     /// Number of released messages that may have been sent before a restore or by another copy: these customers may get them twice.
     #[serde(default)]
@@ -50,11 +48,10 @@ pub struct Changed {
     /// Whether rows of a list were released. `text` says that they are not rendered again.
     #[serde(skip)]
     pub has_list_rows: bool,
-    /// Number of further matches in outboxes, unchanged because the agent has not taken them over. At most a thousand.
+    /// Number of further matches that are unchanged because they are not ingested yet. At most 1,000.
     #[serde(default)]
     pub in_outboxes: u32,
-    /// Of all that a filter leaves: the last change of a status before they were counted. With it in the filter, the same
-    /// messages are meant again, and none that came later.
+    /// For a filter: the last status change before the count. Pass it in the filter to select the same messages, and no later ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub as_of: Option<i64>,
 }
@@ -62,28 +59,28 @@ pub struct Changed {
 /// A message that was not changed.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Unchanged {
-    /// As it was named.
+    /// The id or key, as given.
     pub message: String,
-    /// There is no such message.
+    /// The message does not exist.
     pub unknown: bool,
-    /// Why not, and what fits.
+    /// Why it was not changed, and what to do instead.
     pub why: String,
 }
 
-/// What a person wants done.
+/// An action to apply to messages.
 pub struct Changes<'a> {
-    /// For looking and writing.
+    /// Reads and writes the inbox.
     pub operator: &'a Operator,
-    /// Who, and why.
+    /// The entry for the audit log.
     pub by: By,
-    /// Only count.
+    /// Only count the messages.
     pub dry_run: bool,
-    /// The change of one message, or why there is none.
+    /// Returns the change for a message, or why it is refused.
     pub plan: &'a dyn Fn(&Record) -> Result<Move, String>,
 }
 
 impl Changes<'_> {
-    /// Messages by id or key.
+    /// Applies the action to messages by id or key.
     pub fn named(&self, names: &[String], source: Option<&str>, done: &mut Changed) -> Result<(), Refusal> {
         let mut seen = HashSet::new();
         for names in names.chunks(BATCH) {
@@ -162,7 +159,6 @@ impl Changes<'_> {
     }
 }
 
-/// Visits the messages that a filter leaves, in batches.
 pub(super) fn for_each_match(
     operator: &Operator,
     filter: &Filter,
@@ -231,7 +227,7 @@ impl Changed {
         }
     }
 
-    /// Says what was done: `is held`, `are held`. Remarks follow it.
+    /// Prepends the summary to `text`. `one` and `many` are predicates such as `is held` and `are held`.
     pub fn say(&mut self, one: &str, many: &str) {
         let (one, many) = (format!("message {one}"), format!("messages {many}"));
         let said = match (self.changed, self.left - self.retries_stopped) {

@@ -1,4 +1,4 @@
-//! `cancel`: finds the messages that a person means, and reports what [`Turn::cancel`] did to each.
+//! `cancel`: finds the selected messages, and reports what [`Turn::cancel`] did to each.
 
 use std::collections::HashSet;
 
@@ -27,13 +27,12 @@ pub(super) struct Canceller<'a> {
     conflicts: Vec<String>,
 }
 
-/// A message that was named or has matched.
 #[derive(Clone)]
 struct Target {
     record: Record,
     name: String,
     is_by_key: bool,
-    /// It is no failure of the command if this message cannot be cancelled.
+    /// The command does not fail if this message cannot be cancelled.
     is_optional: bool,
 }
 
@@ -138,7 +137,6 @@ impl<'a> Canceller<'a> {
         }
     }
 
-    /// Adds the remarks.
     pub(super) fn finish(self, done: &mut Changed) {
         if self.in_doubt > 0 {
             done.text += &format!(" {} may have been sent before.", self.in_doubt);

@@ -1,4 +1,4 @@
-//! `hold`, `release` and `cancel`: for some messages, or for all that a filter leaves.
+//! `hold`, `release` and `cancel`, for named messages or for all that match a filter.
 
 use serde::{Deserialize, Serialize};
 
@@ -22,41 +22,41 @@ use crate::policy::{fitness, number};
 use crate::store::inbox::doubt::CANCELLED_IN_DOUBT;
 use crate::store::inbox::{self, By, Move, Record};
 
-/// Changes messages.
+/// Holds, releases or cancels messages.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Change {
-    /// What to do.
+    /// The action to apply.
     pub action: Action,
     /// Ids or keys.
     #[serde(default)]
     pub messages: Vec<String>,
-    /// Instead of `messages`: all that this leaves and the action fits.
+    /// Instead of `messages`: all matching messages that the action applies to.
     #[serde(default)]
     pub all: Option<Filter>,
-    /// Where two outboxes have the same key: which one.
+    /// The source, if several outboxes have the key.
     #[serde(default)]
     pub source: Option<String>,
-    /// Only say what would be done.
+    /// Only report what would change.
     #[serde(default)]
     pub dry_run: bool,
-    /// Why. Kept in the audit trail.
+    /// The reason, recorded in the audit log.
     #[serde(default)]
     pub note: Option<String>,
 }
 
-/// What can be done with messages.
+/// An action on waiting messages.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Action {
-    /// Keep a waiting message back.
+    /// Put a queued message on hold.
     #[default]
     Hold,
-    /// Let a HELD or PARKED message go when it is due.
+    /// Queue a HELD or PARKED message for its scheduled time.
     Release,
-    /// The same at once; also for a message that waits for its time.
+    /// Release a message and ignore its scheduled time. Also applies to PENDING.
     ReleaseNow,
-    /// Give a message up that has not been sent.
+    /// Cancel an unsent message.
     Cancel,
 }
 
@@ -81,7 +81,7 @@ pub(crate) enum Lift {
 }
 
 impl Lift {
-    fn leaves(self, holds: Holds<'_>) -> Holds<'_> {
+    fn remaining(self, holds: Holds<'_>) -> Holds<'_> {
         match self {
             Self::Only(code) => holds.without(code),
             Self::InBulk if holds.iter().any(|hold| hold.code.implies_doubt()) => {
@@ -92,7 +92,6 @@ impl Lift {
     }
 }
 
-/// A [`Change`] that is being carried out.
 pub(super) struct Run<'a> {
     change: &'a Change,
     operator: &'a Operator,
@@ -112,7 +111,6 @@ impl<'a> Run<'a> {
         Self { change, operator, by, lift, vendors, edits, canceller, changed: Changed::default() }
     }
 
-    /// Messages that the agent has, by id or key.
     pub(super) fn named(&mut self, names: &[String], source: Option<&str>) -> Result<(), Refusal> {
         match self.change.action {
             Action::Cancel => self.canceller.named(names, source, &mut self.changed),
@@ -120,7 +118,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Everything that a filter leaves and the action fits, wherever it is.
+    /// Applies the action to all matching messages, in the inbox and in outboxes.
     fn matching(&mut self, filter: &Filter) -> Result<(), Refusal> {
         let (change, operator) = (self.change, self.operator);
         let wanted = |states: &[Status]| -> Vec<Status> {
@@ -131,7 +129,7 @@ impl<'a> Run<'a> {
                 .collect()
         };
         let mut narrower = Filter { states: wanted(change.action.states()), ..filter.clone() };
-        // Outboxes first: what is taken over meanwhile is found in the inbox then.
+        // Outboxes first, so that a message ingested meanwhile is found in the inbox.
         match stop_in_outbox(operator, change, &narrower, &self.by)? {
             Some(stopped) => self.changed.changed = stopped,
             None => self.changed.in_outboxes = count_in_outboxes(&narrower, operator, &self.by.who)?,
@@ -196,7 +194,7 @@ impl<'a> Run<'a> {
     }
 }
 
-/// Those that the agent has not taken over yet, from outboxes of its own. Counted up to a thousand.
+/// Counts up to 1,000 matches in SQLite outboxes that are not ingested yet.
 fn count_in_outboxes(filter: &Filter, operator: &Operator, who: &str) -> Result<u32, Refusal> {
     if !filter.states.contains(&Status::Pending) {
         return Ok(0);
@@ -228,7 +226,6 @@ impl Change {
         Ok(run.finish())
     }
 
-    /// Puts the counts into words.
     fn summarize(&self, changed: &mut Changed) {
         match (self.action, self.dry_run) {
             (Action::Hold, false) => changed.say("is on hold", "are on hold"),
@@ -296,7 +293,7 @@ impl Change {
         if record.status == Status::Pending && record.due_ms <= clock::wall_ms() {
             return Err("it is already due".into());
         }
-        let change = with_holds(record, &lift.leaves(record.holds()));
+        let change = with_holds(record, &lift.remaining(record.holds()));
         if change.to != Status::Pending {
             return Ok(change);
         }
@@ -325,8 +322,7 @@ fn with_holds(record: &Record, holds: &Holds<'_>) -> Move {
     }
 }
 
-/// Whether a message could be sent as it is: the settings may have changed since it was PARKED. Names its destination if
-/// that is a new one.
+/// Checks that a message can be sent under the current settings. Returns its new destination if it has to be rerouted.
 pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
     if record.wiped {
         return Err("its number and text were deleted, so it cannot be sent".into());
@@ -376,7 +372,6 @@ fn advice(record: &Record, unfit: &Unfit) -> String {
 }
 
 impl Action {
-    /// In the audit trail.
     fn name(self) -> &'static str {
         match self {
             Self::Hold => "HOLD",
@@ -385,7 +380,7 @@ impl Action {
         }
     }
 
-    /// The states that it fits.
+    /// The states that this action applies to.
     pub fn states(self) -> &'static [Status] {
         match self {
             Self::Hold => &[Status::Pending],
@@ -395,7 +390,7 @@ impl Action {
     }
 }
 
-/// Why an action does not fit a state, and what does.
+/// Why an action does not apply to the message's state, and what to do instead.
 pub(super) fn unfitting(action: Action, record: &Record) -> String {
     match record.status {
         Status::Cancelled if record.doubt.is_some() => CANCELLED_IN_DOUBT,

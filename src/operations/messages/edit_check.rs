@@ -8,7 +8,6 @@ use crate::model::content::Template;
 use crate::model::lifecycle::Status;
 use crate::store::inbox::Record;
 
-/// Reads the settings file at most once per command.
 #[derive(Default)]
 pub(super) struct EditCheck {
     /// `None` inside if the file cannot be loaded.

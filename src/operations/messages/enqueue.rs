@@ -1,4 +1,4 @@
-//! `enqueue`: puts messages into `outbox.db`, and says at once what could never be sent.
+//! `enqueue`: inserts messages into `outbox.db`, and rejects invalid ones immediately.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ use crate::store::db::{self, DbError, Use};
 use crate::store::inbox;
 use crate::store::outbox::sqlite::{self, put};
 
-/// Messages to put, in one transaction. A bad one keeps no other back.
+/// Inserts messages in one transaction. An invalid message does not affect the others.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Enqueue {
@@ -27,10 +27,10 @@ pub struct Enqueue {
     pub messages: Vec<NewMessage>,
 }
 
-/// What became of each message, in their order.
+/// The response to [`Enqueue`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Enqueued {
-    /// One for each message.
+    /// One result per message, in request order.
     pub messages: Vec<Put>,
     /// The status of each [`Put::Same`], by message id.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -40,7 +40,6 @@ pub struct Enqueued {
     pub(crate) previews: Vec<Option<Preview>>,
 }
 
-/// What would be sent for a message.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Preview {
     pub destination: String,
@@ -60,31 +59,31 @@ impl Preview {
     }
 }
 
-/// What became of one message.
+/// The result of enqueueing one message.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case", tag = "result")]
 pub enum Put {
-    /// It is in the outbox.
+    /// The message was added to the outbox.
     New {
-        /// Its id.
+        /// The new message's id.
         message_id: String,
-        /// What its writer may want to know.
+        /// Warnings for the sender.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         remarks: Vec<String>,
     },
-    /// The same event again: nothing was added.
+    /// A duplicate of an existing message. Nothing was added.
     Same {
-        /// The id of the first.
+        /// The id of the existing message.
         message_id: String,
     },
-    /// Its key stands for other content. The first one stands; this one is HELD, and a person decides.
+    /// The key exists with different content. The existing message is unchanged, and the new one is HELD for review.
     OtherContent {
-        /// The id of the first.
+        /// The id of the existing message.
         message_id: String,
     },
-    /// It could never be sent, and was not added.
+    /// The message is invalid, and was not added.
     Bad {
-        /// The field that is wrong.
+        /// The invalid field.
         field: String,
         /// What is wrong.
         why: String,

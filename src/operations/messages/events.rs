@@ -41,7 +41,6 @@ pub(crate) struct PagedEvent {
     pub(crate) cursor: String,
 }
 
-/// Where a page begins.
 #[derive(Clone, Copy)]
 enum Start {
     Oldest,

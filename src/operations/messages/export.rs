@@ -47,7 +47,6 @@ impl Exported {
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ExportMessages {
     pub filter: Filter,
-    /// `next` of the previous page.
     pub after: Option<Position>,
 }
 

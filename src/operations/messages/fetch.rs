@@ -14,18 +14,15 @@ use crate::store::inbox::shared::hand_back;
 use crate::store::inbox::{self, Filter};
 use crate::store::outbox::shared::{Among, SharedRow, SharedStore};
 
-/// So many messages are fetched at once.
 const FETCH_MAX: u32 = 10_000;
-/// The agent takes at least one of them over in this time.
-const ARRIVAL: Duration = Duration::from_secs(5);
-const TICK: Duration = Duration::from_millis(20);
+/// The longest wait for the next claimed message to be ingested.
+const INGEST_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Finds messages in a shared outbox, for the agent of this name.
 type Find<'a> = dyn FnMut(&mut dyn SharedStore, &str) -> Result<Vec<SharedRow>, DbError> + 'a;
 
 impl Operator {
-    /// Any server may send what waits in a shared outbox. So that a person can stop it, this agent fetches it first, on hold: here all
-    /// that a filter leaves. Returns the ids; with `dry_run`, of those that it would fetch.
+    /// Claims the matching messages on hold, so that no other server sends them. Returns their ids. A dry run claims nothing.
     pub(super) fn fetch_all(&self, filter: &Filter, dry_run: bool, changed: &mut Changed) -> Vec<String> {
         let routes = &self.settings.routes;
         let fetched = self.fetch(filter.source.as_deref(), dry_run, changed, &mut |server, this| {
@@ -47,7 +44,7 @@ impl Operator {
         fetched
     }
 
-    /// The same for messages that a person names. With `dry_run`, takes those out of the names, and only counts them.
+    /// Claims named messages on hold. A dry run only counts them, and removes them from `names`.
     pub(super) fn fetch_named(
         &self,
         names: &mut Vec<String>,
@@ -64,7 +61,7 @@ impl Operator {
         if unknown.is_empty() {
             return Ok(());
         }
-        // First only a look: two outboxes may have the same key.
+        // Search before claiming, because two outboxes may have the same key.
         let waiting = self.fetch(source, true, &mut Changed::default(), &mut |server, this| {
             let rows = server.free(&unknown, this)?;
             for message in rows.iter().map(|row| &row.record.message) {
@@ -139,8 +136,8 @@ impl Operator {
         let is_here = |id: &str| Ok::<_, Refusal>(!inbox::named(&*self.read()?, id, None)?.is_empty());
         let mut last = clock::mono();
         let waits_too_long = |last| {
-            std::thread::sleep(TICK);
-            clock::mono().saturating_duration_since(last) > ARRIVAL
+            std::thread::sleep(POLL_INTERVAL);
+            clock::mono().saturating_duration_since(last) > INGEST_TIMEOUT
         };
         loop {
             let rows = find(server, this)?;

@@ -1,9 +1,9 @@
-//! Messages as JSON, one a line: for `onceward enqueue FILE` and `POST /v1/messages`.
+//! Messages as JSON lines, for `onceward enqueue FILE` and `POST /v1/messages`.
 
 use super::enqueue::NewMessage;
 use crate::operations::Refusal;
 
-/// Reads the message in one line. The refusal names the field, and repeats nothing of what it holds.
+/// Parses one line. An error names the field, but never quotes its value.
 pub fn read(line: &str) -> Result<NewMessage, Refusal> {
     Ok(crate::ingest::json::message(line)?)
 }

@@ -1,4 +1,4 @@
-//! Finds the message that a person names by its id or key, wherever it is.
+//! Finds a message by id or key, in the inbox or in any outbox.
 
 use rusqlite::Connection;
 
@@ -10,21 +10,21 @@ use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::{self, Record};
 use crate::store::outbox::shared::SharedRow;
 
-/// What is said of a copied inbox that does not have a message.
+/// The caveat when a message is not found in a copied inbox.
 pub const MAY_MISS: &str = "Messages created after this copy was made are missing from it";
 
 /// Where a message was found.
 pub enum Found {
-    /// The agent has it.
+    /// In this agent's inbox.
     Taken(Record),
-    /// It still waits in this outbox, and perhaps the agent cannot use that: why.
+    /// Not ingested yet: the message, its source, and any problem with that source.
     InOutbox(Message, String, Option<String>),
-    /// Another agent has it, which shares an outbox with this one. What its row there says.
+    /// Claimed by another agent of a shared outbox: the row, and that agent's id.
     Elsewhere(Record, String),
 }
 
 impl Operator {
-    /// Finds it. `source` is needed where two outboxes have the same key.
+    /// Finds a message by id or key. `source` is needed if several outboxes have the key.
     pub fn find(&self, reader: &Connection, name: &str, source: Option<&str>) -> Result<Found, Refusal> {
         let in_inbox = || {
             let mut records = inbox::records(reader, &inbox::named(reader, name, source)?)?;
@@ -57,7 +57,7 @@ impl Operator {
                 }
             }
         }
-        // The agent may have taken it over between the two looks.
+        // The agent may have ingested it since the first search.
         if let Some(record) = in_inbox()? {
             return Ok(Found::Taken(record));
         }
@@ -67,7 +67,7 @@ impl Operator {
         Err(Refusal::not_found(text))
     }
 
-    /// Finds one that the agent has, for an action. A key has to be clear, too, about its content.
+    /// Finds a message in the inbox, for an action. Refuses a key that has a conflict, because it is ambiguous.
     pub fn find_taken(
         &self,
         reader: &Connection,
@@ -88,7 +88,7 @@ impl Operator {
         }
     }
 
-    /// The same for an action on a whole event, whose key is clear even if it has conflicts.
+    /// Like [`Self::find_taken`], for an action on a whole event, so key conflicts are allowed.
     pub(super) fn find_event(
         &self,
         reader: &Connection,

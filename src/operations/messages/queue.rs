@@ -1,5 +1,5 @@
-//! `queue`: lists messages, newest first, those that still wait in an outbox included. Whoever looks for a customer or a key also
-//! gets what other agents have, as far as they share an outbox.
+//! `queue`: lists messages, newest first, including those not ingested yet. A search by recipient or key also finds other agents' messages
+//! in shared outboxes.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
@@ -18,18 +18,17 @@ use crate::policy::{consent, number};
 use crate::store::inbox::{self, Record, SourceKind};
 use crate::store::outbox::shared::SharedRow;
 
-/// The longest page.
 const LIMIT_MAX: u32 = 1_000;
 
-/// A page of the messages that the filter leaves.
+/// Requests a page of matching messages.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Queue {
-    /// Which.
+    /// Selects the messages.
     pub filter: Filter,
-    /// `next` of the page before.
+    /// `next` of the previous page.
     pub after: Option<i64>,
-    /// At most so many; 0 is 50.
+    /// The page size; 0 means 50.
     pub limit: u32,
 }
 
@@ -37,16 +36,16 @@ pub struct Queue {
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "MessagePage")]
 pub struct Page {
-    /// What should be said beside the list: that nothing matches, or what waits in an outbox and why.
+    /// Notes on the list, for example that nothing matches or that an outbox has more messages.
     pub remarks: Vec<String>,
     /// The messages.
     pub messages: Vec<Summary>,
     /// Number of distinct recipients, however their numbers are written.
     pub recipients: u32,
-    /// Outboxes that could not be asked: what waits there may be missing, and what other agents have sent from there.
+    /// Outboxes that could not be read. Their queued messages, and those of other agents, may be missing.
     pub unread: Vec<String>,
-    /// There may be more: ask again with this in `after`. Looking for a kind, a destination or a source among all that was sent
-    /// takes several such questions, and some may bring nothing.
+    /// Pass this as `after` to get the next page. A search of sent messages by kind, destination or source can return empty pages before
+    /// its end.
     pub next: Option<i64>,
 }
 
@@ -54,7 +53,7 @@ pub struct Page {
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "MessageSummary")]
 pub struct Summary {
-    /// Our reference at the vendor.
+    /// The message ID, which is sent to the vendor as a reference.
     pub message_id: String,
     /// `outbox`, or an application's name.
     pub source: String,
@@ -70,11 +69,11 @@ pub struct Summary {
     pub recipient: String,
     /// The current status.
     pub status: Status,
-    /// It still waits in its outbox; the agent has not taken it over.
+    /// The message is not ingested yet.
     pub in_outbox: bool,
-    /// Another agent has it, which shares the outbox, and knows more.
+    /// The agent that owns the message, if it is another agent of a shared outbox.
     pub agent: Option<String>,
-    /// A code and words, like `WINDOW: advertising goes out from 08:00 to 20:50`.
+    /// A code and a detail, like `WINDOW: advertising goes out from 08:00 to 20:50`.
     pub reason: Option<String>,
     /// The code of the reason, for programs.
     pub reason_code: Option<ReasonCode>,
@@ -82,9 +81,9 @@ pub struct Summary {
     pub delivery: Option<String>,
     /// Number of attempts.
     pub attempts: u32,
-    /// When the program inserted it, UTC milliseconds.
+    /// When the application inserted it, UTC milliseconds.
     pub created_at_ms: i64,
-    /// When it is tried next, while it waits, UTC milliseconds.
+    /// The next attempt of a PENDING message, UTC milliseconds.
     pub due_ms: Option<i64>,
     /// When the last request for it began, UTC milliseconds.
     pub asked_at_ms: Option<i64>,
@@ -108,7 +107,7 @@ impl Request for Queue {
         let mut page =
             Page { remarks: Vec::new(), messages: Vec::new(), recipients: 0, unread: Vec::new(), next: None };
         let mut recipients = HashSet::new();
-        // Outboxes first: what is taken over meanwhile is found in the inbox then.
+        // Outboxes first, so that a message ingested meanwhile is found in the inbox.
         let may_wait = self.filter.can_match_waiting();
         if self.after.is_none() && (may_wait || self.filter.is_specific()) {
             for mut source in
@@ -138,7 +137,7 @@ impl Request for Queue {
         page.next = found.next;
         page.messages = not_here;
         let mut records = inbox::records(&snapshot, &found.ids)?;
-        // What was given to another agent has left its name here.
+        // A message that went to another agent leaves a record here with the id `ID#...`. List it only once.
         records.retain(|record| !others.iter().any(|id| record.message.message_id.as_str().starts_with(id)));
         let outgoing: Vec<Message> = records.iter().map(Record::outgoing).collect();
         page.messages.extend(with_opt_outs(operator, records.iter().map(Summary::from).zip(&outgoing)));
@@ -160,7 +159,6 @@ impl Request for Queue {
 }
 
 impl Queue {
-    /// A remark for the command line.
     pub(crate) const OMITS_OTHER_SERVERS: &str = "Messages that other servers have queued, held or sent are not listed. Run this command there, or search with --to or --key.";
 
     /// Adds the messages of one source that are not in the inbox.
@@ -219,7 +217,6 @@ impl From<&Record> for Summary {
     }
 }
 
-/// Sets [`Summary::opted_out`], with one search for all messages.
 pub(super) fn with_opt_outs<'a>(
     operator: &Operator,
     all: impl IntoIterator<Item = (Summary, &'a Message)>,
@@ -241,7 +238,7 @@ impl Summary {
         Self { in_outbox: agent.is_none(), agent: agent.clone(), ..Self::from(record) }
     }
 
-    /// A message that the agent has not taken over yet.
+    /// The summary of a message that is not ingested yet.
     pub fn in_outbox(message: &Message, source: &str) -> Self {
         Self {
             message_id: message.message_id.to_string(),
@@ -268,7 +265,7 @@ impl Summary {
     }
 }
 
-/// Says that nothing matches, and what narrowed the search.
+/// Says that nothing matches, and lists the filters. `fitting` has the states that the action applies to.
 pub fn nothing_matches(filter: &Filter, fitting: &[Status]) -> String {
     if fitting.is_empty() && *filter == (Filter { trouble: true, ..Filter::default() }) {
         return "Nothing needs attention.".into();

@@ -19,7 +19,6 @@ const PAST_TOLERANCE_MS: i64 = 60_000;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Reschedule {
-    /// An id or key.
     pub(crate) message: String,
     pub(crate) not_before_ms: i64,
     pub(crate) source: Option<String>,

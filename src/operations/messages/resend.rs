@@ -20,7 +20,6 @@ use crate::store::inbox::{self, By, Record};
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Resend {
-    /// Ids or keys.
     pub(crate) messages: Vec<String>,
     /// Instead of `messages`: the failed and undelivered messages that match, except copies.
     pub(crate) all: Option<Filter>,

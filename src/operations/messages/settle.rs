@@ -1,4 +1,4 @@
-//! `settle`: what became of a message with an unknown outcome, by somebody who has asked the vendor.
+//! `settle`: records the outcome of an ERROR message, after an operator has asked the vendor.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,17 +18,17 @@ use crate::store::inbox::{By, Move, Record};
 pub struct Settle {
     /// Ids or keys.
     pub messages: Vec<String>,
-    /// Where two outboxes have the same key: which one.
+    /// The source, if several outboxes have the key.
     #[serde(default)]
     pub source: Option<String>,
-    /// What the vendor says.
+    /// The outcome according to the vendor.
     pub fate: Fate,
-    /// How you know. Needed for `not_sent`, since the message goes again.
+    /// The evidence. Required for `not_sent`, because the message is sent again.
     #[serde(default)]
     pub note: Option<String>,
 }
 
-/// What became of it.
+/// The actual outcome of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Fate {

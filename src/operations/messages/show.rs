@@ -1,4 +1,4 @@
-//! `show`: everything about one message. First what happened, what happens next, and what you can do.
+//! `show`: a message's status, history and available actions.
 
 use serde::{Deserialize, Serialize};
 
@@ -38,37 +38,37 @@ pub struct Show {
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "MessageHistory")]
 pub struct Story {
-    /// What happened: "The vendor has accepted it."
+    /// What happened: "The vendor accepted it at 15:04."
     pub happened: String,
-    /// What happens next: "It goes out at 08:00, when advertising may be sent again." Empty if nothing does.
+    /// What happens next: "It is due at 08:00." Empty if nothing does.
     pub next: String,
-    /// What you can do. Only what fits its state.
+    /// The actions that its state allows.
     pub you_can: Vec<Choice>,
-    /// The facts of a list.
+    /// The fields that lists show.
     pub message: Summary,
-    /// What lists do not show.
+    /// The remaining fields.
     pub details: Details,
     /// Each request to the vendor.
     pub attempts: Vec<Attempt>,
-    /// What the vendor said later.
+    /// The vendor's delivery reports.
     pub reports: Vec<KeptReport>,
-    /// What people did, and what lookups settled.
+    /// Operator actions, and settlements by lookup.
     pub audit: Vec<AuditEntry>,
 }
 
-/// What lists do not show of a message.
+/// The fields of a message that lists omit.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "MessageDetails")]
 pub struct Details {
-    /// Messages of one key go one after another.
+    /// Messages with the same ordering key are sent one at a time, in order.
     pub ordering_key: Option<String>,
     /// 0 (first) to 9.
     pub priority: u8,
-    /// When the program wants it sent, UTC milliseconds.
+    /// The earliest send time, UTC milliseconds.
     pub not_before_ms: i64,
     /// Its deadline, UTC milliseconds.
     pub expires_at_ms: Option<i64>,
-    /// When the agent took it over, UTC milliseconds.
+    /// When the agent ingested it, UTC milliseconds.
     pub taken_at_ms: Option<i64>,
     /// W3C trace context.
     pub traceparent: Option<String>,
@@ -79,13 +79,13 @@ pub struct Details {
     /// Messages at the vendor that may be this one. Only a person can decide that.
     #[serde(default)]
     pub resemblances: Vec<Resemblance>,
-    /// The message that has to go first.
+    /// The earlier message with the same ordering key that blocks this one.
     pub behind: Option<String>,
     /// Its texts as the vendor counts them, like `sms message: 84 of 90 bytes`.
     pub sizes: Vec<String>,
-    /// The text and the number were deleted after their time.
+    /// The text and the number have been deleted.
     pub wiped: bool,
-    /// To whom; only with `reveal`.
+    /// The full recipient; only with `reveal`.
     pub recipient: Option<String>,
     /// What is sent, as JSON text; only with `reveal`.
     pub payload: Option<String>,
@@ -193,7 +193,7 @@ impl Request for Show {
         if story.message.opted_out {
             story.explain_opt_out();
         }
-        // Who looks into the databases while no agent runs could read the number there anyway.
+        // Not audited without an agent: the caller can then read the databases directly anyway.
         if self.reveal && operator.dispatcher.is_some() {
             let by = By { who: who.to_owned(), did: "SHOW", note: None };
             let id = story.message.message_id.clone();
@@ -225,7 +225,6 @@ impl Story {
         }
     }
 
-    /// One without a history here.
     fn of(message: Summary) -> Self {
         Self {
             happened: String::new(),

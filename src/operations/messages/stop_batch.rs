@@ -14,8 +14,7 @@ use crate::store::inbox::{self, Arrival, By, InitialStatus, Move, Turn};
 use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::batches;
 
-/// Rows per turn.
-const CHUNK: usize = 256;
+const ROWS_PER_TURN: usize = 256;
 
 /// Returns the number of stopped rows, or `None` if the change does not stop queued messages of a batch.
 pub(super) fn stop_in_outbox(
@@ -44,7 +43,7 @@ pub(super) fn stop_in_outbox(
     let (mut outbox, mut stopped) = (OwnOutbox::open(operator)?, 0);
     for ids in outbox
         .run(|outbox| batches::waiting_ids(outbox, filter, operator.settings.agent.region))?
-        .chunks(CHUNK)
+        .chunks(ROWS_PER_TURN)
     {
         let (mut rows, stop) = (outbox.run(|outbox| batches::rows(outbox, ids))?, stop.clone());
         // The relay parks a damaged row.

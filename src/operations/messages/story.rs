@@ -15,11 +15,11 @@ use crate::policy::{Policy, Stage, Verdict};
 use crate::store::inbox::doubt::{Cause, Grounds, objection};
 use crate::store::inbox::{self, Record};
 
-/// Something that you can do with a message.
+/// An action that is available for a message.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "AvailableAction")]
 pub struct Choice {
-    /// What it does: "Send it after all."
+    /// A label, such as "To cancel it:".
     pub text: String,
     /// The command, like `onceward release ow-1`.
     pub command: String,
@@ -28,12 +28,12 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// For this message.
+    /// Builds the command `onceward ACTION ID FLAGS`.
     pub fn new(id: &MessageId, text: &str, action: &str, flags: &str) -> Self {
         Self { text: text.into(), command: format!("onceward {action} {id}{flags}"), action: action.into() }
     }
 
-    /// What stops or moves one that waits.
+    /// The actions that hold, cancel or reschedule a queued message.
     pub fn to_stop(id: &MessageId) -> Vec<Self> {
         vec![
             Self::new(id, "To put it on hold:", "hold", ""),
@@ -45,11 +45,11 @@ impl Choice {
 
 /// A message, and what is needed to explain it.
 pub struct Telling<'a> {
-    /// For the rules.
+    /// Provides the settings.
     pub operator: &'a Operator,
-    /// How destinations are.
+    /// The state of the destinations.
     pub obstacles: &'a Obstacles<'a>,
-    /// For the messages around it.
+    /// A connection to the inbox.
     pub reader: &'a Connection,
     /// The message.
     pub record: &'a Record,
@@ -94,7 +94,7 @@ impl Telling<'_> {
             Status::Sent if record.reason.is_some() => (format!("It was marked SENT at {at}: {why}.{}", self.delivery()), String::new()),
             Status::Sent => (format!("The vendor accepted it at {at}.{}", self.delivery()), String::new()),
             Status::Failed => (format!("It failed at {at}: {why}."), "It will not be retried.".into()),
-            // Another agent may have sent it, some time before this one got it.
+            // Another agent may have sent it before this one took it over.
             Status::Error if record.attempts == 0 => {
                 (format!("The outcome is unknown: {why}."), "It will not be retried automatically.".into())
             }
@@ -112,7 +112,7 @@ impl Telling<'_> {
         })
     }
 
-    /// What lookups have found, as long as a person has to decide.
+    /// The findings of lookups, while the message needs attention.
     pub(super) fn lookup_findings(&self) -> rusqlite::Result<inbox::LookupFindings> {
         match self.record.status.needs_a_person() {
             true => inbox::LookupFindings::read(self.reader, self.record.id),
@@ -133,7 +133,7 @@ impl Telling<'_> {
         similar.chain(failed).collect()
     }
 
-    /// What may become of an ERROR without a person: that depends on what the vendor can tell.
+    /// Explains how an ERROR may be settled automatically, which depends on the vendor's capabilities.
     fn who_settles_it(&self) -> &'static str {
         let destination = self.operator.settings.destination(self.record.message.destination.as_str());
         match destination.map(|known| known.capabilities()) {
@@ -145,7 +145,7 @@ impl Telling<'_> {
         }
     }
 
-    /// What fits its state. Nothing here ever sends a message with an unknown outcome again unasked.
+    /// The actions that the message's state allows. A message with an unknown outcome is resent only on explicit request.
     pub fn choices(&self) -> Vec<Choice> {
         let id = &self.record.message.message_id;
         let choice = |text: &str, action: &str, flags: &str| Choice::new(id, text, action, flags);
@@ -236,7 +236,7 @@ impl Telling<'_> {
         if is_first { "It blocks later messages with the same ordering_key.".into() } else { String::new() }
     }
 
-    /// What keeps a waiting message, the most lasting cause first.
+    /// Explains why a queued message waits, by its longest-lasting cause.
     fn waits_for(&self) -> Result<String, Refusal> {
         let Self { operator, obstacles, reader, record } = self;
         if let Some(why) = obstacles.stopped() {
@@ -260,7 +260,7 @@ impl Telling<'_> {
             return Ok(why);
         }
         let mut now = clock::now();
-        // It is not the clock that it waits for, as long as it is not due.
+        // An untrusted clock is not the cause while the message is not due.
         now.trusted |= record.message.not_before_ms > now.ms;
         let verdict = Policy::new(&operator.settings).judge(&record.outgoing(), Stage::Claim, now);
         Ok(match verdict {

@@ -1,4 +1,4 @@
-//! Before a person sends a message that may have been sent already: the vendor may have a report or a record of it.
+//! Before an operator sends a message that may have been sent already, asks the vendor for a report or a record of it.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeSet, HashMap};
@@ -175,7 +175,6 @@ impl<'a> VendorCheck<'a> {
         Ok(())
     }
 
-    /// Does nothing at a destination without lookups.
     fn look_up_at(&self, name: &str, record: &Record) -> Result<(), String> {
         let destination = self.operator.settings.destination(name).filter(|one| one.capabilities().lookup);
         destination

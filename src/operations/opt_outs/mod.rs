@@ -69,7 +69,6 @@ fn sync(operator: &Operator, result: &mut OptOutsChanged) {
     }
 }
 
-/// Records a change in the audit log.
 fn record(operator: &Operator, by: By, recipients: &[String], result: &mut OptOutsChanged) {
     let target = match recipients {
         _ if result.changed == 0 => return,

@@ -7,8 +7,7 @@ use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::{self, By};
 use crate::store::outbox::shared::ImportCounts;
 
-/// Keys per transaction.
-const BATCH: u32 = 256;
+const KEYS_PER_TRANSACTION: u32 = 256;
 
 /// Copies the keys that this agent knows for one source into a PostgreSQL outbox.
 #[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
@@ -25,7 +24,6 @@ pub(crate) struct ImportKeys {
 impl Request for ImportKeys {
     const NAME: &'static str = "import_keys";
     const ACTS: bool = true;
-    /// A summary.
     type Answer = String;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
@@ -44,7 +42,7 @@ impl Request for ImportKeys {
             )));
         }
         let (mut counts, mut last) = (ImportCounts::default(), None);
-        while let ids @ [.., end] = &inbox::by_key_after(&reader, from, last, BATCH)?[..] {
+        while let ids @ [.., end] = &inbox::by_key_after(&reader, from, last, KEYS_PER_TRANSACTION)?[..] {
             server.import_keys(&inbox::records(&reader, ids)?, &mut counts)?;
             last = Some(*end);
         }

@@ -1,4 +1,4 @@
-//! `source`: outboxes in applications' own SQLite files. A running agent serves what is listed, from the next second on.
+//! `source`: outboxes in applications' SQLite files. A running agent picks up changes within a second.
 
 pub(crate) mod adopt;
 pub(crate) mod import_keys;
@@ -19,13 +19,13 @@ use crate::store::inbox::{self, By, SourceKind};
 use crate::store::outbox::OWN;
 use crate::store::outbox::sqlite::install::{Installed, install_as};
 
-/// Makes the outbox tables in an application's file, and serves them.
+/// Creates the outbox tables in an application's database, and registers it as a source.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AddSource {
-    /// Its name here. It belongs to the dedup_keys, and can never change.
+    /// The source's name. It scopes the deduplication keys, so it can never change.
     pub name: String,
-    /// The application's file, with its whole path.
+    /// The absolute path of the application's database.
     pub path: PathBuf,
 }
 
@@ -47,7 +47,7 @@ pub struct RemoveSource {
     pub name: String,
 }
 
-/// Lists the outboxes, and who shares them.
+/// Lists the outboxes, and the agents that share them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ListSources {}
@@ -55,7 +55,6 @@ pub struct ListSources {}
 impl Request for AddSource {
     const NAME: &'static str = "add_source";
     const ACTS: bool = true;
-    /// What was done, in a few sentences.
     type Answer = String;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
@@ -148,7 +147,7 @@ impl AddSourceTable {
     }
 }
 
-/// The usual hurdle: the service may write to no folder but its own.
+/// Adds advice for the usual cause: the service may write only to its own folder.
 fn with_advice(error: DbError) -> Refusal {
     let advice = match &error {
         DbError::NotPermitted(path) => format!(
@@ -175,7 +174,6 @@ fn check_name(name: &str) -> Result<(), Refusal> {
 impl Request for RemoveSource {
     const NAME: &'static str = "remove_source";
     const ACTS: bool = true;
-    /// What was done.
     type Answer = String;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {

@@ -1,4 +1,4 @@
-//! Outboxes in PostgreSQL, which several agents share: who they are, what each holds, and what becomes of it if one never comes back.
+//! Connects to shared PostgreSQL outboxes, and reassigns the messages of a lost agent.
 
 use std::sync::PoisonError;
 use std::time::Duration;
@@ -14,12 +14,12 @@ use crate::store::db::DbError;
 use crate::store::inbox::{self, By};
 use crate::store::outbox::shared::{self, Reassigned, SharedRow, SharedStore, SharingAgent, name_there};
 
-/// People wait this long for an outbox.
-const PATIENCE: Duration = Duration::from_secs(2);
-/// After that they do not wait for it again at once: a page asks every few seconds.
-const PAUSE: Duration = Duration::from_secs(10);
-/// A million messages change hands in a few minutes.
-pub(in crate::operations) const LONG: Duration = Duration::from_secs(540);
+/// The timeout for queries that an operator waits for.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long an outbox is skipped after a timeout, because a page polls every few seconds.
+const BACKOFF: Duration = Duration::from_secs(10);
+/// Reassigning a million messages takes a few minutes.
+pub(in crate::operations) const BULK_TIMEOUT: Duration = Duration::from_secs(540);
 /// Gives the messages of an agent that never comes back to this one.
 #[derive(Clone, Debug, Serialize, Deserialize, clap::Args)]
 #[serde(deny_unknown_fields)]
@@ -35,12 +35,11 @@ pub struct Reassign {
 impl Request for Reassign {
     const NAME: &'static str = "reassign";
     const ACTS: bool = true;
-    /// What was done.
     type Answer = String;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<String, Refusal> {
         let (server, this) = operator.connect(&self.source)?;
-        let mut server = server.with_patience(LONG);
+        let mut server = server.with_patience(BULK_TIMEOUT);
         let host = format!("{}:", self.from);
         let agents = server.agents(&this)?;
         let is_meant = |one: &&SharingAgent| one.id == self.from || one.id.starts_with(&host);
@@ -104,31 +103,30 @@ impl Request for Reassign {
 }
 
 impl Operator {
-    /// Asks a shared outbox something. `ask` gets the name that this agent has there. If there is no answer, says why.
+    /// Queries a shared outbox with a short timeout. `ask` receives this agent's name in that outbox.
     pub(in crate::operations) fn ask_shared<T>(
         &self,
         source: &SourceSettings,
         ask: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,
     ) -> Result<T, String> {
         let (name, begun) = (&source.name, clock::mono());
-        let silent = || self.silent.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, why)) = silent().get(name).filter(|(until, _)| begun < *until) {
+        let backoffs = || self.backoffs.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, why)) = backoffs().get(name).filter(|(until, _)| begun < *until) {
             return Err(why.clone());
         }
         let ask = || {
             let (server, this) = self.connect(name)?;
-            Ok(ask(server.with_patience(PATIENCE).as_mut(), &this)?)
+            Ok(ask(server.with_patience(QUERY_TIMEOUT).as_mut(), &this)?)
         };
         ask().map_err(|refusal: Refusal| {
             let now = clock::mono();
-            if now.saturating_duration_since(begun) >= PATIENCE {
-                silent().insert(name.clone(), (now + PAUSE, refusal.text.clone()));
+            if now.saturating_duration_since(begun) >= QUERY_TIMEOUT {
+                backoffs().insert(name.clone(), (now + BACKOFF, refusal.text.clone()));
             }
             refusal.text
         })
     }
 
-    /// The shared outboxes; with a name, only that one.
     pub(in crate::operations) fn shared_named(
         &self,
         name: Option<&str>,
@@ -136,7 +134,7 @@ impl Operator {
         self.settings.sources.iter().filter(move |one| name.is_none_or(|name| name == one.name))
     }
 
-    /// A connection to a shared outbox, with passwords, and the name that this agent has there.
+    /// Connects to a shared outbox. Also returns this agent's name in it.
     pub(in crate::operations) fn connect(
         &self,
         name: &str,
@@ -151,7 +149,7 @@ impl Operator {
         ))
     }
 
-    /// Finds out where a message goes that another agent has, or none: all have the same routes.
+    /// Assigns the destination of a row that this agent does not own. All agents have the same routes.
     pub(in crate::operations) fn routed(&self, mut row: SharedRow) -> SharedRow {
         route::assign(&mut row.record.message, &self.settings.routes);
         row

@@ -11,30 +11,30 @@ use crate::store::inbox::{Load, SourceKind, SourceState};
 use crate::store::outbox::drift::Drift;
 use crate::store::outbox::shared::SharingAgent;
 
-/// In PostgreSQL so many messages of each kind are counted.
-pub(in crate::operations) const COUNTED: u32 = 10_000;
+/// The limit per message kind when counting a PostgreSQL backlog.
+pub(in crate::operations) const COUNT_LIMIT: u32 = 10_000;
 
 /// One outbox.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct SourceStatus {
     /// `outbox`, or the application's name.
     pub name: String,
-    /// Its file.
+    /// The outbox's file path or URL.
     pub path: String,
     /// OK, or what is wrong.
     pub state: String,
-    /// Why, in words.
+    /// The reason for the state.
     pub reason: Option<String>,
     /// The code of the reason, for programs.
     pub reason_code: Option<ReasonCode>,
-    /// Since when, UTC milliseconds.
+    /// When the state began, UTC milliseconds.
     pub since_ms: Option<i64>,
-    /// Messages that the agent has not taken over yet; none if nobody can tell. In PostgreSQL they wait for any agent, and are
-    /// counted up to 10,000 of each kind.
+    /// Messages that are not ingested yet; null if the outbox cannot be read. In PostgreSQL, any agent may claim them, and at most 10,000
+    /// of each kind are counted.
     pub waiting: Option<u32>,
-    /// Since when the oldest of them waits, UTC milliseconds.
+    /// When the oldest of them began to wait, UTC milliseconds.
     pub oldest_ms: Option<i64>,
-    /// Messages that stay there until they are due.
+    /// Messages that stay in the outbox until they are due.
     pub later: u32,
     /// When the first of them is due, UTC milliseconds.
     pub next_ms: Option<i64>,
@@ -52,7 +52,7 @@ impl SourceStatus {
         SourceCondition::parse(&self.state) == SourceCondition::Ok
     }
 
-    /// As its relay sees it, and what waits there or why nobody can tell.
+    /// Combines the relay's last report with the backlog, or with the error from counting it.
     fn new(source: SourceState, waiting: Result<Load, String>) -> Self {
         let (load, failed) = match waiting {
             Ok(load) => (Some(load), None),
@@ -79,7 +79,7 @@ impl SourceStatus {
     }
 }
 
-/// Each outbox, with what still waits there. One that is locked, gone or does not answer says so.
+/// The status and backlog of each outbox, including unreadable ones.
 pub(in crate::operations) fn sources(
     operator: &Operator,
     reader: &Connection,
@@ -88,7 +88,7 @@ pub(in crate::operations) fn sources(
     Ok(sources.into_iter().map(|source| status(operator, reader, source)).collect())
 }
 
-/// The same for SQLite files only, so that no database server is asked.
+/// The status of the SQLite outboxes only, so that no database server is queried.
 pub fn files(operator: &Operator, reader: &Connection) -> Result<Vec<SourceStatus>, Refusal> {
     let files = operator
         .known_sources(reader, Timeout::Short)?

@@ -1,4 +1,4 @@
-//! Times as people write them.
+//! Parses times such as `2h` or `tomorrow 09:00`.
 
 use jiff::tz::TimeZone;
 
@@ -10,13 +10,13 @@ use crate::model::message::Class;
 use crate::operations::{Kind, Refusal};
 use crate::policy::Policy;
 
-/// A time as people write it, in UTC milliseconds.
+/// Parses a time into UTC milliseconds.
 pub fn moment(text: &str, towards: Towards, zone: &TimeZone) -> Result<i64, Refusal> {
     let moment = time::parse(text, towards, &clock::local(clock::wall_ms(), zone));
     Ok(moment.map_err(|error| Refusal::new(Kind::Usage, format!("{text:?} {error}")))?.as_millisecond())
 }
 
-/// A time that is still to come.
+/// Parses a time, and refuses one in the past.
 pub fn future(text: &str, zone: &TimeZone) -> Result<i64, Refusal> {
     let begun_ms = clock::wall_ms();
     let ms = moment(text, Towards::Future, zone)?;
@@ -29,7 +29,7 @@ pub fn future(text: &str, zone: &TimeZone) -> Result<i64, Refusal> {
     Ok(ms)
 }
 
-/// When a message will be sent, with the zone: it may not be that of whoever reads this.
+/// Formats a send time with its zone, which may differ from the reader's.
 pub(crate) fn send_time(settings: &Settings, class: Class, ms: i64) -> String {
     let waits = class == Class::Advertising && !Policy::new(settings).advertises(clock::Now::sure(ms));
     let caveat = if waits { ", or when the advertising hours next begin" } else { "" };

@@ -1,4 +1,4 @@
-//! How numbers, spans and times are said.
+//! Formats counts, durations and times.
 
 use jiff::Unit;
 use jiff::tz::TimeZone;
@@ -64,7 +64,7 @@ pub fn outbox(source: &str) -> String {
     if source == OWN { "outbox.db".into() } else { format!("the outbox of {source}") }
 }
 
-/// The server of an agent: its id begins with that.
+/// The host name at the start of an agent's id.
 pub fn host(agent: &str) -> &str {
     agent.split(':').next().unwrap_or(agent)
 }

@@ -40,7 +40,6 @@ impl Call<'_> {
         }
     }
 
-    /// The language of a CSV response.
     pub fn language(&self) -> Result<Language, Refusal> {
         match self.head.parameter("lang").as_deref() {
             None | Some("en") => Ok(Language::En),
@@ -64,7 +63,6 @@ impl Call<'_> {
         request.answer(self.operator, self.who)
     }
 
-    /// Responds with the result of a request.
     pub fn reply<R: Request>(&self, request: &R) -> Result<Answer, Refusal> {
         Ok(json(200, &self.ask(request)?))
     }

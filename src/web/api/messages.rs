@@ -50,7 +50,7 @@ fn show(call: &Call<'_>) -> Result<Answer, Refusal> {
     call.reply(&Show { message: call.subject(), source: call.text("source"), reveal: call.flag("reveal")? })
 }
 
-/// One object, whose result decides the status; or several, which have a list of results.
+/// For a single message, its result determines the HTTP status. A batch gets 200 and a list of results.
 fn enqueue(call: &Call<'_>) -> Result<Answer, Refusal> {
     let parsed = ingest::json::body(call.body).map_err(|error| Refusal::new(Kind::BadData, error))?;
     let mut results: Vec<Option<Put>> = Vec::new();

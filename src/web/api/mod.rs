@@ -51,7 +51,6 @@ static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         .collect()
 });
 
-/// Answers one request.
 pub(super) fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str) -> Answer {
     let segments = head.path().split('/').map(|segment| percent_decode_str(segment).decode_utf8_lossy());
     let segments: Vec<_> = segments.collect();

@@ -138,7 +138,7 @@ impl Writer {
     }
 }
 
-/// A request body or a response.
+/// Describes a request body or a response.
 fn describe(alternatives: &[Content], generator: &mut SchemaGenerator) -> Value {
     let mut content = json!({});
     for alternative in alternatives {

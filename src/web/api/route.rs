@@ -26,7 +26,6 @@ pub(super) struct Route {
     pub tag: &'static str,
     pub parameters: Vec<Parameter>,
     pub bodies: Vec<Content>,
-    /// The alternatives for each status.
     pub responses: BTreeMap<u16, Vec<Content>>,
     /// For the document. Access is decided in `guard.rs`, and a test compares the two.
     pub needs_token: bool,

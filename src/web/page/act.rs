@@ -1,12 +1,11 @@
-//! What people do on the page. A question names the case first; the answer to it is the form that acts. That goes to the address
-//! of the question, which says what is meant.
+//! Actions on the page. A GET shows a confirmation form, which posts back to the same URL, whose query selects the messages.
 
 use minijinja::context;
 use minijinja::value::Serde;
 use onceward_wire::Answer;
 
 use super::words::{full_stop, label};
-use super::{Visit, go_to};
+use super::{Visit, redirect};
 use crate::model::condition::Scope;
 use crate::model::lifecycle::Status;
 use crate::model::reason::legacy;
@@ -16,7 +15,6 @@ use crate::operations::{Action, Change, Fate, Kind, Pause, Refusal, Request, Res
 use crate::store::inbox::Load;
 
 impl Visit<'_> {
-    /// The question before an action.
     pub(super) fn ask(&self) -> Result<Answer, Refusal> {
         let Some(id) = self.field("id") else { return self.ask_about_all() };
         let show = Show { message: id.to_owned(), source: None, reveal: false };
@@ -26,10 +24,11 @@ impl Visit<'_> {
         let free = Summary { status: Status::Pending, due_ms, ..one.clone() };
         let reason = one.reason.as_ref().map(|reason| full_stop(&words.reason(Some(reason))));
         let what = format!("{} · {}", label(one), words.day_at(one.created_at_ms));
-        let (then, back) = (full_stop(&words.waits(&free, &self.overview)), self.message_at(&one.message_id));
+        let (then, back) =
+            (full_stop(&words.waits(&free, &self.overview)), self.message_url(&one.message_id));
         let (to, fate) = (one.recipient.as_str(), self.field("fate"));
         let conflict = if matches!(path, "/release" | "/now") { self.conflict(one, false)? } else { None };
-        Ok(self.whole("one.html", context! { may_repeat => one.in_doubt && matches!(path, "/release" | "/now"), conflict, path, fate, to, what, reason, then, back }))
+        Ok(self.render("one.html", context! { may_repeat => one.in_doubt && matches!(path, "/release" | "/now"), conflict, path, fate, to, what, reason, then, back }))
     }
 
     pub(super) fn ask_to_stop(&self) -> Result<Answer, Refusal> {
@@ -38,21 +37,20 @@ impl Visit<'_> {
         let known = known.filter(|known| one.is_none_or(|one| one == known.name));
         let longest = known.map(|known| known.timeout.as_secs()).max().unwrap_or(0);
         let load = self.load(one);
-        Ok(self.whole("stop.html", context! { one, longest, sending => load.sending, waits => count(load) }))
+        Ok(self.render("stop.html", context! { one, longest, sending => load.sending, waits => count(load) }))
     }
 
     pub(super) fn ask_to_start(&self) -> Result<Answer, Refusal> {
         let (one, all) = (self.field("to"), &self.overview);
-        // Whoever starts everything does not start what was stopped by itself.
+        // Resuming everything does not resume a destination that has its own pause.
         let stay = all.destinations.iter().filter(|known| one.is_none() && known.is_stopped_alone());
         let stay: Vec<(&String, u32)> = stay.map(|known| (&known.name, count(&known.load))).collect();
         let waits = count(self.load(one)).saturating_sub(stay.iter().map(|(_, many)| many).sum());
         let then = one.and_then(|_| self.words.all_stopped(all)).map(full_stop);
         let everywhere = self.operator.is_paused_everywhere(one.map_or(Scope::All, Scope::parse));
-        Ok(self.whole("start.html", context! { one, everywhere, waits, then, stay => Serde(stay) }))
+        Ok(self.render("start.html", context! { one, everywhere, waits, then, stay => Serde(stay) }))
     }
 
-    /// What waits for a destination, or in all.
     fn load(&self, one: Option<&str>) -> &Load {
         let all = &self.overview;
         let one = one.and_then(|name| all.destinations.iter().find(|one| one.name == name));
@@ -64,7 +62,7 @@ impl Visit<'_> {
             return self.switch_all_servers(true);
         }
         let (destination, note) = (self.field("to").map(Into::into), self.field("note").map(Into::into));
-        Pause { destination, note }.answer(self.operator, &self.login.who).map(|_| go_to("/"))
+        Pause { destination, note }.answer(self.operator, &self.login.who).map(|_| redirect("/"))
     }
 
     pub(super) fn start(&self) -> Result<Answer, Refusal> {
@@ -72,7 +70,7 @@ impl Visit<'_> {
             return self.switch_all_servers(false);
         }
         let destination = self.field("to").map(Into::into);
-        Resume { destination }.answer(self.operator, &self.login.who).map(|_| go_to("/"))
+        Resume { destination }.answer(self.operator, &self.login.who).map(|_| redirect("/"))
     }
 
     pub(super) fn change(&self, action: Action) -> Result<Answer, Refusal> {
@@ -81,7 +79,6 @@ impl Visit<'_> {
         self.after(id, change.answer(self.operator, &self.login.who)?)
     }
 
-    /// What the vendor said about an unknown outcome.
     pub(super) fn settle(&self) -> Result<Answer, Refusal> {
         let fate = match self.field("fate") {
             Some("sent") => Fate::Sent,
@@ -104,7 +101,7 @@ impl Visit<'_> {
     fn after(&self, id: &str, changed: Changed) -> Result<Answer, Refusal> {
         match changed.refused.first() {
             Some(refused) => Err(Refusal::new(Kind::Conflict, refused.why.clone())),
-            None => Ok(go_to(&self.message_at(id))),
+            None => Ok(redirect(&self.message_url(id))),
         }
     }
 }

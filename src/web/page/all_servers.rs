@@ -3,7 +3,7 @@
 use minijinja::context;
 use onceward_wire::Answer;
 
-use super::{Visit, go_to};
+use super::{Visit, redirect};
 use crate::operations::text::words;
 use crate::operations::{Refusal, Request, SwitchAllServers};
 
@@ -16,7 +16,7 @@ impl Visit<'_> {
         let (destination, note) = (self.field("to").map(Into::into), self.field("note").map(Into::into));
         let state = SwitchAllServers { pause, destination, note }.answer(self.operator, &self.login.who)?;
         if state.confirmed {
-            return Ok(go_to("/"));
+            return Ok(redirect("/"));
         }
         let title = match pause {
             true => {
@@ -34,7 +34,7 @@ impl Visit<'_> {
             "The change was made on this server. Check these servers, which have not confirmed it:",
             "이 서버에는 적용했습니다. 응답이 없는 다음 서버를 확인해 주세요:",
         );
-        Ok(self.whole(
+        Ok(self.render(
             "said.html",
             context! { title, text => format!("{text} {}", names.join(", ")), back => "/" },
         ))

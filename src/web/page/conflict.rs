@@ -43,7 +43,7 @@ impl Visit<'_> {
         let json = payload.and_then(|payload| serde_json::from_str(payload).ok());
         let final_text = details.texts.first().map(|first| first.text.as_str());
         context! {
-            icon, state, url => self.message_at(&message.message_id), to => message.recipient.as_str(),
+            icon, state, url => self.message_url(&message.message_id), to => message.recipient.as_str(),
             kind => message.kind.as_str(), time => self.words.day_at(message.created_at_ms),
             text => final_text.or_else(|| json.as_ref().and_then(text_in)).or(payload),
         }

@@ -1,4 +1,4 @@
-//! The first page: how things are, what needs a person, and how destinations are.
+//! The home page: the sending state, the messages that need attention, and the destinations.
 
 use minijinja::context;
 use minijinja::value::Serde;
@@ -18,13 +18,12 @@ use crate::operations::{Filter, Queue, Refusal, Request};
 use crate::store::inbox::Load;
 use crate::store::inbox::queue::failover::ActiveFailover;
 
-/// So many messages that need a person are looked at, and so many shown of each cause.
-const LOOKED_AT: u32 = 200;
-const SHOWN: usize = 3;
-/// So many causes of one state are told apart: people's notes can all differ.
-const CAUSES: usize = 5;
+/// Messages read per state, and rows shown per cause.
+const SCAN_LIMIT: u32 = 200;
+const ROWS_PER_CAUSE: usize = 3;
+/// Further causes of a state are merged, because operators' notes can all differ.
+const CAUSES_MAX: usize = 5;
 
-/// Messages that need a person for the same reason.
 #[derive(Serialize)]
 struct Cause {
     status: Status,
@@ -32,7 +31,7 @@ struct Cause {
     state: String,
     reason: String,
     count: usize,
-    /// The count for people: `200+`.
+    /// The count for display, such as `200+`.
     shown: String,
     can_go: bool,
     rows: Vec<Row>,
@@ -72,7 +71,7 @@ impl Visit<'_> {
         let broken = broken.map(|source| {
             (&source.name, words.reason_code(source.reason_code.unwrap_or(ReasonCode::SourceUnusable)))
         });
-        Ok(self.whole(
+        Ok(self.render(
             "home.html",
             context! {
                 destinations => destinations.collect::<Vec<_>>(),
@@ -88,7 +87,7 @@ impl Visit<'_> {
         ))
     }
 
-    /// What is wrong with the agent, or since when and why a person has stopped all sending.
+    /// The agent's fault, or the time and note of a global pause.
     fn why_nothing_goes(&self) -> Option<String> {
         let (words, all) = (self.words, &self.overview);
         if let Some((cause, why)) = &all.fault {
@@ -101,16 +100,16 @@ impl Visit<'_> {
 
     fn causes(&self) -> Result<Vec<Cause>, Refusal> {
         let (words, mut causes) = (self.words, Vec::new());
-        // Each state by itself: after a restore, thousands on hold would hide the others.
+        // Query each state separately: after a restore, thousands of HELD messages would hide the others.
         for status in states_of("needs") {
             let filter = Filter { states: vec![status], ..Filter::default() };
             let page =
-                Queue { filter, after: None, limit: LOOKED_AT }.answer(self.operator, &self.login.who)?;
+                Queue { filter, after: None, limit: SCAN_LIMIT }.answer(self.operator, &self.login.who)?;
             let mut same: Vec<Cause> = Vec::new();
             for message in page.messages {
                 let mut reason = full_stop(&words.reason(message.reason.as_deref()));
                 let is_known = same.iter().any(|cause| cause.reason == reason);
-                if !is_known && same.len() >= CAUSES {
+                if !is_known && same.len() >= CAUSES_MAX {
                     reason = words.say("There are other reasons.", "기타 사유입니다.").into();
                 }
                 let at = same.iter().position(|cause| cause.reason == reason).unwrap_or_else(|| {
@@ -131,7 +130,7 @@ impl Visit<'_> {
                 let cause = &mut same[at];
                 cause.count += 1;
                 cause.shown = format!("{}{}", cause.count, if page.next.is_some() { "+" } else { "" });
-                if cause.rows.len() < SHOWN {
+                if cause.rows.len() < ROWS_PER_CAUSE {
                     let can_go = status != Status::Error && self.can_go(&message.message_id)?;
                     cause.can_go |= can_go;
                     cause.rows.push(Row {
@@ -144,14 +143,13 @@ impl Visit<'_> {
                     });
                 }
             }
-            // Always in one order, so that no button moves under a thumb.
+            // A stable order keeps buttons from moving on refresh.
             same.sort_by(|one, other| one.reason.cmp(&other.reason));
             causes.extend(same);
         }
         Ok(causes)
     }
 
-    /// Whether a message that is kept back could be sent as it is.
     fn can_go(&self, id: &str) -> Result<bool, Refusal> {
         let found = self.operator.find(&*self.operator.read()?, id, None)?;
         Ok(matches!(found, Found::Taken(record) if can_go(&record, self.operator).is_ok()))

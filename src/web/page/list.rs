@@ -1,10 +1,10 @@
-//! Was this customer told? All messages to a number, with the answer on top; or all in some state.
+//! The message list: a search by number or key, headed by whether the customer was notified, or all messages in some state.
 
 use minijinja::context;
 use onceward_wire::Answer;
 
 use super::words::{full_stop, say};
-use super::{Visit, encoded, go_to};
+use super::{Visit, redirect, url_encode};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
 use crate::model::recipient;
@@ -13,8 +13,7 @@ use crate::operations::messages::queue::Summary;
 use crate::operations::{Filter, Queue, Refusal, Request};
 use crate::policy::number;
 
-/// Rows on a page.
-const LIMIT: u32 = 100;
+const PAGE_SIZE: u32 = 100;
 
 impl Visit<'_> {
     pub(super) fn list(&self) -> Result<Answer, Refusal> {
@@ -23,14 +22,14 @@ impl Visit<'_> {
         let after = self.field("after").and_then(|after| after.parse().ok());
         let mut filter = self.filter();
         let is_number = filter.to.is_some();
-        // A customer's messages are few: the tabs count them.
+        // A customer has few messages, so fetch all states and count them for the tabs.
         let states = if q.is_empty() { Vec::new() } else { std::mem::take(&mut filter.states) };
-        let page = Queue { filter, after, limit: LIMIT }.answer(self.operator, who)?;
+        let page = Queue { filter, after, limit: PAGE_SIZE }.answer(self.operator, who)?;
         // A key can look like a number.
         if !q.is_empty() && (!is_number || page.messages.is_empty()) {
             let found = self.operator.find(&*self.operator.read()?, q, None);
             if found.is_ok() {
-                return Ok(go_to(&format!("/message?id={}", encoded(q))));
+                return Ok(redirect(&format!("/message?id={}", url_encode(q))));
             }
         }
         let count = |show: &str| {
@@ -56,7 +55,7 @@ impl Visit<'_> {
         let rows = page.messages.iter().filter(|one| states.is_empty() || states.contains(&one.status));
         let rows = rows.map(|one| {
             let (icon, state) = words.state(one.status, one.delivery.as_deref());
-            context! { url => self.message_at(&one.message_id), time => words.day_at(one.created_at_ms), icon, state, kind => one.kind.as_str(),
+            context! { url => self.message_url(&one.message_id), time => words.day_at(one.created_at_ms), icon, state, kind => one.kind.as_str(),
                        to => one.recipient.as_str(), calls => one.status.needs_a_person(),
                        happened => words.happened(one, &self.overview) }
         });
@@ -94,7 +93,7 @@ impl Visit<'_> {
                     None,
                 )
             }
-            _ => self.told(&page.messages, page.next.is_some(), unread.is_none()),
+            _ => self.headline(&page.messages, page.next.is_some(), unread.is_none()),
         };
         let has_remarks = !rows.is_empty() && unread.is_none();
         let second = second.into_iter().chain(unread.filter(|_| missing.is_none()));
@@ -109,7 +108,7 @@ impl Visit<'_> {
             remarks = vec!["아직 접수되지 않은 메시지 중 일부는 여기에 없습니다.".into()];
         }
         let next = page.next.map(|next| format!("/list?{}&after={next}", self.meant("", show)));
-        Ok(self.whole(
+        Ok(self.render(
             "list.html",
             context! { title => first, batch => self.field("batch"), second, tabs, rows, number, next, days, hint => missing.map(|(_, hint)| hint), remarks,
             query => self.meant("", show), many => many_go.then(|| self.meant("", show)), is_shared => is_number && page.recipients > 1,
@@ -120,7 +119,6 @@ impl Visit<'_> {
         ))
     }
 
-    /// What the search field and the tab leave.
     pub(super) fn filter(&self) -> Filter {
         let states = states_of(self.shown());
         let undelivered = self.shown() == "undelivered";
@@ -137,7 +135,7 @@ impl Visit<'_> {
         Filter { states, to, key, destination, ..Filter::default() }
     }
 
-    /// Says that a search has found nothing. Nobody should take a slip of the finger for "this customer was not told".
+    /// The heading and hint for an empty search. A typo must not read as "this customer was not notified".
     fn missing(&self, q: &str, is_number: bool, days: u64) -> (&str, String) {
         let words = &self.words;
         if !is_number || (q.len() != 4 && number::check(q).is_err()) {
@@ -161,8 +159,8 @@ impl Visit<'_> {
         (words.say("No message found.", "메시지가 없습니다."), hint)
     }
 
-    /// The answer in a sentence, and what to do.
-    fn told(&self, messages: &[Summary], more: bool, is_whole: bool) -> (String, Option<String>) {
+    /// A heading that says whether the messages were sent, and a sentence on those that need attention.
+    fn headline(&self, messages: &[Summary], more: bool, is_whole: bool) -> (String, Option<String>) {
         let words = &self.words;
         let count = |fits: fn(&Summary) -> bool| messages.iter().filter(|one| fits(one)).count();
         let went = count(|one| one.status == Status::Sent && one.delivery.as_deref() != Some("UNDELIVERED"));
@@ -199,7 +197,7 @@ impl Visit<'_> {
     }
 }
 
-/// The states of a tab; none for all. Any state has a list of its own.
+/// The states for a tab or a state name. Empty means all.
 pub(super) fn states_of(show: &str) -> Vec<Status> {
     match show {
         "needs" => Status::ALL.into_iter().filter(|status| status.needs_a_person()).collect(),

@@ -4,7 +4,7 @@ use minijinja::{Value, context};
 use onceward_wire::{Answer, Head};
 
 use super::words::{Words, say};
-use super::{Visit, alone, cookie, go_to, html, is_same_origin, render};
+use super::{Visit, alone, cookie, html, is_same_origin, redirect, render};
 use crate::operations::access::page::{BROWSER_MS, LOCAL_LINK, PUBLIC_LINK};
 use crate::operations::{ListLogins, Operator, Refusal, Request, RevokeLogins};
 use crate::store::inbox::StoredLogin;
@@ -105,7 +105,7 @@ fn describe(login: &StoredLogin, words: &Words) -> Value {
 
 impl Visit<'_> {
     pub(super) fn ask_to_log_out(&self) -> Result<Answer, Refusal> {
-        Ok(self.whole("login.html", context! { step => "out", login => describe(&self.login, self.words) }))
+        Ok(self.render("login.html", context! { step => "out", login => describe(&self.login, self.words) }))
     }
 
     pub(super) fn log_out(&self) -> Result<Answer, Refusal> {
@@ -121,23 +121,21 @@ impl Visit<'_> {
 
     pub(super) fn logins(&self) -> Result<Answer, Refusal> {
         let logins: Vec<Value> = self.all_logins()?.iter().map(|login| describe(login, self.words)).collect();
-        Ok(self.whole("logins.html", context! { logins, own => self.login.id.as_str() }))
+        Ok(self.render("logins.html", context! { logins, own => self.login.id.as_str() }))
     }
 
     pub(super) fn ask_to_revoke(&self) -> Result<Answer, Refusal> {
         match self.all_logins()?.iter().find(|login| Some(login.id.as_str()) == self.field("login")) {
-            Some(login) => {
-                Ok(self
-                    .whole("login.html", context! { step => "revoke", login => describe(login, self.words) }))
-            }
-            None => Ok(go_to("/logins")),
+            Some(login) => Ok(self
+                .render("login.html", context! { step => "revoke", login => describe(login, self.words) })),
+            None => Ok(redirect("/logins")),
         }
     }
 
     pub(super) fn revoke(&self) -> Result<Answer, Refusal> {
         let ids = vec![self.field("login").unwrap_or_default().to_owned()];
         RevokeLogins { ids, all: false }.answer(self.operator, &self.login.who)?;
-        Ok(go_to("/logins"))
+        Ok(redirect("/logins"))
     }
 
     fn all_logins(&self) -> Result<Vec<StoredLogin>, Refusal> {

@@ -1,5 +1,4 @@
-//! An action on all that a list shows. The question counts them. Its form acts on these, and on none that came later; in steps,
-//! each of which tells how far it is.
+//! Bulk actions on a list. The confirmation counts the messages, and the action covers only those, in steps that report progress.
 
 use std::collections::BTreeSet;
 
@@ -13,36 +12,35 @@ use crate::operations::messages::batch::Changed;
 use crate::operations::messages::change::Lift;
 use crate::operations::{Action, Change, Filter, Kind, Queue, Refusal, Request};
 
-/// Messages of one step. The script sends the next form by itself; without it, a person does.
+/// Messages per step. The script submits the next step; without JavaScript, the user does.
 const STEP: u32 = 1_000;
 
 impl Visit<'_> {
-    /// The question.
     pub(super) fn ask_about_all(&self) -> Result<Answer, Refusal> {
         let action = match self.head.path() {
             "/release" => Action::Release,
             "/cancel" => Action::Cancel,
             _ => Action::Hold,
         };
-        let (all, who) = (Some(self.kept(action)?), &self.login.who);
+        let (all, who) = (Some(self.held_filter(action)?), &self.login.who);
         let counted =
             Change { action, all, dry_run: true, ..Change::default() }.answer(self.operator, who)?;
         let Changed { changed: count, left, may_repeat, conflicts, as_of, still_held, .. } = counted;
-        let first =
-            Queue { filter: self.kept(action)?, after: None, limit: STEP }.answer(self.operator, who)?;
+        let first = Queue { filter: self.held_filter(action)?, after: None, limit: STEP }
+            .answer(self.operator, who)?;
         let kinds: BTreeSet<&str> = first.messages.iter().map(|one| one.kind.as_str()).collect();
         let more = if kinds.len() > 3 { ", ..." } else { "" };
         let kinds = kinds.into_iter().take(3).collect::<Vec<_>>().join(", ") + more;
         let then = self.words.all_stopped(&self.overview).map(full_stop);
         let cancels = action == Action::Cancel;
-        let (fields, back) = ([("as_of", as_of.unwrap_or(0)), ("of", count.into())], self.list_at());
+        let (fields, back) = ([("as_of", as_of.unwrap_or(0)), ("of", count.into())], self.list_url());
         let values =
             context! { count, cancels, left, still_held, kinds, then, back, fields => fields.to_vec() };
         Ok(self
-            .whole("many.html", context! { may_repeat => !cancels && may_repeat > 0, conflicts, ..values }))
+            .render("many.html", context! { may_repeat => !cancels && may_repeat > 0, conflicts, ..values }))
     }
 
-    /// One step, and how far it is.
+    /// Applies one step, and shows the progress.
     pub(super) fn change_all(&self, action: Action) -> Result<Answer, Refusal> {
         let number = |name: &str| self.field(name).and_then(|value| value.parse::<i64>().ok());
         let Some(as_of) = number("as_of") else {
@@ -50,7 +48,7 @@ impl Visit<'_> {
             return Err(Refusal::new(Kind::Usage, text));
         };
         let who = &self.login.who;
-        let filter = Filter { as_of: Some(as_of), ..self.kept(action)? };
+        let filter = Filter { as_of: Some(as_of), ..self.held_filter(action)? };
         let page = Queue { filter, after: number("after"), limit: STEP }.answer(self.operator, who)?;
         let messages: Vec<String> =
             page.messages.into_iter().filter(|one| one.agent.is_none()).map(|one| one.message_id).collect();
@@ -65,13 +63,13 @@ impl Visit<'_> {
         let of = number("of").unwrap_or(done).max(done);
         let (goes_on, after) = (page.next.is_some(), page.next.unwrap_or(0));
         let fields = [("as_of", as_of), ("of", of), ("done", done), ("left", left), ("after", after)];
-        let back = if left > 0 { self.list_at() } else { "/".into() };
+        let back = if left > 0 { self.list_url() } else { "/".into() };
         let values = context! { cancels => action == Action::Cancel, goes_on, done, left, of, back, fields => fields.to_vec() };
-        Ok(self.whole("step.html", values))
+        Ok(self.render("step.html", values))
     }
 
-    /// What the list shows, as far as somebody has to decide about it.
-    fn kept(&self, action: Action) -> Result<Filter, Refusal> {
+    /// The list's filter, narrowed to HELD and PARKED.
+    fn held_filter(&self, action: Action) -> Result<Filter, Refusal> {
         let mut filter = self.filter();
         filter.states.retain(|status| matches!(status, Status::Held | Status::Parked));
         match filter.states.is_empty() || !matches!(action, Action::Release | Action::Cancel) {
@@ -80,7 +78,7 @@ impl Visit<'_> {
         }
     }
 
-    fn list_at(&self) -> String {
+    fn list_url(&self) -> String {
         format!("/list?{}", self.meant("", self.shown()))
     }
 }

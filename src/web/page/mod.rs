@@ -1,7 +1,6 @@
-//! The page: is it working, what needs me, was this customer told? The agent renders it from the templates beside this file.
-//! It works without JavaScript; the script only keeps the marked regions fresh.
+//! The web page for shop staff, rendered from the templates beside this file. JavaScript is optional, and refreshes marked regions.
 //!
-//! Who looks has opened a link of `onceward page`. Whatever changes something is a form with a token, sent from this page.
+//! Users log in with a link from `onceward page`. Every change is a same-origin form with a CSRF token.
 
 mod act;
 mod all_servers;
@@ -39,12 +38,11 @@ use crate::operations::health::status::Overview;
 use crate::operations::{Action, GetStatus, Kind, Operator, Refusal, Request};
 use crate::store::inbox::StoredLogin;
 
-/// Nothing from elsewhere, no script in the text, in nobody's frame.
-const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
+/// No foreign resources, inline scripts or framing.
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
                       form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
-/// What a page needs beside its HTML.
-const FILES: [(&str, &str, &str); 3] = [
+const STATIC_FILES: [(&str, &str, &str); 3] = [
     ("/style.css", "text/css", include_str!("style.css")),
     ("/script.js", "text/javascript", include_str!("script.js")),
     ("/icon.svg", "image/svg+xml", include_str!("icon.svg")),
@@ -52,7 +50,7 @@ const FILES: [(&str, &str, &str); 3] = [
 
 type Handler = fn(&Visit<'_>) -> Result<Answer, Refusal>;
 
-/// Each page, and what its form does.
+/// Each path, with its GET and POST handlers.
 const PAGES: &[(&str, Handler, Handler)] = &[
     ("/", |visit| visit.home(), |visit| visit.nothing()),
     ("/list", |visit| visit.list(), |visit| visit.nothing()),
@@ -80,20 +78,18 @@ const PAGES: &[(&str, Handler, Handler)] = &[
     ("/reschedule", |visit| visit.reschedule_form(None), |visit| visit.reschedule()),
 ];
 
-/// Whether a path belongs to the page.
 pub fn is_at(path: &str) -> bool {
-    PAGES.iter().map(|page| page.0).chain(FILES.map(|file| file.0)).any(|known| known == path)
+    PAGES.iter().map(|page| page.0).chain(STATIC_FILES.map(|file| file.0)).any(|known| known == path)
         || login::link_code(path).is_some()
 }
 
-/// Answers a browser.
 pub fn answer(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
-    let answer = match FILES.iter().find(|(path, ..)| *path == head.path()) {
+    let answer = match STATIC_FILES.iter().find(|(path, ..)| *path == head.path()) {
         Some((_, kind, text)) => Answer::new(200, &format!("{kind}; charset=utf-8"), *text),
         None => page(operator, head, body),
     };
     answer
-        .header("Content-Security-Policy", POLICY)
+        .header("Content-Security-Policy", CONTENT_SECURITY_POLICY)
         .header("X-Content-Type-Options", "nosniff")
         .header("Referrer-Policy", "same-origin")
         .header("Cache-Control", "no-store")
@@ -126,7 +122,7 @@ fn page(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
     }
 }
 
-/// By the switch at the foot, or by what the browser prefers.
+/// The language switch overrides `Accept-Language`.
 fn speaks_korean(head: &Head) -> bool {
     let chosen = head.parameter("lang").or_else(|| cookie(head, "lang").map(Into::into));
     let korean = |languages: &str| {
@@ -141,12 +137,12 @@ fn cookie<'a>(head: &'a Head, name: &str) -> Option<&'a str> {
     cookies.find(|(found, _)| *found == name).map(|(_, value)| value)
 }
 
-/// A page that says one thing, for whoever is not logged in or when nothing else works.
+/// A page with a single notice, which needs neither a login nor the agent's status.
 fn alone(words: &Words, status: u16, title: &str, text: &str, back: Option<&str>) -> Answer {
     html(status, render("said.html", words, context! { title, text, back }))
 }
 
-/// The page of ours on which a form was sent.
+/// The path of the referring page, if it has our origin.
 fn came_from<'a>(operator: &Operator, head: &'a Head) -> Option<&'a str> {
     let path = head.header("Referer")?.strip_prefix(&proxy::origin(operator, head))?;
     (path.starts_with('/') && !path.starts_with("//")).then_some(path)
@@ -160,16 +156,16 @@ fn html(status: u16, text: String) -> Answer {
     Answer::new(status, "text/html; charset=utf-8", text)
 }
 
-/// One request of somebody who is logged in.
+/// One request of a logged-in user.
 struct Visit<'a> {
     operator: &'a Operator,
     head: &'a Head,
     body: &'a [u8],
-    /// The fields of the form, and of its address.
+    /// From the form body and the query.
     fields: Vec<(String, String)>,
     words: &'a Words,
     login: StoredLogin,
-    /// Stands in each form, so that no other page can send one.
+    /// The CSRF token.
     token: String,
     overview: Overview,
 }
@@ -211,7 +207,7 @@ impl<'a> Visit<'a> {
         Err(Refusal::not_found(self.words.say("There is no such page.", "없는 페이지입니다.")))
     }
 
-    /// Lets a form in that was sent from this page by somebody who may act.
+    /// Checks the origin, the CSRF token and the login's rights.
     fn check_form(&self) -> Result<(), Refusal> {
         if !is_same_origin(self.operator, self.head) || self.field("token") != Some(&self.token) {
             let text =
@@ -221,7 +217,6 @@ impl<'a> Visit<'a> {
         if self.head.path() == "/logout" { Ok(()) } else { self.require_changes() }
     }
 
-    /// Refuses a read-only login.
     fn require_changes(&self) -> Result<(), Refusal> {
         if self.login.may_act {
             return Ok(());
@@ -232,7 +227,6 @@ impl<'a> Visit<'a> {
         ))
     }
 
-    /// Refuses a login that may not send to a list.
     fn require_lists(&self) -> Result<(), Refusal> {
         if self.login.may_send_lists {
             return Ok(());
@@ -244,11 +238,11 @@ impl<'a> Visit<'a> {
         Err(Refusal::new(Kind::NotPermitted, text))
     }
 
-    /// A whole page, by a template that extends `frame.html`.
-    fn whole(&self, template: &str, values: Value) -> Answer {
+    /// Renders a template that extends `frame.html`.
+    fn render(&self, template: &str, values: Value) -> Answer {
         let path = self.head.path();
         let query = self.head.parameters().filter(|(name, _)| name != "lang");
-        let query: String = query.map(|(name, value)| format!("{name}={}&", encoded(&value))).collect();
+        let query: String = query.map(|(name, value)| format!("{name}={}&", url_encode(&value))).collect();
         let page = context! {
             all => Serde(&self.overview),
             shared => self.operator.shared(),
@@ -257,7 +251,7 @@ impl<'a> Visit<'a> {
             token => self.token.as_str(),
             may_act => self.login.may_act,
             may_send_lists => self.login.may_send_lists,
-            host => machine(),
+            host => display_host_name(),
             zone => self.words.zone(),
             version => env!("CARGO_PKG_VERSION"),
             here => format!("{path}?{query}lang="),
@@ -266,39 +260,36 @@ impl<'a> Visit<'a> {
         html(200, render(template, self.words, page))
     }
 
-    /// What the list shows: the name of a tab or of a state.
+    /// The selected tab or state.
     fn shown(&self) -> &str {
         self.field("show").unwrap_or_default()
     }
 
-    /// A message's story.
-    fn message_at(&self, id: &str) -> String {
+    fn message_url(&self, id: &str) -> String {
         format!("/message?{}", self.meant(id, self.shown()))
     }
 
-    /// A message (none: a list) as part of an address, with the list that it is in: so each page knows the way back.
+    /// The query for a message, or for a list if `id` is empty. It keeps the list's filters for the back link.
     fn meant(&self, id: &str, show: &str) -> String {
         let given = |name| self.field(name).unwrap_or_default();
         let parts =
             [("id", id), ("batch", given("batch")), ("q", given("q")), ("to", given("to")), ("show", show)];
         let parts = parts.into_iter().filter(|(_, value)| !value.is_empty());
-        let parts: Vec<_> = parts.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
+        let parts: Vec<_> = parts.map(|(name, value)| format!("{name}={}", url_encode(value))).collect();
         parts.join("&")
     }
 }
 
-/// Sends the browser on, so that a reload does not repeat the action.
-fn go_to(path: &str) -> Answer {
+/// Redirects, so that a reload does not repeat the action.
+fn redirect(path: &str) -> Answer {
     Answer::text(303, "").header("Location", path)
 }
 
-/// A value in an address.
-fn encoded(value: &str) -> String {
+fn url_encode(value: &str) -> String {
     percent_encoding::utf8_percent_encode(value, percent_encoding::NON_ALPHANUMERIC).to_string()
 }
 
-/// What people call this machine.
-fn machine() -> String {
+fn display_host_name() -> String {
     let info = std::fs::read_to_string("/etc/machine-info").unwrap_or_default();
     let pretty = info.lines().find_map(|line| line.strip_prefix("PRETTY_HOSTNAME="));
     let pretty = pretty.map(|name| name.trim_matches(['"', '\'']).to_owned()).filter(|name| !name.is_empty());
@@ -362,17 +353,16 @@ fn render(template: &str, words: &Words, values: Value) -> String {
             words.span(words.now_ms - since_ms)
         });
         all.add_function("icon", |name: &str| Value::from_safe_string(icons::svg(name)));
-        // A line of a question.
         all.add_function("fact", |sign: &str, text: &str, detail: Option<&str>| {
             let detail = detail.map(|detail| format!("<small>{}</small>", HtmlEscape(detail)));
             let (sign, text, detail) = (icons::svg(sign), HtmlEscape(text), detail.unwrap_or_default());
             Value::from_safe_string(format!("<li>{sign}<div>{text}{detail}</div></li>"))
         });
-        // A long name may go on in the next line after a _, and not just anywhere.
+        // Lets a long name wrap after an underscore.
         all.add_function("name", |text: &str| {
             Value::from_safe_string(HtmlEscape(text).to_string().replace('_', "_<wbr>"))
         });
-        all.add_function("url", |value: &str| encoded(value));
+        all.add_function("url", |value: &str| url_encode(value));
         all
     });
     let values = context! { words => Value::from_object(words.clone()), ..values };

@@ -19,7 +19,6 @@ impl Words {
         }
     }
 
-    /// The same for a parsed reason.
     pub fn explain(&self, reason: Reason<'_>) -> String {
         use ReasonCode::{InvalidJson, InvalidPayload, MissingField, Other};
         if let Some(note) = reason.note() {
@@ -33,7 +32,6 @@ impl Words {
         self.say(english, korean).to_owned()
     }
 
-    /// What a code means, without any detail.
     pub fn reason_code(&self, code: ReasonCode) -> &'static str {
         let (english, korean) = translations(Reason { code, detail: "" });
         self.say(english, korean)

@@ -4,12 +4,11 @@ use minijinja::context;
 use onceward_wire::Answer;
 
 use super::words::{full_stop, label};
-use super::{Visit, go_to};
+use super::{Visit, redirect};
 use crate::operations::text::moment::future;
 use crate::operations::{Kind, Refusal, Request, Reschedule, Show};
 use crate::store::inbox::actions::requests::VALID_TIMES;
 
-/// The format of an `<input type="datetime-local">`.
 const INPUT_FORMAT: &str = "%Y-%m-%dT%H:%M";
 
 impl Visit<'_> {
@@ -18,10 +17,10 @@ impl Visit<'_> {
         let story = Show { message, source: None, reveal: false }.answer(self.operator, &self.login.who)?;
         let (words, one, details) = (self.words, &story.message, &story.details);
         let current = words.time(details.not_before_ms.max(words.now_ms), INPUT_FORMAT);
-        Ok(self.whole(
+        Ok(self.render(
             "reschedule.html",
             context! {
-                to => one.recipient.as_str(), what => label(one), problem, back => self.message_at(&one.message_id),
+                to => one.recipient.as_str(), what => label(one), problem, back => self.message_url(&one.message_id),
                 planned => words.day_at(details.not_before_ms), deadline => details.expires_at_ms.map(|ms| words.day_at(ms)),
                 chosen => self.field("at").unwrap_or(&current), earliest => words.time(words.now_ms, INPUT_FORMAT),
             },
@@ -38,7 +37,7 @@ impl Visit<'_> {
         };
         let request = Reschedule { message: id.to_owned(), not_before_ms, source: None, note: None };
         match request.decide(self.operator, &self.login.who)?.reason() {
-            None => Ok(go_to(&self.message_at(id))),
+            None => Ok(redirect(&self.message_url(id))),
             reason => self.ask_again(Kind::Conflict, &full_stop(&words.reason(reason))),
         }
     }

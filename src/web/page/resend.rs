@@ -2,22 +2,20 @@
 
 use onceward_wire::Answer;
 
-use super::{Visit, go_to};
+use super::{Visit, redirect};
 use crate::operations::messages::show::Story;
 use crate::operations::{Kind, Refusal, Request, Resend, Show};
 
-/// The ID of the copy that was made of this message.
 pub(super) fn copy_id(story: &Story) -> Option<&str> {
     story.audit.iter().find(|entry| entry.did == "RESEND")?.after.as_deref()
 }
 
-/// The ID of the message that this one is a copy of.
 pub(super) fn original_id(story: &Story) -> Option<&str> {
     story.audit.iter().find(|entry| entry.did == "COPY")?.before.as_deref()
 }
 
 impl Visit<'_> {
-    /// Leads to the copy, also if an earlier click has made it.
+    /// Redirects to the copy, even if an earlier click created it.
     pub(super) fn resend(&self) -> Result<Answer, Refusal> {
         let (id, who) = (self.field("id").unwrap_or_default(), &self.login.who);
         let changed =
@@ -26,6 +24,6 @@ impl Visit<'_> {
             return Err(Refusal::new(Kind::Conflict, refused.why.clone()));
         }
         let story = Show { message: id.to_owned(), ..Show::default() }.answer(self.operator, who)?;
-        Ok(go_to(&self.message_at(copy_id(&story).unwrap_or(id))))
+        Ok(redirect(&self.message_url(copy_id(&story).unwrap_or(id))))
     }
 }

@@ -59,7 +59,6 @@ impl Spreadsheet {
         Self { words, region: settings.agent.region }
     }
 
-    /// The start of a file of [`Spreadsheet::messages`].
     pub(crate) fn message_headings(&self) -> String {
         self.headings(&MESSAGE_HEADINGS)
     }

@@ -1,4 +1,4 @@
-//! One message: what happened, what happens next, and the buttons that fit.
+//! The page of one message: its status, timeline and available actions.
 
 use minijinja::context;
 use minijinja::value::{Serde, Value};
@@ -14,11 +14,11 @@ use crate::store::inbox::doubt::OVERRULE;
 use crate::store::inbox::{Attempt, AuditEntry};
 use crate::store::outbox::OWN;
 
-/// When, an icon, what happened, and details.
+/// A timeline entry: time, icon, text and details.
 type Step<'a> = (i64, &'a str, String, Vec<String>);
 
 impl Visit<'_> {
-    /// `reveal` shows the number and the text, which leaves a line in the audit trail.
+    /// `reveal` shows the number and the text, and is recorded in the audit log.
     pub(super) fn story(&self, reveal: bool) -> Result<Answer, Refusal> {
         let words = self.words;
         let message = self.field("id").unwrap_or_default().to_owned();
@@ -29,7 +29,7 @@ impl Visit<'_> {
         let asked = one.asked_at_ms.unwrap_or(one.updated_at_ms);
         let payload = story.details.payload.as_deref().and_then(|payload| serde_json::from_str(payload).ok());
         let delivered = story.reports.iter().find(|report| report.delivery.as_deref() == Some("DELIVERED"));
-        Ok(self.whole(
+        Ok(self.render(
             "story.html",
             context! {
                 id => one.message_id.as_str(), meant => self.meant(&one.message_id, self.shown()),
@@ -51,7 +51,7 @@ impl Visit<'_> {
         ))
     }
 
-    /// Requests, reports and people's actions in one line of time.
+    /// The timeline of requests, reports and operator actions.
     fn steps(&self, story: &Story) -> Vec<Value> {
         let words = self.words;
         let mut steps = vec![self.begin(story)];
@@ -67,7 +67,7 @@ impl Visit<'_> {
             let meaning = report.reason_code.map(|code| words.explain(Reason { code, detail: text }));
             let details = meaning.into_iter().chain(code).collect();
             steps.push(match report.delivery.as_deref() {
-                // Some vendors say so twice.
+                // Some vendors report a delivery twice.
                 Some("DELIVERED") if std::mem::replace(&mut arrived, true) => continue,
                 Some("DELIVERED") => {
                     (report.at_ms, "delivered", say!(words, "It was delivered", "고객에게 도착"), Vec::new())
@@ -111,7 +111,6 @@ impl Visit<'_> {
         (story.message.created_at_ms, "inbox", text, Vec::new())
     }
 
-    /// A request to the vendor, and its answer.
     fn request(&self, to: &str, attempt: &Attempt) -> [Step<'static>; 2] {
         let (words, reason) = (self.words, attempt.reason.as_deref());
         let took_ms = (attempt.connect_us + attempt.answer_us) / 1_000;
@@ -127,7 +126,7 @@ impl Visit<'_> {
             }
             _ => ("unknown", say!(words, "No clear answer", "응답이 불명확함"), unsure()),
         };
-        // Whoever asks the vendor needs its own words.
+        // Staff need the vendor's own response when they contact it.
         let answer = reason.zip(attempt.http_status).map(|(reason, status)| match &attempt.code {
             _ if !words.ko => reason::detail(reason).to_owned(),
             Some(code) if *code != status.to_string() => format!("업체 코드 {code} (HTTP {status})"),
@@ -184,7 +183,7 @@ impl Visit<'_> {
     }
 }
 
-/// What the customer reads, as far as one can tell: the first text in a payload that has such a name.
+/// Guesses the customer's text: the first `message` or `text` string in a payload.
 pub(super) fn text_in(payload: &serde_json::Value) -> Option<&str> {
     let all = payload.as_object()?;
     let named = ["message", "text"].iter().find_map(|name| all.get(*name)?.as_str());

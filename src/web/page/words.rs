@@ -1,4 +1,4 @@
-//! How the page says things, in English and Korean: times and states.
+//! The page's wording for times and states, in English and Korean.
 
 use jiff::Unit;
 use jiff::tz::TimeZone;
@@ -15,7 +15,7 @@ use crate::operations::messages::queue::Summary;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
 
-/// One of two texts, with values in them. Both languages stand side by side, as in the templates.
+/// Formats the English or the Korean text.
 macro_rules! say {
     ($words:expr, $english:literal, $korean:literal) => {
         if $words.ko { format!($korean) } else { format!($english) }
@@ -23,40 +23,35 @@ macro_rules! say {
 }
 pub(super) use say;
 
-/// With a full stop, unless whoever wrote it has ended it.
+/// Ends a text with one full stop, unless it ends with `?` or `!`.
 pub fn full_stop(text: &str) -> String {
     let text = text.trim_end_matches('.');
     format!("{text}{}", if text.ends_with(['?', '!']) { "" } else { "." })
 }
 
-/// What tells a message from others to the same customer. Most keys begin with the kind.
+/// Distinguishes a message from others to the same customer. Most keys begin with the kind.
 pub fn label(message: &Summary) -> String {
     let Summary { kind, dedup_key, .. } = message;
     let dedup_key = original_key(dedup_key).unwrap_or(dedup_key);
     if dedup_key.starts_with(kind.as_str()) { dedup_key.to_owned() } else { format!("{kind} {dedup_key}") }
 }
 
-/// One language at one moment.
+/// The language, time zone and current time of a request.
 #[derive(Clone, Debug)]
 pub struct Words {
-    /// Korean; otherwise English.
     pub ko: bool,
-    /// The agent's time zone.
     pub zone: TimeZone,
-    /// UTC milliseconds.
     pub now_ms: i64,
 }
 
-/// For the functions of the templates.
+/// Lets template functions access it.
 impl Object for Words {}
 
 impl Words {
-    /// One of two texts.
     pub fn say<'a>(&self, english: &'a str, korean: &'a str) -> &'a str {
         if self.ko { korean } else { english }
     }
 
-    /// A local time in this form.
     pub fn time(&self, ms: i64, form: &str) -> String {
         clock::local(ms, &self.zone).strftime(form).to_string()
     }
@@ -102,7 +97,7 @@ impl Words {
         say!(self, "Times in {city}", "{city} 시간")
     }
 
-    /// Why something was not done. The page's own refusals are in the reader's language already.
+    /// Translates an error. The page's own errors are already in the reader's language.
     pub fn refusal(&self, refusal: &Refusal) -> String {
         match refusal.kind {
             _ if !self.ko => words::sentence(refusal.text.trim_end_matches('.')),
@@ -118,7 +113,7 @@ impl Words {
         }
     }
 
-    /// What stops all sending. Your administrator reads the English of the command line.
+    /// Explains a fault that stops all sending. The English text is that of the command line.
     pub fn fault(&self, cause: &str, why: &str) -> String {
         match (self.ko, cause) {
             (true, "adopt") => {
@@ -131,7 +126,6 @@ impl Words {
         }
     }
 
-    /// A state's icon and name.
     pub fn state(&self, status: Status, delivery: Option<&str>) -> (&'static str, &'static str) {
         let (icon, english, korean) = match (status, delivery) {
             (Status::Sent, Some("DELIVERED")) => ("delivered", "Delivered", "도착"),
@@ -150,7 +144,7 @@ impl Words {
         (icon, if self.ko { korean } else { english })
     }
 
-    /// What this means for a message while all sending is stopped.
+    /// Why a message waits, if all sending is stopped.
     pub fn all_stopped(&self, overview: &Overview) -> Option<&'static str> {
         let is_stopped = overview.fault.is_some() || overview.paused_at_ms.is_some();
         is_stopped
@@ -220,7 +214,7 @@ impl Words {
         }
     }
 
-    /// Outboxes that could not be asked: nobody should take a list for all there is.
+    /// Warns that the list may be incomplete.
     pub fn unread(&self, outboxes: &[String]) -> String {
         let names = outboxes.join(", ");
         say!(
@@ -230,7 +224,6 @@ impl Words {
         )
     }
 
-    /// What another agent has can only be changed there.
     pub fn elsewhere(&self, agent: &str) -> String {
         let host = words::host(agent);
         say!(
@@ -240,7 +233,6 @@ impl Words {
         )
     }
 
-    /// What became of a message, in a few words.
     pub fn happened(&self, message: &Summary, overview: &Overview) -> String {
         let at = self.time(message.asked_at_ms.unwrap_or(message.updated_at_ms), "%H:%M");
         match (message.status, &message.delivery) {

@@ -8,7 +8,7 @@ use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::reason::legacy;
 use crate::operations::Refusal;
-use crate::operations::sources::sharing::LONG;
+use crate::operations::sources::sharing::BULK_TIMEOUT;
 use crate::operations::text::words;
 use crate::store::inbox;
 use crate::store::outbox::shared::{SharedRow, SharedStore};
@@ -16,7 +16,6 @@ use crate::store::outbox::shared::{SharedRow, SharedStore};
 /// `erase` does not wait for an agent that has been silent for longer. Such an agent applies its requests before it sends again.
 const RUNNING_WITHIN_MS: i64 = 20_000;
 
-/// A request to cancel a message at the agent that owns it.
 pub(super) struct RemoteCancel {
     source: String,
     key: String,
@@ -36,7 +35,7 @@ impl Sweep<'_> {
         self.leave(Remainder::Postgres, source);
         let since_ms = clock::wall_ms() - RUNNING_WITHIN_MS;
         let is_running = |id: &str| others.iter().any(|one| one.id == id && one.seen_at_ms > Some(since_ms));
-        let mut server = server.with_patience(LONG);
+        let mut server = server.with_patience(BULK_TIMEOUT);
         let rows = server.rows_of_customer(&self.customer, &this)?;
         // Before the wipe, after which a repeated run could not find the rows.
         if self.writes {

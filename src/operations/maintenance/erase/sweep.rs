@@ -19,10 +19,8 @@ use crate::store::inbox::{self, By, Record, SourceKind};
 use crate::store::outbox::sqlite::erase::{CustomerRow, Eraser};
 use crate::store::outbox::{OWN, Place, Source};
 
-/// Messages per turn of the dispatcher.
-const BATCH: usize = 256;
+const MESSAGES_PER_TURN: usize = 256;
 
-/// What erasing means for a message, besides wiping it.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Effect {
     None,
@@ -64,7 +62,7 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// Returns how many rows it found.
+    /// Returns the number of rows found.
     pub(super) fn pass(&mut self) -> Result<usize, Refusal> {
         let operator = self.operator;
         self.leftovers.clear();
@@ -112,7 +110,7 @@ impl<'a> Sweep<'a> {
 
     fn inbox(&mut self) -> Result<usize, Refusal> {
         let ids = inbox::privacy::erase::find(&*self.operator.read()?, &self.customer)?;
-        for batch in ids.chunks(BATCH) {
+        for batch in ids.chunks(MESSAGES_PER_TURN) {
             for record in inbox::records(&*self.operator.read()?, batch)? {
                 self.seen.insert((record.source, record.message.dedup_key), Effect::on(record.status));
             }
@@ -142,7 +140,7 @@ impl<'a> Sweep<'a> {
             self.seen.entry((source.name.clone(), key_in_inbox(row.place, &row.message))).or_insert(effect);
         }
         if self.writes {
-            for batch in rows.chunks(BATCH) {
+            for batch in rows.chunks(MESSAGES_PER_TURN) {
                 let erased = self.erase_open(&source.name, batch.to_vec())?;
                 let _ = kill::point("erase-before-outbox");
                 eraser.wipe(batch, &erased).map_err(in_file)?;

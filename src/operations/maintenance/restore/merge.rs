@@ -88,7 +88,6 @@ impl Restored {
     }
 }
 
-/// Merges the opt-outs of both replaced files into the restored outbox.
 pub(super) fn opt_outs(
     outbox: &Path,
     replaced: [Option<&Replaced>; 2],
@@ -110,12 +109,12 @@ pub(super) fn opt_outs(
     Ok(())
 }
 
-/// What decides how far an inbox is trusted.
+/// The facts that determine how far an inbox is trusted.
 struct Identity {
     agent: String,
     turn: i64,
     messages: i64,
-    /// It has waited for `adopt`, or was retired, so it is not the last word on its messages.
+    /// It needs `adopt` or was retired, so a newer state of its messages may exist.
     is_superseded: bool,
     complete_after_ms: i64,
     /// Set in a final backup, until `adopt`.
@@ -245,7 +244,7 @@ fn drop_triggers(outbox: &Connection) -> rusqlite::Result<String> {
     Ok(create.unwrap_or_default())
 }
 
-/// Whether the replaced outbox has the backup's agent, and has heard at least as much from it.
+/// Whether the replaced outbox has the backup's agent, and at least as many of its status changes.
 fn is_later_state(outbox: &Connection) -> rusqlite::Result<bool> {
     let sql = "SELECT sum(iif(key = 'told', theirs.value >= ours.value, theirs.value = ours.value)) IS 2
                  FROM main.outbox_meta AS ours JOIN replaced.outbox_meta AS theirs USING (key) WHERE key IN ('served_by', 'told')";

@@ -37,7 +37,7 @@ pub(crate) struct Restored {
     /// The replaced inbox is known to be the backup's own, latest state.
     is_confirmed: bool,
     is_final: bool,
-    /// What became of a move that this restore calls off.
+    /// The text for the operator if this restore cancels a move.
     called_off: Option<String>,
 }
 
@@ -68,7 +68,7 @@ pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> 
                 merge::inbox(state_dir, [new_outbox, new_inbox], old, &mut report)
             })?;
             old_outbox.as_ref().map_or(Ok(()), |old| merge::outbox(new_outbox, old, &mut report))?;
-            // Only a plain `adopt` reads what these rows know.
+            // Only a plain `adopt` reads the statuses of these rows.
             if report.outbox_rows > 0 && !is_complete {
                 FinalMark::remove(&db::open(new_inbox, Use::Application)?)?;
                 report.is_final = false;
@@ -76,7 +76,7 @@ pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> 
         }
     }
 
-    // The inbox first: from then on nothing is sent, also if we break off between the two.
+    // Inbox first: once it is replaced nothing is sent, even after a crash between the two.
     for (Database { path, mode, .. }, new) in [(inbox, new_inbox), (outbox, new_outbox)] {
         put_in_place(new, path, *mode)?;
         let _ = kill::point("restore-one-in-place");
@@ -125,10 +125,10 @@ fn pair(outbox: &Connection, inbox: &Connection) -> rusqlite::Result<()> {
     )
 }
 
-/// Fails while a program has the database open: what it wrote later would be lost. A damaged one is used by nobody.
+/// Fails while a program has the database open, because its later writes would be lost. A damaged database counts as unused.
 fn check_unused(path: &Path) -> Result<(), Refusal> {
     let Ok(database) = db::open(path, Use::Application) else { return Ok(()) };
-    // Leaving the WAL mode takes a file that nobody else has open, and completes it.
+    // Leaving WAL mode needs exclusive access, and checkpoints the file.
     let left = database.query_row("PRAGMA journal_mode = DELETE", [], |row| row.get::<_, String>(0));
     match left.map_err(|error| DbError::new(path, error)) {
         Err(DbError::Locked { holder, .. }) => Err(Refusal::try_again(format!(
@@ -165,7 +165,7 @@ impl fmt::Display for Restored {
         for what in &self.unread {
             writeln!(f, "Could not read all of the previous files: {what}.")?;
         }
-        // The empty files of a new disk are readable, but know nothing.
+        // The empty files of a new disk are readable, but have no history.
         let may_lack_history = !(self.is_confirmed || self.is_final);
         if may_lack_history {
             writeln!(

@@ -10,7 +10,7 @@ pub(super) struct Table {
 }
 
 pub(super) enum Rule {
-    /// [`crate::store::inbox::recovery::merge`] combines the two copies of each message, and fills the table `merged` for the rules after it.
+    /// [`crate::store::inbox::recovery::merge`] combines both copies of each message, and fills the table `merged` for later rules.
     Messages,
     /// `suppress` gets every opt-out that either replaced file has, and the agent rebuilds its index from that.
     OptOuts,
@@ -157,7 +157,7 @@ pub(super) const INBOX: &[Table] = &[
     table("page_login", Rule::Nothing), // all logins end, so that no revoked one returns
 ];
 
-/// SQL for how far the outbox row with this alias has come.
+/// SQL that ranks the status of the outbox row with this alias.
 macro_rules! progress {
     ($row:literal) => {
         concat!(

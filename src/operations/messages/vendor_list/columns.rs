@@ -7,7 +7,6 @@ use crate::base::text::pattern::captures;
 use crate::base::text::time::{self, Towards};
 use crate::ingest::table::{Cell, Row, Sheet};
 
-/// The headings are within this many rows from the top.
 const TITLE_ROWS_MAX: usize = 20;
 
 #[derive(Clone, Copy, PartialEq)]

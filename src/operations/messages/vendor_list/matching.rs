@@ -16,7 +16,6 @@ use crate::store::inbox::results::vendor_list::{self, Unsettled};
 /// Allows for the vendor's queue and clock.
 const TOLERANCE_MS: i64 = 10 * 60_000;
 
-/// A row that concerns a message.
 pub(super) struct Evidence {
     pub by_id: bool,
     pub verdict: Verdict,
@@ -165,7 +164,6 @@ impl<'a> Matcher<'a> {
         Verdict::of_row(&verdicts)
     }
 
-    /// The meaning that the user has given to a value.
     fn as_named(&self, text: &str) -> Option<Verdict> {
         let is_among = |values: &[String]| values.iter().any(|value| value.trim().eq_ignore_ascii_case(text));
         match (is_among(&self.request.sent_values), is_among(&self.request.failed_values)) {
@@ -176,7 +174,6 @@ impl<'a> Matcher<'a> {
         }
     }
 
-    /// The meaning of a result code at the message's vendor.
     fn as_code(&self, text: &str, message: &Unsettled) -> Option<Verdict> {
         Some(match self.settings.destination(&message.destination)?.adapter().delivery_of_code(text)? {
             Delivery::Delivered => Verdict::Succeeded,

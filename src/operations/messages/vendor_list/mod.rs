@@ -15,8 +15,7 @@ use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::By;
 use crate::store::inbox::results::vendor_list::{self, Unsettled};
 
-/// Messages per turn of the dispatcher.
-const BATCH: usize = 256;
+const MESSAGES_PER_TURN: usize = 256;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -117,7 +116,7 @@ impl Request for SettleFromList {
         let mut findings: Vec<_> =
             found.iter().map(|(index, evidence)| (messages[*index].clone(), Finding::of(evidence))).collect();
         if !self.dry_run {
-            findings.chunks_mut(BATCH).try_for_each(|batch| self.apply(batch, operator, who))?;
+            findings.chunks_mut(MESSAGES_PER_TURN).try_for_each(|batch| self.apply(batch, operator, who))?;
         }
         let absent = (messages.len() - found.len()) as u32;
         let matches = findings.into_iter().zip(found.into_values()).map(

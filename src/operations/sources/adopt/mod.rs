@@ -1,7 +1,7 @@
-//! `adopt`: goes on with a restored or copied inbox, and takes over outboxes that belong to another agent. Waiting messages are put on
+//! `adopt`: resumes from a restored or copied inbox, and takes over outboxes that belong to another agent. Waiting messages are put on
 //! hold, and only `release` sends them.
 //!
-//! It can be interrupted at any point and repeated. Messages flow again only after its last step.
+//! It can be interrupted at any point and repeated. Sending resumes only after its last step.
 
 mod moved;
 mod review;
@@ -21,10 +21,9 @@ use crate::store::inbox::{self, By, Witnessed};
 use crate::store::outbox::sqlite::{adopt, own_path};
 use crate::store::outbox::{OWN, Source};
 
-/// Rows of one turn.
-const BATCH: u32 = 256;
+const ROWS_PER_TURN: u32 = 256;
 
-/// Goes on with copies.
+/// Adopts restored or copied databases.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Adopt {}
@@ -52,7 +51,7 @@ impl Request for Adopt {
         let former_agent = inbox::agent_id(&*operator.read()?)?;
         if is_copy {
             check_restore_is_complete(operator)?;
-            // Whatever this is a copy of may live on. With another id, each outbox has to be taken over from it.
+            // The original agent may still be running. A new id forces each outbox to be taken over from it.
             let id = inbox::new_agent_id(&operator.settings.agent.state_dir);
             operator.write(move |turn| inbox::set_agent_id(turn, &id))?;
         }
@@ -139,14 +138,14 @@ fn take(
     knowledge: Knowledge,
     by: &By,
 ) -> Result<(), Refusal> {
-    // From now on the other agent claims nothing more: it would send what we do not see any more.
+    // Stop the other agent's claims first, or it could send messages that the scan below has already read.
     adopt::take(source, &format!("{agent}, which has not taken all of it over yet"))?;
     hold(operator, Some(&source.name), !knowledge.is_current)?;
     let names = Names::read(&*operator.read()?)?;
     let backup_rows = if source.name == OWN { trace::backup_rows(&*operator.read()?)? } else { 0 };
     let mut after = 0;
     loop {
-        let rows = adopt::states_after(&source.path, after, BATCH)?;
+        let rows = adopt::states_after(&source.path, after, ROWS_PER_TURN)?;
         let Some((last, _)) = rows.last() else { break };
         let times = adopt::send_times(&source.path, after, last.place.id())?;
         after = last.place.id();
@@ -167,14 +166,14 @@ fn take(
     }
     replay_cancels(operator, source)?;
     let _ = kill::point("adopt-before-last-step");
-    // Rows that were inserted since are new, and go their usual way.
+    // Rows inserted since then are new, and are ingested as usual.
     Ok(adopt::take(source, agent)?)
 }
 
 fn replay_cancels(operator: &Operator, source: &Source) -> Result<(), Refusal> {
     let mut after = 0;
     loop {
-        let cancels = adopt::answered_cancels(&source.path, after, BATCH)?;
+        let cancels = adopt::answered_cancels(&source.path, after, ROWS_PER_TURN)?;
         let Some(last) = cancels.last() else { return Ok(()) };
         after = last.row;
         let name = source.name.clone();
@@ -182,11 +181,11 @@ fn replay_cancels(operator: &Operator, source: &Source) -> Result<(), Refusal> {
     }
 }
 
-/// Puts on hold what waits in the inbox, of one outbox or of all.
+/// Holds the waiting messages in the inbox, from one source or from all.
 fn hold(operator: &Operator, source: Option<&str>, adds_doubt: bool) -> Result<(), Refusal> {
     let mut after = 0;
     loop {
-        let ids = inbox::unfinished(&*operator.read()?, source, after, BATCH)?;
+        let ids = inbox::unfinished(&*operator.read()?, source, after, ROWS_PER_TURN)?;
         let Some(last) = ids.last() else { return Ok(()) };
         after = *last;
         operator.write(move |turn| ids.iter().try_for_each(|id| turn.hold_for_restore(*id, adds_doubt)))?;

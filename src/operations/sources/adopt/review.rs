@@ -1,4 +1,4 @@
-//! What is left for a person after `adopt`, in groups that each have one command.
+//! The messages that need review after `adopt`, grouped by the command that handles them.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! A SQLite file as a [`SourceStore`]. Each call opens the file anew, so that it never stays open in an application's way.
+//! A SQLite file as a [`SourceStore`]. Each call reopens the file, so that no open connection obstructs the application.
 
 use std::path::{Path, PathBuf};
 

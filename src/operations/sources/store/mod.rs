@@ -35,18 +35,15 @@ pub(crate) trait SourceStore {
     fn search(&mut self, filter: &Filter, before: i64, limit: u32) -> Result<Vec<(i64, SharedRow)>, Refusal>;
     /// The next rows that this agent is responsible for, finished or not.
     fn page(&mut self, after: i64, limit: u32) -> Result<OutboxPage, Refusal>;
-    /// Tests it for `onceward check`.
     fn check(&mut self, verdicts: &mut Verdicts);
 
     /// The format versions of its kind of database.
     fn migrations(&mut self) -> Result<&'static Migrations, Refusal>;
-    /// How its schema differs from the expected one.
     fn drift(&mut self) -> Result<Drift, Refusal>;
     /// The SQL that [`Self::migrate`] would run. Empty if there is nothing to do.
     fn migration_script(&mut self, refuses_old_agents: bool) -> Result<String, Refusal>;
     /// Repairs drift and migrates to the latest version. Returns the previous version and what was repaired.
     fn migrate(&mut self) -> Result<Drift, Refusal>;
-    /// What the operator still has to do after a repair.
     fn advice_after_repair(&mut self) -> Result<Option<&'static str>, Refusal>;
 
     /// False while keys that were lost in a failover may still come back.
@@ -69,7 +66,6 @@ pub(crate) struct Unreadable {
     pub(crate) may_be_drift: bool,
 }
 
-/// How long to wait for a database server.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Timeout {
     /// For answers that are useful without this source.
@@ -128,7 +124,6 @@ impl Operator {
         Box::new(SharedSource::new(self, SourceState::new(name, url), Timeout::Full))
     }
 
-    /// Whether the settings have a shared outbox with this name.
     pub(crate) fn is_shared(&self, source: &str) -> bool {
         self.shared_named(Some(source)).next().is_some()
     }

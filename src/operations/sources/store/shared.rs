@@ -7,8 +7,8 @@ use crate::base::clock;
 use crate::config::SourceSettings;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
-use crate::operations::sources::sharing::LONG;
-use crate::operations::sources::status::COUNTED;
+use crate::operations::sources::sharing::BULK_TIMEOUT;
+use crate::operations::sources::status::COUNT_LIMIT;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Filter, Kind, Operator, Refusal};
 use crate::store::db::DbError;
@@ -72,8 +72,9 @@ impl SourceStore for SharedSource<'_> {
         let name = self.state.name.clone();
         let is_in_transit = |key: &&String| !inbox::has_key(inbox, &name, key).unwrap_or(false);
         self.run(|store, this| {
-            let mut load = store.waiting(COUNTED)?;
-            load.waiting += store.claimed_keys(this, COUNTED)?.iter().filter(is_in_transit).count() as u32;
+            let mut load = store.waiting(COUNT_LIMIT)?;
+            load.waiting +=
+                store.claimed_keys(this, COUNT_LIMIT)?.iter().filter(is_in_transit).count() as u32;
             Ok(load)
         })
         .map_err(|refusal| Unreadable {
@@ -120,7 +121,7 @@ impl SourceStore for SharedSource<'_> {
 
     fn migrate(&mut self) -> Result<Drift, Refusal> {
         let name = self.state.name.clone();
-        let mut store = self.operator.connect(&name)?.0.with_patience(LONG);
+        let mut store = self.operator.connect(&name)?.0.with_patience(BULK_TIMEOUT);
         let drift = store.drift()?;
         if drift.stops_sending() {
             // A stopped agent has not seen the drift.

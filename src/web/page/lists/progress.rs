@@ -7,14 +7,14 @@ use onceward_wire::Answer;
 use crate::model::lifecycle::Status;
 use crate::operations::lists::{BatchName, ListBatches, ShowBatch};
 use crate::operations::{Action, Change, Filter, Kind, Refusal, Request};
-use crate::web::page::{Visit, encoded, go_to};
+use crate::web::page::{Visit, redirect, url_encode};
 
 impl Visit<'_> {
     pub(in crate::web::page) fn batches(&self) -> Result<Answer, Refusal> {
         match (self.field("batch"), self.field("do")) {
             (None, _) => {
                 let batches = ListBatches {}.answer(self.operator, &self.login.who)?.batches;
-                Ok(self.whole("lists/batches.html", context! { batches => Serde(batches) }))
+                Ok(self.render("lists/batches.html", context! { batches => Serde(batches) }))
             }
             (Some(batch), None) => self.progress(batch),
             (Some(batch), Some(action)) => self.ask_about_batch(batch, action),
@@ -27,7 +27,7 @@ impl Visit<'_> {
         let changed = change.answer(self.operator, &self.login.who)?;
         let remaining = self.stoppable(batch, change.action)?;
         let mark = if remaining + changed.left > 0 { "&partly=1" } else { "" };
-        Ok(go_to(&format!("{}{mark}", address(batch))))
+        Ok(redirect(&format!("{}{mark}", address(batch))))
     }
 
     fn ask_about_batch(&self, batch: &str, action: &str) -> Result<Answer, Refusal> {
@@ -40,7 +40,7 @@ impl Visit<'_> {
         } else {
             context! { count => self.stoppable(batch, change.action)? }
         };
-        Ok(self.whole("lists/change.html", context! { batch, action, back => address(batch), ..facts }))
+        Ok(self.render("lists/change.html", context! { batch, action, back => address(batch), ..facts }))
     }
 
     /// The messages on all servers that an action is meant to stop.
@@ -63,11 +63,11 @@ impl Visit<'_> {
         let values = context! {
             states => Vec::from_iter(states),
             batch => Serde(&progress),
-            query => format!("batch={}", encoded(&progress.batch.name)),
+            query => format!("batch={}", url_encode(&progress.batch.name)),
             stopped => self.words.all_stopped(&self.overview),
             partly => self.field("partly").is_some(),
         };
-        Ok(self.whole("lists/batch.html", values))
+        Ok(self.render("lists/batch.html", values))
     }
 
     fn batch_change(&self, batch: &str) -> Result<Change, Refusal> {
@@ -84,5 +84,5 @@ impl Visit<'_> {
 }
 
 fn address(batch: &str) -> String {
-    format!("/batches?batch={}", encoded(batch))
+    format!("/batches?batch={}", url_encode(batch))
 }

@@ -11,7 +11,7 @@ use crate::operations::text::words::sentence;
 use crate::operations::{Kind, Refusal};
 use crate::policy::route;
 use crate::web::page::upload::Upload;
-use crate::web::page::{Visit, encoded, go_to};
+use crate::web::page::{Visit, redirect, url_encode};
 
 impl Visit<'_> {
     pub(in crate::web::page) fn ask_for_list(&self) -> Result<Answer, Refusal> {
@@ -36,7 +36,7 @@ impl Visit<'_> {
                 &self.login.who,
             ) {
                 Ok(report) if report.queued.is_some() => {
-                    go_to(&format!("/batches?batch={}", encoded(&report.batch)))
+                    redirect(&format!("/batches?batch={}", url_encode(&report.batch)))
                 }
                 Ok(report) if report.invalid > 0 => self.list_form(
                     Some(&file),
@@ -82,7 +82,7 @@ impl Visit<'_> {
             fields => Serde(file.map(Upload::fields).unwrap_or_default()),
             ..findings
         };
-        self.whole("lists/send.html", values)
+        self.render("lists/send.html", values)
     }
 
     fn refuse_list(&self, file: Option<&Upload<'_>>, error: ListError) -> Answer {
@@ -106,7 +106,7 @@ impl Visit<'_> {
             file_name => file.name.as_str(),
             fields => Serde(file.fields()),
         };
-        self.whole("lists/preview.html", values)
+        self.render("lists/preview.html", values)
     }
 
     fn row_remarks(&self, rows: &[RowRemark]) -> Vec<Value> {

@@ -9,7 +9,7 @@ use crate::web::page::Visit;
 
 impl Visit<'_> {
     pub(in crate::web::page) fn erase_form(&self) -> Result<Answer, Refusal> {
-        Ok(self.whole("erase.html", context! {}))
+        Ok(self.render("erase.html", context! {}))
     }
 
     /// The number travels only in form bodies, so it stays out of the browser's history and a proxy's log.
@@ -25,7 +25,7 @@ impl Visit<'_> {
         });
         let (leftovers, fields) =
             (Vec::from_iter(leftovers), vec![("number", number.to_owned()), ("confirm", "yes".into())]);
-        Ok(self.whole(
+        Ok(self.render(
             "erase.html",
             context! { number, erased, messages, cancelled, complete, leftovers, fields },
         ))

@@ -8,7 +8,6 @@ mod report;
 use super::Visit;
 use crate::operations::{Kind, Refusal};
 
-/// The longest list of rows on a confirmation screen.
 const ROWS_SHOWN: usize = 200;
 
 impl Visit<'_> {

@@ -29,11 +29,11 @@ impl Visit<'_> {
             .opt_outs
             .iter()
             .map(|one| context! { since => self.words.time(one.at_ms, "%F"), entry => Serde(one) });
-        Ok(self.whole("opt_outs.html", context! { number, rows => Vec::from_iter(rows), next => page.next }))
+        Ok(self.render("opt_outs.html", context! { number, rows => Vec::from_iter(rows), next => page.next }))
     }
 
     pub(in crate::web::page) fn opt_out_form(&self, multipart: bool) -> Result<Answer, Refusal> {
-        Ok(self.whole("opt_out_form.html", context! { multipart, number => self.field("number") }))
+        Ok(self.render("opt_out_form.html", context! { multipart, number => self.field("number") }))
     }
 
     pub(in crate::web::page) fn add_opt_out(&self) -> Result<Answer, Refusal> {
@@ -46,7 +46,7 @@ impl Visit<'_> {
         if !done.bad.is_empty() {
             return Err(self.invalid_number());
         }
-        Ok(self.whole("opt_outs_added.html", context! { done => Serde(done) }))
+        Ok(self.render("opt_outs_added.html", context! { done => Serde(done) }))
     }
 
     pub(in crate::web::page) fn import_opt_outs(&self) -> Result<Answer, Refusal> {
@@ -82,7 +82,7 @@ impl Visit<'_> {
         fields.extend(OPTIONS.into_iter().filter_map(|name| Some((name, self.field(name)?.to_owned()))));
         fields.push(("confirm", "yes".into()));
         let has_unread = list.has_unread_numbers();
-        Ok(self.whole(
+        Ok(self.render(
             "opt_outs_added.html",
             context! { done => Serde(done), dry_run, rejected, problems, has_unread, fields },
         ))

@@ -15,7 +15,7 @@ const UNUSABLE_KO: &str = "이 파일은 사용할 수 없습니다. 발송 업�
 
 impl Visit<'_> {
     pub(in crate::web::page) fn reconcile_form(&self) -> Result<Answer, Refusal> {
-        Ok(self.whole("reconcile.html", context! {}))
+        Ok(self.render("reconcile.html", context! {}))
     }
 
     pub(in crate::web::page) fn reconcile(&self) -> Result<Answer, Refusal> {
@@ -48,7 +48,7 @@ impl Visit<'_> {
         let more = done.matches.len().saturating_sub(ROWS_SHOWN);
         done.matches.sort_by_key(|one| matches!(one.finding, Finding::Sent | Finding::Failed));
         done.matches.truncate(ROWS_SHOWN);
-        Ok(self.whole(
+        Ok(self.render(
             "reconcile.html",
             context! { done => Serde(&done), sent, failed, unclear, proposed, more, fields },
         ))

@@ -43,7 +43,7 @@ impl Visit<'_> {
         let period = first.strftime(words.say("%B %Y", "%Y년 %-m월")).to_string();
         let next = Some(month(1)).filter(|next| *next <= words.time(words.now_ms, "%Y-%m"));
         let (sent, caveats) = (usage.total.sent, sheet.caveats(&usage));
-        Ok(self.whole(
+        Ok(self.render(
             "report.html",
             context! { month => month(0), previous => month(-1), next, period, sent, tables, caveats, batch },
         ))
