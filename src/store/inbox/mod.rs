@@ -1,7 +1,14 @@
-//! The agent's database, `inbox.db`: one table with everything about each message.
+//! The agent's database, `inbox.db`. Only the dispatcher writes to it, in one transaction per [`Turn`].
 //!
-//! Only the dispatcher writes here, in turns. A [`Turn`] is one transaction; each file beside this one holds the SQL for
-//! one purpose.
+//! - `queue`: ingest, scheduling, claims and outcomes.
+//! - `results`: delivery reports, lookups and the state of vendor accounts.
+//! - `doubt`: messages that may have been sent, and whether they may be sent again.
+//! - `actions`: hold, release, cancel, reschedule, settle and resend.
+//! - `queries`, `events`: what operators read, and the event feed for applications.
+//! - `opt_outs`, `privacy`: the opt-out index; retention and `erase`.
+//! - `recovery`: restores, copies and planned moves.
+//! - `shared`: state for outboxes that several agents share.
+//! - `admin`: sources, destinations, logins, alerts and batches.
 
 pub(crate) mod actions;
 pub(crate) mod admin;
@@ -81,26 +88,25 @@ pub struct Inbox {
     path: PathBuf,
     connection: Connection,
     place: FilePlace,
-    last: Numbers,
-    /// None where nobody compares: in tests, and until an agent starts.
+    last: Sequences,
+    /// `None` in tests, and until an agent starts.
     witness: Option<Witness>,
     /// A sync of the WAL may have failed, so later commits are not durable until the WAL is rewritten. See [`wal`].
     wal_in_doubt: bool,
 }
 
-/// A turn is written only on top of the one before it.
-const ANOTHER_COPY: &str =
+const FILE_REPLACED: &str =
     "the database was replaced while the agent was running. Restart the agent to use the new file";
 
-/// In the place of a day: since `onceward init`. These counts never fall.
+/// The `day` of the tally rows that hold all-time totals, which never decrease.
 pub const EVER: &str = "";
 
 const ADD_TO_TALLY: &str = "INSERT INTO tally (day, destination, status, count) VALUES (?1, ?2, ?3, ?4)
                          ON CONFLICT (day, destination, status) DO UPDATE SET count = count + ?4";
 
-/// What is counted without end: turns, and changes of a status that an outbox should know.
+/// The sequence numbers of a turn and of its last status change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Numbers {
+struct Sequences {
     turn: i64,
     change: i64,
 }
@@ -130,11 +136,11 @@ impl Inbox {
         Ok(connection)
     }
 
-    /// Call this after the WAL is rewritten, which can reveal one more turn.
+    /// Call this after the WAL is rewritten, which can recover one more committed turn.
     fn new(path: &Path, connection: Connection) -> Result<Self, DbError> {
         let last = connection
             .query_row("SELECT number, change FROM turn", [], |row| {
-                Ok(Numbers { turn: row.get("number")?, change: row.get("change")? })
+                Ok(Sequences { turn: row.get("number")?, change: row.get("change")? })
             })
             .map_err(|error| DbError::new(path, error))?;
         Ok(Self {
@@ -147,25 +153,25 @@ impl Inbox {
         })
     }
 
-    /// A write has failed in a way that may have left a hole in the WAL.
+    /// Call this after a failed write that may have left a hole in the WAL.
     pub(crate) fn distrust_wal(&mut self) {
         self.wal_in_doubt = true;
     }
 
-    /// Opens the file anew. Succeeds only if all of its commits are durable.
+    /// Reopens the file. Succeeds only if all of its commits are durable.
     pub(crate) fn reconnect(&mut self) -> Result<(), DbError> {
         let mut connection = Self::connect(&self.path)?;
         if self.wal_in_doubt {
             wal::make_durable(&mut connection)
-                // The old connection may be the last one to close.
+                // If the old connection closes last, it must not checkpoint this WAL.
                 .inspect_err(|_| db::skip_checkpoint_on_close(&self.connection))
                 .map_err(|error| DbError::new(&self.path, error.into()))?;
         }
-        let anew = Self::new(&self.path, connection)?;
-        if !(self.last.turn..=self.last.turn + 1).contains(&anew.last.turn) {
-            return Err(DbError::unusable(&self.path, ANOTHER_COPY));
+        let reopened = Self::new(&self.path, connection)?;
+        if !(self.last.turn..=self.last.turn + 1).contains(&reopened.last.turn) {
+            return Err(DbError::unusable(&self.path, FILE_REPLACED));
         }
-        *self = Self { witness: self.witness.take(), ..anew };
+        *self = Self { witness: self.witness.take(), ..reopened };
         Ok(())
     }
 
@@ -174,11 +180,11 @@ impl Inbox {
         INBOX.open(path, Use::Reading)
     }
 
-    /// Begins a turn. `day` is the local one, by which ends are counted.
+    /// Begins a turn. `day` is the local date under which results are tallied.
     pub fn begin(&mut self, now_ms: i64, day: &str) -> rusqlite::Result<Turn<'_>> {
         let changes_before = self.connection.total_changes();
         let tx = self.connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        let next = Numbers { turn: self.last.turn + 1, ..self.last };
+        let next = Sequences { turn: self.last.turn + 1, ..self.last };
         Ok(Turn {
             tx,
             now_ms,
@@ -186,7 +192,7 @@ impl Inbox {
             next: Cell::new(next),
             last: &mut self.last,
             witness: self.witness.as_ref(),
-            ended: RefCell::default(),
+            tally_deltas: RefCell::default(),
             signals: RefCell::default(),
             changes_before,
         })
@@ -202,28 +208,28 @@ impl Inbox {
         next_due_ms(&self.connection, destination).ok().flatten()
     }
 
-    /// The number of the last turn in the file.
+    /// The number of the last committed turn.
     pub fn last_turn(&self) -> i64 {
         self.last.turn
     }
 
-    /// The file.
+    /// The path of `inbox.db`.
     pub fn path(&self) -> &Path {
         &self.path
     }
 }
 
-/// One transaction of the dispatcher. Dropped without a commit, nothing of it stays.
+/// One transaction of the dispatcher. It rolls back if dropped without a commit.
 pub struct Turn<'a> {
     tx: Transaction<'a>,
-    /// UTC milliseconds.
+    /// The time of this turn, UTC milliseconds.
     pub now_ms: i64,
     day: String,
-    next: Cell<Numbers>,
-    last: &'a mut Numbers,
+    next: Cell<Sequences>,
+    last: &'a mut Sequences,
     witness: Option<&'a Witness>,
-    /// How many messages of a destination ended how in this turn, and how many did not stay so: these are below 0.
-    ended: RefCell<Vec<(DestinationName, &'static str, i64)>>,
+    /// Added to `tally` at the commit. Negative when a message leaves a finished status.
+    tally_deltas: RefCell<Vec<(DestinationName, &'static str, i64)>>,
     signals: RefCell<Vec<(DestinationName, Signal)>>,
     changes_before: u64,
 }
@@ -241,24 +247,24 @@ impl Turn<'_> {
         self.next.get().turn
     }
 
-    /// Whether a status has changed that an outbox should know.
+    /// Whether this turn has a status change to write back.
     pub fn has_changes(&self) -> bool {
         self.next.get().change > self.last.change
     }
 
-    /// Makes sure that this turn really commits something.
+    /// Forces a real commit, to test that the file is writable.
     pub fn prove(&self) -> rusqlite::Result<()> {
         self.execute("UPDATE turn SET number = number", []).map(drop)
     }
 
-    /// Runs one piece of work. If it fails, nothing of it stays, and the turn goes on.
+    /// Runs `work` in a savepoint, so that its failure does not roll back the rest of the turn.
     pub fn alone<T>(&self, work: impl FnOnce(&Self) -> rusqlite::Result<T>) -> rusqlite::Result<T> {
         self.prepare_cached("SAVEPOINT one")?.execute([])?;
         let signals_before = self.signals.borrow().len();
         let done = work(self);
         if let Err(error) = &done {
             if db::is_about_the_file(error) {
-                return done; // the whole turn is over
+                return done; // the whole turn fails
             }
             self.prepare_cached("ROLLBACK TO one")?.execute([])?;
             self.signals.borrow_mut().truncate(signals_before);
@@ -267,26 +273,26 @@ impl Turn<'_> {
         done
     }
 
-    /// Writes the turn's own numbers and commits, synced. A turn that changed nothing costs nothing.
+    /// Stores the tallies and sequence numbers, commits and syncs. An empty turn skips the disk.
     pub fn commit(self) -> rusqlite::Result<()> {
         if self.tx.total_changes() == self.changes_before {
             return self.tx.rollback();
         }
-        for (destination, status, count) in self.ended.take() {
+        for (destination, status, count) in self.tally_deltas.take() {
             let days: &[&str] = if count > 0 { &[&self.day, EVER] } else { &[&self.day] };
             for day in days {
                 self.tx.prepare_cached(ADD_TO_TALLY)?.execute(params![day, destination, status, count])?;
             }
         }
         let next = self.next.get();
-        // An inbox that waits for `adopt` must not pass for the right one later.
+        // Updating the witness before `adopt` would make a copy look like the original.
         let witness = self.witness.filter(|_| matches!(needs_adopt(&self.tx), Ok(None)));
         let follows = self
             .tx
             .prepare_cached("UPDATE turn SET number = ?1, checked = ?1, change = ?2 WHERE number = ?3")?
             .execute([next.turn, next.change, self.last.turn])?;
         if follows != 1 {
-            return Err(db::other(ANOTHER_COPY));
+            return Err(db::other(FILE_REPLACED));
         }
         kill::point("turn-before-commit").map_err(|_| db::simulated_disk_full())?;
         self.tx.commit()?;
@@ -298,8 +304,8 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Moves a message from one state to another; false if it is not in that state any more. A message that waits for a retry
-    /// after an unknown outcome can only become SENT or ERROR: any other move makes it ERROR, and returns false.
+    /// Changes a message's status; false if it is no longer `from`. A message that waits for a retry after an unknown outcome
+    /// can only become SENT or ERROR: any other change makes it ERROR, and returns false.
     pub fn move_on(&self, id: i64, from: Status, to: Status, reason: Option<&str>) -> rusqlite::Result<bool> {
         if !matches!(to, Status::Sent | Status::Error)
             && !from.is_finished()
@@ -319,7 +325,7 @@ impl Turn<'_> {
             let destination = self
                 .prepare_cached("SELECT destination FROM inbox WHERE id = ?1")?
                 .query_row([id], |row| row.lossy(0))?;
-            // An unknown outcome that is settled now was counted as an ERROR before.
+            // A settled message leaves the tally of its former status.
             if from.is_finished() {
                 self.count(&destination, from.as_str(), -1);
             }
@@ -330,7 +336,7 @@ impl Turn<'_> {
         Ok(moved == 1)
     }
 
-    /// Numbers a change of status, so that the relay can ask for what is new.
+    /// Allocates a change number. The relay writes changes back in this order.
     pub(crate) fn next_change(&self) -> i64 {
         let mut next = self.next.get();
         next.change += 1;
@@ -338,27 +344,26 @@ impl Turn<'_> {
         next.change
     }
 
-    fn count(&self, destination: &DestinationName, status: &'static str, more: i64) {
-        let mut ended = self.ended.borrow_mut();
+    fn count(&self, destination: &DestinationName, status: &'static str, delta: i64) {
+        let mut tally_deltas = self.tally_deltas.borrow_mut();
         let is_same = |(name, known, count): &&mut (DestinationName, &str, i64)| {
-            name == destination && *known == status && (*count > 0) == (more > 0)
+            name == destination && *known == status && (*count > 0) == (delta > 0)
         };
-        match ended.iter_mut().find(is_same) {
-            Some((.., count)) => *count += more,
-            None => ended.push((destination.clone(), status, more)),
+        match tally_deltas.iter_mut().find(is_same) {
+            Some((.., count)) => *count += delta,
+            None => tally_deltas.push((destination.clone(), status, delta)),
         }
     }
 }
 
-/// What the agent remembers under this key.
-fn note(inbox: &Connection, key: &str) -> rusqlite::Result<Option<String>> {
+fn meta(inbox: &Connection, key: &str) -> rusqlite::Result<Option<String>> {
     inbox
         .prepare_cached("SELECT value FROM meta WHERE key = ?1")?
         .query_row([key], |row| row.get(0))
         .optional()
 }
 
-fn set_note(inbox: &Connection, key: &str, value: &str) -> rusqlite::Result<()> {
+fn set_meta(inbox: &Connection, key: &str, value: &str) -> rusqlite::Result<()> {
     inbox.prepare_cached("INSERT OR REPLACE INTO meta VALUES (?1, ?2)")?.execute([key, value]).map(drop)
 }
 
@@ -367,7 +372,6 @@ const MESSAGE: &str =
     "message_id, dedup_key, kind, destination, recipient, payload, ordering_key, priority, not_before_ms,
                        expires_at_ms, created_at_ms, traceparent, class";
 
-/// A message from a row with the columns of [`MESSAGE`].
 fn message(row: &db::NamedRow<'_>) -> rusqlite::Result<Message> {
     let class = Class::parse(&row.lossy::<String>("class")?).unwrap_or(Class::Transactional);
     from_row!(row => Message {

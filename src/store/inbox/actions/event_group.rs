@@ -7,7 +7,7 @@
 //! | Key conflict | `KEY#FINGERPRINT` | a hash of the original's id and the fingerprint |
 //! | Copy | its parent's, then `#resend` | a hash of its parent's id |
 //!
-//! So a message that is made again after a restore gets the id that the vendor knows.
+//! A message that is recreated after a restore therefore gets the id that the vendor knows.
 
 use rusqlite::Connection;
 
@@ -22,7 +22,7 @@ use crate::store::inbox::{Record, records};
 pub(crate) const COPY_SUFFIX: &str = "#resend";
 const COPY_ID_PREFIX: &str = "ow-r";
 
-/// The generations of copies, made since a backup, that are searched in stored reports and asked for at the vendor.
+/// How many generations of lost copies to search for, in stored reports and at the vendor.
 const LOST_COPIES_IN_REPORTS: usize = 16;
 const LOST_COPIES_AT_VENDOR: usize = 3;
 
@@ -43,7 +43,7 @@ fn derived_id(prefix: &str, text: &str) -> MessageId {
     MessageId::new(format!("{prefix}{}", fingerprint::hex(&digest.as_ref()[..13])))
 }
 
-/// The key of the original or the conflict whose text a message has.
+/// The key without its `#resend` suffixes: that of the original or of a key conflict.
 pub(crate) fn version_key(key: &str) -> &str {
     key.trim_end_matches(COPY_SUFFIX)
 }
@@ -67,12 +67,12 @@ impl Record {
         self.message.dedup_key.ends_with(COPY_SUFFIX) && is_copy_id(&self.message.message_id)
     }
 
-    /// An application may use one value for both the key and the id.
+    /// True also if the application uses one value for both key and id.
     pub(crate) fn is_named_by_key(&self, name: &str) -> bool {
         self.message.dedup_key == name || self.message.message_id.as_str() != name
     }
 
-    /// A key conflict that nobody has decided on. It may be a wanted correction.
+    /// A key conflict that awaits review. It may be an intended correction.
     pub(crate) fn is_held_conflict(&self) -> bool {
         self.holds().has(ReasonCode::OtherContent)
     }
@@ -100,7 +100,7 @@ pub(crate) fn members(inbox: &Connection, source: &str, key: &str) -> rusqlite::
     Ok(found)
 }
 
-/// What a person means who names this message: by its key the whole event, and by its id the message and its copies.
+/// The messages that an operator's argument selects: the whole event for a key, or the message and its copies for an id.
 pub(crate) fn named_by(
     inbox: &Connection,
     record: &Record,
@@ -112,7 +112,7 @@ pub(crate) fn named_by(
     Ok(found)
 }
 
-/// The key conflicts that came after this message's text.
+/// The event's key conflicts that are newer than this message's version.
 pub(crate) fn later_versions(inbox: &Connection, record: &Record) -> rusqlite::Result<Vec<Record>> {
     let key = &record.message.dedup_key;
     let versions =
@@ -120,7 +120,7 @@ pub(crate) fn later_versions(inbox: &Connection, record: &Record) -> rusqlite::R
     Ok(versions.skip_while(|version| version.message.dedup_key != version_key(key)).skip(1).collect())
 }
 
-/// Whether a person has released a later version of this message's event.
+/// Whether an operator has released a later version of this message's event.
 pub(crate) fn is_superseded(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
     let mut was_released = inbox
         .prepare_cached("SELECT 1 FROM audit WHERE target = ?1 AND did = 'RELEASE' AND after = 'PENDING'")?;
@@ -135,7 +135,7 @@ pub(crate) fn is_superseded(inbox: &Connection, record: &Record) -> rusqlite::Re
     Ok(false)
 }
 
-/// A message and those that it is a copy of. They have the same text, so the customer must get only one.
+/// A message and its `resend` ancestors. They have the same text, so the customer must get only one.
 pub(crate) struct Lineage {
     /// The oldest comes first, and the message itself last.
     records: Vec<Record>,

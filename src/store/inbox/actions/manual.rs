@@ -1,4 +1,4 @@
-//! What people do to messages and destinations. Each action writes its line into `audit` in the same turn.
+//! Operator actions on messages and destinations. Each is audited in the same turn.
 
 use rusqlite::params;
 
@@ -8,47 +8,47 @@ use crate::store::inbox::doubt::{Grounds, objection};
 use crate::store::inbox::shared::pauses::LastPause;
 use crate::store::inbox::{Turn, records};
 
-/// A change of one message by a person.
+/// A status change that an operator or a lookup requests.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Move {
-    /// Its row.
+    /// `inbox.id`.
     pub id: i64,
-    /// For the audit trail.
+    /// For the audit log.
     pub message_id: MessageId,
-    /// Its state, as the person saw it. If it has another one now, nothing is done.
+    /// The expected status. Nothing changes if the message has another.
     pub from: Status,
-    /// Its new state; the same one only makes it due at once.
+    /// The new status. PENDING to PENDING skips the current delay.
     pub to: Status,
-    /// What its row says then.
+    /// The new reason.
     pub reason: Option<String>,
-    /// If it is to go: at once, and not at its due time.
+    /// If `to` is PENDING: send now, even if scheduled for later.
     pub at_once: bool,
-    /// If it is to go: another destination.
+    /// If `to` is PENDING: a new destination.
     pub destination: Option<String>,
 }
 
-/// Who does something, and why.
+/// The actor and action of an audit entry.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct By {
-    /// Who.
+    /// The actor's name.
     pub who: String,
-    /// HOLD, RELEASE, CANCEL, SETTLE, ...
+    /// The action: HOLD, RELEASE, CANCEL, SETTLE, ...
     pub did: &'static str,
-    /// Their words.
+    /// The actor's note.
     pub note: Option<String>,
 }
 
 impl Turn<'_> {
-    /// Changes a message. False if it is not in that state any more, or must not be sent.
+    /// Applies a move. False if the status is no longer `from`, or the message must not be sent.
     pub fn change(&self, change: &Move, by: &By) -> rusqlite::Result<bool> {
         let Move { id, from, to, .. } = change;
         let before = records(self, &[*id])?.pop();
         if *to == Status::Pending {
-            // The vendor had it, whatever the person believes.
+            // Stored evidence overrides the operator's belief that it was not sent.
             if self.apply_reports(*id)? || objection(self, *id, Grounds::Person)?.is_some() {
                 return Ok(false);
             }
-            // A message that goes again has all its tries before it, and its old place in the order.
+            // A requeued message gets all its attempts and its queue position back.
             let found = self
                 .prepare_cached(
 "UPDATE inbox SET destination = coalesce(?3, destination), attempts = 0 WHERE id = ?1 AND status = ?2",
@@ -74,7 +74,7 @@ impl Turn<'_> {
         Ok(true)
     }
 
-    /// Pauses a destination; `ALL` is every one.
+    /// Pauses a destination, or all of them with `ALL`.
     pub fn pause(&self, name: &str, by: &By) -> rusqlite::Result<()> {
         self.prepare_cached(
             "INSERT INTO destination (name, paused_at_ms, paused_note) VALUES (?1, ?2, ?3)
@@ -98,7 +98,7 @@ impl Turn<'_> {
         Ok(ended == 1)
     }
 
-    /// Writes a line into the audit trail.
+    /// Adds an entry to the audit log.
     pub fn audit(
         &self,
         by: &By,

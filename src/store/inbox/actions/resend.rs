@@ -1,6 +1,5 @@
-//! Copies of messages that provably never reached the customer.
-//!
-//! The key and the id of a copy derive from its parent's (see [`event_group`]), which makes a second copy impossible.
+//! Copies of messages that provably never reached the customer. A copy's key and id derive from its parent's (see
+//! [`event_group`]), which makes a second copy impossible.
 
 use rusqlite::{Connection, OptionalExtension, params};
 
@@ -14,10 +13,9 @@ use crate::store::inbox::{
     Arrival, By, InitialStatus, Record, Turn, needs_adopt, predates_adoption, records,
 };
 
-/// What `resend` can do with a message.
 pub(crate) enum Eligibility {
     Copy,
-    /// A restore may have lost an earlier copy, so a person has to release this one.
+    /// A restore may have lost an earlier copy, so an operator must release this one.
     CopyOnHold,
     /// Another message has the key that the copy would get.
     KeyTaken,
@@ -108,7 +106,7 @@ impl Turn<'_> {
         Ok(copy)
     }
 
-    /// If this is a copy, and a message that it descends from was delivered after all: the reason to cancel it.
+    /// The reason to cancel a copy, if one of its ancestors was delivered after all.
     pub(crate) fn needless_copy(&self, id: i64, message: &Message) -> rusqlite::Result<Option<String>> {
         if !event_group::is_copy_id(&message.message_id) {
             return Ok(None);
@@ -135,7 +133,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// After the release of a correction: a waiting copy of an earlier version would bring the old text after the new one.
+    /// After a key conflict is released: a waiting copy of an earlier version would deliver the old text after the correction.
     pub(super) fn cancel_superseded_copies(&self, released: &Record, by: &By) -> rusqlite::Result<()> {
         let key = event_group::event_key(&released.message.dedup_key);
         let reason = ReasonCode::Cancel.with(format_args!("superseded by {}", released.message.message_id));

@@ -1,4 +1,4 @@
-//! What alerts are made of: messages that got into trouble since the last look, and what each hook has heard.
+//! Data for alerts: messages with new problems, and what each alert hook has been sent.
 
 use std::collections::BTreeMap;
 
@@ -7,23 +7,22 @@ use rusqlite::Connection;
 use crate::model::lifecycle::Status;
 use crate::model::reason::Reason;
 use crate::store::db::Lossy;
-use crate::store::inbox::{Turn, note, set_note};
+use crate::store::inbox::{Turn, meta, set_meta};
 
-/// Messages that got into the same trouble.
+/// A group of messages with the same problem.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NewTrouble {
-    /// How they stand. SENT means that they did not arrive.
+    /// Their status. SENT means undelivered.
     pub status: Status,
-    /// Where they should have gone.
+    /// Their destination.
     pub destination: String,
-    /// Why: the part of their reason that is the same for all.
+    /// The part of the reason that they share.
     pub cause: String,
-    /// How many.
+    /// The number of messages.
     pub count: u32,
 }
 
-/// What got into trouble after that change, without what a person did, and the last change there is. `inbox_alert` holds
-/// just these messages.
+/// The problems since the change `after`, except those an operator caused, and the change number to continue from.
 pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewTrouble>, i64)> {
     const IN_TROUBLE: &str = "(status = 'ERROR' OR status = 'HELD' OR status = 'PARKED' OR status = 'FAILED' OR status = 'EXPIRED' OR delivery = 'UNDELIVERED')";
     let last: Option<i64> = inbox
@@ -54,14 +53,14 @@ pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewT
     Ok((found.into_values().collect(), last))
 }
 
-/// What a hook has heard, as [`Turn::note_heard`] wrote it.
+/// The state that [`Turn::note_heard`] stored for a hook.
 pub fn heard(inbox: &Connection, hook: &str) -> rusqlite::Result<Option<String>> {
-    note(inbox, &format!("alerts {hook}"))
+    meta(inbox, &format!("alerts {hook}"))
 }
 
 impl Turn<'_> {
-    /// Notes what a hook has heard, so that it does not hear it again after a restart.
+    /// Stores which alerts a hook has received, so that a restart does not repeat them.
     pub fn note_heard(&self, hook: &str, heard: &str) -> rusqlite::Result<()> {
-        set_note(self, &format!("alerts {hook}"), heard)
+        set_meta(self, &format!("alerts {hook}"), heard)
     }
 }

@@ -5,9 +5,9 @@ use rusqlite::Connection;
 use crate::model::lifecycle::Status;
 use crate::store::db::Lossy;
 use crate::store::inbox::queries::filter::SOURCES;
-use crate::store::inbox::{Turn, doubt, set_note};
+use crate::store::inbox::{Turn, doubt, set_meta};
 
-/// Begins the key of every batch and of its messages. In SQL, `'batch;'` is the first text after them.
+/// The key prefix of every batch and its messages. In SQL, `'batch;'` is the upper bound of that range.
 pub(crate) const PREFIX: &str = "batch:";
 
 /// A message of a batch, from the inbox or an outbox.
@@ -19,7 +19,7 @@ pub(crate) struct Member {
     pub(crate) payload: Option<String>,
     pub(crate) not_before_ms: Option<i64>,
     pub(crate) is_undelivered: bool,
-    /// Only the inbox knows this.
+    /// Always false in a member read from an outbox.
     pub(crate) is_delivered: bool,
     /// It was cancelled after a restore or failover, and may have been sent before.
     pub(crate) is_in_doubt: bool,
@@ -39,7 +39,6 @@ impl Member {
     }
 }
 
-/// Selects the messages of the batch with this key.
 #[derive(Clone, Copy)]
 pub(crate) struct MemberQuery<'a> {
     pub(crate) batch_key: &'a str,
@@ -75,6 +74,6 @@ pub(crate) fn members(
 
 impl Turn<'_> {
     pub(crate) fn define_batch(&self, key: &str, json: &str) -> rusqlite::Result<()> {
-        set_note(self, key, json)
+        set_meta(self, key, json)
     }
 }

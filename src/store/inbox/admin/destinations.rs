@@ -1,25 +1,25 @@
-//! How each destination is: the dispatcher writes it down, people and the page read it.
+//! The state of each destination, which the dispatcher stores for `status` and the page.
 
 use rusqlite::params;
 
 use crate::model::condition::DestinationCondition;
 use crate::store::inbox::Turn;
 
-/// A destination's state, for people.
+/// A destination's state, as shown to operators.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct DestinationState {
     /// OPEN, WAITING or CLOSED.
     pub state: &'static str,
-    /// Why.
+    /// The reason for the state.
     pub reason: Option<String>,
-    /// The next try, UTC milliseconds.
+    /// The next attempt, UTC milliseconds.
     pub until_ms: Option<i64>,
     /// Why its reports cannot be fetched.
     pub reports: Option<String>,
 }
 
 impl Turn<'_> {
-    /// Writes a state down.
+    /// Stores a destination's state.
     pub fn show_destination(&self, name: &str, state: &DestinationState) -> rusqlite::Result<()> {
         self.prepare_cached(
             "INSERT INTO destination (name, state, reason, since_ms, until_ms, reports) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
@@ -30,14 +30,14 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// The destinations that were closed when they were last written down.
+    /// The destinations whose stored state is CLOSED.
     pub fn closed(&self) -> rusqlite::Result<Vec<String>> {
         self.prepare_cached("SELECT name FROM destination WHERE state = ?1")?
             .query_map([DestinationCondition::Closed.as_str()], |row| row.get(0))?
             .collect()
     }
 
-    /// The destinations that a person has paused; `ALL` stands for every one.
+    /// The paused destinations. `ALL` means every one.
     pub fn paused(&self) -> rusqlite::Result<Vec<String>> {
         self.prepare_cached("SELECT name FROM destination WHERE paused_at_ms IS NOT NULL")?
             .query_map([], |row| row.get(0))?

@@ -5,9 +5,9 @@ use serde::Deserialize;
 
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
-use crate::store::inbox::{Inbox, Turn, note, set_note};
+use crate::store::inbox::{Inbox, Turn, meta, set_meta};
 
-/// How long a due message of a suspended source is set aside. Resuming the source ends the wait.
+/// How long a suspended source's due messages are postponed. Resuming the source ends the delay.
 const RECHECK_MS: i64 = 600_000;
 
 fn key(source: &str) -> String {
@@ -15,10 +15,9 @@ fn key(source: &str) -> String {
 }
 
 pub(crate) fn is_suspended(inbox: &Connection, source: &str) -> Result<bool> {
-    Ok(note(inbox, &key(source))?.is_some())
+    Ok(meta(inbox, &key(source))?.is_some())
 }
 
-/// The rows of a source's unfinished messages.
 pub(crate) fn queued(inbox: &Connection, source: &str) -> Result<Vec<i64>> {
     inbox
         .prepare(
@@ -30,7 +29,6 @@ pub(crate) fn queued(inbox: &Connection, source: &str) -> Result<Vec<i64>> {
         .collect()
 }
 
-/// A send time and a destination that a message has had.
 #[derive(Deserialize)]
 pub(crate) struct Options {
     pub(crate) not_before_ms: i64,
@@ -46,17 +44,17 @@ pub(crate) fn former_options(inbox: &Connection, id: i64) -> Result<Vec<Options>
     Ok(stored.flatten().and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
 }
 
-/// The name of a source's outbox table at `source add`, for the case that all its tables are dropped.
+/// A source's table name at `source add`, for a repair after all its tables were dropped.
 pub(crate) fn table_of(inbox: &Connection, source: &str) -> Result<Option<String>> {
-    note(inbox, &format!("table {source}"))
+    meta(inbox, &format!("table {source}"))
 }
 
 impl Inbox {
-    /// Before the dispatcher starts: suspends each source for whose path `has_drifted` is true.
+    /// Call this before the dispatcher starts. `has_drifted` gets each source's path.
     pub(crate) fn suspend_drifted(&self, has_drifted: impl Fn(&str) -> bool) -> Result<()> {
         for source in crate::store::inbox::sources(&self.connection)? {
             if has_drifted(&source.path) {
-                set_note(&self.connection, &key(&source.name), "suspended")?;
+                set_meta(&self.connection, &key(&source.name), "suspended")?;
             }
         }
         Ok(())
@@ -65,11 +63,11 @@ impl Inbox {
 
 impl Turn<'_> {
     pub(crate) fn remember_table(&self, source: &str, table: &str) -> Result<()> {
-        set_note(self, &format!("table {source}"), table)
+        set_meta(self, &format!("table {source}"), table)
     }
 
     pub(crate) fn suspend_source(&self, source: &str) -> Result<()> {
-        set_note(self, &key(source), "suspended")
+        set_meta(self, &key(source), "suspended")
     }
 
     pub(crate) fn resume_source(&self, source: &str) -> Result<()> {
@@ -77,7 +75,6 @@ impl Turn<'_> {
         self.end_waits(source, ReasonCode::SourceDrift)
     }
 
-    /// Returns true, and postpones the message, if its source is suspended.
     pub(crate) fn postpone_if_suspended(&self, id: i64, source: &str) -> Result<bool> {
         let is_suspended = is_suspended(self, source)?;
         if is_suspended {
@@ -88,7 +85,7 @@ impl Turn<'_> {
         Ok(is_suspended)
     }
 
-    /// Holds a message whose row may no longer ask for it.
+    /// Holds a message whose outbox row may have changed during the drift.
     pub(crate) fn hold_for_drift(&self, id: i64, what_happened: &str) -> Result<()> {
         self.hold(
             &[id],

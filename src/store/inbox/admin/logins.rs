@@ -1,20 +1,19 @@
-//! Who may use the page. A login is a link first, and the browser's that opens it afterwards.
+//! Logins for the web page. A login begins as a single-use link, which becomes a browser session when opened.
 
 use rusqlite::{Connection, OptionalExtension, Row, params};
 use serde::{Deserialize, Serialize};
 
 use crate::store::inbox::Turn;
 
-/// Somebody who uses the page.
+/// A user of the page.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Login {
-    /// For the audit trail.
+    /// The name in the audit log.
     pub who: String,
-    /// False: only look.
+    /// False for a read-only login.
     pub may_act: bool,
 }
 
-/// Characters of a link's digest that become the ID of its login.
 const ID_LENGTH: usize = 8;
 
 /// A link or a browser session, without its secret.
@@ -52,7 +51,6 @@ impl StoredLogin {
     }
 }
 
-/// The ID of the login that a link creates.
 pub(crate) fn login_id(link_digest: &str) -> String {
     link_digest.chars().take(ID_LENGTH).collect()
 }
@@ -67,7 +65,7 @@ impl Turn<'_> {
         self.execute("UPDATE page_login SET may_send_lists = 1 WHERE digest = ?1", [digest]).map(drop)
     }
 
-    /// Adds a link that can be opened once, until then.
+    /// Adds a single-use link that expires at `until_ms`.
     pub fn add_login_link(&self, digest: &str, login: &Login, until_ms: i64) -> rusqlite::Result<()> {
         self.execute("DELETE FROM page_login WHERE until_ms < ?1", [self.now_ms])?;
         self.execute(
@@ -77,7 +75,7 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Makes a link a browser's login. False if it was opened before, or is too old.
+    /// Turns a link into a session, given the digests of both. False if the link is used or expired.
     pub fn open_login_link(&self, link: &str, browser: &str, until_ms: i64) -> rusqlite::Result<bool> {
         let opened = self.execute(
             "UPDATE page_login SET digest = ?2, is_link = 0, until_ms = ?3, id = ?5 WHERE digest = ?1 AND is_link = 1 AND until_ms > ?4",
@@ -87,13 +85,12 @@ impl Turn<'_> {
     }
 }
 
-/// The login of a browser.
+/// The unexpired session with the digest `browser`.
 pub fn login(inbox: &Connection, browser: &str, now_ms: i64) -> rusqlite::Result<Option<Login>> {
     let session = find_login(inbox, browser, now_ms)?.filter(|login| !login.is_link);
     Ok(session.map(|login| Login { who: login.who, may_act: login.may_act }))
 }
 
-/// The unexpired link or session with this digest.
 pub(crate) fn find_login(
     inbox: &Connection,
     digest: &str,
@@ -105,7 +102,6 @@ pub(crate) fn find_login(
         .optional()
 }
 
-/// All unexpired links and sessions.
 pub(crate) fn list(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<StoredLogin>> {
     inbox
         .prepare_cached("SELECT * FROM page_login WHERE until_ms > ?1 ORDER BY until_ms DESC")?

@@ -1,4 +1,4 @@
-//! The outboxes that this agent serves: the table is written here, and read in `overview.rs`.
+//! Writes the table `source`, which lists this agent's outboxes. `queries/overview.rs` reads it.
 
 use rusqlite::params;
 
@@ -24,7 +24,7 @@ impl SourceKind {
 pub(in crate::store::inbox) const IS_SHARED: &str = "source.path GLOB '*://*'";
 
 impl Turn<'_> {
-    /// Lists an outbox, or changes its path.
+    /// Registers an outbox, or changes its path.
     pub fn add_source(&self, name: &str, path: &str) -> rusqlite::Result<()> {
         self.prepare_cached(
             "INSERT INTO source (name, path, added_at_ms) VALUES (?1, ?2, ?3)
@@ -34,13 +34,13 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Takes an outbox from the list; false if it was not there. What the agent has taken over from it stays.
+    /// Unregisters an outbox; false if it is unknown. Its ingested messages stay.
     pub fn remove_source(&self, name: &str) -> rusqlite::Result<bool> {
         self.unblock(Some(name))?;
         Ok(self.execute("DELETE FROM source WHERE name = ?1", [name])? == 1)
     }
 
-    /// Writes down how an outbox is.
+    /// Stores a source's state.
     pub fn show_source(&self, name: &str, state: &str, reason: Option<&str>) -> rusqlite::Result<()> {
         self.prepare_cached(
             "UPDATE source SET state = ?2, reason = ?3, since_ms = ?4 WHERE name = ?1 AND (state, reason) IS NOT (?2, ?3)",

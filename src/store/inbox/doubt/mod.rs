@@ -1,7 +1,7 @@
-//! "The customer may have this message", where its status does not say so. The table `doubt` owns that fact. Holds are separate: a
-//! message can be on hold without doubt, and stays in doubt when a hold is lifted.
+//! A message is *in doubt* if the customer may have it although its status does not say so. The table `doubt` records this,
+//! independently of holds: lifting a hold does not end the doubt.
 //!
-//! Doubt ends with a result, or when a person overrules it by sending the message. [`objection`] decides whether it may go.
+//! Doubt ends with a result, or when an operator overrules it by requeueing the message. [`objection`] decides if it may be sent.
 
 mod objection;
 pub(super) mod retries;
@@ -14,11 +14,10 @@ use super::{By, Record, Turn, needs_adopt};
 use crate::model::message::MessageId;
 use crate::store::db::migrate::INBOX;
 
-/// Why a message that was cancelled in doubt must not simply be sent again.
 pub(crate) const CANCELLED_IN_DOUBT: &str =
     "it is cancelled, but may have been sent before. Check the vendor's history";
 
-/// The action in the audit log when a person sends a message that was in doubt.
+/// The audit action for requeueing a message in doubt.
 pub(crate) const OVERRULE: &str = "OVERRULE";
 
 /// SQL: whether the current row of `inbox` was queued again although a vendor may have had it.
@@ -28,7 +27,6 @@ pub(super) const WAS_OVERRULED: &str = "EXISTS (SELECT 1 FROM audit WHERE target
 /// The statuses from which a message can still be sent, and in which its history may therefore be incomplete.
 const IS_OPEN: &str = "status IN ('PENDING', 'SENDING', 'HELD', 'PARKED', 'ERROR')";
 
-/// Why a message is in doubt.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Cause {
     /// A request to a receiver that deduplicates had an unknown outcome. See [`retries`].
@@ -57,7 +55,7 @@ impl Cause {
     }
 }
 
-/// SQL for the [`Cause`] of the current row of `inbox`, or NULL. Commands that only read do not migrate, so this knows every format.
+/// SQL for the [`Cause`] of the current `inbox` row, or NULL. Handles old formats, because read-only commands do not migrate.
 pub(super) fn cause_sql(inbox: &Connection) -> rusqlite::Result<String> {
     let retry = match INBOX.version(inbox)? {
         11.. => return Ok("(SELECT cause FROM doubt WHERE message = inbox.id)".into()),
@@ -70,7 +68,7 @@ pub(super) fn cause_sql(inbox: &Connection) -> rusqlite::Result<String> {
     ))
 }
 
-/// An inbox has turned out to be a copy: all of its open messages are in doubt.
+/// Puts all open messages in doubt, when the inbox turns out to be a copy.
 pub(crate) fn doubt_all(inbox: &Connection) -> rusqlite::Result<()> {
     // The migration does the same for a copy of an earlier format.
     if INBOX.version(inbox)? < 11 {
@@ -111,12 +109,11 @@ impl Turn<'_> {
         select.query_map([id], |row| Ok(Cause::parse(row.get_ref(0)?.as_str()?)))?.next().transpose()
     }
 
-    /// Whether the message may have been sent without a record in this inbox.
     pub(crate) fn has_incomplete_history(&self, id: i64) -> rusqlite::Result<bool> {
         Ok(self.doubt(id)?.is_some_and(|cause| cause != Cause::Retry))
     }
 
-    /// The next message after a row that a vendor's records could settle.
+    /// The next message in doubt that a vendor's records could settle.
     pub(crate) fn next_in_doubt(&self, after: i64) -> rusqlite::Result<Option<i64>> {
         let mut select = self.prepare_cached(
             "SELECT message FROM doubt CROSS JOIN inbox ON id = message
@@ -130,7 +127,7 @@ impl Turn<'_> {
         self.prepare_cached("DELETE FROM doubt WHERE message = ?1")?.execute([id]).map(drop)
     }
 
-    /// Ends the doubt that the last restore has caused: of one message, or of all.
+    /// Removes [`Cause::Restore`] from one message, or from all.
     pub(super) fn remove_restore_doubt(&self, id: Option<i64>) -> rusqlite::Result<()> {
         let range = id.map_or([i64::MIN, i64::MAX], |id| [id, id]);
         self.prepare_cached("DELETE FROM doubt WHERE message BETWEEN ?1 AND ?2 AND cause = 'RESTORE'")?
@@ -138,7 +135,7 @@ impl Turn<'_> {
             .map(drop)
     }
 
-    /// A person has queued the message. From now on it counts as unsent, but it never fails over and is never resent.
+    /// After an operator requeues a message in doubt: it counts as unsent, but never fails over and is never resent.
     pub(super) fn overrule_doubt(&self, id: i64, message_id: &MessageId, by: &By) -> rusqlite::Result<()> {
         // Before `adopt`, the outboxes have not been read, and nothing is sent anyway.
         if !self.has_incomplete_history(id)? || needs_adopt(self)?.is_some() {

@@ -1,4 +1,4 @@
-//! The one decision whether a message may go, given that a vendor may have it or another message of its event.
+//! The single decision whether a message may be sent, given that a vendor may have it or another message of its event.
 //!
 //! It reads only what is stored. A caller that can ask the vendor does so first, and stores the answer as a report.
 
@@ -19,34 +19,33 @@ use crate::store::inbox::{Record, records};
 pub(crate) enum Grounds {
     /// No request for it has reached a vendor. Failover and hand-back need this.
     NeverRequested,
-    /// A lookup rule says "never received". That vendor cannot speak for a fallback, if the message can have one.
+    /// A lookup found "never received". This proves nothing about a fallback vendor.
     Lookup { can_fail_over: bool },
-    /// A person says so, with `release` or `settle --not-sent`.
+    /// An operator says so, with `release` or `settle --not-sent`.
     Person,
-    /// The vendor has confirmed that it failed for good, so `resend` may make a copy.
+    /// The vendor has confirmed a final failure, so `resend` may make a copy.
     FinalFailure,
 }
 
-/// Why a message must not go.
+/// Why a message must not be sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Objection {
     Deleted,
     Delivered,
-    /// The vendor had it. This is its status now.
+    /// A report shows that the vendor received it. Holds the current status.
     Reported(Status),
     /// A copy of it exists, here or at the vendor.
     Copied,
-    /// A correction has gone out, so the history that is lost may have cancelled this text.
+    /// A later key conflict was released, so this version may have been cancelled in the lost history.
     Superseded,
     Cancelled,
     CancelledInDoubt,
-    /// The stored requests do not bear the grounds out.
+    /// The recorded requests do not support the grounds.
     Unproven(Status),
-    /// They do, but some may be missing.
+    /// Requests may be missing from the record.
     IncompleteHistory,
 }
 
-/// What is stored about a message's requests.
 struct History {
     has_report: bool,
     has_final_failure: bool,
@@ -54,12 +53,11 @@ struct History {
     outcomes: Option<String>,
     was_in_error: bool,
     was_overruled: bool,
-    /// A lookup has queued it again before, or a person has stopped its retries.
+    /// A lookup has already requeued it once, or an operator has stopped its retries.
     needs_a_person: bool,
     has_other_account: bool,
 }
 
-/// `None` if the message may go.
 pub(crate) fn objection(
     inbox: &Connection,
     id: i64,

@@ -27,7 +27,7 @@ impl Turn<'_> {
         .optional()
     }
 
-    /// Records doubt about a message in flight. The window of the first unknown outcome stays.
+    /// Records doubt about a message in flight. Keeps the idempotency window of the first unknown outcome.
     pub(crate) fn add_retry_doubt(&self, id: i64, doubt: Doubt) -> rusqlite::Result<()> {
         self.prepare_cached(
             "INSERT INTO doubt (message, scope, until_uptime_ms, until_ms)
@@ -37,26 +37,24 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Returns whether the message was waiting for such a retry.
     pub(in crate::store::inbox) fn remove_retry_doubt(&self, id: i64) -> rusqlite::Result<bool> {
         Ok(self.prepare_cached("DELETE FROM doubt WHERE message = ?1 AND cause = 'RETRY'")?.execute([id])?
             == 1)
     }
 
-    /// Moves a message in doubt to ERROR.
     pub(crate) fn stop_retries(&self, id: i64, from: Status, cause: Option<&str>) -> rusqlite::Result<()> {
         self.move_on(id, from, Status::Error, Some(&reason(cause)))?;
         self.doubt_if_restored(id)
     }
 
-    /// Stops retrying messages whose window is over, even if their destination is paused or down.
+    /// Stops retrying messages whose idempotency window has ended, even if their destination is paused or down.
     pub(crate) fn stop_overdue_retries(&self, uptime_ms: i64, limit: u32) -> rusqlite::Result<()> {
         let condition = "until_uptime_ms <= ?1 LIMIT ?2";
         self.stop_retries_where(condition, params![uptime_ms, limit], &NoRetry::WindowOver.to_string())
     }
 
-    /// At the start: stops retrying messages whose receiver is not one of these. A command that has not loaded the secrets cannot compute
-    /// scopes, and stops only those that were migrated without one.
+    /// At startup: stops retrying messages whose idempotency scope is not in `scopes`. A command without the secrets passes `None`,
+    /// which stops only messages migrated without a scope.
     pub(crate) fn stop_retries_outside(&self, scopes: Option<&[i64]>) -> rusqlite::Result<()> {
         let scopes = scopes.map(|scopes| serde_json::Value::from(scopes).to_string());
         let condition = "(scope = 0 OR ?1 IS NOT NULL AND scope NOT IN (SELECT value FROM json_each(?1)))";

@@ -6,7 +6,7 @@ use crate::config::{Route, Settings};
 use crate::model::message::MessageId;
 use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
-use crate::store::inbox::{By, Turn, is_retained, needs_adopt, note, set_note};
+use crate::store::inbox::{By, Turn, is_retained, meta, needs_adopt, set_meta};
 
 /// A key in `meta`, from a restore until `adopt`: the last row of the backup's `outbox.db`. Rows up to it have kept their ids.
 const BACKUP_ROWS: &str = "backup rows";
@@ -26,11 +26,11 @@ pub(crate) fn is_traceable(inbox: &Connection, id: i64) -> rusqlite::Result<bool
 }
 
 pub(crate) fn note_backup_rows(inbox: &Connection, last_row: i64) -> rusqlite::Result<()> {
-    set_note(inbox, BACKUP_ROWS, &last_row.to_string())
+    set_meta(inbox, BACKUP_ROWS, &last_row.to_string())
 }
 
 pub(crate) fn backup_rows(inbox: &Connection) -> rusqlite::Result<i64> {
-    Ok(note(inbox, BACKUP_ROWS)?.and_then(|row| row.parse().ok()).unwrap_or(0))
+    Ok(meta(inbox, BACKUP_ROWS)?.and_then(|row| row.parse().ok()).unwrap_or(0))
 }
 
 /// The other ids that a message had in the files that a restore merged.
@@ -52,30 +52,30 @@ impl Turn<'_> {
         self.prepare_cached("UPDATE doubt SET is_traceable = 0 WHERE message = ?1")?.execute([id]).map(drop)
     }
 
-    /// An account that may have had any of the messages in doubt can no longer be asked. That includes those that `adopt` has yet to find.
+    /// For when a vendor account can no longer be asked. Also covers the messages that `adopt` has yet to find.
     pub(crate) fn lose_all_traces(&self) -> rusqlite::Result<()> {
         self.execute("UPDATE doubt SET is_traceable = 0 WHERE cause <> 'RETRY' AND is_traceable", [])?;
-        needs_adopt(self)?.map_or(Ok(()), |_| set_note(self, SETTINGS_CHANGED, ""))
+        needs_adopt(self)?.map_or(Ok(()), |_| set_meta(self, SETTINGS_CHANGED, ""))
     }
 
-    /// At the start. Under other routes, the messages in doubt may have gone to a destination that these do not name.
+    /// At startup: if the routes have changed, a lookup may ask the wrong vendor about a message in doubt.
     pub(crate) fn note_routes(&self, settings: &Settings) -> rusqlite::Result<()> {
         let describe = |one: &Route| {
             let fallback = settings.fallbacks.iter().find(|fallback| fallback.route == *one);
             serde_json::json!([one.kind, one.destination, fallback.map(|fallback| &fallback.destination)])
         };
         let routes = serde_json::Value::from_iter(settings.routes.iter().map(describe)).to_string();
-        match note(self, ROUTES)? {
+        match meta(self, ROUTES)? {
             Some(known) if known == routes => return Ok(()),
             Some(_) => self.lose_all_traces()?,
             None => {}
         }
-        set_note(self, ROUTES, &routes)
+        set_meta(self, ROUTES, &routes)
     }
 
     /// The last step of `adopt`, once the inbox is no longer marked as a copy.
     pub(crate) fn finish_tracing(&self) -> rusqlite::Result<()> {
-        if note(self, SETTINGS_CHANGED)?.is_some() {
+        if meta(self, SETTINGS_CHANGED)?.is_some() {
             self.lose_all_traces()?;
         }
         self.execute("DELETE FROM meta WHERE key IN (?1, ?2)", [BACKUP_ROWS, SETTINGS_CHANGED]).map(drop)
@@ -88,12 +88,12 @@ impl Turn<'_> {
         }
         let by = By { who: "restore".into(), did: "MERGE", note: None };
         self.audit(&by, kept.as_str(), Some(former.as_str()), None)?;
-        set_note(self, &current_id_key(former), kept.as_str())
+        set_meta(self, &current_id_key(former), kept.as_str())
     }
 
     /// The id under which the inbox has the message that a vendor calls `id`.
     pub(crate) fn current_id(&self, id: &MessageId) -> rusqlite::Result<MessageId> {
-        Ok(match note(self, &current_id_key(id))? {
+        Ok(match meta(self, &current_id_key(id))? {
             Some(kept) if !is_retained(self, id.as_str())? => MessageId::new(kept),
             _ => id.clone(),
         })
@@ -108,7 +108,6 @@ impl Turn<'_> {
     }
 }
 
-/// A key in `meta`.
 fn current_id_key(former: &MessageId) -> String {
     format!("id {former}")
 }

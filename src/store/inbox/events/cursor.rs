@@ -30,7 +30,6 @@ impl Position {
     }
 }
 
-/// A position in the feed of one agent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Cursor {
     agent: u32,
@@ -54,7 +53,6 @@ impl fmt::Display for Cursor {
     }
 }
 
-/// Why a reader cannot continue from a cursor.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub(crate) enum InvalidCursor {
     #[error("the cursor is from another server, or from before inbox.db was restored or copied")]
@@ -68,7 +66,6 @@ pub(crate) struct Feed {
     agent: u32,
     /// The position before the oldest retained event.
     pub(crate) start: Position,
-    /// The position of the newest event.
     pub(crate) end: Position,
 }
 

@@ -55,7 +55,6 @@ pub(crate) struct Snapshot {
     pub(crate) traceparent: Option<String>,
 }
 
-/// An event and its position in the feed.
 pub(crate) struct Entry {
     pub(crate) position: Position,
     pub(crate) event: ResultEvent,

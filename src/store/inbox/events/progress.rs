@@ -1,4 +1,4 @@
-//! How far the event webhook has come. The progress is stored in the same file as the events, so a restore rewinds both together.
+//! The event webhook's progress. It is stored in the same file as the events, so a restore rewinds both together.
 
 use rusqlite::{Connection, OptionalExtension};
 use serde::{Deserialize, Serialize};
@@ -7,20 +7,17 @@ use super::Feed;
 use crate::base::clock;
 use crate::config::Settings;
 use crate::store::db::Lossy;
-use crate::store::inbox::{Turn, note, set_note};
+use crate::store::inbox::{Turn, meta, set_meta};
 
 const KEY: &str = "event webhook";
 /// A receiver counts as too slow when an event has waited this long.
 const LAG_MAX_MS: i64 = 5 * 60_000;
-/// How long a gap is reported.
 const GAP_SHOWN_MS: u64 = 86_400_000;
 
-/// The webhook's stored state.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Progress {
     /// The sequence number of the last event that the receiver acknowledged.
     pub(crate) acknowledged: i64,
-    /// Why the last request failed.
     pub(crate) failure: Option<String>,
     pub(crate) gap: Option<Gap>,
 }
@@ -44,7 +41,7 @@ impl Gap {
 impl Progress {
     /// `None` until an agent has started with a webhook. A damaged record replays all events rather than skip any.
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
-        Ok(note(inbox, KEY)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
+        Ok(meta(inbox, KEY)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
     }
 }
 
@@ -61,7 +58,7 @@ impl Turn<'_> {
     }
 
     pub(crate) fn store_webhook_progress(&self, progress: &Progress) -> rusqlite::Result<()> {
-        set_note(self, KEY, &serde_json::to_string(progress).unwrap_or_default())
+        set_meta(self, KEY, &serde_json::to_string(progress).unwrap_or_default())
     }
 }
 
@@ -78,10 +75,8 @@ pub struct EventWebhookStatus {
 }
 
 impl EventWebhookStatus {
-    /// Introduces the problem in `status` and in alerts.
     pub(crate) const HEADLINE: &str = "The event webhook is failing";
 
-    /// `None` if no webhook is configured.
     pub(crate) fn read(inbox: &Connection, settings: &Settings) -> rusqlite::Result<Option<Self>> {
         if settings.events.webhook.is_none() {
             return Ok(None);
@@ -97,7 +92,6 @@ impl EventWebhookStatus {
         Ok(Some(Self { pending, oldest_ms, problem: problem(&progress, pending, oldest_ms) }))
     }
 
-    /// The problem as a sentence for `status`.
     pub(crate) fn remark(&self) -> Option<String> {
         self.problem.as_ref().map(|problem| format!("{}: {problem}.", Self::HEADLINE))
     }

@@ -8,11 +8,9 @@ use crate::config::Settings;
 use crate::store::db::Lossy;
 use crate::store::inbox::Turn;
 
-/// Maximum number of events that one step deletes.
-const BATCH: u32 = 2_000;
+const DELETE_BATCH: u32 = 2_000;
 const HOUR_MS: i64 = 3_600_000;
 
-/// How long events are kept.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct EventRetention {
     keep: Duration,
@@ -34,7 +32,7 @@ impl Turn<'_> {
     pub(crate) fn expire_events(&self, retention: EventRetention) -> rusqlite::Result<bool> {
         let Some(seq) = self.last_expired_event(retention)? else { return Ok(false) };
         self.execute("DELETE FROM event WHERE seq < ?1", [seq])?;
-        // Its position stays, so that its cursor remains valid and its number is not reused.
+        // The last expired row stays without its data, so that its cursor remains valid and its number is not reused.
         self.execute(
             "REPLACE INTO event (seq, token, at_ms) SELECT seq, token, at_ms FROM event WHERE seq = ?1",
             [seq],
@@ -43,14 +41,14 @@ impl Turn<'_> {
     }
 
     fn last_expired_event(&self, retention: EventRetention) -> rusqlite::Result<Option<i64>> {
-        // Whole hours, or each event of a trickle would cost a commit of its own. An event from a clock that was far ahead expires,
-        // too, because it would block all later ones.
+        // Rounded to hours, to avoid a commit for each event. An event dated far in the future expires too, because it would block
+        // all later ones.
         let retained = self.now_ms / HOUR_MS * HOUR_MS - ms(retention.keep)..self.now_ms + ms(retention.keep);
         let progress = if retention.has_webhook { Progress::read(self)? } else { None };
         let acknowledged = progress.map_or(i64::MAX, |progress| progress.acknowledged);
         let mut statement =
             self.prepare_cached("SELECT seq, at_ms FROM event ORDER BY seq LIMIT ?1 OFFSET 1")?;
-        let mut rows = statement.query([BATCH])?;
+        let mut rows = statement.query([DELETE_BATCH])?;
         let mut last = None;
         while let Some(row) = rows.next()? {
             let (seq, at_ms): (i64, i64) = (row.get("seq")?, row.lossy("at_ms")?);
@@ -63,7 +61,7 @@ impl Turn<'_> {
         Ok(last)
     }
 
-    /// Whether the inbox still has the message of this event. Unlike the event's age, this does not depend on the clock.
+    /// Unlike the event's age, this does not depend on the clock.
     fn has_message_of(&self, seq: i64) -> rusqlite::Result<bool> {
         self.prepare_cached("SELECT 1 FROM event JOIN inbox USING (message_id) WHERE seq = ?1")?.exists([seq])
     }

@@ -12,9 +12,8 @@ use crate::policy::consent::OptOut;
 use crate::policy::opt_out_validity::{Defect, RecipientKind, defect};
 use crate::store::inbox::admin::names::Names;
 
-/// Maximum number of row ids in one report.
 const IDS_MAX: usize = 20;
-/// Only a file that was imported into the wrong columns has more shapes.
+/// A list has more shapes only if it was imported into the wrong columns.
 const SHAPES_MAX: usize = 1_000;
 
 /// Everything about a row that its validity depends on.
@@ -32,11 +31,9 @@ impl Shape {
     }
 }
 
-/// Rows of `suppress` with the same defect.
 pub(crate) struct DefectiveRows {
     pub defect: Defect,
     ids: Vec<i64>,
-    /// Whether other servers have these rows too.
     is_shared: bool,
 }
 

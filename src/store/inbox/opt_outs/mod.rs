@@ -1,5 +1,5 @@
 //! The opt-out index: the agent's own copy of `suppress`, searchable by normalised recipient.
-//! `dispatcher/opt_outs.rs` keeps it up to date.
+//! `src/engine/dispatcher/opt_outs.rs` keeps it up to date.
 
 pub(crate) mod alias;
 mod defects;
@@ -23,7 +23,6 @@ use crate::store::db::migrate::INBOX;
 /// Key in `meta`: the highest `entry` that was deleted. SQLite would reuse it, and the cursors of `published.rs` would miss the new row.
 const LAST_DELETED_ENTRY: &str = "last deleted opt-out entry";
 
-/// One change of the list.
 pub(crate) enum Change {
     Add(Entry),
     Remove {
@@ -33,7 +32,6 @@ pub(crate) enum Change {
     },
 }
 
-/// One atomic write to the index.
 pub(crate) enum Update {
     /// `cursor` is `None` until the index contains all of `suppress`.
     Apply {
@@ -49,7 +47,7 @@ impl Turn<'_> {
             Update::Apply { changes, cursor } => self.apply_opt_outs(changes, *cursor),
             Update::RememberRegions(regions) => regions
                 .iter()
-                .try_for_each(|region| super::set_note(self, &format!("region {region}"), region.as_str())),
+                .try_for_each(|region| super::set_meta(self, &format!("region {region}"), region.as_str())),
         }
     }
 
@@ -79,7 +77,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// A known opt-out keeps its keys, and so its meaning.
+    /// An existing opt-out keeps its `keys`, so it still blocks the same recipients.
     fn add_opt_out(&self, Entry { row, keys, shape }: &Entry) -> rusqlite::Result<()> {
         let inserted = self
             .prepare_cached(

@@ -2,12 +2,12 @@
 
 use rusqlite::Connection;
 
-use crate::store::inbox::{Turn, note, set_note};
+use crate::store::inbox::{Turn, meta, set_meta};
 
-/// The last entry that the outbox has. In a new `epoch` it may have lost any of them.
+/// The last entry that the outbox has. Returns 0 in a new `epoch`, in which it may have lost any entry.
 pub(crate) fn cursor(inbox: &Connection, source: &str, epoch: &str) -> rusqlite::Result<i64> {
     let in_this_epoch = |cursor: String| cursor.strip_prefix(epoch)?.strip_prefix(' ')?.parse().ok();
-    Ok(note(inbox, &key(source))?.and_then(in_this_epoch).unwrap_or(0))
+    Ok(meta(inbox, &key(source))?.and_then(in_this_epoch).unwrap_or(0))
 }
 
 impl Turn<'_> {
@@ -17,7 +17,7 @@ impl Turn<'_> {
         epoch: &str,
         entry: i64,
     ) -> rusqlite::Result<()> {
-        set_note(self, &key(source), &format!("{epoch} {entry}"))
+        set_meta(self, &key(source), &format!("{epoch} {entry}"))
     }
 }
 

@@ -1,5 +1,5 @@
 //! Opt-outs that a vendor reports. They enter the index in the commit that stores the report or refusal, so they apply at once and
-//! survive a crash. `maintenance/opt_outs.rs` then copies them to `suppress`.
+//! survive a crash. `src/service/maintenance/opt_outs.rs` then copies them to `suppress`.
 
 use rusqlite::{Connection, params};
 use serde::{Deserialize, Serialize};
@@ -13,10 +13,10 @@ use crate::policy::consent::OptOut;
 use crate::store::db;
 use crate::store::inbox::Turn;
 
-/// `seen_at_ms` is renewed no more often, so that reading a list again writes nothing.
+/// Minimum interval between updates of `seen_at_ms`, so that rereading a list writes nothing.
 const SEEN_EVERY_MS: i64 = 86_400_000;
 
-/// An opt-out on its way to `suppress`.
+/// An opt-out that is not yet copied to `suppress`.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct ReportedOptOut {
     digest: String,
@@ -50,7 +50,6 @@ impl From<OptOutScope> for OptOut {
 }
 
 impl Turn<'_> {
-    /// Adds entries of a vendor's list.
     pub(crate) fn take_vendor_opt_outs(
         &self,
         from: &DestinationName,
@@ -116,7 +115,7 @@ impl Turn<'_> {
         if is_indexed { Ok(()) } else { self.add_opt_out(&Entry::new(row, &[region])) }
     }
 
-    /// Only the hash remains.
+    /// Deletes the opt-outs' data from `vendor_opt_out`, keeping only their hashes.
     pub(crate) fn mark_opt_outs_copied(&self, done: &[ReportedOptOut]) -> rusqlite::Result<()> {
         let mut update =
             self.prepare("UPDATE vendor_opt_out SET is_copied = 1, pending = NULL WHERE digest = ?1")?;

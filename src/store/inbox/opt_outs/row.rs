@@ -74,7 +74,7 @@ impl OptOutRow {
 #[derive(Clone, Debug)]
 pub(crate) struct Entry {
     pub row: OptOutRow,
-    /// The most likely reading first.
+    /// Normalised recipients, the most likely first.
     pub keys: Vec<String>,
     pub(super) shape: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! Opt-outs that a vendor reports after the message has lost its recipient. They are stored under the recipient's alias.
+//! Opt-outs that a vendor reports after the message was wiped. They are stored under the recipient's alias.
 
 use ring::hmac;
 use rusqlite::{OptionalExtension, params};
@@ -10,7 +10,7 @@ use crate::policy::consent::OptOut;
 use crate::store::db::Lossy;
 use crate::store::inbox::Turn;
 
-const KEY_NOTE: &str = "wiped recipients key";
+const HASH_KEY: &str = "wiped recipients key";
 /// How long after a message a report is expected. Numbers can be guessed from their hashes, so these are not kept as long as keys.
 const REPORT_PERIOD_MS: i64 = 30 * 86_400_000;
 
@@ -30,7 +30,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Returns whether more hashes may be due.
+    /// Returns whether more expired hashes may remain.
     pub(in crate::store::inbox) fn forget_recipient_hashes(&self, limit: u32) -> rusqlite::Result<bool> {
         self.prepare_cached("DELETE FROM wiped_recipient WHERE message_id IN (SELECT message_id FROM wiped_recipient WHERE at_ms < ?1 LIMIT ?2)")?
             .execute(params![self.now_ms - REPORT_PERIOD_MS, limit])
@@ -61,6 +61,6 @@ impl Turn<'_> {
     }
 
     fn recipient_hash(&self, key: &str) -> rusqlite::Result<String> {
-        Ok(alias(&letters(hmac::sign(&self.hash_key(KEY_NOTE)?, b"salt")), key))
+        Ok(alias(&letters(hmac::sign(&self.hash_key(HASH_KEY)?, b"salt")), key))
     }
 }

@@ -9,10 +9,10 @@ use crate::model::reason::ReasonCode;
 use crate::model::recipient::RecipientSearch;
 use crate::store::db::Lossy;
 use crate::store::inbox::{
-    Arrival, By, InitialStatus, Record, Turn, has_key, named, note, records, set_note,
+    Arrival, By, InitialStatus, Record, Turn, has_key, meta, named, records, set_meta,
 };
 
-/// A key in `meta`. It keeps retention from forgetting a message's key earlier because it was wiped earlier.
+/// A key in `meta`. It stops retention from deleting an erased message's dedup_key ahead of schedule.
 pub(in crate::store::inbox) fn early_mark(id: i64) -> String {
     format!("erased early {id}")
 }
@@ -21,7 +21,7 @@ pub(crate) fn cancel_reason() -> String {
     ReasonCode::Cancel.with("the customer's data was erased")
 }
 
-/// Whether a row of `inbox` or an outbox has something to erase. Retention leaves `ordering_key`, which is often the number.
+/// Whether an inbox or outbox row has this customer's data. Retention leaves `ordering_key`, which is often the phone number.
 pub(crate) fn is_customers(row: &rusqlite::Row<'_>, customer: &RecipientSearch) -> rusqlite::Result<bool> {
     let text = |column: &str| row.lossy::<Option<String>>(column).map(Option::unwrap_or_default);
     Ok(match text("recipient")?.as_str() {
@@ -34,7 +34,7 @@ pub(crate) fn is_customers(row: &rusqlite::Row<'_>, customer: &RecipientSearch) 
 pub(crate) const NOT_ERASED: &str =
     "(recipient <> '' OR ordering_key IS NOT NULL AND length(payload) IN (0, 34) AND payload NOT GLOB '{*')";
 
-/// Reads every row, because no index covers every spelling.
+/// Reads every row, because no index covers every phone number format.
 pub(crate) fn find(inbox: &Connection, customer: &RecipientSearch) -> rusqlite::Result<Vec<i64>> {
     let mut statement = inbox
         .prepare(&format!("SELECT id, recipient, payload, ordering_key FROM inbox WHERE {NOT_ERASED}"))?;
@@ -59,7 +59,7 @@ impl Turn<'_> {
         let is_new = self.wipe(id)?;
         let record = records(self, &[id])?.pop();
         if let Some(record) = record.as_ref().filter(|_| is_new) {
-            set_note(self, &early_mark(id), "")?;
+            set_meta(self, &early_mark(id), "")?;
             self.track_wipes(1, true)?;
             self.audit(
                 by,
@@ -95,13 +95,13 @@ impl Turn<'_> {
     }
 
     pub(super) fn is_erased_early(&self, id: i64) -> rusqlite::Result<bool> {
-        Ok(note(self, &early_mark(id))?.is_some())
+        Ok(meta(self, &early_mark(id))?.is_some())
     }
 
     /// Retention's wipe. An erased message gets the same change number that wiping it now would give it.
     pub(super) fn wipe_on_schedule(&self, id: i64) -> rusqlite::Result<bool> {
         let is_new = self.wipe(id)?;
-        if !is_new && self.remove_note(&early_mark(id))? {
+        if !is_new && self.remove_meta(&early_mark(id))? {
             self.prepare_cached("UPDATE inbox SET change = ?2 WHERE id = ?1")?
                 .execute(params![id, self.next_change()])?;
         }

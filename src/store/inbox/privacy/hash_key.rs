@@ -3,16 +3,15 @@
 use ring::hmac;
 
 use crate::model::fingerprint;
-use crate::store::inbox::{Turn, note, set_note};
+use crate::store::inbox::{Turn, meta, set_meta};
 
 impl Turn<'_> {
-    /// The key that `meta` has under this name. It is created on first use.
     pub(in crate::store::inbox) fn hash_key(&self, name: &str) -> rusqlite::Result<hmac::Key> {
-        let secret = match note(self, name)? {
+        let secret = match meta(self, name)? {
             Some(secret) => secret,
             None => {
                 let secret = fingerprint::random::<16>();
-                set_note(self, name, &secret)?;
+                set_meta(self, name, &secret)?;
                 secret
             }
         };

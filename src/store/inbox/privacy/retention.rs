@@ -1,8 +1,8 @@
-//! Retention. A while after its end, a message loses its recipient and its payload. Later it is forgotten, and its key with it.
-//! What needs a person never ages.
+//! Retention. A finished message is first *wiped* (its recipient and payload are redacted), and later *forgotten* (deleted with its
+//! key). Messages that need attention are kept.
 //!
-//! The table `day` says where each day began, in the numbers of changes. A day's messages go when enough other days have begun
-//! since. So no clock, however wrong, makes the agent forget more than one day a day; only a person can ask for that.
+//! The table `day` has the change number at the start of each day. Deletion counts these rows instead of reading the clock, so a
+//! wrong clock deletes at most one day of keys per day. Only an operator can ask for more.
 
 use std::time::Duration;
 
@@ -16,45 +16,44 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::store::db::Lossy;
 use crate::store::inbox::queries::filter::SOURCES;
-use crate::store::inbox::{Turn, note, set_note};
+use crate::store::inbox::{Turn, meta, set_meta};
 
-/// A step is over after so many rows, or after this time.
+/// The limits of one step: rows per query, and time.
 const ROWS: u32 = 50;
 const STEP: Duration = Duration::from_millis(2);
 const DAY_MS: i64 = 86_400_000;
 
-/// What one step has done.
+/// The result of one retention step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Aged {
-    /// Messages that lost recipient and payload.
+    /// Messages whose recipient and payload were redacted.
     pub wiped: usize,
-    /// Messages that are gone.
+    /// Messages that were deleted.
     pub forgotten: usize,
     /// There may be more to do.
     pub more: bool,
 }
 
-/// What ended before then is forgotten. Also by the days that have begun, and not by a clock.
+/// Retention has deleted the messages that finished before this time. Derived from `day`, not from the clock.
 pub fn forgotten_before_ms(inbox: &Connection, wiped_after: Duration) -> rusqlite::Result<i64> {
     let first_day_ms: Option<i64> =
         inbox.prepare_cached("SELECT min(began_ms) FROM day")?.query_row([], |row| row.lossy(0))?;
     Ok(first_day_ms.map_or(0, |began_ms| began_ms - ms(wiped_after)))
 }
 
-/// Whether the inbox still has this message.
 pub(crate) fn is_retained(inbox: &Connection, message_id: &str) -> rusqlite::Result<bool> {
     inbox.prepare_cached("SELECT 1 FROM inbox WHERE message_id = ?1")?.exists([message_id])
 }
 
 impl Turn<'_> {
-    /// One small step. `at_once`: a person wants all done that is due by the calendar.
+    /// Runs one short retention step. With `at_once`, deletes by the clock instead of by counted days.
     pub fn age(&self, settings: &RetentionSettings, at_once: bool) -> rusqlite::Result<Aged> {
         self.prepare_cached("INSERT OR IGNORE INTO day (day, began_ms, change) VALUES (?1, ?2, ?3)")?
             .execute(params![self.day, self.now_ms, self.next.get().change])?;
         let bodies = self.change_before(self.now_ms - ms(settings.bodies))?;
         let (wiped, more_to_wipe) = self.walk("wiped", bodies, Self::wipe_on_schedule)?;
         self.track_wipes(wiped, more_to_wipe)?;
-        // Wiping is a message's last change, so the rest of its time is counted from there.
+        // Wiping is a message's last change, so its key's remaining retention starts there.
         let rest_ms = ms(settings.keys.saturating_sub(settings.bodies));
         let keys = if at_once {
             self.change_before(self.now_ms - rest_ms)?
@@ -73,14 +72,14 @@ impl Turn<'_> {
         Ok(Aged { wiped, forgotten, more: more_to_wipe || more_to_forget || more_hashes })
     }
 
-    /// The last change before the last day that began before then.
+    /// The change number at the start of the last day that began by `ms`.
     fn change_before(&self, ms: i64) -> rusqlite::Result<i64> {
         self.prepare_cached("SELECT coalesce(max(change), 0) FROM day WHERE began_ms <= ?1")?
             .query_row([ms], |row| row.lossy(0))
     }
 
-    /// Does `work` to the next finished messages, in the order of their last change, up to that one. Notes for each source how far
-    /// it came. Tells to how many, and whether it came any further.
+    /// Applies `work` to the next finished messages in change order, keeping a cursor per source in `meta`. Returns how many
+    /// messages `work` changed, and whether a cursor advanced.
     fn walk(
         &self,
         what: &str,
@@ -88,33 +87,33 @@ impl Turn<'_> {
         work: fn(&Self, i64) -> rusqlite::Result<bool>,
     ) -> rusqlite::Result<(usize, bool)> {
         let began = clock::mono();
-        let (mut done, mut further) = (0, false);
-        // Also those that were removed.
+        let (mut done, mut has_advanced) = (0, false);
+        // Includes removed sources.
         let sources: Vec<String> = self
             .prepare_cached(SOURCES)?
             .query_map([], |row| row.lossy(0))?
             .collect::<rusqlite::Result<_>>()?;
         for source in sources {
             let mark = format!("{what} {source}");
-            let from = note(self, &mark)?.and_then(|change| change.parse().ok()).unwrap_or(0);
+            let from = meta(self, &mark)?.and_then(|change| change.parse().ok()).unwrap_or(0);
             let mut reached = from;
             for (id, change, status) in self.next_changed(&source, from, up_to)? {
-                // Each step comes further, however busy the machine is: who comes no further has done all.
+                // Always advance by one row, even on a slow machine: callers take no progress to mean done.
                 if reached > from && clock::mono().saturating_duration_since(began) > STEP {
                     break;
                 }
-                // What is not finished is passed over: its end will be a change of its own.
+                // A skipped message gets a new change number when it finishes.
                 if status.is_finished() && !status.needs_a_person() {
                     done += usize::from(work(self, id)?);
                 }
                 reached = change;
             }
             if reached > from {
-                further = true;
-                set_note(self, &mark, &reached.to_string())?;
+                has_advanced = true;
+                set_meta(self, &mark, &reached.to_string())?;
             }
         }
-        Ok((done, further))
+        Ok((done, has_advanced))
     }
 
     fn next_changed(&self, source: &str, from: i64, up_to: i64) -> rusqlite::Result<Vec<(i64, i64, Status)>> {
@@ -125,7 +124,7 @@ impl Turn<'_> {
         .collect()
     }
 
-    /// Puts a fingerprint in the place of recipient and payload. Its outbox hears of it, and does the same.
+    /// Replaces recipient and payload with a fingerprint. The relay then wipes the outbox row.
     pub(in crate::store::inbox) fn wipe(&self, id: i64) -> rusqlite::Result<bool> {
         let kept = self
             .prepare_cached(
@@ -149,7 +148,6 @@ impl Turn<'_> {
         Ok(true)
     }
 
-    /// Deletes a wiped message with everything about it.
     fn forget(&self, id: i64) -> rusqlite::Result<bool> {
         if self.is_erased_early(id)? {
             return Ok(false);
@@ -173,7 +171,7 @@ impl Turn<'_> {
         Ok(true)
     }
 
-    /// Forgets days whose messages are gone, and what belongs to no message.
+    /// Deletes the days before `change`, their tallies, and old rows that belong to no message.
     fn forget_days(&self, change: i64) -> rusqlite::Result<()> {
         self.prepare_cached("DELETE FROM day WHERE change < ?1")?.execute([change])?;
         // The page's chart needs 30 days, however short retention is.
@@ -203,7 +201,7 @@ mod tests {
         keys: Duration::from_secs(400 * 86_400),
     };
 
-    /// Does something on that day, and then all that retention does on it.
+    /// Runs `work` on that day, and retention until it is done.
     fn on_day(inbox: &mut Inbox, day: i64, at_once: bool, work: impl FnOnce(&Turn<'_>)) -> Aged {
         let (mut work, mut all) = (Some(work), Aged::default());
         loop {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use rusqlite::{Connection, params};
 
 use crate::model::lifecycle::Status;
-use crate::store::inbox::{EVER, Turn, note, set_note};
+use crate::store::inbox::{EVER, Turn, meta, set_meta};
 
 /// Key in `meta`: the number of messages ever inserted. Release 0.1.0 did not write it; there the highest id is the count.
 const ENQUEUED: &str = "counter enqueued";
@@ -15,7 +15,7 @@ const LABELS: &str = "counter labels";
 /// The label of destinations that are not configured. Their names come from applications, and could be anything.
 pub(crate) const OTHER: &str = "OTHER";
 
-/// How many messages the agent has ever taken over.
+/// How many messages the agent has ever ingested.
 pub fn taken_over(inbox: &Connection) -> rusqlite::Result<i64> {
     inbox
         .prepare_cached(
@@ -27,7 +27,7 @@ pub fn taken_over(inbox: &Connection) -> rusqlite::Result<i64> {
 
 /// The destinations that have their own series; `None` until an agent has recorded them.
 pub(crate) fn labels(inbox: &Connection) -> rusqlite::Result<Option<BTreeSet<String>>> {
-    Ok(note(inbox, LABELS)?.map(|names| names.split_whitespace().map(str::to_owned).collect()))
+    Ok(meta(inbox, LABELS)?.map(|names| names.split_whitespace().map(str::to_owned).collect()))
 }
 
 /// How many messages have ever finished, by destination and status.
@@ -41,7 +41,6 @@ pub(crate) fn finished(inbox: &Connection) -> rusqlite::Result<Vec<(String, Stat
 }
 
 impl Turn<'_> {
-    /// Counts the row that was just inserted into `inbox`.
     pub(in crate::store::inbox) fn count_enqueued(&self) -> rusqlite::Result<()> {
         self.prepare_cached(
             "INSERT INTO meta (key, value) VALUES (?1, ?2)
@@ -56,7 +55,7 @@ impl Turn<'_> {
         &self,
         destinations: impl Iterator<Item = &'a str>,
     ) -> rusqlite::Result<()> {
-        set_note(self, ENQUEUED, &taken_over(self)?.to_string())?;
+        set_meta(self, ENQUEUED, &taken_over(self)?.to_string())?;
         let stored = labels(self)?;
         let mut labels = stored.clone().unwrap_or_default();
         for name in destinations {
@@ -64,7 +63,7 @@ impl Turn<'_> {
                 self.keep_under_other(name)?;
             }
         }
-        set_note(self, LABELS, &Vec::from_iter(labels).join(" "))
+        set_meta(self, LABELS, &Vec::from_iter(labels).join(" "))
     }
 
     /// Messages that finished before their destination was configured have been reported as `OTHER`, and must stay there.

@@ -1,5 +1,5 @@
-//! Which messages are meant: one filter for lists and for actions. A list takes milliseconds beside millions of finished
-//! messages: most have an index, and whoever looks for a kind among all that was sent gets it in pieces.
+//! The message filter for listings and actions. Most searches use an index and take milliseconds among millions of messages.
+//! Others, such as by kind among SENT messages, return partial pages.
 
 use std::time::Duration;
 
@@ -14,70 +14,69 @@ use crate::model::lifecycle::Status;
 use crate::model::recipient::{RecipientSearch, Region};
 use crate::store::db::Lossy;
 
-/// What is left out does not narrow. A misspelled field is refused, so that no action reaches more than was meant.
+/// Selects messages. Omitted fields match all. Unknown fields are refused, so that a typo cannot widen an action.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Filter {
-    /// Only from this outbox: `outbox`, or an application's name.
+    /// Only from this source.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
     /// Only in one of these states.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub states: Vec<Status>,
-    /// Only to this recipient: a number written in any way, or its last four digits.
+    /// Only to this recipient: a number in any format, or its last four digits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
-    /// Only with this `dedup_key`, also its copies and those that came under it with other content; `*` stands for anything.
+    /// Only with this `dedup_key`, including its copies and key conflicts. `*` is a wildcard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// Only of this kind; `*` stands for anything.
+    /// Only of this kind. `*` is a wildcard.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kind: Option<String>,
     /// Only to this destination.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub destination: Option<String>,
-    /// Only what has had its status since that change or longer: what somebody was asked about, and nothing that came later.
-    /// New messages that just wait have no such number, and count as older.
+    /// Only messages unchanged since this change number, so that an action covers just what the operator confirmed. New PENDING
+    /// messages have no change number, and always match.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub as_of: Option<i64>,
-    /// Only what has arrived since then, UTC milliseconds.
+    /// Only messages ingested since this time, UTC milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since_ms: Option<i64>,
-    /// Only what the vendor has reported as undelivered.
+    /// Only messages reported as undelivered.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub undelivered: bool,
-    /// Only what needs a person: ERROR, HELD and PARKED. Without `states`, also what did not arrive in the last days.
+    /// Only ERROR, HELD and PARKED. Without `states`, also messages undelivered in the last week.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub trouble: bool,
 }
 
-/// What a filter has found.
+/// One page of matches.
 #[derive(Debug, Default)]
 pub struct Matches {
-    /// The messages, newest first.
+    /// Values of `inbox.id`, newest first.
     pub ids: Vec<i64>,
-    /// There may be more before this one. A search without an index ends after a moment, even if it has found nothing yet.
+    /// The `before` for the next page. A scan that times out sets it even if `ids` is empty.
     pub next: Option<i64>,
 }
 
-/// A search without an index goes through so many messages at a time, for so long.
-const STEP: i64 = 10_000;
-const PATIENCE: Duration = Duration::from_millis(20);
+const SCAN_ROWS: i64 = 10_000;
+const SCAN_TIMEOUT: Duration = Duration::from_millis(20);
 
-// SQLite knows nothing of how many messages are in which state, so it is told which index to use.
+// SQLite has no statistics on statuses, so each query names its index.
 const BY_ID: &str = "NOT INDEXED";
 const BY_KEY: &str = "INDEXED BY sqlite_autoindex_inbox_2"; // of UNIQUE (source, dedup_key)
 const BY_NUMBER: &str = "INDEXED BY inbox_to";
 const UNDELIVERED: &str = "INDEXED BY inbox_undelivered";
 
-/// The key ?, or that of one of its conflicts or copies, like `ORDER:7#3:90ab...#resend`.
+/// Matches the key `?` and its conflicts and copies, such as `ORDER:7#3:90ab...#resend`.
 const OF_EVENT: &str = "(replace(substr(dedup_key, length(?) + 1), '#resend', '') = ''
     OR length(replace(substr(dedup_key, length(?) + 1), '#resend', '')) = 35 AND substr(dedup_key, length(?) + 1) GLOB '#[0-9]:*')";
-/// The blocks of `inbox_to` between ?1 and ?2.
+/// The 2,000-id blocks of the index `inbox_to` between the ids ?1 and ?2.
 const BLOCKS: &str = "recipient <> '' AND id / 2000 IN (WITH RECURSIVE block (number) AS (
     SELECT ?1 / 2000 UNION ALL SELECT number + 1 FROM block WHERE number < (?2 - 1) / 2000) SELECT number FROM block)";
 
-/// Every source that a message names, one look into the index for each.
+/// Every source name in `inbox`, with one index seek each.
 pub(in crate::store::inbox) const SOURCES: &str = "WITH RECURSIVE known (name) AS (
     SELECT min(source) FROM inbox
     UNION ALL SELECT (SELECT min(source) FROM inbox WHERE source > name) FROM known WHERE name IS NOT NULL)
@@ -94,7 +93,7 @@ impl Filter {
         self.to.is_some() || self.key.is_some()
     }
 
-    /// The states that it leaves; none stands for all.
+    /// The statuses that it allows. `None` means all.
     pub fn states(&self) -> Option<Vec<Status>> {
         let wanted = |status: &Status| {
             (self.states.is_empty() || self.states.contains(status))
@@ -117,7 +116,7 @@ impl Filter {
         })
     }
 
-    /// Conditions on the columns that `inbox` and `outbox` share, each beginning with AND. Their values are numbered.
+    /// SQL conditions, each beginning with AND, on columns that `inbox` and `outbox` share. Appends their parameters to `values`.
     pub(crate) fn conditions(&self, values: &mut Vec<Value>) -> String {
         let mut sql = String::new();
         let mut and = |condition: &str, value: String| {
@@ -149,13 +148,13 @@ impl Filter {
         sql
     }
 
-    /// Like [`Filter::find`], where numbers without a country code belong to `region`.
+    /// A page of matches with ids below `before`. Numbers without a country code belong to `region`.
     pub(crate) fn find_in(
         &self,
         region: Region,
         inbox: &Connection,
         before: i64,
-        most: u32,
+        limit: u32,
     ) -> rusqlite::Result<Matches> {
         self.prepare(inbox, region)?;
         let (first, last): (i64, i64) = inbox
@@ -166,28 +165,28 @@ impl Filter {
         let mut first =
             self.since_ms.map_or(Ok(first), |since_ms| first_since(inbox, since_ms, first, last))?;
         if self.to.is_some() {
-            first = first.max(first_with_number(inbox)?.unwrap_or(last + 1));
+            first = first.max(first_unwiped(inbox)?.unwrap_or(last + 1));
         }
         let mut before = before.min(last + 1);
 
         let mut values = vec![Value::Null; 3];
-        let (sql, mut step) = self.question(inbox, region, &mut values)?;
+        let (sql, mut step) = self.build_query(inbox, region, &mut values)?;
         let mut statement = inbox.prepare(&sql)?;
         let mut found = Matches::default();
-        let end = clock::mono() + PATIENCE;
+        let end = clock::mono() + SCAN_TIMEOUT;
         while before > first {
             let from = before.saturating_sub(step).max(first);
-            let left = most - found.ids.len() as u32;
+            let left = limit - found.ids.len() as u32;
             values[..3].clone_from_slice(&[from.into(), before.into(), left.into()]);
             for id in statement.query_map(params_from_iter(&values), |row| row.lossy(0))? {
                 found.ids.push(id?);
             }
             before = from;
-            if found.ids.len() == most as usize {
+            if found.ids.len() == limit as usize {
                 found.next = found.ids.last().copied();
                 break;
             } else if self.to.is_some() || self.key.is_some() {
-                step = step.saturating_mul(2); // whether a customer was told must be known for certain
+                step = step.saturating_mul(2); // no timeout: an empty result must prove that there is no message
             } else if clock::mono() > end && before > first {
                 found.next = Some(before);
                 break;
@@ -196,8 +195,8 @@ impl Filter {
         Ok(found)
     }
 
-    /// The SQL for its messages from ?1 on and before ?2, at most ?3, and how many to go through at a time.
-    fn question(
+    /// The SQL for at most ?3 matching ids in ?1..?2, and the size of the id range to scan at a time.
+    fn build_query(
         &self,
         inbox: &Connection,
         region: Region,
@@ -234,16 +233,16 @@ impl Filter {
                   WHERE {BLOCKS} AND substr(recipient, -4) >= low AND substr(recipient, -4) < high",
                 values.len()
             );
-            (walk(BY_ID, &format!("id IN ({candidates}) AND ({any})")), STEP)
+            (walk(BY_ID, &format!("id IN ({candidates}) AND ({any})")), SCAN_ROWS)
         } else if groups.is_empty() || groups.iter().any(|(index, _)| *index == BY_ID) {
-            (walk(BY_ID, &any), STEP)
+            (walk(BY_ID, &any), SCAN_ROWS)
         } else {
             let walks: Vec<String> = groups.iter().map(|(index, condition)| walk(index, condition)).collect();
             (format!("{} ORDER BY id DESC LIMIT ?3", walks.join(" UNION ALL ")), i64::MAX)
         })
     }
 
-    /// The states that it leaves, each with the index that holds just such messages.
+    /// An index and a condition for each allowed status.
     fn groups(&self) -> Vec<(&'static str, String)> {
         let recent = || (UNDELIVERED, undelivered_since(wall_ms()));
         if self.undelivered {
@@ -267,7 +266,7 @@ impl Filter {
         groups
     }
 
-    /// Whether its source and key leave so few messages that they are best found by these, although in another order.
+    /// Whether the source and key match so few rows that the key index is fastest, despite the extra sort.
     fn has_few_keys(&self, inbox: &Connection) -> rusqlite::Result<bool> {
         let begin = match (&self.key, &self.source) {
             (Some(key), _) => match key.split_once('*') {
@@ -287,8 +286,8 @@ impl Filter {
     }
 }
 
-/// Where the messages begin that still have a number: it is deleted after some time.
-fn first_with_number(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
+/// A lower bound for the ids of messages that are not wiped.
+fn first_unwiped(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
     inbox
         .prepare_cached(&format!(
             "SELECT id / 2000 * 2000 FROM inbox {BY_NUMBER} WHERE recipient <> '' ORDER BY id / 2000 LIMIT 1"
@@ -297,7 +296,7 @@ fn first_with_number(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
         .optional()
 }
 
-/// The first message that has arrived since then. Ids are in the order of arrival, so it is found by halving.
+/// The first id ingested since `since_ms`, by binary search: ids are in order of ingest.
 fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusqlite::Result<i64> {
     let mut at =
         inbox.prepare_cached("SELECT id, taken_at_ms FROM inbox WHERE id >= ?1 ORDER BY id LIMIT 1")?;
@@ -314,7 +313,7 @@ fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusq
     Ok(low)
 }
 
-/// The ids of the messages that a person names: by message id, or by key, which more than one source may have.
+/// The rows with this message id, or else with this key, which several sources may have.
 pub fn named(inbox: &Connection, name: &str, source: Option<&str>) -> rusqlite::Result<Vec<i64>> {
     let by_id = inbox
         .prepare_cached("SELECT id FROM inbox WHERE message_id = ?1")?
@@ -331,7 +330,7 @@ pub fn named(inbox: &Connection, name: &str, source: Option<&str>) -> rusqlite::
         .collect()
 }
 
-/// Whether a key is on the agent's disk.
+/// Whether the inbox has this key.
 pub fn has_key(inbox: &Connection, source: &str, dedup_key: &str) -> rusqlite::Result<bool> {
     inbox
         .prepare_cached("SELECT EXISTS (SELECT 1 FROM inbox WHERE source = ?1 AND dedup_key = ?2)")?
@@ -361,7 +360,7 @@ mod tests {
             )
             .expect("filled");
         let other = "UPDATE inbox SET dedup_key = 'K:500#3:' || printf('%032x', 7) WHERE id = 7;
-                     UPDATE inbox SET dedup_key = 'K:500#8' WHERE id = 8"; // a key of its own
+                     UPDATE inbox SET dedup_key = 'K:500#8' WHERE id = 8"; // an unrelated key
         inbox.execute_batch(other).expect("changed");
         for (filter, condition) in [
             (json!({}), "TRUE"),

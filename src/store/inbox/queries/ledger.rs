@@ -1,4 +1,4 @@
-//! What has to be true of all messages together.
+//! Consistency checks across all messages.
 
 use rusqlite::{Connection, OptionalExtension};
 
@@ -23,7 +23,7 @@ pub fn sent_twice(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
     )
 }
 
-/// Waiting messages that stand behind another one of their `ordering_key`, where nobody is in front.
+/// One message id for each `ordering_key` whose unfinished messages are all blocked.
 pub fn stuck(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
     ids(
         inbox,
@@ -37,18 +37,17 @@ fn ids(inbox: &Connection, sql: &str) -> rusqlite::Result<Vec<String>> {
     inbox.prepare(sql)?.query_map([], |row| row.lossy(0))?.collect()
 }
 
-/// What an outbox should say of a message.
+/// The state that a message's outbox row should show.
 pub struct Entry {
-    /// Its id.
+    /// The id in the inbox.
     pub message_id: String,
-    /// How it stands.
+    /// The status in the inbox.
     pub status: Status,
-    /// The number of the change that made it so; none if its outbox needs to hear nothing.
+    /// The last change number. `None` if there is nothing to write back.
     pub change: Option<i64>,
 }
 
-/// The message that a row of an outbox stands for. Its id decides: a row with other content than an earlier one of its key
-/// has a message of its own.
+/// The message for an outbox row. Prefers a match by id to one by key, because a key conflict is a separate message.
 pub fn entry(
     inbox: &Connection,
     source: &str,

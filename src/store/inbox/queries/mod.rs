@@ -1,4 +1,4 @@
-//! What commands, the API, the page and metrics read.
+//! Queries for commands, the API, the page and metrics.
 
 pub(crate) mod counters;
 pub(super) mod filter;

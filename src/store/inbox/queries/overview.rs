@@ -1,5 +1,4 @@
-//! How much waits, and how destinations and outboxes are. Counted in indexes alone, so that it takes milliseconds beside
-//! millions of finished messages.
+//! Queue sizes, and the state of destinations and sources. Counts use indexes, and take milliseconds among millions of messages.
 
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
@@ -10,28 +9,28 @@ use crate::model::reason::{Reason, ReasonCode};
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::SourceKind;
 
-/// What waits for a destination.
+/// Message counts for a destination.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "QueueCounts")]
 pub struct Load {
     /// Messages that are due.
     pub waiting: u32,
-    /// Since when the oldest of them has waited, UTC milliseconds.
+    /// Since when the oldest due message has waited, UTC milliseconds.
     pub oldest_ms: Option<i64>,
     /// Messages that are due later.
     pub later: u32,
-    /// When the first of them is due, UTC milliseconds.
+    /// When the next of the later messages is due, UTC milliseconds.
     pub next_ms: Option<i64>,
-    /// Requests under way.
+    /// Requests in flight.
     pub sending: u32,
-    /// Messages that need a person.
+    /// Messages in ERROR, HELD or PARKED.
     pub needs_you: u32,
-    /// Messages that were sent in the last days and did not reach the customer.
+    /// SENT messages of the last week that were reported as undelivered.
     pub undelivered: u32,
 }
 
 impl Load {
-    /// Both together.
+    /// Adds the counts of `other`.
     pub fn add(&mut self, other: &Self) {
         let earliest = |one: Option<i64>, other: Option<i64>| one.into_iter().chain(other).min();
         self.waiting += other.waiting;
@@ -44,49 +43,49 @@ impl Load {
     }
 }
 
-/// How a destination is, as the dispatcher sees it, and whether a person has paused it.
+/// A destination's stored state and pause.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DestinationRow {
-    /// Its name; `ALL` stands for every one.
+    /// The name. `ALL` means every destination.
     pub name: String,
-    /// Since when it is paused, UTC milliseconds.
+    /// When it was paused, UTC milliseconds.
     pub paused_at_ms: Option<i64>,
-    /// Why, in the words of whoever did it.
+    /// The operator's note on the pause.
     pub paused_note: Option<String>,
     /// OPEN, WAITING or CLOSED.
     pub state: String,
-    /// Why.
+    /// The reason for the state.
     pub reason: Option<String>,
-    /// Since when, UTC milliseconds.
+    /// When the state began, UTC milliseconds.
     pub since_ms: Option<i64>,
-    /// The next try, UTC milliseconds.
+    /// The next attempt, UTC milliseconds.
     pub until_ms: Option<i64>,
     /// Why the vendor's reports cannot be fetched.
     pub reports: Option<String>,
 }
 
-/// How an outbox is, as its relay sees it.
+/// A source's state, as its relay reported it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SourceState {
     /// `outbox`, or the application's name.
     pub name: String,
-    /// Its file.
+    /// The file's path, or a shared outbox's URL.
     pub path: String,
-    /// OK, or what is wrong.
+    /// OK or TROUBLE.
     pub state: String,
-    /// Why.
+    /// The reason for the state.
     pub reason: Option<String>,
     /// The code of the reason, for programs.
     pub reason_code: Option<ReasonCode>,
-    /// Since when, UTC milliseconds.
+    /// When the state began, UTC milliseconds.
     pub since_ms: Option<i64>,
 }
 
-/// What waits, by destination.
+/// Message counts by destination.
 pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, Load)>> {
     let mut loads: Vec<(String, Load)> = inbox
         .prepare_cached(
-            // The oldest is nearly always the first to arrive; a retry has moved its due time.
+            // The lowest id is nearly always the oldest message. A retry moves `due_ms`, so use its `not_before_ms`.
             "SELECT destination, waiting, later, next,
                     max(0, min(due, coalesce((SELECT not_before_ms FROM inbox WHERE id = first), due))) AS oldest
                FROM (SELECT destination, sum(due_ms <= ?1) AS waiting, sum(due_ms > ?1) AS later,
@@ -123,23 +122,22 @@ pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, L
     Ok(loads)
 }
 
-/// What was sent and did not reach the customer, in the words of its index.
+/// Must match the condition of the index `inbox_undelivered`.
 pub(super) const NOT_ARRIVED: &str = "delivery = 'UNDELIVERED' AND status = 'SENT'";
 
-/// The event of such a message stands where its copy does, unless that ended unsent or failed.
+/// Whether `resend` made a copy that has not failed or ended unsent.
 const HAS_LIVE_COPY: &str = "EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.dedup_key = inbox.dedup_key || '#resend'
                                         AND copy.status NOT IN ('CANCELLED', 'SKIPPED', 'EXPIRED', 'FAILED'))";
 
-/// What of this is of the last week. Nobody can do anything with such a message here, so it has
-/// to leave the lists by itself.
+/// SQL for the undelivered messages of the last week. They age out of listings because no action dismisses them.
 pub(super) fn undelivered_since(now_ms: i64) -> String {
-    let since_ms = (now_ms / 86_400_000 - 7) * 86_400_000; // the same text all day: prepared once
+    let since_ms = (now_ms / 86_400_000 - 7) * 86_400_000; // rounded, so the cached statement lasts a day
     format!("{NOT_ARRIVED} AND updated_at_ms > {since_ms} AND NOT {HAS_LIVE_COPY}")
 }
 
 /// How many messages wait only because the clock may be wrong.
 pub fn wait_for_clock(inbox: &Connection, now_ms: i64) -> rusqlite::Result<u32> {
-    // They wait ten minutes at most, so few others have such a due time.
+    // Such a delay is at most ten minutes, which narrows the index range.
     inbox
         .prepare_cached(
             "SELECT count(*) FROM inbox INDEXED BY inbox_due
@@ -148,9 +146,9 @@ pub fn wait_for_clock(inbox: &Connection, now_ms: i64) -> rusqlite::Result<u32> 
         .query_row([now_ms], |row| row.lossy(0))
 }
 
-/// How many messages of each destination are being sent, or need a person. (Other states may take long to count.)
+/// Counts the messages with this status by destination. Slow for SENT, which has no index.
 pub fn count(inbox: &Connection, status: Status) -> rusqlite::Result<Vec<(String, u32)>> {
-    // Written out, so that SQLite finds the index of just these messages.
+    // A literal, not a parameter, so that SQLite can use a partial index.
     count_where(inbox, &format!("status = '{status}'"))
 }
 
@@ -163,7 +161,7 @@ fn count_where(inbox: &Connection, condition: &str) -> rusqlite::Result<Vec<(Str
         .collect()
 }
 
-/// For how long what waits for a destination has waited, in milliseconds, the longest first.
+/// The ages of a destination's due messages in milliseconds, oldest first.
 pub fn ages(inbox: &Connection, destination: &str, now_ms: i64) -> rusqlite::Result<Vec<i64>> {
     inbox
         .prepare_cached(
@@ -180,7 +178,7 @@ impl DestinationRow {
     }
 }
 
-/// Every destination that the dispatcher has ever written down, and `ALL` if it is paused.
+/// Every stored destination, and `ALL` if it was ever paused.
 pub fn destinations(inbox: &Connection) -> rusqlite::Result<Vec<DestinationRow>> {
     inbox
         .prepare_cached(
@@ -208,7 +206,7 @@ impl SourceState {
     }
 }
 
-/// The outboxes.
+/// All registered sources.
 pub fn sources(inbox: &Connection) -> rusqlite::Result<Vec<SourceState>> {
     inbox
         .prepare_cached("SELECT name, path, state, reason, since_ms FROM source ORDER BY added_at_ms, name")?
@@ -220,7 +218,7 @@ pub fn sources(inbox: &Connection) -> rusqlite::Result<Vec<SourceState>> {
         .collect()
 }
 
-/// How many messages of each destination have ended how on a local day, or [`EVER`](crate::store::inbox::EVER).
+/// Finished messages by destination and status, for a local date or [`EVER`](crate::store::inbox::EVER).
 pub fn ended_on(inbox: &Connection, day: &str) -> rusqlite::Result<Vec<(String, Status, u32)>> {
     inbox
         .prepare_cached(
@@ -230,14 +228,14 @@ pub fn ended_on(inbox: &Connection, day: &str) -> rusqlite::Result<Vec<(String, 
         .collect()
 }
 
-/// How many messages have reached their customers on a local day, by their vendors' reports.
+/// How many messages were reported as delivered on a local date.
 pub fn delivered_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
     inbox
         .prepare_cached("SELECT coalesce(sum(count), 0) FROM tally WHERE day = ?1 AND status = 'DELIVERED'")?
         .query_row([day], |row| row.lossy(0))
 }
 
-/// How many waiting messages have a deadline before this time, and the first one, UTC milliseconds.
+/// How many PENDING messages expire before `before_ms`, and the earliest deadline, UTC milliseconds.
 pub fn deadlines(inbox: &Connection, before_ms: i64) -> rusqlite::Result<(u32, Option<i64>)> {
     inbox
         .prepare_cached(

@@ -1,4 +1,4 @@
-//! One message with all that the tables have of it.
+//! Reads a message with its attempts, reports and audit entries.
 
 use rusqlite::{Connection, OptionalExtension, Row};
 use serde::{Deserialize, Serialize};
@@ -16,28 +16,28 @@ use crate::store::inbox::{MESSAGE, message};
 /// A row of `inbox`.
 #[derive(Clone, Debug)]
 pub struct Record {
-    /// Its order of arrival.
+    /// `inbox.id`, in order of ingest.
     pub id: i64,
-    /// Where it came from.
+    /// The source's name.
     pub source: String,
-    /// The message as its producer wrote it.
+    /// The unrendered message.
     pub message: Message,
     pub(crate) rendered: Option<Rendered>,
-    /// How it stands.
+    /// The current status.
     pub status: Status,
     /// An earlier message of its `ordering_key` is not finished.
     pub behind: bool,
-    /// When it is tried next, UTC milliseconds.
+    /// The next attempt, UTC milliseconds.
     pub due_ms: i64,
-    /// When the agent took it over, UTC milliseconds.
+    /// The time of ingest, UTC milliseconds.
     pub taken_at_ms: i64,
-    /// Since when it stands like this, UTC milliseconds.
+    /// The last status change, UTC milliseconds.
     pub updated_at_ms: i64,
     /// When the last request for it began, UTC milliseconds.
     pub asked_at_ms: Option<i64>,
-    /// How often it was tried.
+    /// Attempts so far.
     pub attempts: u32,
-    /// Why it stands like this.
+    /// The reason for the status.
     pub reason: Option<String>,
     /// The vendor's last code.
     pub vendor_code: Option<String>,
@@ -45,14 +45,13 @@ pub struct Record {
     pub vendor_ref: Option<String>,
     /// DELIVERED or UNDELIVERED, from reports.
     pub delivery: Option<String>,
-    /// Its text and its number were deleted after their time.
+    /// The recipient and payload were redacted.
     pub wiped: bool,
     /// Why the customer may have it, although its status does not say so.
     pub(crate) doubt: Option<Cause>,
 }
 
 impl Record {
-    /// A message that is still in its outbox.
     pub(crate) fn not_ingested(message: Message, source: &str) -> Self {
         Self {
             id: 0,
@@ -75,7 +74,6 @@ impl Record {
         }
     }
 
-    /// The message as its destination gets it.
     pub(crate) fn outgoing(&self) -> Message {
         rendered::apply(self.rendered.as_ref(), self.message.clone())
     }
@@ -85,7 +83,7 @@ impl Record {
     }
 }
 
-/// These messages, in this order. What is gone meanwhile is left out.
+/// The messages with these ids, in the same order. Omits deleted ones.
 pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>> {
     let (rendered, doubt) = (rendered::columns(inbox)?, doubt::cause_sql(inbox)?);
     let mut statement = inbox.prepare_cached(&format!(
@@ -116,54 +114,54 @@ pub struct Attempt {
     pub started_at_ms: i64,
     /// ACCEPTED, REJECTED, NOT_SENT or UNKNOWN.
     pub outcome: String,
-    /// The answer's status.
+    /// The response's HTTP status.
     pub http_status: Option<u16>,
     /// The vendor's code.
     pub code: Option<String>,
-    /// In words.
+    /// The reason for the outcome.
     pub reason: Option<String>,
     /// The code of the reason, for programs.
     pub reason_code: Option<ReasonCode>,
-    /// Name, TCP and TLS, microseconds; 0 on a kept connection.
+    /// Time for DNS, TCP and TLS, microseconds; 0 on a reused connection.
     pub connect_us: i64,
-    /// From the first byte of the request to the end of the answer, microseconds.
+    /// From the first byte of the request to the end of the response, microseconds.
     pub answer_us: i64,
 }
 
-/// What the vendor said later.
+/// A delivery report.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[schemars(rename = "DeliveryReport")]
 pub struct KeptReport {
-    /// When it came, UTC milliseconds.
+    /// When it arrived, UTC milliseconds.
     pub at_ms: i64,
     /// DELIVERED or UNDELIVERED, if it says so.
     pub delivery: Option<String>,
     /// The vendor's code.
     pub code: Option<String>,
-    /// In words.
+    /// The description of the code.
     pub text: Option<String>,
     /// The code of the reason, for programs.
     pub reason_code: Option<ReasonCode>,
 }
 
-/// Something that a person did, or that a lookup settled.
+/// An entry in the audit log.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct AuditEntry {
     /// UTC milliseconds.
     pub at_ms: i64,
-    /// Who.
+    /// The actor's name.
     pub who: String,
-    /// HOLD, RELEASE, CANCEL, SETTLE, ...
+    /// The action: HOLD, RELEASE, CANCEL, SETTLE, ...
     pub did: String,
     /// The state before.
     pub before: Option<String>,
     /// The state after.
     pub after: Option<String>,
-    /// Their words.
+    /// The actor's note.
     pub note: Option<String>,
 }
 
-/// The requests for a message, in their order.
+/// A message's requests, oldest first.
 pub fn attempts(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<Attempt>> {
     inbox
         .prepare_cached(
@@ -177,7 +175,7 @@ pub fn attempts(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<Attempt>> {
         .collect()
 }
 
-/// What the vendor said later of a message, in the order of arrival.
+/// A message's reports, oldest first.
 pub fn reports(inbox: &Connection, message_id: &MessageId) -> rusqlite::Result<Vec<KeptReport>> {
     inbox
         .prepare_cached("SELECT at_ms, delivery, code, text FROM report WHERE message_id = ?1 ORDER BY id")?
@@ -189,7 +187,7 @@ pub fn reports(inbox: &Connection, message_id: &MessageId) -> rusqlite::Result<V
         .collect()
 }
 
-/// What was done to a message, a destination or a source, in its order.
+/// The audit entries of a message, destination or source, oldest first.
 pub fn actions(inbox: &Connection, target: &str) -> rusqlite::Result<Vec<AuditEntry>> {
     inbox
         .prepare_cached(
@@ -199,7 +197,7 @@ pub fn actions(inbox: &Connection, target: &str) -> rusqlite::Result<Vec<AuditEn
         .collect()
 }
 
-/// The message that came later under the same key with other content, and is HELD.
+/// The id of a HELD key conflict of this message.
 pub fn other_content(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<MessageId>> {
     let event =
         crate::store::inbox::actions::event_group::members(inbox, &record.source, &record.message.dedup_key)?;
@@ -207,7 +205,7 @@ pub fn other_content(inbox: &Connection, record: &Record) -> rusqlite::Result<Op
     Ok(conflict.map(|conflict| conflict.message.message_id))
 }
 
-/// The message that goes first of those with the same `ordering_key`, if it is another one: its id and state.
+/// The id and status of the message that blocks this one's `ordering_key`.
 pub fn first_in_line(inbox: &Connection, record: &Record) -> rusqlite::Result<Option<(MessageId, Status)>> {
     inbox
         .prepare_cached(
@@ -219,7 +217,7 @@ pub fn first_in_line(inbox: &Connection, record: &Record) -> rusqlite::Result<Op
         .optional()
 }
 
-/// How many messages of its destination go before a waiting one.
+/// How many due messages precede this one at its destination.
 pub fn ahead(inbox: &Connection, record: &Record, now_ms: i64) -> rusqlite::Result<u32> {
     inbox
         .prepare_cached(

@@ -1,4 +1,4 @@
-//! What reached the vendors in a period. It is computed from columns that survive wiping, so sending keeps no extra counters.
+//! Vendor usage in a period. It is computed from columns that survive wiping, so sending keeps no extra counters.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -11,11 +11,10 @@ use crate::model::lifecycle::Status;
 use crate::model::reports::Delivery;
 use crate::store::db::{Lossy, NamedRow, from_row};
 use crate::store::inbox::queue::rendered;
-use crate::store::inbox::{Turn, forgotten_before_ms, note};
+use crate::store::inbox::{Turn, forgotten_before_ms, meta};
 
-/// Key in `meta`: when the newest message that retention has deleted ended.
+/// Key in `meta`: the finish time of the newest message that retention has deleted.
 const DELETED_UNTIL: &str = "deleted until";
-/// Distance between the rows that [`id_bound`] reads.
 const SAMPLE_STEP: i64 = 200;
 
 /// A message that is SENT, FAILED or ERROR.
@@ -76,14 +75,14 @@ fn used(row: &NamedRow<'_>) -> rusqlite::Result<Used> {
     from_row!(row => Used { at_ms, kind, destination, message_type: message_type, status, delivery })
 }
 
-/// A change that precedes everything since then, even if the clock was set back later.
+/// A change number below all changes since `start_ms`, even if the clock was set back later.
 fn change_bound(inbox: &Connection, start_ms: i64) -> rusqlite::Result<i64> {
     let sql = "SELECT coalesce(max(change), 0) FROM day
                 WHERE change < coalesce((SELECT min(change) FROM day WHERE began_ms >= ?1), change + 1)";
     inbox.query_row(sql, [start_ms], |row| row.lossy(0))
 }
 
-/// An id above the messages that existed by then. A binary search could be misled by one row with a wrong time.
+/// An id above all messages that existed at `end_ms`. One row with a wrong time could mislead a binary search.
 fn id_bound(inbox: &Connection, end_ms: i64) -> rusqlite::Result<i64> {
     let mut sample = inbox.prepare("SELECT id, min(created_at_ms, taken_at_ms) AS at_ms FROM inbox WHERE id <= ?1 ORDER BY id DESC LIMIT 1")?;
     let mut bound = i64::MAX;
@@ -99,15 +98,14 @@ fn id_bound(inbox: &Connection, end_ms: i64) -> rusqlite::Result<i64> {
 
 /// The time up to which retention has deleted messages, if it has deleted any.
 pub(crate) fn deleted_until_ms(inbox: &Connection, wiped_after: Duration) -> rusqlite::Result<Option<i64>> {
-    if let Some(ms) = note(inbox, DELETED_UNTIL)? {
+    if let Some(ms) = meta(inbox, DELETED_UNTIL)? {
         return Ok(ms.parse().ok());
     }
-    // Release 0.1.0 recorded only its position.
+    // Release 0.1.0 stored only retention's cursor.
     let has_run = inbox.prepare("SELECT 1 FROM meta WHERE key GLOB 'forgotten *'")?.exists([])?;
     has_run.then(|| forgotten_before_ms(inbox, wiped_after)).transpose()
 }
 
-/// How many messages became SENT on a local date.
 pub(crate) fn sent_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
     inbox
         .prepare_cached("SELECT coalesce(sum(count), 0) FROM tally WHERE day = ?1 AND status = 'SENT'")?
@@ -115,7 +113,7 @@ pub(crate) fn sent_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
 }
 
 impl Turn<'_> {
-    /// Before retention deletes a message.
+    /// Updates [`DELETED_UNTIL`] before retention deletes a message.
     pub(in crate::store::inbox) fn note_deletion(&self, id: i64) -> rusqlite::Result<()> {
         self.prepare_cached(
             "INSERT INTO meta (key, value) SELECT ?1, updated_at_ms FROM inbox WHERE id = ?2 AND fingerprint IS NOT NULL

@@ -1,5 +1,4 @@
-//! The bits of the column `inbox.behind`. A message can be claimed only while none is set. The triggers in `schema.sql` use the same
-//! values.
+//! The bits of `inbox.behind`, which the triggers in `schema.sql` also use. Any set bit blocks a claim.
 
 use std::fmt;
 

@@ -1,5 +1,5 @@
-//! Changes of status that an outbox should hear of. Each has a number, and the relay asks for those after the last number in
-//! its outbox. So none is lost, and an old copy of an outbox hears of everything again.
+//! Status changes to write back. Each has a sequence number, and the relay reads those after its outbox's cursor, so none is
+//! lost and a restored outbox catches up.
 
 use rusqlite::{Connection, Row, params};
 
@@ -8,10 +8,10 @@ use crate::model::message::MessageId;
 use crate::model::reason::legacy;
 use crate::store::db::{Lossy, NamedRow, from_row};
 
-/// The reason in the row of a message that the vendor has accepted, and could not deliver.
+/// The outbox reason of a message that the vendor accepted but could not deliver.
 pub const UNDELIVERED: &str = legacy::UNDELIVERED;
 
-/// What the producer's row says beside the status. While the message is on its way, only one that waits for a person has a reason.
+/// The reason to write back to the outbox row. PENDING and SENDING messages have none.
 pub fn reason_in_outbox<'a>(
     status: Status,
     delivery: Option<&str>,
@@ -24,22 +24,22 @@ pub fn reason_in_outbox<'a>(
     }
 }
 
-/// A changed status.
+/// A status change to write back.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StatusChange {
     /// The number of the change.
     pub change: i64,
-    /// Whose.
+    /// The message's key.
     pub dedup_key: String,
-    /// Its message, which may not be the one that the outbox has.
+    /// The id in the inbox, which may differ from the outbox row's.
     pub message_id: MessageId,
-    /// Its status now.
+    /// The current status.
     pub status: Status,
-    /// Why, as [`reason_in_outbox`] says it.
+    /// The result of [`reason_in_outbox`].
     pub reason: Option<String>,
-    /// Since when, UTC milliseconds.
+    /// The time of the change, UTC milliseconds.
     pub at_ms: i64,
-    /// Its recipient and payload are wiped, and this stands for them.
+    /// Replaces the recipient and payload once they are wiped.
     pub fingerprint: Option<String>,
 }
 
@@ -50,21 +50,21 @@ pub fn last_change(inbox: &Connection) -> rusqlite::Result<i64> {
     inbox.prepare_cached("SELECT change FROM turn")?.query_row([], |row| row.lossy(0))
 }
 
-/// The next changes after that number, oldest first.
+/// A source's changes after `change`, oldest first.
 pub fn changes_after(
     inbox: &Connection,
     source: &str,
     change: i64,
-    most: u32,
+    limit: u32,
 ) -> rusqlite::Result<Vec<StatusChange>> {
     inbox
         .prepare_cached(&format!("{SELECT} WHERE source = ?1 AND change > ?2 ORDER BY change LIMIT ?3"))?
-        .query_map(params![source, change, most], read)?
+        .query_map(params![source, change, limit], read)?
         .collect()
 }
 
-/// The last changes of these messages, which an outbox has just handed over, up to that number. The agent knew them before,
-/// and the new rows have not heard of those changes.
+/// The latest change, up to `change`, of each message just ingested. A duplicate's new outbox row needs it, although the
+/// cursor has passed it.
 pub fn last_changes_of(
     inbox: &Connection,
     change: i64,

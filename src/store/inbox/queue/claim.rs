@@ -1,4 +1,4 @@
-//! From PENDING to SENDING, and what comes of it.
+//! Claims messages, and records the outcomes of their requests.
 
 use rusqlite::{OptionalExtension, params};
 
@@ -11,7 +11,7 @@ use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
 use crate::store::inbox::Turn;
 
-/// All there are. The list lets SQLite walk an index in order, without sorting.
+/// Listing every urgency lets SQLite walk an index in order, without sorting.
 pub(in crate::store::inbox) const URGENCIES: &str =
     "0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19";
 
@@ -26,18 +26,17 @@ const INSERT_ATTEMPT: &str =
 /// What an outcome means for a message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NextStatus {
-    /// Its next state.
+    /// The new status.
     pub status: Status,
-    /// When it is tried again, if it is PENDING; when it is looked up, if it is an ERROR. UTC milliseconds. None: it keeps
-    /// its place among those that wait.
+    /// The time of the retry (PENDING) or lookup (ERROR), UTC milliseconds. `None` keeps its place in the queue.
     pub due_ms: Option<i64>,
-    /// Whether this was one of the message's attempts. It was not if the trouble was the destination's.
+    /// Whether the request counts as an attempt. False if the destination was at fault.
     pub counts: bool,
 }
 
 impl Turn<'_> {
-    /// Claims a message: after the commit, and only then, it may be sent. False if it is not PENDING any more. Reports of an
-    /// earlier request say nothing about this one, so their result is cleared.
+    /// Claims a message, which may be sent only after the commit. False if it is no longer PENDING. Clears `delivery`, which
+    /// described an earlier request.
     pub fn claim(&self, id: i64) -> rusqlite::Result<bool> {
         let claimed = self
             .prepare_cached(
@@ -48,7 +47,7 @@ impl Turn<'_> {
         Ok(claimed == 1)
     }
 
-    /// Lets a message wait until then.
+    /// Sets a PENDING message's due time and reason.
     pub fn postpone(&self, id: i64, until_ms: i64, reason: &str) -> rusqlite::Result<()> {
         self.prepare_cached(
             "UPDATE inbox SET due_ms = ?2, reason = ?3 WHERE id = ?1 AND status = 'PENDING'",
@@ -57,7 +56,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Fails if the schema has changed so that an outcome could not be recorded. Otherwise each start would make requests before it noticed.
+    /// Fails if a schema change would prevent recording outcomes. Otherwise each restart would make requests before failing.
     pub(crate) fn check_can_record(&self) -> rusqlite::Result<()> {
         INBOX.version(self)?;
         [FINISH, INSERT_ATTEMPT, crate::store::inbox::ADD_TO_TALLY]
@@ -65,7 +64,7 @@ impl Turn<'_> {
             .try_for_each(|sql| self.prepare(sql).map(drop))
     }
 
-    /// Records what came of a request. False if it is not SENDING any more.
+    /// Records a request's outcome. False if the message is no longer SENDING.
     pub fn finish(
         &self,
         destination: &DestinationName,
@@ -85,7 +84,7 @@ impl Turn<'_> {
             Some((status, reason)) => (status, Some(reason)),
             None => (next.status, columns.reason.map(str::to_owned)),
         };
-        // Whatever stopped this request says nothing about an earlier one with an unknown outcome.
+        // This outcome does not resolve an earlier request's unknown outcome.
         if status != Status::Pending && self.remove_retry_doubt(id)? && status != Status::Sent {
             (status, reason) =
                 (Status::Error, Some(crate::store::inbox::doubt::retries::reason(columns.reason)));
@@ -118,7 +117,7 @@ impl Turn<'_> {
         Ok(true)
     }
 
-    /// Takes back claims of a turn whose commit had failed and is in the file all the same. Nobody has sent them.
+    /// Undoes claims whose commit reported an error but reached the file. No request was made for them.
     pub fn take_back(&self, ids: &[i64]) -> rusqlite::Result<()> {
         for id in ids {
             self.prepare_cached(
@@ -130,7 +129,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// At the start: whatever was SENDING when the agent died may have been sent. Returns how many became ERROR.
+    /// At startup: resolves the messages left SENDING, which may have been sent. Returns how many became ERROR.
     pub fn recover(&self) -> rusqlite::Result<usize> {
         self.keep_claim_times()?;
         self.settle_reported_backlog()?;
@@ -149,11 +148,11 @@ impl Turn<'_> {
         Ok(lost)
     }
 
-    /// Messages past their deadline: EXPIRED.
-    pub fn expire(&self, most: u32) -> rusqlite::Result<usize> {
+    /// Expires PENDING messages that are past their deadline.
+    pub fn expire(&self, limit: u32) -> rusqlite::Result<usize> {
         let ids = self
             .prepare_cached("SELECT id FROM inbox WHERE status = 'PENDING' AND expires_at_ms <= ?1 LIMIT ?2")?
-            .query_map(params![self.now_ms, most], |row| row.lossy(0))?
+            .query_map(params![self.now_ms, limit], |row| row.lossy(0))?
             .collect::<rusqlite::Result<Vec<i64>>>()?;
         for id in &ids {
             self.move_on(
@@ -166,7 +165,7 @@ impl Turn<'_> {
         Ok(ids.len())
     }
 
-    /// At the start: what waits for a destination that the settings do not have any more.
+    /// At startup: parks the messages whose destination is no longer configured.
     pub fn park_removed(&self, destinations: &[&str]) -> rusqlite::Result<usize> {
         let known = serde_json::to_string(destinations).unwrap_or_default();
         let ids = self
@@ -184,7 +183,6 @@ impl Turn<'_> {
     }
 }
 
-/// An outcome in the words of the tables.
 struct OutcomeColumns<'a> {
     outcome: &'static str,
     code: Option<&'a str>,

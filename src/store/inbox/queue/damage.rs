@@ -1,4 +1,4 @@
-//! Rows with a value that the agent never writes. Such a row is PARKED and named, and the other messages flow.
+//! Parks and logs rows with a value that the agent never writes, so that they do not block other messages.
 
 use rusqlite::types::ValueRef;
 
@@ -41,8 +41,7 @@ impl Turn<'_> {
         self.move_on(id, Status::Pending, Status::Parked, Some(&ReasonCode::Damaged.with(damage))).map(drop)
     }
 
-    /// Parks rows that wait for an ordering key or a shared outbox that they do not have. Only the head of each queue is read: a stuck row
-    /// ends up there.
+    /// Parks rows blocked by an ordering key or shared outbox that they do not have. Stuck rows reach the queue's head, so only it is read.
     fn park_wrongly_blocked(&self, destination: &DestinationName) -> rusqlite::Result<()> {
         let ids: Vec<i64> = self
             .prepare_cached(&format!(

@@ -1,7 +1,5 @@
-//! Finds the messages that are due, by urgency and then by time.
-//!
-//! These queries run in every turn. They seek from one urgency in use to the next, because a list of all urgencies would make SQLite build
-//! a temporary table each time.
+//! Finds due messages, by urgency and then by time. These queries run in every turn, so they seek from one urgency to the next:
+//! a list of all urgencies would make SQLite build a temporary table.
 
 use std::ops::RangeInclusive;
 
@@ -16,28 +14,27 @@ use crate::store::inbox::{MESSAGE, Turn, message};
 
 const VALID_URGENCIES: RangeInclusive<i64> = 0..=19;
 
-/// A message whose turn has come.
+/// A message that is due.
 #[derive(Clone, Debug)]
 pub struct Waiting {
-    /// Its row.
+    /// `inbox.id`.
     pub id: i64,
-    /// How often it was tried.
+    /// Attempts so far.
     pub attempts: u32,
-    /// The message as its destination gets it.
+    /// The rendered message.
     pub message: Message,
     /// `None` if it has not been rendered yet.
     pub(crate) message_type: Option<MessageType>,
-    /// Where it came from.
+    /// The source's name.
     pub source: String,
 }
 
-/// The first message of one urgency.
 pub(crate) struct QueueHead {
     pub(crate) urgency: i64,
     pub(crate) due_ms: i64,
 }
 
-/// The heads of a destination's queues, the most urgent first.
+/// The first message of each urgency for a destination, the most urgent first.
 pub(crate) fn queue_heads(
     inbox: &Connection,
     destination: &DestinationName,
@@ -63,12 +60,12 @@ pub fn next_due_ms(inbox: &Connection, destination: &DestinationName) -> rusqlit
 }
 
 impl Turn<'_> {
-    /// The next messages of a destination, in their order. Damaged rows among them are parked instead.
-    pub fn due(&self, destination: &DestinationName, most: u32) -> rusqlite::Result<Vec<Waiting>> {
-        self.due_where(destination, most, "", &[])
+    /// A destination's due messages, in sending order. Parks damaged rows.
+    pub fn due(&self, destination: &DestinationName, limit: u32) -> rusqlite::Result<Vec<Waiting>> {
+        self.due_where(destination, limit, "", &[])
     }
 
-    /// The next message whose kind is not among these; if all are, one of the kind that comes first among them.
+    /// The next due message whose kind is not in `kinds`, or else one of the first listed kind that has any.
     pub fn due_of_another_kind(
         &self,
         destination: &DestinationName,
@@ -119,7 +116,6 @@ impl Turn<'_> {
     }
 }
 
-/// The columns that [`read_waiting`] needs.
 pub(super) fn waiting_columns() -> String {
     format!("{MESSAGE}, {RENDERED}, id, attempts, source")
 }

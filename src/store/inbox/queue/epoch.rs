@@ -1,7 +1,7 @@
-//! What the dispatcher stores about its clock, and what tells it whether a message arrived since the clock last jumped.
+//! Storage for `src/engine/dispatcher/epoch.rs`, which tracks jumps of the clock.
 
 use crate::store::db::Lossy;
-use crate::store::inbox::{Inbox, Turn, note, set_note};
+use crate::store::inbox::{Inbox, Turn, meta, set_meta};
 
 const KEY: &str = "clock epoch";
 
@@ -10,15 +10,15 @@ pub(crate) fn last_row(inbox: &rusqlite::Connection) -> rusqlite::Result<i64> {
 }
 
 impl Inbox {
-    /// An unreadable note counts as none: the clock then has to earn trust again.
+    /// `None` after a read error too, as if no epoch were stored.
     pub(crate) fn clock_epoch(&self) -> Option<String> {
-        note(&self.connection, KEY).ok().flatten()
+        meta(&self.connection, KEY).ok().flatten()
     }
 }
 
 impl Turn<'_> {
     pub(crate) fn store_clock_epoch(&self, epoch: &str) -> rusqlite::Result<()> {
-        set_note(self, KEY, epoch)
+        set_meta(self, KEY, epoch)
     }
 
     pub(crate) fn last_row(&self) -> rusqlite::Result<i64> {

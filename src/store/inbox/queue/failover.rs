@@ -10,12 +10,11 @@ use crate::model::content::Rendered;
 use crate::model::message::{DestinationName, MessageId};
 use crate::store::db::{Lossy, NamedRow};
 use crate::store::inbox::doubt::{Grounds, objection};
-use crate::store::inbox::{By, Turn, Waiting, note, set_note};
+use crate::store::inbox::{By, Turn, Waiting, meta, set_meta};
 
-/// A key in `meta`.
-const ACTIVE: &str = "failovers";
+const META_KEY: &str = "failovers";
 
-/// A failover that is under way, for `status` and alerts.
+/// A failover in progress, for `status` and alerts.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct ActiveFailover {
     pub(crate) from: String,
@@ -25,7 +24,7 @@ pub(crate) struct ActiveFailover {
 impl ActiveFailover {
     /// Out of date while the agent is stopped.
     pub(crate) fn read_all(inbox: &Connection) -> rusqlite::Result<BTreeSet<Self>> {
-        Ok(note(inbox, ACTIVE)?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+        Ok(meta(inbox, META_KEY)?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
     }
 
     pub(crate) fn headline(&self) -> String {
@@ -33,7 +32,7 @@ impl ActiveFailover {
     }
 }
 
-/// A place among a destination's messages of one urgency.
+/// A cursor into a destination's queue of one urgency.
 #[derive(Clone, Copy)]
 pub(crate) struct QueuePosition {
     pub(crate) due_ms: i64,
@@ -46,7 +45,7 @@ impl Default for QueuePosition {
     }
 }
 
-/// The destination that a message had before its first move. `None` if it has never moved.
+/// A message's destination before its first failover, if it had one.
 pub(crate) fn origin(
     inbox: &Connection,
     message_id: &MessageId,
@@ -70,10 +69,10 @@ impl Turn<'_> {
         if ActiveFailover::read_all(self)? == *active {
             return Ok(());
         }
-        set_note(self, ACTIVE, &serde_json::json!(active).to_string())
+        set_meta(self, META_KEY, &serde_json::json!(active).to_string())
     }
 
-    /// Whether a message has moved between two different vendor accounts, away from this destination's.
+    /// Whether a message has failed over from `destination` to a different vendor account.
     pub(in crate::store::inbox) fn has_left_account(
         &self,
         id: i64,
@@ -88,7 +87,6 @@ impl Turn<'_> {
         .exists(params![id, destination])
     }
 
-    /// The next due message of this urgency.
     pub(crate) fn due_after(
         &self,
         destination: &DestinationName,
@@ -110,7 +108,7 @@ impl Turn<'_> {
         .optional()
     }
 
-    /// Whether at least `count` messages of a destination would go before one with this urgency and due time.
+    /// Whether at least `count` messages of a destination precede this urgency and due time.
     pub(crate) fn has_messages_ahead(
         &self,
         destination: &DestinationName,
@@ -134,12 +132,12 @@ impl Turn<'_> {
         Ok(ahead as usize >= count)
     }
 
-    /// Whether no vendor can have this message. One that was ever in doubt does not qualify, even if a person has released it since.
+    /// Whether no vendor can have this message. False if it was ever in doubt, even after a release.
     pub(crate) fn was_never_received(&self, id: i64) -> rusqlite::Result<bool> {
         Ok(objection(self, id, Grounds::NeverRequested)?.is_none())
     }
 
-    /// Moves a message that [`Self::was_never_received`]. It keeps its id, and its place in the order.
+    /// Requires [`Self::was_never_received`]. The message keeps its id and queue position.
     pub(crate) fn fail_over(
         &self,
         waiting: &Waiting,

@@ -1,4 +1,4 @@
-//! Adds to the reasons for which a message waits for a person. [`Holds`] has their stored form.
+//! Puts messages on hold. [`Holds`] defines the stored form.
 
 use rusqlite::{Connection, params};
 
@@ -8,12 +8,11 @@ use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{Record, Turn, records};
 
 impl Record {
-    /// Empty unless the message is HELD or PARKED.
     pub(crate) fn holds(&self) -> Holds<'_> {
         Holds::parse(self.reason.as_deref().filter(|_| matches!(self.status, Status::Held | Status::Parked)))
     }
 
-    /// The holds that an ERROR had at the agent from which it was reassigned. They apply again if it turns out not to have been sent.
+    /// The holds that an ERROR had at its previous agent. They apply again if it is settled as not sent.
     pub(crate) fn dormant_holds(&self) -> Holds<'_> {
         let reasons = Holds::parse(self.reason.as_deref().filter(|_| self.status == Status::Error));
         let is_reassigned = reasons.has(ReasonCode::Reassigned);
@@ -22,7 +21,6 @@ impl Record {
 }
 
 impl Holds<'_> {
-    /// The status of a waiting message with these holds.
     pub(crate) fn status(&self) -> Status {
         match self.iter().any(|reason| reason.code.is_hold()) {
             true => Status::Held,
@@ -37,7 +35,7 @@ pub fn on_hold(inbox: &Connection) -> rusqlite::Result<u32> {
     inbox.query_row("SELECT count(*) FROM inbox WHERE status = 'HELD'", [], |row| row.get(0))
 }
 
-/// The next HELD messages after a row, among which those with this hold are kept. `None` after the last one.
+/// Reads the next page of HELD messages and returns those with this hold. Advances `after`. `None` at the end.
 pub(crate) fn held_for(
     inbox: &Connection,
     code: ReasonCode,
@@ -68,7 +66,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// The same for one message, without a statement about whether it may have been sent.
+    /// Like [`Turn::hold`] for one message, but never records doubt.
     pub(crate) fn add_holds(&self, id: i64, more: &Holds<'_>) -> rusqlite::Result<()> {
         let Some(record) = records(self, &[id])?.pop().filter(|record| record.status.is_waiting()) else {
             return Ok(());

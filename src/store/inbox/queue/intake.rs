@@ -1,4 +1,4 @@
-//! Taking messages over from an outbox. A copy of a known message is absorbed; other content under a known key is held.
+//! Ingests messages from an outbox. A duplicate is ignored, and a key conflict is HELD.
 
 use rusqlite::{Connection, OptionalExtension, params};
 
@@ -13,27 +13,27 @@ use crate::store::inbox::actions::event_group::conflict_id;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{Turn, predates_adoption};
 
-/// A message that a relay hands over.
+/// A message to ingest.
 #[derive(Clone, Debug)]
 pub struct Arrival {
     /// The message, with its destination.
     pub message: Message,
-    /// How its life with the agent begins.
+    /// Its initial status.
     pub initial: InitialStatus,
 }
 
-/// The first state of a message.
+/// The status of a message at ingest, with the reason.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum InitialStatus {
     /// PENDING.
     Wait,
-    /// It can never be sent: PARKED.
+    /// PARKED: it cannot be sent.
     Park(String),
-    /// It is not allowed: SKIPPED.
+    /// SKIPPED: a policy forbids it.
     Skip(String),
-    /// A person must look first: HELD.
+    /// HELD for an operator's review.
     Hold(String),
-    /// Its outbox knows how it has ended, and why: after `adopt`, or if another agent had it.
+    /// The outbox row already has a result, as in `adopt` or from another agent.
     Ended(Status, Option<String>),
 }
 
@@ -57,7 +57,7 @@ impl InitialStatus {
     }
 }
 
-/// The row that a dedup_key stands for already.
+/// The message that already has a dedup_key.
 pub(crate) struct Known {
     pub id: i64,
     pub message_id: MessageId,
@@ -65,7 +65,7 @@ pub(crate) struct Known {
 }
 
 impl Turn<'_> {
-    /// Takes a message over, and tells under which id it is known from now on. Doing it twice is safe.
+    /// Ingests a message, and returns its id in the inbox. Idempotent.
     pub fn take_over(&self, source: &str, arrival: &Arrival) -> rusqlite::Result<MessageId> {
         self.take_over_rendered(source, arrival, None)
     }
@@ -83,7 +83,7 @@ impl Turn<'_> {
             return Ok(message.message_id.clone());
         }
         let Some(known) = known_key(self, source, &message.dedup_key)? else {
-            // Its message id belongs to another message: it gets one of its own.
+            // The key is new, but the message id is taken.
             let message = Message { message_id: new_message_id(), ..message.clone() };
             self.insert(source, &message, initial, rendered)?;
             return Ok(message.message_id);
@@ -114,22 +114,22 @@ impl Turn<'_> {
             other.message_id = new_message_id();
             self.insert(source, &other, initial, rendered)?;
         }
-        // The same conflict may have come, and been released, in the history that a restore has lost.
+        // A restore may have lost an earlier ingest and release of this conflict.
         if predates_adoption(self, known.id)? {
             self.add_doubt(self.last_row()?, Cause::Unrecorded)?;
         }
         Ok(other.message_id)
     }
 
-    /// The message is known. The relay tells the row how it stands.
+    /// Handles a duplicate. The relay writes the known message's status back to the new row.
     fn absorb(&self, known: Known, initial: &InitialStatus) -> rusqlite::Result<MessageId> {
         if let InitialStatus::Ended(status, reason) = initial {
-            self.believe(known.id, *status, reason.as_deref())?;
+            self.apply_outbox_result(known.id, *status, reason.as_deref())?;
         }
         Ok(known.message_id)
     }
 
-    /// False if its dedup_key or message id is known.
+    /// False if the dedup_key or message id exists.
     fn insert(
         &self,
         source: &str,
@@ -186,7 +186,7 @@ impl Turn<'_> {
             self.count(&message.destination, status.as_str(), 1);
         }
         if let InitialStatus::Hold(_) | InitialStatus::Ended(..) = initial {
-            // An outbox row has no other place for doubt than its reason.
+            // An outbox row can record doubt only in its reason.
             if reason::code(initial.reason()).is_some_and(ReasonCode::implies_doubt) {
                 self.add_doubt(id, Cause::Unrecorded)?;
             }
@@ -218,7 +218,7 @@ pub(crate) fn known_key(
         .optional()
 }
 
-/// When a message is tried first. One that is wanted at once is due now, whatever the program's clock said.
+/// An unscheduled message is due at once, even if the application's clock is ahead.
 fn first_due_ms(message: &Message, now_ms: i64) -> i64 {
     if message.not_before_ms > message.created_at_ms {
         message.not_before_ms
@@ -227,7 +227,7 @@ fn first_due_ms(message: &Message, now_ms: i64) -> i64 {
     }
 }
 
-/// As the outbox makes them: time, then random bits.
+/// Generates an id in the outbox's format: time, then random bits.
 pub fn new_message_id() -> MessageId {
     MessageId::new(format!("ow-{:011x}{}", wall_ms(), fingerprint::random::<8>()))
 }

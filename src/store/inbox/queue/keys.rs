@@ -3,17 +3,16 @@
 use rusqlite::{Connection, params};
 
 use crate::model::message::MessageId;
-use crate::store::inbox::{Turn, note};
+use crate::store::inbox::{Turn, meta};
 
 /// Precedes the hex digits of a key that is not UTF-8 text.
 pub(crate) const BINARY_KEY_PREFIX: &str = "not-utf8:";
 
-/// Whether release 0.1.0 may have replaced such keys of this source with message ids.
+/// Whether release 0.1.0 may have replaced this source's non-UTF-8 keys with message ids.
 pub(crate) fn has_lost_keys(inbox: &Connection, source: &str) -> rusqlite::Result<bool> {
-    Ok(note(inbox, &format!("lost keys {source}"))?.is_some())
+    Ok(meta(inbox, &format!("lost keys {source}"))?.is_some())
 }
 
-/// The next rows of a source in the order of their keys.
 pub(crate) fn by_key_after(
     inbox: &Connection,
     source: &str,

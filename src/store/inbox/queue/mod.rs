@@ -1,4 +1,4 @@
-//! A message from intake to its outcome: deduplication, scheduling, claims and status changes.
+//! A message from ingest to outcome: deduplication, scheduling, claims and status changes.
 
 pub(super) mod behind;
 pub(super) mod changes;

@@ -1,5 +1,5 @@
-//! What is sent for a message. `payload` and `class` stay as the producer wrote them, because fingerprints and shared outboxes
-//! compare them, and because a release renders them again.
+//! The rendered form of a message, which is sent. `payload` and `class` stay as the application wrote them, because fingerprints
+//! and shared outboxes compare them, and a release renders them again.
 
 use rusqlite::{Connection, params};
 
@@ -8,7 +8,6 @@ use crate::model::message::{Class, Message};
 use crate::store::db::NamedRow;
 use crate::store::inbox::{MESSAGE, Turn, message};
 
-/// The columns that [`read`] needs.
 pub(super) const RENDERED: &str =
     "rendered_payload, coalesce(rendered_class, class) AS rendered_class, message_type";
 
@@ -34,13 +33,12 @@ pub(in crate::store::inbox) fn apply(rendered: Option<&Rendered>, input: Message
 }
 
 impl Turn<'_> {
-    /// The message as its producer wrote it, with its current destination.
+    /// The unrendered message, with its current destination.
     pub(crate) fn input(&self, id: i64) -> rusqlite::Result<Message> {
         self.prepare_cached(&format!("SELECT {MESSAGE} FROM inbox WHERE id = ?1"))?
             .query_row([id], |row| message(&NamedRow::new(row)?))
     }
 
-    /// The message as its destination gets it.
     pub(crate) fn outgoing(&self, id: i64) -> rusqlite::Result<Message> {
         self.prepare_cached(&format!("SELECT {MESSAGE}, {RENDERED} FROM inbox WHERE id = ?1"))?.query_row(
             [id],

@@ -1,5 +1,5 @@
-//! When a message may go. `not_before_ms` is the only lasting answer, so whoever moves a message in time changes that column. `due_ms`
-//! adds the agent's own waits, such as a backoff, and can be derived again at any time.
+//! Send times. `not_before_ms` is authoritative, so every reschedule changes that column. `due_ms` adds the agent's own delays,
+//! such as a backoff, and can always be derived again.
 
 use rusqlite::{Result, params};
 
@@ -8,17 +8,16 @@ use crate::model::reason::ReasonCode;
 use crate::store::inbox::actions::requests::RESCHEDULE;
 use crate::store::inbox::{By, Move, Turn};
 
-/// A message counts as scheduled only if its time is after its creation. Any other time comes from the producer's clock.
+/// An earlier `not_before_ms` only reflects the application's clock, and means "at once".
 const IS_SCHEDULED: &str = "not_before_ms > created_at_ms";
 
-/// The assignment that ends a message's waits. `unscheduled` is the SQL for the due time of a message without a schedule.
+/// SQL that clears the agent's delays. `unscheduled` is the SQL for an unscheduled message's due time.
 fn reset_due(unscheduled: &str) -> String {
     format!("due_ms = iif({IS_SCHEDULED}, not_before_ms, {unscheduled})")
 }
 
 impl Turn<'_> {
-    /// Forgets the waits that the agent itself has set: they were measured by a clock that has changed since, or their
-    /// cause is gone. Whatever still has to wait is told so again when its turn comes.
+    /// Clears the agent's delays, after a clock change or a restart. Those still needed are set again when the message is due.
     pub fn forget_waits(&self) -> Result<usize> {
         self.execute(
             &format!(
@@ -29,7 +28,7 @@ impl Turn<'_> {
         )
     }
 
-    /// Ends the waits that a source's messages have for this reason.
+    /// Clears the delays with this reason code in one source.
     pub(in crate::store::inbox) fn end_waits(&self, source: &str, code: ReasonCode) -> Result<()> {
         let sql = format!(
             "UPDATE inbox SET {}, reason = NULL WHERE status = 'PENDING' AND +source = ?1 AND reason GLOB ?2 || ':*'",
@@ -38,12 +37,12 @@ impl Turn<'_> {
         self.execute(&sql, params![source, code.as_str(), self.now_ms]).map(drop)
     }
 
-    /// Gives a released message its old place in the order. Releasing it ahead of its time reschedules it to now.
+    /// Restores a released message's queue position. With `at_once`, a future send time becomes now.
     pub(in crate::store::inbox) fn schedule_release(&self, release: &Move, by: &By) -> Result<()> {
         let is_early = format!("SELECT 1 FROM inbox WHERE id = ?1 AND {IS_SCHEDULED} AND not_before_ms > ?2");
         if release.at_once && self.prepare_cached(&is_early)?.exists([release.id, self.now_ms])? {
             self.set_send_time(release.id, self.now_ms)?;
-            // As a numbered change with this audit entry, the new time reaches the outbox.
+            // The change number and audit entry make the relay write the new time back.
             self.prepare_cached("UPDATE inbox SET change = ?2, updated_at_ms = ?3 WHERE id = ?1")?
                 .execute([release.id, self.next_change(), self.now_ms])?;
             let by = By { who: by.who.clone(), did: RESCHEDULE, note: None };
@@ -57,8 +56,8 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Applies the time of a reschedule, where a past time means at once. Advertising expires on the day after its time, so it gets the
-    /// present instead. An untrusted clock may be far ahead and would delay the message, so the time of ingestion stands in for it.
+    /// Applies a reschedule, where a past time means at once. Advertising expires the day after its send time, so a past time becomes
+    /// now, or the time of ingest if the clock is untrusted and may be far ahead.
     pub(in crate::store::inbox) fn set_requested_time(&self, id: i64, requested_ms: i64) -> Result<()> {
         let not_before_ms = self
             .prepare_cached(
@@ -68,7 +67,7 @@ impl Turn<'_> {
         self.set_send_time(id, not_before_ms)
     }
 
-    /// Also corrects a creation time that a producer's fast clock has put in the future, which would hide the schedule.
+    /// Also corrects a future creation time from an application's fast clock, which would hide the schedule.
     pub(in crate::store::inbox) fn set_send_time(&self, id: i64, not_before_ms: i64) -> Result<()> {
         self.prepare_cached(
             "UPDATE inbox SET not_before_ms = ?2, due_ms = max(?2, ?3), created_at_ms = min(created_at_ms, ?3) WHERE id = ?1",

@@ -1,4 +1,4 @@
-//! What a write has learned that the dispatcher must act on, in the same turn.
+//! Notifications from a write to the dispatcher, which handles them in the same turn.
 
 use std::time::Duration;
 
@@ -8,11 +8,9 @@ use crate::store::inbox::Turn;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Signal {
-    /// A message that was requested at that time has been delivered.
     Delivered {
         requested_ms: i64,
     },
-    /// A message that was requested at that time has failed because of the account.
     AccountTrouble {
         requested_ms: i64,
         reason: String,
@@ -22,7 +20,6 @@ pub(crate) enum Signal {
         id: i64,
         kind: String,
     },
-    /// The recipient of this message has opted out.
     OptedOut {
         id: i64,
         scope: OptOut,

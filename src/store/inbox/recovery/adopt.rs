@@ -1,4 +1,4 @@
-//! What `adopt` does to the inbox: it takes in what the outboxes know, and puts the messages that still wait on hold.
+//! The inbox's part of `adopt`: imports the state of outbox rows, and holds the waiting messages.
 
 use rusqlite::{Connection, params};
 
@@ -16,11 +16,10 @@ pub const MAY_BE_SENT: &str = "ADOPTED: another agent, or this one before a rest
 pub(crate) const NOT_SENT: &str =
     "ADOPTED: it was waiting when the databases were restored, and has not been sent";
 
-/// A row of an outbox that is being adopted.
 pub(crate) struct AdoptedRow {
     pub(crate) message: Message,
     pub(crate) state: RowState,
-    /// The backup had this very row, so the history that is lost knew it by the same id.
+    /// The row is from the backup, so any send since then used the same message id.
     pub(crate) is_from_backup: bool,
 }
 
@@ -36,25 +35,25 @@ pub(crate) enum RowState {
 /// How far the inbox is trusted about the rows of one outbox.
 #[derive(Clone, Copy)]
 pub(crate) struct Knowledge {
-    /// The state of the messages that it has is current, unless they are in doubt.
+    /// The inbox's state of known messages is up to date, unless they are in doubt.
     pub(crate) is_current: bool,
     /// A new row that was created after this time, and that the inbox lacks, was never sent.
     pub(crate) complete_after_ms: Option<i64>,
 }
 
-/// The next messages after that row that wait, for whatever reason; of one source, or of all.
+/// The next PENDING, HELD and PARKED rows after `after`, of one source or of all.
 pub fn unfinished(
     inbox: &Connection,
     source: Option<&str>,
     after: i64,
-    most: u32,
+    limit: u32,
 ) -> rusqlite::Result<Vec<i64>> {
     inbox
         .prepare_cached(
             "SELECT id FROM inbox WHERE id > ?1 AND status IN ('PENDING', 'PARKED', 'HELD') AND source = coalesce(?2, source)
               ORDER BY id LIMIT ?3",
         )?
-        .query_map(params![after, source, most], |row| row.get(0))?
+        .query_map(params![after, source, limit], |row| row.get(0))?
         .collect()
 }
 
@@ -64,7 +63,7 @@ pub(crate) fn last_adoption_ms(inbox: &Connection) -> rusqlite::Result<Option<i6
 }
 
 impl Turn<'_> {
-    /// Adds what an outbox row knows to the inbox: its key, its result, its holds and its erasure.
+    /// Imports an outbox row's key, result, holds and erasure.
     pub(crate) fn adopt_row(
         &self,
         source: &str,
@@ -87,7 +86,7 @@ impl Turn<'_> {
                     && !is_ingested;
                 self.add_holds(id, &Holds::parse(Some(holds)))?;
                 self.hold_for_restore(id, !is_new)?;
-                // It may repeat an insert that was lost, and that was sent under another id.
+                // It may repeat a lost insert that was sent under another id.
                 let has_new_id = !(*is_ingested || row.is_from_backup)
                     && trace::generated_at_ms(&row.message.message_id).is_some();
                 if has_new_id && id > last_known { self.lose_trace(id) } else { Ok(()) }
@@ -125,7 +124,6 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Settles the messages in doubt for which reports are stored already.
     pub(crate) fn settle_by_stored_reports(&self) -> rusqlite::Result<()> {
         let mut after = 0;
         while let Some(id) = self.next_in_doubt(after)? {
@@ -136,8 +134,8 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// An outbox knows how a message has ended. Believes it if that is news; what is being sent right now has its own end.
-    pub(in crate::store::inbox) fn believe(
+    /// Applies the result in an outbox row, if the transition is allowed. A message in flight gets its own outcome instead.
+    pub(in crate::store::inbox) fn apply_outbox_result(
         &self,
         id: i64,
         ended: Status,

@@ -1,7 +1,7 @@
-//! Whether this is the inbox that the agent wrote last, or a copy of it. A copy does not know what was sent since.
+//! Detects a copied or restored inbox, which lacks the record of later sends.
 //!
-//! A witness beside the state folder remembers the agent's id and the number of its last turn. An inbox that does not fit is
-//! marked as held, with the reason. From then on nothing is taken over or sent until `adopt`.
+//! The *witness*, a file beside the state directory, has the agent's id and last turn. If the inbox does not match it, nothing is
+//! ingested or sent until `adopt`.
 
 use std::fs::File;
 use std::io;
@@ -13,28 +13,27 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::fingerprint::random;
 use crate::store::db::{self, DbError};
-use crate::store::inbox::{Inbox, Turn, doubt, note, set_note};
+use crate::store::inbox::{Inbox, Turn, doubt, meta, set_meta};
 
-/// The witness: three lines with the last turn, the agent's id and the machine's. A copy of the state folder does not take it
-/// along.
+/// The witness file: the last turn, the agent's id and the machine's id, one per line. A copy of the state directory omits it.
 #[derive(Debug)]
 pub struct Witness {
     file: File,
 }
 
-/// Where `inbox.db` lies.
+/// The path of `inbox.db`.
 pub fn path(state_dir: &Path) -> PathBuf {
     state_dir.join("inbox/inbox.db")
 }
 
-/// Where a state folder's witness lies.
+/// The directory of the witness file.
 pub fn witness_dir(state_dir: &Path) -> PathBuf {
-    // A slash at the end of the setting must not put it inside.
+    // A trailing slash must not put it inside the state directory.
     db::beside(&state_dir.components().collect::<PathBuf>(), "-witness")
 }
 
 impl Witness {
-    /// Opens it. If there is none, it is made empty, and fits no inbox.
+    /// Opens the file, or creates an empty one, which matches no inbox.
     pub fn open(state_dir: &Path) -> io::Result<Self> {
         let dir = witness_dir(state_dir);
         let open = || {
@@ -49,14 +48,14 @@ impl Witness {
         Ok(Self { file: open().map_err(named)? })
     }
 
-    /// For commands that run as root, which must not create it.
+    /// For commands that run as root, which must not create the file.
     pub(crate) fn open_to_read(state_dir: &Path) -> io::Result<Self> {
         Ok(Self { file: File::open(witness_dir(state_dir).join("witness"))? })
     }
 
     /// Whether an inbox with this agent and turn is the one that was written last on this machine.
     pub(crate) fn confirms(&self, agent: &str, turn: i64) -> bool {
-        matches!(self.doubt(agent, turn), Ok(None))
+        matches!(self.mismatch(agent, turn), Ok(None))
     }
 
     /// Whether this agent has committed a later turn on this machine.
@@ -64,7 +63,7 @@ impl Witness {
         self.confirms(agent, i64::MAX) && !self.confirms(agent, turn)
     }
 
-    /// Begins anew, for this agent.
+    /// Rewrites and syncs the file for this agent and turn.
     pub fn begin(&self, agent: &str, turn: i64) -> io::Result<()> {
         let text = format!("{turn:020}\n{agent}\n{}\n", machine());
         self.file.set_len(0)?;
@@ -72,13 +71,12 @@ impl Witness {
         self.file.sync_all()
     }
 
-    /// Remembers the turn that was just committed. Not synced: a witness that knows less does no harm.
+    /// Records a committed turn. Not synced, because a witness that lags is harmless.
     pub(in crate::store::inbox) fn saw(&self, turn: i64) {
         let _ = self.file.write_all_at(format!("{turn:020}").as_bytes(), 0);
     }
 
-    /// What speaks against an inbox, if anything.
-    fn doubt(&self, agent: &str, turn: i64) -> io::Result<Option<&'static str>> {
+    fn mismatch(&self, agent: &str, turn: i64) -> io::Result<Option<&'static str>> {
         let mut bytes = vec![0; self.file.metadata()?.len().min(4096) as usize];
         self.file.read_exact_at(&mut bytes, 0)?;
         let text = String::from_utf8_lossy(&bytes);
@@ -97,12 +95,12 @@ impl Witness {
     }
 }
 
-/// The system's own id. A well-made clone of a machine has another one.
+/// The machine id, which differs on a properly prepared clone.
 pub(crate) fn machine() -> String {
     std::fs::read_to_string("/etc/machine-id").unwrap_or_default().trim().to_owned()
 }
 
-/// An id for an agent: readable, and never given twice.
+/// Generates a readable, unique agent id.
 pub fn new_agent_id(state_dir: &Path) -> String {
     let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
     format!("{host}:{}:{}", state_dir.display(), random::<8>()).replace('\n', " ")
@@ -113,22 +111,21 @@ pub fn agent_id(inbox: &Connection) -> rusqlite::Result<String> {
     inbox.prepare_cached("SELECT value FROM meta WHERE key = 'agent'")?.query_row([], |row| row.get(0))
 }
 
-/// Gives the agent its id, or another one. Every outbox is a stranger's then, until it is bound anew.
+/// Sets the agent's id. Outboxes bound to a previous id must be bound again.
 pub fn set_agent_id(inbox: &Connection, id: &str) -> rusqlite::Result<()> {
-    set_note(inbox, "agent", id)
+    set_meta(inbox, "agent", id)
 }
 
-/// Where an agent runs: on which machine, in which of its boots, and with which file. On one place, the lock of the state folder lets
-/// one agent run at a time.
+/// Identifies the boot and the inbox file. The state directory's lock allows only one agent at a time with the same value.
 fn running_place(inbox: &Connection) -> String {
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
     let (device, inode) = inbox.path().and_then(|path| db::place(Path::new(path))).unwrap_or_default();
     format!("{}-{device:x}-{inode:x}", boot.trim())
 }
 
-/// Why nothing is taken over or sent until `adopt`; None if all is well.
+/// Why ingest and sending are suspended until `adopt`, if they are.
 pub fn needs_adopt(inbox: &Connection) -> rusqlite::Result<Option<String>> {
-    note(inbox, "held")
+    meta(inbox, "held")
 }
 
 /// Whether a row existed at the last `adopt` that followed a loss of history. A failover or a resend of it may then be missing.
@@ -138,28 +135,26 @@ pub(crate) fn predates_adoption(inbox: &Connection, id: i64) -> rusqlite::Result
         .exists([id])
 }
 
-/// Marks an inbox as a copy: its open messages are in doubt, and nothing is taken over or sent until `adopt`. The first reason stays.
-/// Returns whether this is the first.
+/// Puts open messages in doubt, and suspends ingest and sending until `adopt`. If already marked, keeps the reason and returns false.
 pub fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bool> {
     if needs_adopt(inbox)?.is_some() {
         return Ok(false);
     }
     // The doubt comes first, because the caller may have no transaction.
     doubt::doubt_all(inbox)?;
-    set_note(inbox, "held", why).map(|()| true)
+    set_meta(inbox, "held", why).map(|()| true)
 }
 
 /// A key in `meta` until `adopt`, and in `outbox_meta`. The two files of one restore have the same value.
 pub(crate) const RESTORE_TOKEN: &str = "restore";
 
 pub(crate) fn restore_token(inbox: &Connection) -> rusqlite::Result<Option<String>> {
-    note(inbox, RESTORE_TOKEN)
+    meta(inbox, RESTORE_TOKEN)
 }
 
-/// Returns the new token.
 pub(crate) fn set_restore_token(inbox: &Connection) -> rusqlite::Result<String> {
     let token = random::<8>();
-    set_note(inbox, RESTORE_TOKEN, &token).map(|()| token)
+    set_meta(inbox, RESTORE_TOKEN, &token).map(|()| token)
 }
 
 /// What the witness has confirmed about the inbox that a restore replaced and merged. It is stored until `adopt`.
@@ -167,7 +162,7 @@ pub(crate) fn set_restore_token(inbox: &Connection) -> rusqlite::Result<String> 
 pub(crate) struct Witnessed {
     pub(crate) agent: String,
     pub(crate) turn: i64,
-    /// That inbox had every message that was created later than this and that the agent has ingested.
+    /// The replaced inbox had every ingested message that was created after this time.
     pub(crate) complete_after_ms: i64,
     /// The backup was an earlier state of that inbox, so no history is missing.
     pub(crate) continues_backup: bool,
@@ -177,16 +172,16 @@ impl Witnessed {
     const KEY: &str = "witnessed";
 
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
-        Ok(note(inbox, Self::KEY)?.and_then(|json| serde_json::from_str(&json).ok()))
+        Ok(meta(inbox, Self::KEY)?.and_then(|json| serde_json::from_str(&json).ok()))
     }
 
     pub(crate) fn store(&self, inbox: &Connection) -> rusqlite::Result<()> {
-        set_note(inbox, Self::KEY, &serde_json::json!(self).to_string())
+        set_meta(inbox, Self::KEY, &serde_json::json!(self).to_string())
     }
 
-    /// For a copy of a restored inbox, about which the witness has said nothing.
+    /// For a copy of a restored inbox, to which the witness's confirmation does not apply.
     pub(crate) fn revoke(inbox: &Connection) -> rusqlite::Result<()> {
-        if note(inbox, Self::KEY)?.is_some() {
+        if meta(inbox, Self::KEY)?.is_some() {
             doubt::doubt_all(inbox)?;
             inbox.execute("DELETE FROM meta WHERE key = ?1", [Self::KEY])?;
         }
@@ -195,10 +190,10 @@ impl Witnessed {
 }
 
 impl Inbox {
-    /// At the start of an agent: compares the inbox with its witness, and keeps the witness up to date from now on.
+    /// At startup: compares the inbox with its witness, which every later commit updates.
     pub fn compare_with(&mut self, witness: Witness) -> Result<(), DbError> {
         let compare = || {
-            let doubt = witness.doubt(&agent_id(&self.connection)?, self.last.turn);
+            let doubt = witness.mismatch(&agent_id(&self.connection)?, self.last.turn);
             if let Some(doubt) = doubt.map_err(|error| db::other(format!("witness file: {error}")))? {
                 mark_as_copy(&self.connection, doubt)?;
             }
@@ -217,36 +212,35 @@ impl Inbox {
 }
 
 impl Turn<'_> {
-    /// Gives this start of the agent a name, and returns those of the last starts, too. A shared outbox remembers the last one that
-    /// it has seen. A copy of the agent does not know it.
+    /// Adds an id for this run, and returns the recent ones. A shared outbox stores the last id it saw, which a copy of the agent lacks.
     pub fn begin_run(&self) -> rusqlite::Result<Vec<String>> {
-        const KEPT: usize = 100; // a failover can forget some
-        let before = note(self, "runs")?;
+        const KEPT: usize = 100; // a database failover can revert to an older id
+        let before = meta(self, "runs")?;
         let mut runs: Vec<String> =
             before.iter().flat_map(|runs| runs.split(' ')).map(str::to_owned).collect();
         runs.push(format!("{}/{}", running_place(self), random::<8>()));
         runs.drain(..runs.len().saturating_sub(KEPT));
-        set_note(self, "runs", &runs.join(" "))?;
+        set_meta(self, "runs", &runs.join(" "))?;
         Ok(runs)
     }
 
-    /// After `adopt`: messages flow again. The witness begins anew before the commit: if that fails, they do not fit, and stay held.
+    /// Resumes sending after `adopt`. The witness is rewritten first, so a failed commit leaves the inbox suspended.
     pub fn clear_copy_mark(&self) -> rusqlite::Result<()> {
         if !Witnessed::read(self)?.is_some_and(|witnessed| witnessed.continues_backup) {
-            set_note(self, "adopted up to", &self.last_row()?.to_string())?;
+            set_meta(self, "adopted up to", &self.last_row()?.to_string())?;
         }
         self.resume_sending()
     }
 
-    /// The same for an inbox that has its whole history.
+    /// Like [`Turn::clear_copy_mark`], for an inbox with a complete history.
     pub(super) fn resume_sending(&self) -> rusqlite::Result<()> {
         if let Some(witness) = self.witness {
             let begun = witness.begin(&agent_id(self)?, self.number());
             begun.map_err(|error| db::other(format!("cannot write the witness file: {error}")))?;
         }
-        self.remove_note("held")?;
-        self.remove_note(Witnessed::KEY)?;
-        self.remove_note(RESTORE_TOKEN)?;
+        self.remove_meta("held")?;
+        self.remove_meta(Witnessed::KEY)?;
+        self.remove_meta(RESTORE_TOKEN)?;
         self.finish_tracing()?;
         super::moving::FinalMark::remove(self)
     }
@@ -260,7 +254,7 @@ mod tests {
     fn a_witness_fits_only_the_inbox_that_its_agent_wrote_last() {
         let folder = tempfile::tempdir().expect("a folder");
         let witness = Witness::open(&folder.path().join("state/")).expect("made");
-        let fits = |agent, turn| witness.doubt(agent, turn).expect("read").is_none();
+        let fits = |agent, turn| witness.mismatch(agent, turn).expect("read").is_none();
         assert!(!fits("a", 0), "there was none");
         witness.begin("a", 5).expect("written");
         witness.saw(7);

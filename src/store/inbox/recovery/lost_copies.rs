@@ -8,9 +8,9 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::actions::event_group::{Lineage, copy_id};
 use crate::store::inbox::actions::resend::possibly_repeated;
-use crate::store::inbox::{By, Turn, is_retained, named, note, records, set_note};
+use crate::store::inbox::{By, Turn, is_retained, meta, named, records, set_meta};
 
-/// A key in `meta`, which exists while a search is under way.
+/// A key in `meta` during a search.
 const KEY: &str = "copy search";
 const PAGE: usize = 64;
 
@@ -35,11 +35,11 @@ impl Turn<'_> {
     }
 
     fn copy_search(&self) -> rusqlite::Result<Option<Search>> {
-        Ok(note(self, KEY)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
+        Ok(meta(self, KEY)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
     }
 
     fn store_copy_search(&self, search: &Search) -> rusqlite::Result<()> {
-        set_note(self, KEY, &serde_json::json!(search).to_string())
+        set_meta(self, KEY, &serde_json::json!(search).to_string())
     }
 
     fn search_page(&self, mut search: Search) -> rusqlite::Result<()> {

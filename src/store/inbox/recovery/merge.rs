@@ -1,5 +1,5 @@
-//! Merges the messages of a replaced inbox, attached as `replaced`, into a restored one. Either can be the stale one, so the copy that
-//! has come further wins: a result, a cancellation or an erasure beats waiting.
+//! Merges the messages of a replaced inbox (`theirs`, attached as `replaced`) into a restored one (`ours`). Either can be stale,
+//! so the more advanced state wins: a result, a cancellation or an erasure beats waiting.
 //!
 //! The merge leaves the table `replaced.merged`, which maps the rows and ids of one file to the other for the tables that refer to them.
 
@@ -16,9 +16,8 @@ use crate::store::inbox::admin::sources::IS_SHARED;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::privacy::erase::early_mark;
 use crate::store::inbox::shared::hand_back::IS_NO_TOMBSTONE;
-use crate::store::inbox::{Inbox, Turn, known_key, new_message_id, set_note};
+use crate::store::inbox::{Inbox, Turn, known_key, new_message_id, set_meta};
 
-/// What is known about the replaced inbox.
 #[derive(Clone, Copy)]
 pub(crate) struct Trust {
     /// It is intact, and the witness confirms that it is the last one that was written here.
@@ -31,7 +30,6 @@ pub(crate) struct Trust {
     pub(crate) is_same_move: bool,
 }
 
-/// A message in one of the two files.
 struct Stored {
     id: i64,
     message_id: MessageId,
@@ -43,7 +41,7 @@ struct Stored {
     updated_at_ms: i64,
     is_wiped: bool,
     has_ordering_key: bool,
-    /// The other columns that can change.
+    /// The other mutable columns, concatenated for comparison.
     rest: String,
     doubt: Option<String>,
 }
@@ -89,14 +87,13 @@ impl Stored {
 }
 
 impl Inbox {
-    /// `outbox` is the backup's own.
+    /// `outbox` is the backup's `outbox.db`.
     pub(crate) fn attach_for_merge(&self, replaced: &Path, outbox: &Path) -> rusqlite::Result<()> {
         self.connection.execute("ATTACH ?1 AS replaced", [replaced.to_string_lossy()])?;
         self.connection.execute("ATTACH ?1 AS backup", [outbox.to_string_lossy()]).map(drop)
     }
 
-    /// Whether the backup knows something that the replaced file would know too if it were a later state of it. The witness cannot
-    /// tell, if it was reverted together with that file.
+    /// Whether the backup has history that the replaced file lacks. The witness cannot detect this if it was reverted with that file.
     pub(crate) fn has_forked(&self) -> rusqlite::Result<bool> {
         self.connection.query_row(
             "SELECT EXISTS (SELECT 1 FROM main.inbox AS ours JOIN replaced.inbox AS theirs USING (id)
@@ -136,8 +133,8 @@ impl Turn<'_> {
         Ok(changed)
     }
 
-    /// Copies the row ?1 to the row ?2, with the id ?3, the key ?4 and the change number ?5. A claim is no event, so a message in flight
-    /// arrives as PENDING.
+    /// SQL that copies row ?1 to row ?2, with message id ?3, key ?4 and change number ?5. SENDING is inserted as PENDING, because
+    /// a claim must not produce an event.
     fn copy_statement(&self) -> rusqlite::Result<String> {
         let columns: String = self.query_row(
             "SELECT group_concat(name) FROM pragma_table_info('inbox', 'main')
@@ -202,8 +199,8 @@ impl Merger<'_> {
         self.turn.prepare_cached(&sql)?.query_row([source, key], Stored::read).optional()
     }
 
-    /// A row with their key that the backup's agent had not ingested yet, and may have sent in the history that is lost: its message id,
-    /// and whether it has their content.
+    /// The backup's outbox row with this key, which was not yet ingested and may have been sent in the lost history. Returns its
+    /// message id, and whether its content matches.
     fn row_in_backup(&self, theirs: &Stored) -> rusqlite::Result<Option<(MessageId, bool)>> {
         if self.trust.continues_backup || theirs.source != self.own_source {
             return Ok(None);
@@ -235,7 +232,7 @@ impl Merger<'_> {
             .then_some(content))
     }
 
-    /// A message that only the replaced file has.
+    /// Adds a message that only the replaced file has.
     fn add(&self, theirs: &Stored, message_id: &MessageId, key: &str) -> rusqlite::Result<i64> {
         let id = self.turn.last_row()? + 1;
         self.copy(theirs, id, message_id, key)?;
@@ -250,7 +247,7 @@ impl Merger<'_> {
         Ok(id)
     }
 
-    /// A message that both files have. It keeps the id that the restored outbox knows.
+    /// Merges a message that both files have. It keeps the id that the restored outbox knows.
     fn combine(&self, ours: &Stored, theirs: &Stored) -> rusqlite::Result<bool> {
         let is_current = self.trust.continues_backup && ours.message_id == theirs.message_id;
         let has_changed = !ours.has_state_of(theirs);
@@ -294,7 +291,7 @@ impl Merger<'_> {
         Ok(())
     }
 
-    /// Doubt that an earlier restore caused is no longer that of the last one.
+    /// RESTORE means the latest restore, so an earlier one's doubt becomes UNRECORDED.
     fn copy_doubt(&self, theirs: &Stored, id: i64) -> rusqlite::Result<()> {
         if theirs.doubt.is_none() {
             return Ok(());
@@ -317,12 +314,12 @@ impl Merger<'_> {
             .prepare_cached("SELECT 1 FROM replaced.meta WHERE key = ?1")?
             .exists([early_mark(theirs.id)])?
         {
-            set_note(self.turn, &early_mark(id), "")?;
+            set_meta(self.turn, &early_mark(id), "")?;
         }
         Ok(())
     }
 
-    /// Removes from the merged message what one of its copies had lost.
+    /// Wipes the merged message as far as `wiped` was.
     fn wipe(&self, id: i64, wiped: &Stored) -> rusqlite::Result<()> {
         if !wiped.has_ordering_key {
             self.turn

@@ -7,16 +7,15 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use crate::store::db::DbError;
-use crate::store::inbox::{Inbox, Turn, note, set_note};
+use crate::store::inbox::{Inbox, Turn, meta, set_meta};
 
 const RETIRED: &str = "retired";
 const FINAL: &str = "final";
 
-/// Marks an inbox that sends nothing any more.
+/// Marks an inbox that no longer sends.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Retirement {
     pub(crate) agent: String,
-    /// The inbox's last turn.
     pub(crate) turn: i64,
 }
 
@@ -25,11 +24,11 @@ impl Retirement {
                                           here and run `onceward adopt --moved`";
 
     pub(crate) fn exists(inbox: &Connection) -> rusqlite::Result<bool> {
-        Ok(note(inbox, RETIRED)?.is_some())
+        Ok(meta(inbox, RETIRED)?.is_some())
     }
 
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
-        Ok(note(inbox, RETIRED)?.and_then(|json| serde_json::from_str(&json).ok()))
+        Ok(meta(inbox, RETIRED)?.and_then(|json| serde_json::from_str(&json).ok()))
     }
 
     pub(crate) fn remove(inbox: &Connection) -> rusqlite::Result<()> {
@@ -44,18 +43,18 @@ pub(crate) struct FinalMark {
     pub(crate) last_change: i64,
     /// The outbox files that belonged to the agent.
     pub(crate) sources: Vec<String>,
-    /// The old machine's id, and what its witness directory knew of each batch.
+    /// The old machine's id. `batch_witnesses` comes from its witness directory.
     pub(crate) machine: String,
     pub(crate) batch_witnesses: BTreeMap<String, String>,
 }
 
 impl FinalMark {
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
-        Ok(note(inbox, FINAL)?.and_then(|json| serde_json::from_str(&json).ok()))
+        Ok(meta(inbox, FINAL)?.and_then(|json| serde_json::from_str(&json).ok()))
     }
 
     pub(crate) fn store(&self, inbox: &Connection) -> rusqlite::Result<()> {
-        set_note(inbox, FINAL, &serde_json::json!(self).to_string())
+        set_meta(inbox, FINAL, &serde_json::json!(self).to_string())
     }
 
     pub(crate) fn remove(inbox: &Connection) -> rusqlite::Result<()> {
@@ -72,14 +71,14 @@ impl Inbox {
 impl Turn<'_> {
     pub(crate) fn retire(&self) -> rusqlite::Result<Retirement> {
         let retirement = Retirement { agent: crate::store::inbox::agent_id(self)?, turn: self.number() };
-        set_note(self, RETIRED, &serde_json::json!(retirement).to_string())?;
+        set_meta(self, RETIRED, &serde_json::json!(retirement).to_string())?;
         Ok(retirement)
     }
 
     /// The agent continues as the one that was retired. Holds and earlier doubts stay as they were.
     pub(crate) fn complete_move(&self) -> rusqlite::Result<()> {
         self.remove_restore_doubt(None)?;
-        // Doubt that came from the files that the restore replaced.
+        // Any remaining doubt came from the files that the restore replaced.
         let mut select = self.prepare("SELECT id FROM doubt CROSS JOIN inbox ON id = message WHERE cause <> 'RETRY' AND status = 'PENDING'")?;
         let in_doubt: Vec<i64> = select.query_map([], |row| row.get(0))?.collect::<rusqlite::Result<_>>()?;
         in_doubt.into_iter().try_for_each(|id| self.hold_for_restore(id, false))?;

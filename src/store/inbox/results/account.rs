@@ -1,4 +1,4 @@
-//! What is stored about the vendor account behind a destination: its trouble, its balance, and the cursors of its lists.
+//! The stored state of a destination's vendor account: trouble, balance, and the cursors for polling reports and opt-outs.
 
 use std::fmt;
 
@@ -29,7 +29,7 @@ pub(crate) struct Cursors {
     pub opt_out_cursor: Option<String>,
 }
 
-/// The balance that the vendor told last.
+/// The balance that the vendor last reported.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 pub struct AccountBalance {
@@ -70,7 +70,7 @@ pub(crate) struct AccountFacts {
 
 impl AccountFacts {
     pub(crate) fn read(inbox: &Connection, destination: &DestinationSettings) -> rusqlite::Result<Self> {
-        // Commands that only read do not migrate.
+        // Read-only commands do not migrate.
         if !inbox.table_exists(None, "vendor_account")? {
             return Ok(Self::default());
         }
@@ -96,13 +96,13 @@ impl AccountFacts {
     }
 }
 
-/// A URL may contain a token.
+/// Identifies the account. Hashed because its URL may contain a token.
 pub(in crate::store::inbox) fn hash(destination: &DestinationSettings) -> String {
     fingerprint::of_parts("", "", &destination.account())
 }
 
 impl Turn<'_> {
-    /// At the start: the stored state of a destination's account. That of a previous account is discarded.
+    /// At startup: loads the state of a destination's account, and discards that of a previous account.
     pub(crate) fn open_account(&self, destination: &DestinationSettings) -> rusqlite::Result<AccountState> {
         let key = [&destination.name, &hash(destination)];
         self.execute("DELETE FROM vendor_account WHERE destination = ?1 AND account <> ?2", key)?;

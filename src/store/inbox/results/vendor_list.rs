@@ -23,7 +23,7 @@ pub(crate) struct Unsettled {
     pub latest_ms: i64,
 }
 
-/// All ERRORs, the messages in doubt, and those of either kind that wait to be sent again.
+/// Messages in ERROR or in doubt, and those requeued from either state but not yet sent.
 pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> {
     let (requested, doubt) = (requested_ms(inbox)?, crate::store::inbox::doubt::cause_sql(inbox)?);
     inbox
@@ -41,7 +41,7 @@ pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> 
         .collect()
 }
 
-/// How many messages have this as our id or the vendor's.
+/// How many messages have `id` as their `message_id` or `vendor_ref`.
 pub(crate) fn owners(inbox: &Connection, id: &str) -> rusqlite::Result<u32> {
     inbox
         .prepare_cached("SELECT count(*) FROM inbox WHERE message_id = ?1 OR vendor_ref = ?1")?
@@ -49,8 +49,7 @@ pub(crate) fn owners(inbox: &Connection, id: &str) -> rusqlite::Result<u32> {
 }
 
 impl Turn<'_> {
-    /// Records that the vendor lists a message, which rules out sending it again, and moves it to SENT, FAILED or ERROR. Returns its
-    /// status afterwards.
+    /// Records that the vendor lists a message, which prevents sending it again, and moves it to `to`. Returns the resulting status.
     pub(crate) fn settle_listed(
         &self,
         message: &Unsettled,

@@ -22,7 +22,7 @@ const KEY_PREFIX: &str = "#handed-back:";
 /// A stored format. The reason of a HELD or PARKED message follows it.
 const REASON_PREFIX: &str = "GIVEN_AWAY: handed back. ";
 
-/// A message stays if its outbox row cannot carry something that this inbox knows.
+/// Skips a message whose state its outbox row cannot represent.
 fn give_up_sql() -> String {
     format!("
     UPDATE inbox SET status = 'CANCELLED', reason = ?3 || iif(status = 'PENDING', '', reason), change = ?5, updated_at_ms = ?6,
@@ -38,7 +38,7 @@ fn give_up_sql() -> String {
 }
 
 impl Turn<'_> {
-    /// Gives up the waiting messages of a source, and counts them. This is no result, so it has neither events nor tallies.
+    /// Gives up a source's waiting messages, and returns their number. This produces no events or tallies.
     pub(crate) fn give_up_unstarted(&self, source: &str, with_holds: bool) -> rusqlite::Result<usize> {
         if needs_adopt(self)?.is_some() || drift::is_suspended(self, source)? {
             return Ok(0);
@@ -75,16 +75,16 @@ impl Turn<'_> {
     }
 }
 
-/// Counts the messages that were given up after the change `told`, the last one that their outbox has applied.
-pub(crate) fn count_incomplete(inbox: &Connection, source: &str, told: i64) -> rusqlite::Result<u32> {
+/// Counts the hand-backs after `cursor`, the last change that the outbox has applied.
+pub(crate) fn count_incomplete(inbox: &Connection, source: &str, cursor: i64) -> rusqlite::Result<u32> {
     let sql = format!(
         "SELECT count(*) FROM inbox WHERE source = ?1 AND change > ?2 AND NOT {IS_NO_TOMBSTONE} AND recipient <> ''"
     );
-    inbox.query_row(&sql, params![source, told], |row| row.get(0))
+    inbox.query_row(&sql, params![source, cursor], |row| row.get(0))
 }
 
-/// The message that a tombstone stands for: PENDING, or HELD with its reason. `None` for any other record, and after redaction, which
-/// numbers the tombstone again.
+/// The message that a tombstone replaced: PENDING, or HELD with its reason. `None` for any other record, and after wiping, which
+/// gives the tombstone a new change number.
 pub(crate) fn original(tombstone: &Record) -> Option<Record> {
     let (_, key) = tombstone.message.dedup_key.strip_prefix(KEY_PREFIX)?.split_once(':')?;
     let (id, _) = tombstone.message.message_id.as_str().rsplit_once('#')?;

@@ -1,5 +1,4 @@
-//! Messages from outboxes that several agents share. Such a message may be sent only after its outbox has confirmed that it is this
-//! agent's; until then it is `behind`, like one whose turn has not come.
+//! Messages from shared outboxes. A bit in `inbox.behind` blocks each one until its outbox confirms that this agent owns it.
 
 use rusqlite::{Connection, params};
 
@@ -16,9 +15,8 @@ use crate::store::inbox::{Arrival, InitialStatus, Turn};
 /// Begins the reason of a message that is HELD because another agent may have sent it.
 pub const MAY_BE_SENT: &str = "MAY_BE_SENT:";
 
-/// Of these destinations, each with so many messages as it can send soon, those that have enough to do for now: half of that, so
-/// that not each message is fetched by itself.
-pub fn busy(inbox: &Connection, enough: &[(String, u32)], now_ms: i64) -> rusqlite::Result<Vec<String>> {
+/// The destinations that need no prefetch: paused, or with half of their prefetch size due, so that fetches come in batches.
+pub fn busy(inbox: &Connection, sizes: &[(String, u32)], now_ms: i64) -> rusqlite::Result<Vec<String>> {
     let mut count = inbox.prepare_cached(&format!(
         "SELECT (SELECT count(*) FROM (
                    SELECT 1 FROM inbox WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND due_ms <= ?2
@@ -29,42 +27,42 @@ pub fn busy(inbox: &Connection, enough: &[(String, u32)], now_ms: i64) -> rusqli
         open = DestinationCondition::Open.as_str(),
     ))?;
     let mut busy = Vec::new();
-    for (name, enough) in enough {
+    for (name, size) in sizes {
         let (waiting, is_paused, is_closed): (u32, bool, bool) = count
-            .query_row(params![name, now_ms, enough], |row| {
+            .query_row(params![name, now_ms, size], |row| {
                 Ok((row.get("waiting")?, row.get("is_paused")?, row.get("is_closed")?))
             })?;
-        // A closed destination is tried with a message now and then.
-        if is_paused || waiting >= if is_closed { 1 } else { enough.div_ceil(2) } {
+        // A CLOSED destination needs one message, as a probe.
+        if is_paused || waiting >= if is_closed { 1 } else { size.div_ceil(2) } {
             busy.push(name.clone());
         }
     }
     Ok(busy)
 }
 
-/// Whether a request for a message from there may be under way.
+/// Whether a message of this source is in flight.
 pub fn is_sending_from(inbox: &Connection, source: &str) -> rusqlite::Result<bool> {
     inbox
         .prepare_cached("SELECT EXISTS (SELECT 1 FROM inbox WHERE status = 'SENDING' AND source = ?1)")?
         .query_row([source], |row| row.get(0))
 }
 
-/// The next messages from there whose status has changed after that number: each with the number of its change.
+/// The `inbox.id` and change number of a source's changes after `change`, oldest first.
 pub fn changed_after(
     inbox: &Connection,
     source: &str,
     change: i64,
-    most: u32,
+    limit: u32,
 ) -> rusqlite::Result<Vec<(i64, i64)>> {
     inbox
         .prepare_cached(
             "SELECT id, change FROM inbox WHERE source = ?1 AND change > ?2 AND change <= (SELECT change FROM turn) ORDER BY change LIMIT ?3",
         )?
-        .query_map(params![source, change, most], |row| Ok((row.get("id")?, row.get("change")?)))?
+        .query_map(params![source, change, limit], |row| Ok((row.get("id")?, row.get("change")?)))?
         .collect()
 }
 
-/// All messages from there that could still be sent, also those that only a person can release.
+/// A source's messages that could still be sent: PENDING, HELD, PARKED or ERROR.
 pub fn could_be_sent(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<i64>> {
     inbox
         .prepare_cached(
@@ -87,7 +85,7 @@ impl Turn<'_> {
     ) -> rusqlite::Result<MessageId> {
         let id = self.take_over_rendered(source, arrival, rendered)?;
         let is_first = !matches!(arrival.initial, InitialStatus::Hold(_));
-        // After a hand-back, a release still overrides the limit that held it, and it is no repeat of its own earlier attempt.
+        // Restores `limit_state` after a hand-back, so that a release still overrides the limit and nothing is counted twice.
         self.prepare_cached(
             &format!("UPDATE inbox SET behind = iif(?2, {Confirmation}, behind | {Confirmation}),
                     limit_state = coalesce(limit_state,
@@ -98,15 +96,14 @@ impl Turn<'_> {
         Ok(id)
     }
 
-    /// Its outbox has confirmed that this agent may send them.
+    /// Unblocks messages whose outbox has confirmed this agent as their owner.
     pub fn confirm(&self, ids: &[MessageId]) -> rusqlite::Result<()> {
         let mut confirm = self
             .prepare_cached(&format!("UPDATE inbox SET behind = behind & {EarlierMessage} WHERE message_id = ?1 AND behind >= {Confirmation}"))?;
         ids.iter().try_for_each(|id| confirm.execute([id]).map(drop))
     }
 
-    /// Another agent has these messages now, and this one never sends them. If they come back one day, they are new here: so they
-    /// leave their names.
+    /// Cancels messages that another agent now owns. Their keys and ids get a suffix, so that they can be ingested again.
     pub fn give_away(&self, ids: &[i64]) -> rusqlite::Result<()> {
         let reason = ReasonCode::GivenAway.with("another agent owns it now");
         for id in ids {
@@ -124,7 +121,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// The outbox answers again: what has waited only for that goes on.
+    /// Makes messages due that were delayed only because their outbox was unreachable.
     pub fn outbox_answers(&self, source: &str) -> rusqlite::Result<usize> {
         self.prepare_cached(
             "UPDATE inbox SET due_ms = ?2 WHERE status = 'PENDING' AND source = ?1 AND due_ms > ?2 AND reason GLOB 'OUTBOX:*'",
@@ -132,8 +129,8 @@ impl Turn<'_> {
         .execute(params![source, self.now_ms])
     }
 
-    /// At the start: lists the shared outboxes of the settings, each with its name and address. One that is not there any more
-    /// stays listed as long as messages from it are not finished. Returns the names of all.
+    /// At startup: registers the configured shared outboxes by name and URL. A removed one stays while it has messages that could
+    /// be sent. Returns all names, including the removed.
     pub fn list_shared(&self, settings: &[(&str, &str)]) -> rusqlite::Result<Vec<String>> {
         for (name, url) in settings {
             self.add_source(name, url)?;

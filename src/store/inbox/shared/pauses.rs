@@ -1,10 +1,10 @@
-//! Pauses of all servers. An agent applies each order once, as an ordinary pause or resume, and keeps the last one of each destination.
+//! `--all-servers` pauses. An agent applies each order once, as an ordinary pause or resume, and stores the last per destination.
 
 use rusqlite::{Connection, params};
 use serde::{Deserialize, Serialize};
 
 use crate::store::inbox::admin::names::Names;
-use crate::store::inbox::{By, Turn, note, set_note};
+use crate::store::inbox::{By, Turn, meta, set_meta};
 
 /// A `pause --all-servers` or `resume --all-servers`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -23,7 +23,6 @@ impl PauseOrder {
     }
 }
 
-/// When a destination was last paused.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(in crate::store::inbox) enum LastPause {
     /// On this server alone, at this time by its own clock.
@@ -40,9 +39,8 @@ fn last_pause_key(destination: &str) -> String {
     format!("last pause of {destination}")
 }
 
-/// The orders from this source that the agent has applied.
 pub(crate) fn applied(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<PauseOrder>> {
-    Ok(note(inbox, &key(source))?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+    Ok(meta(inbox, &key(source))?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
 }
 
 impl Turn<'_> {
@@ -83,7 +81,7 @@ impl Turn<'_> {
             known.retain(|one| one.destination != order.destination);
             known.push(order.clone());
         }
-        set_note(self, &key(source), &serde_json::json!(known).to_string())
+        set_meta(self, &key(source), &serde_json::json!(known).to_string())
     }
 
     pub(in crate::store::inbox) fn note_pause(
@@ -91,17 +89,17 @@ impl Turn<'_> {
         destination: &str,
         pause: LastPause,
     ) -> rusqlite::Result<()> {
-        set_note(self, &last_pause_key(destination), &serde_json::json!(pause).to_string())
+        set_meta(self, &last_pause_key(destination), &serde_json::json!(pause).to_string())
     }
 
-    /// By the database's clock. An order to resume that this agent reads late must not end a pause that an operator has set since.
+    /// By the database's clock. A resume order that arrives late must not end a later pause.
     fn last_pause_ms(&self, destination: &str, clock_offset_ms: i64) -> rusqlite::Result<i64> {
         let noted =
-            note(self, &last_pause_key(destination))?.and_then(|json| serde_json::from_str(&json).ok());
+            meta(self, &last_pause_key(destination))?.and_then(|json| serde_json::from_str(&json).ok());
         let local_ms: i64 = match noted {
             Some(LastPause::Shared(at_ms)) => return Ok(at_ms),
             Some(LastPause::Local(at_ms)) => at_ms,
-            // Release 0.1.0 left no note.
+            // Release 0.1.0 did not store `LastPause`.
             None => {
                 let sql = "SELECT coalesce(max(paused_at_ms), 0) FROM destination WHERE name = ?1";
                 self.query_row(sql, [destination], |row| row.get(0))?

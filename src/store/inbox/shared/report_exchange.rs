@@ -1,5 +1,5 @@
-//! Delivery reports on their way between agents that use the same vendor account. An agent passes on every report unless its own
-//! request for that message was accepted, and takes in those that can concern its messages.
+//! Exchanges delivery reports between agents that use one vendor account. An agent publishes every report unless its own request
+//! for that message was accepted, and imports those that can concern its messages.
 
 use rusqlite::{Connection, OptionalExtension, Row, params};
 use serde::{Deserialize, Serialize};
@@ -9,7 +9,7 @@ use crate::model::reports::VendorReport;
 use crate::policy::consent::OptOut;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::results::reports::KEEP_REPORT;
-use crate::store::inbox::{Turn, note, set_note};
+use crate::store::inbox::{Turn, meta, set_meta};
 
 /// How long a shared outbox keeps a report.
 pub(crate) const RETENTION_MS: i64 = 30 * 86_400_000;
@@ -39,12 +39,11 @@ impl SharedReport {
         Some(self.message_id.as_str()).filter(|id| !id.is_empty())
     }
 
-    /// The id by which its message is found. Empty if it has none.
+    /// The message id, or else the vendor's id, or else empty.
     pub(crate) fn subject(&self) -> &str {
         self.message_id().or(self.vendor_ref.as_deref()).unwrap_or_default()
     }
 
-    /// The scope of the recipient's opt-out, if the report has one.
     pub(crate) fn opt_out(&self) -> Option<OptOut> {
         serde_json::from_str(self.opt_out.as_ref()?).ok()
     }
@@ -66,7 +65,7 @@ pub(crate) struct ReportPage {
     pub(crate) last: Option<i64>,
 }
 
-/// How far this agent is with the report log of one shared outbox.
+/// This agent's position in the report log of one shared outbox.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct ReportCursor {
     pub(crate) epoch: String,
@@ -76,7 +75,7 @@ pub(crate) struct ReportCursor {
 }
 
 pub(crate) fn cursor(inbox: &Connection, source: &str) -> rusqlite::Result<ReportCursor> {
-    Ok(note(inbox, &cursor_key(source))?
+    Ok(meta(inbox, &cursor_key(source))?
         .and_then(|json| serde_json::from_str(&json).ok())
         .unwrap_or_default())
 }
@@ -85,7 +84,7 @@ fn cursor_key(source: &str) -> String {
     format!("reports of {source}")
 }
 
-/// Those of these stored reports that another agent may need.
+/// The stored form of those `reports` that another agent may need.
 pub(crate) fn foreign(
     inbox: &Connection,
     destination: &DestinationName,
@@ -98,7 +97,7 @@ pub(crate) fn foreign(
         .collect()
 }
 
-/// The same for a page of all recent reports, newest first.
+/// Like [`foreign`], for a page of all recent reports, newest first.
 pub(crate) fn foreign_before(inbox: &Connection, before: i64, now_ms: i64) -> rusqlite::Result<ReportPage> {
     let mut select = inbox.prepare_cached(&format!("{SELECT} WHERE id < ?1 ORDER BY id DESC LIMIT 1000"))?;
     let (mut rows, mut page) = (select.query([before])?, ReportPage::default());
@@ -142,10 +141,10 @@ impl Turn<'_> {
         source: &str,
         cursor: &ReportCursor,
     ) -> rusqlite::Result<()> {
-        set_note(self, &cursor_key(source), &serde_json::json!(cursor).to_string())
+        set_meta(self, &cursor_key(source), &serde_json::json!(cursor).to_string())
     }
 
-    /// Has the relay of this source pass on all recent reports again.
+    /// Makes this source's relay publish all recent reports again.
     pub(crate) fn republish_reports(&self, source: &str) -> rusqlite::Result<()> {
         self.store_report_log_cursor(
             source,
@@ -153,7 +152,7 @@ impl Turn<'_> {
         )
     }
 
-    /// Applies reports that other agents have received. Repeating it changes nothing.
+    /// Applies reports that other agents have received. Idempotent.
     pub(crate) fn take_shared_reports(&self, reports: &[SharedReport]) -> rusqlite::Result<()> {
         for report in reports {
             let Some(destination) = self.destination_of(report)? else { continue };

@@ -1,5 +1,4 @@
-//! What cancelling and rescheduling do to the messages of an event, in each state. Requests in an outbox, commands, the API and the page
-//! all end here.
+//! Cancels and reschedules the messages of an event, for every interface: `outbox_request`, commands, the API and the page.
 
 use super::Decision;
 use crate::model::lifecycle::Status;
@@ -8,7 +7,6 @@ use crate::store::inbox::actions::event_group;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{By, Record, Turn};
 
-/// What a cancellation does to one message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Cancellation {
     Stops,
@@ -42,7 +40,7 @@ impl Turn<'_> {
         Ok(messages)
     }
 
-    /// Cancels a message, as read in this turn. An operator gives a `reason`, and an application does not.
+    /// `record` must have been read in this turn. Only an operator gives a `reason`.
     pub(crate) fn cancel(
         &self,
         record: &Record,
@@ -67,7 +65,7 @@ impl Turn<'_> {
         Ok(effect)
     }
 
-    /// An application's cancellation. It is in time only if none of the messages may have been sent.
+    /// An application's cancellation. The result is TOO_LATE if any message may have been sent.
     pub(super) fn cancel_all(&self, messages: &[Record], by: &By) -> rusqlite::Result<Decision> {
         for record in messages {
             self.cancel(record, None, by)?;
@@ -75,8 +73,7 @@ impl Turn<'_> {
         Ok(messages.iter().find_map(why_too_late).map_or(Decision::Applied, Decision::TooLate))
     }
 
-    /// Gives a new send time to the waiting messages of an event, the first of which is the one that was named. Held key conflicts
-    /// follow the others, but do not decide the result.
+    /// Reschedules an event's waiting messages; the named one comes first. Held key conflicts move too, but do not affect the result.
     pub(crate) fn reschedule(
         &self,
         messages: &[Record],
@@ -102,7 +99,7 @@ impl Turn<'_> {
         Ok(Some(decision))
     }
 
-    /// Gives a message, as read in this turn, a new send time. A HELD or PARKED one stays so.
+    /// `record` must have been read in this turn. A HELD or PARKED message keeps its status.
     fn reschedule_one(&self, record: &Record, not_before_ms: i64, by: &By) -> rusqlite::Result<Decision> {
         let Record { id, status, ref message, .. } = *record;
         if let Some(reason) = why_too_late(record) {
@@ -117,7 +114,7 @@ impl Turn<'_> {
             return Ok(Decision::Refused(ReasonCode::PastDeadline.with(detail)));
         }
         self.set_requested_time(id, not_before_ms)?;
-        // As a numbered change, the new time reaches the outbox.
+        // Allocates a change number, so that the new time is written back.
         self.move_on(id, status, status, record.reason.as_deref().filter(|_| status != Status::Pending))?;
         self.audit(by, message.message_id.as_str(), Some(status.as_str()), Some(status.as_str()))?;
         Ok(Decision::Applied)

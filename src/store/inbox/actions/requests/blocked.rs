@@ -16,7 +16,7 @@ impl Turn<'_> {
         self.prepare_cached("SELECT due_ms FROM inbox WHERE id = ?1")?.query_row([id], |row| row.lossy(0))
     }
 
-    /// Returns false if the message's source was removed, so that nobody will read its requests.
+    /// False if the message's source was removed, so that no relay will read its requests.
     pub(crate) fn block_for_requests(&self, id: i64) -> rusqlite::Result<bool> {
         let sql = format!(
             "UPDATE inbox SET behind = {Requests} WHERE id = ?1 AND source IN (SELECT name FROM source)"
@@ -24,7 +24,6 @@ impl Turn<'_> {
         Ok(self.prepare_cached(&sql)?.execute([id])? == 1)
     }
 
-    /// Unblocks the messages of one source, or of all.
     pub(crate) fn unblock(&self, source: Option<&str>) -> rusqlite::Result<()> {
         self.prepare_cached(
             &format!("UPDATE inbox INDEXED BY inbox_due SET behind = 0

@@ -1,4 +1,4 @@
-//! A cancellation that is too late for one request still rules out every further one. Its row in `audit` records that.
+//! A cancellation that is too late to stop a request still prevents retries and resends. It is recorded in `audit`.
 
 use rusqlite::{Connection, OptionalExtension};
 
@@ -8,10 +8,10 @@ use crate::store::db::Lossy;
 use crate::store::inbox::{By, Record, Turn};
 
 const LATE_CANCEL: &str = "LATE_CANCEL";
-/// Begins `who` in the audit log for a row of `outbox_request`.
+/// The prefix of `audit.who` for a row of `outbox_request`.
 pub(super) const APPLICATION: &str = "application (";
 
-/// Who has cancelled a message, whatever has become of it since.
+/// Who cancelled the message, in time or too late.
 fn canceller(inbox: &Connection, id: i64) -> rusqlite::Result<Option<String>> {
     inbox
         .prepare_cached(

@@ -20,9 +20,8 @@ use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::{By, Record, Turn};
 
-/// The times that a message can be moved to: milliseconds with 13 digits.
+/// Valid send times: Unix milliseconds with 13 digits.
 pub(crate) const VALID_TIMES: Range<i64> = 1_000_000_000_000..10_000_000_000_000;
-/// The action in the audit log.
 pub(crate) const RESCHEDULE: &str = "RESCHEDULE";
 
 /// An unanswered row of `outbox_request`.
@@ -57,7 +56,6 @@ impl RequestedAction {
     }
 }
 
-/// The result of a request, with the reason unless it was applied.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Decision {
     Applied,
@@ -137,7 +135,7 @@ impl Turn<'_> {
         let last_old_row = self.last_row()?;
         let ingested = ingest()?;
         for request in requests.iter().filter(|request| request.awaits_ingestion) {
-            // New content after a cancellation is a replacement under the wrong key. It stays HELD, so that somebody notices.
+            // A key conflict inserted after the cancellation is a replacement that needed a new key. It stays HELD for review.
             let came_later = |message_id: &MessageId| {
                 ingested
                     .iter()

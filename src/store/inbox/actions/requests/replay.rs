@@ -1,11 +1,11 @@
-//! Applies the cancellations that a restored inbox has forgotten. The outbox row shows neither a cancellation that was too late, nor its
-//! effect on conflicts and copies.
+//! Reapplies the cancellations that a restored inbox has lost. The outbox row shows neither a late cancellation nor the effect on
+//! conflicts and copies.
 
 use rusqlite::Connection;
 
 use super::by_application;
 use crate::store::inbox::actions::event_group::version_key;
-use crate::store::inbox::{Record, Turn, agent_id, note, predates_adoption, set_note};
+use crate::store::inbox::{Record, Turn, agent_id, meta, predates_adoption, set_meta};
 
 /// A row of `outbox_request` that was answered with APPLIED or TOO_LATE.
 pub(crate) struct AnsweredCancel {
@@ -17,24 +17,24 @@ pub(crate) struct AnsweredCancel {
 }
 
 impl AnsweredCancel {
-    /// False for a message that has used the key since then.
+    /// False for a later message that reuses the key.
     fn covers(&self, record: &Record) -> bool {
         self.message_id.as_deref() == Some(record.message.message_id.as_str())
             || record.taken_at_ms <= self.answered_at_ms
     }
 }
 
-fn replayed_note(source: &str) -> String {
+fn replayed_key(source: &str) -> String {
     format!("cancels replayed {source}")
 }
 
 /// Whether the cancellations of a shared outbox have not been read since `adopt`, which gives a restored agent a new id.
 pub(crate) fn needs_replay(inbox: &Connection, source: &str) -> rusqlite::Result<bool> {
-    Ok(predates_adoption(inbox, 1)? && note(inbox, &replayed_note(source))? != Some(agent_id(inbox)?))
+    Ok(predates_adoption(inbox, 1)? && meta(inbox, &replayed_key(source))? != Some(agent_id(inbox)?))
 }
 
 impl Turn<'_> {
-    /// Can be repeated. The answers in the outbox stay as they are.
+    /// Idempotent. The results in `outbox_request` do not change.
     pub(crate) fn replay_cancels(&self, source: &str, cancels: &[AnsweredCancel]) -> rusqlite::Result<()> {
         for cancel in cancels {
             if self.stored_decision(source, &cancel.request_id)?.is_some() {
@@ -51,6 +51,6 @@ impl Turn<'_> {
     }
 
     pub(crate) fn mark_replayed(&self, source: &str) -> rusqlite::Result<()> {
-        set_note(self, &replayed_note(source), &agent_id(self)?)
+        set_meta(self, &replayed_key(source), &agent_id(self)?)
     }
 }

@@ -11,9 +11,7 @@ use crate::store::inbox::Turn;
 pub struct Revision {
     pub(crate) dedup_key: String,
     pub(crate) message_id: String,
-    /// Set if it was rescheduled.
     pub(crate) not_before_ms: Option<i64>,
-    /// Set if it is CANCELLED.
     pub(crate) cancel_reason: Option<String>,
     pub(crate) updated_at_ms: i64,
 }

@@ -1,7 +1,7 @@
 //! Decides whether a destination is the same one under a new name.
 //!
-//! A destination is recognised by its vendor account. At the start, `names/relabel.rs` gives its rows in `inbox.db` the new name, so no
-//! query has to know about renames. Names that come from outside, such as those in opt-outs and outbox rows, go through [`Names`].
+//! A destination is recognised by its vendor account. At startup, `relabel.rs` gives its rows in `inbox.db` the new name, so no
+//! query has to know about renames. Names from outside, such as those in opt-outs and outbox rows, go through [`Names`].
 
 mod relabel;
 #[cfg(test)]
@@ -18,13 +18,12 @@ use crate::model::fingerprint;
 use crate::model::message::{DestinationName, Message};
 use crate::policy::consent::OptOut;
 use crate::store::db::{self, Lossy};
-use crate::store::inbox::note;
+use crate::store::inbox::meta;
 use crate::store::inbox::results::account;
 
-/// A key in `meta`.
 const KEY: &str = "destination names";
 
-/// What the names of destinations stand for.
+/// The current and former names of destinations.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
 pub(crate) struct Names {
     /// The destinations of the last start, each with its [`Configured::profile`].
@@ -32,38 +31,35 @@ pub(crate) struct Names {
     former: BTreeMap<String, Former>,
 }
 
-/// A name that a destination has lost. Another one may have it now.
+/// A destination's former name, which another may have now.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
 struct Former {
     /// Set if the rename is certain, and nothing has used the name since.
     renamed_to: Option<String>,
     /// The destinations that have, or may have, had this name. Its opt-outs cover all of them.
     heirs: BTreeSet<String>,
-    /// False if the heirs are only a guess, which the return of the destination disproves.
+    /// False if `heirs` is a guess, which is dropped if the original destination returns.
     is_certain: bool,
 }
 
-/// A destination in the settings.
 struct Configured {
     name: String,
     account: String,
-    /// A hash of the vendor's settings without secrets, such as the sender. It only tells apart the destinations of one account, so its
-    /// format may change between releases.
+    /// A hash of the non-secret settings, such as the sender. It only tells apart one account's destinations, so its format may change.
     profile: String,
 }
 
 /// The account of each name in `inbox.db`. Release 0.1.0 did not record accounts.
 type Stored = BTreeMap<String, Option<String>>;
 
-/// Whether a stored name stands for a configured destination.
 type IsSame<'a> = &'a dyn Fn(&String, &Configured) -> bool;
 
 /// How the settings differ from those of the last start.
 #[derive(Default)]
 struct Changes {
-    /// The new name by the old one.
+    /// Old name to new name.
     renames: BTreeMap<String, String>,
-    /// For each name that is gone without a certain successor, the destinations that may be one.
+    /// The possible successors of each name that vanished without a certain rename.
     candidates: BTreeMap<String, BTreeSet<String>>,
     /// Destinations that have kept both name and account.
     unchanged: BTreeSet<String>,
@@ -73,18 +69,17 @@ impl Names {
     /// As of the last start.
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
         // An empty record in place of a damaged one would lift opt-outs.
-        note(inbox, KEY)?.map_or(Ok(Self::default()), |json| {
+        meta(inbox, KEY)?.map_or(Ok(Self::default()), |json| {
             serde_json::from_str(&json).map_err(|_| db::other(format!("the row {KEY:?} of meta is damaged")))
         })
     }
 
-    /// As they will be after a start with these settings, for commands that only read.
+    /// The names as they would be after a start with these settings, for read-only commands.
     pub(crate) fn under(inbox: &Connection, settings: &Settings) -> rusqlite::Result<Self> {
         let (names, configured) = (Self::read(inbox)?, Configured::all(settings));
         Ok(names.after(&names.changes(&stored(inbox)?, &configured), &configured))
     }
 
-    /// The name that a destination has now.
     pub(crate) fn current<'a>(&'a self, name: &'a str) -> &'a str {
         self.former.get(name).and_then(|former| former.renamed_to.as_deref()).unwrap_or(name)
     }
@@ -212,7 +207,7 @@ fn stored(inbox: &Connection) -> rusqlite::Result<Stored> {
         .prepare("SELECT name FROM destination WHERE name <> ?1")?
         .query_map([Scope::All.as_str()], |row| Ok((row.lossy("name")?, None)))?
         .collect::<rusqlite::Result<Stored>>()?;
-    // Commands that only read do not migrate.
+    // Read-only commands do not migrate.
     if inbox.table_exists(None, "vendor_account")? {
         let mut select = inbox.prepare("SELECT destination, account FROM vendor_account")?;
         for row in select.query_map([], |row| Ok((row.lossy("destination")?, row.lossy("account")?)))? {

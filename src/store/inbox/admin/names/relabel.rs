@@ -1,11 +1,11 @@
-//! Gives everything that `inbox.db` knows about a renamed destination its new name. This reads all rows, but only at the start that
-//! follows a rename. Past events, the audit log of pauses and the counters of `metrics` keep the name of their time.
+//! Renames a destination throughout `inbox.db`. This reads all rows, but only at the first start after a rename. Past events,
+//! audited pauses and the counters of `metrics` keep the old name.
 
 use super::{Configured, KEY, Names, stored};
 use crate::config::Settings;
 use crate::policy::route;
 use crate::store::db::Lossy;
-use crate::store::inbox::{Turn, note, set_note};
+use crate::store::inbox::{Turn, meta, set_meta};
 
 /// Moves rows from the name ?1 to ?2, which may have rows already. Every statement has to use both parameters.
 const RELABEL: &[&str] = &[
@@ -36,11 +36,11 @@ const COPY_PAUSE: &str = "
     ON CONFLICT (name) DO UPDATE SET paused_at_ms = excluded.paused_at_ms, paused_note = excluded.paused_note WHERE paused_at_ms IS NULL";
 
 impl Turn<'_> {
-    /// At the start, before anything else uses a destination's name.
+    /// At startup, before anything else uses a destination's name.
     pub(crate) fn follow_renames(&self, settings: &Settings) -> rusqlite::Result<()> {
         let (before, stored, configured) = (Names::read(self)?, stored(self)?, Configured::all(settings));
         let changes = before.changes(&stored, &configured);
-        // The rows of a removed destination stay, so only those of the last start count.
+        // Removed destinations keep their rows, so consider only those configured at the last start.
         let was_configured =
             |name: &String| before.configured.is_empty() || before.configured.contains_key(name);
         let is_gone = |account: &String| configured.iter().all(|one| one.account != *account);
@@ -84,7 +84,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// In the first turn, together with the accounts: the destinations with which the next start compares its own.
+    /// Stores the configured destinations for the next start to compare. Call this in the turn that stores the accounts.
     pub(crate) fn note_names(&self, settings: &Settings) -> rusqlite::Result<()> {
         let configured = Configured::all(settings).into_iter().map(|one| (one.name, one.profile)).collect();
         self.store_names(&Names { configured, ..Names::read(self)? })
@@ -92,7 +92,7 @@ impl Turn<'_> {
 
     fn store_names(&self, names: &Names) -> rusqlite::Result<()> {
         let json = serde_json::json!(names).to_string();
-        if note(self, KEY)?.as_ref() == Some(&json) { Ok(()) } else { set_note(self, KEY, &json) }
+        if meta(self, KEY)?.as_ref() == Some(&json) { Ok(()) } else { set_meta(self, KEY, &json) }
     }
 
     fn relabel(&self, from: &str, to: &str) -> rusqlite::Result<()> {

@@ -1,7 +1,7 @@
 //! `[limits]`: counts each message once, in the turn that first claims it, and holds those that exceed a limit.
 //!
-//! Admissions are numbered, in all and per recipient. A quota of N is used up if the Nth latest admission is still within the window, so
-//! each limit is one index lookup, however large it is.
+//! A counted message is an *admission*. Admissions are numbered, overall and per recipient. A quota of N is used up if the Nth
+//! latest one is within the window, so each limit costs one index lookup.
 
 mod recent;
 mod repeats;
@@ -24,22 +24,21 @@ use crate::model::reason::ReasonCode;
 use crate::model::recipient::{Region, without_origin};
 use crate::policy::consent;
 use crate::store::db::Lossy;
-use crate::store::inbox::{Turn, Waiting, note, set_note};
+use crate::store::inbox::{Turn, Waiting, meta, set_meta};
 
-const CLOCK_NOTE: &str = "limits clock";
-const KEY_NOTE: &str = "limits key";
+const CLOCK_KEY: &str = "limits clock";
+const HASH_KEY: &str = "limits key";
 /// Values of `inbox.limit_state`. A message that was HELD and is PENDING again has been released by an operator.
 const HELD: &str = "HELD";
 /// Held messages are not counted, so a quota can hold many with the same text. Their release leaves `same_text` in force.
 const HELD_BY_QUOTA: &str = "HELD_BY_QUOTA";
 const COUNTED: &str = "COUNTED";
-/// Keeps daily reminders apart even if `same_text` is a whole day.
+/// Caps the `same_text` window of scheduled messages, so that daily reminders are not repeats.
 const SCHEDULED_WINDOW_MAX: Duration = Duration::from_secs(12 * 3_600);
-/// Old admissions are deleted at this interval, so that each does not cost a commit of its own.
+/// Old admissions are deleted at this interval, to avoid a commit for each.
 const EXPIRY_STEP_MS: i64 = 600_000;
 const EXPIRY_BATCH: u32 = 1_000;
 
-/// The row of `admission` that a message would get.
 struct Admission {
     at_ms: i64,
     recipient: i64,
@@ -76,7 +75,6 @@ impl Hashes {
     }
 }
 
-/// The limits, within one turn.
 pub(crate) struct Limiter<'a> {
     turn: &'a Turn<'a>,
     limits: &'a LimitSettings,
@@ -85,7 +83,6 @@ pub(crate) struct Limiter<'a> {
 }
 
 impl<'a> Limiter<'a> {
-    /// `None` if no limit is set.
     pub(crate) fn new(turn: &'a Turn<'a>, limits: &'a LimitSettings, reading: Reading<'a>) -> Option<Self> {
         Some(Self { turn, limits, reading, longest_window: limits.longest_window()? })
     }
@@ -119,7 +116,6 @@ impl<'a> Limiter<'a> {
         Ok(exceeded.is_none())
     }
 
-    /// Deletes a batch of admissions that no longer count.
     pub(crate) fn expire(&self) -> rusqlite::Result<()> {
         let before_ms = self.steady_ms()? / EXPIRY_STEP_MS * EXPIRY_STEP_MS - ms(self.longest_window);
         self.turn
@@ -130,7 +126,6 @@ impl<'a> Limiter<'a> {
             .map(drop)
     }
 
-    /// The reason to hold the message for `same_text`, if there is one.
     fn repeated_text(&self, admission: &Admission, message: &Message) -> rusqlite::Result<Option<String>> {
         if let Some(window) = self.limits.same_text
             && !message.dedup_key.ends_with(crate::store::inbox::actions::event_group::COPY_SUFFIX)
@@ -144,7 +139,6 @@ impl<'a> Limiter<'a> {
         Ok(None)
     }
 
-    /// The same for `per_recipient` and `total`.
     fn exceeded_quota(&self, admission: &Admission) -> rusqlite::Result<Option<String>> {
         let Admission { at_ms, recipient, recipient_seq, .. } = *admission;
         if let Some(quota) = self.limits.per_recipient
@@ -171,7 +165,7 @@ impl<'a> Limiter<'a> {
         Ok(None)
     }
 
-    /// Compares scheduled times, so that reminders for different days are no repeats when an outage makes them due together.
+    /// Compares scheduled times, so that reminders for different days are not repeats when an outage makes them due together.
     fn is_repeat(&self, admission: &Admission, window: Duration) -> rusqlite::Result<bool> {
         let window = if admission.scheduled_ms.is_some() { window.min(SCHEDULED_WINDOW_MAX) } else { window };
         let found = repeats::find(self.turn, admission.content, admission.due_ms(), window)?;
@@ -180,7 +174,7 @@ impl<'a> Limiter<'a> {
     }
 
     fn admission(&self, message: &Message, region: Region) -> rusqlite::Result<Admission> {
-        let (key, at_ms) = (self.turn.hash_key(KEY_NOTE)?, self.steady_ms()?);
+        let (key, at_ms) = (self.turn.hash_key(HASH_KEY)?, self.steady_ms()?);
         let Hashes { recipient, content } = Hashes::of(&key, message, region);
         let recipient_seq = self
             .turn
@@ -204,22 +198,21 @@ impl<'a> Limiter<'a> {
         let mut clock = stored.clone();
         let now_ms = clock.advance(self.reading, latest_admission_ms(self.turn)?);
         if clock != stored {
-            set_note(self.turn, CLOCK_NOTE, &serde_json::to_string(&clock).unwrap_or_default())?;
+            set_meta(self.turn, CLOCK_KEY, &serde_json::to_string(&clock).unwrap_or_default())?;
         }
         Ok(now_ms)
     }
 }
 
 impl Turn<'_> {
-    /// At a start without limits, after which nothing would expire the admissions.
+    /// For a startup without limits, after which nothing would expire the admissions.
     pub(crate) fn forget_admissions(&self) -> rusqlite::Result<()> {
         self.execute("DELETE FROM admission WHERE seq > 0", []).map(drop)
     }
 }
 
-/// The number of messages that were counted after a time of the wall clock.
 pub(crate) fn admitted_since(inbox: &Connection, wall_ms: i64) -> rusqlite::Result<u32> {
-    if note(inbox, CLOCK_NOTE)?.is_none() {
+    if meta(inbox, CLOCK_KEY)?.is_none() {
         return Ok(0); // an inbox that is not migrated yet lacks the table
     }
     let offset_ms = wall_offset_ms(inbox)?;
@@ -227,7 +220,7 @@ pub(crate) fn admitted_since(inbox: &Connection, wall_ms: i64) -> rusqlite::Resu
         .query_row("SELECT count(*) FROM admission WHERE at_ms > ?1", [wall_ms + offset_ms], |row| row.get(0))
 }
 
-/// Steady time minus the wall clock now, even if that is wrong.
+/// Steady time minus the current wall clock, trusted or not.
 fn wall_offset_ms(inbox: &Connection) -> rusqlite::Result<i64> {
     let wall = Now::sure(clock::wall_ms());
     let reading = Reading::at(wall, clock::mono());
@@ -235,7 +228,7 @@ fn wall_offset_ms(inbox: &Connection) -> rusqlite::Result<i64> {
 }
 
 fn stored_clock(inbox: &Connection) -> rusqlite::Result<SteadyClock> {
-    Ok(note(inbox, CLOCK_NOTE)?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+    Ok(meta(inbox, CLOCK_KEY)?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
 }
 
 fn latest_admission_ms(inbox: &Connection) -> rusqlite::Result<i64> {

@@ -5,14 +5,14 @@ use std::time::Duration;
 use ring::hmac;
 use rusqlite::Connection;
 
-use super::{Hashes, KEY_NOTE, SCHEDULED_WINDOW_MAX, repeats, wall_offset_ms};
+use super::{HASH_KEY, Hashes, SCHEDULED_WINDOW_MAX, repeats, wall_offset_ms};
 use crate::base::clock;
 use crate::config::Settings;
 use crate::model::message::Message;
 use crate::model::recipient::Region;
-use crate::store::inbox::note;
+use crate::store::inbox::meta;
 
-/// The counted messages that are close to a send time.
+/// The admissions within the `same_text` window of a send time.
 pub(crate) struct RecentTexts<'a> {
     inbox: &'a Connection,
     key: hmac::Key,
@@ -29,7 +29,7 @@ impl<'a> RecentTexts<'a> {
         scheduled_ms: Option<i64>,
     ) -> rusqlite::Result<Option<Self>> {
         let Some(window) = settings.limits.same_text else { return Ok(None) };
-        let Some(secret) = note(inbox, KEY_NOTE)? else { return Ok(None) };
+        let Some(secret) = meta(inbox, HASH_KEY)? else { return Ok(None) };
         Ok(Some(Self {
             inbox,
             key: hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()),

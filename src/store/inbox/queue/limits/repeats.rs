@@ -1,5 +1,4 @@
-//! Finds the counted message that a new one repeats. A message is counted before its first request, so one that has since ended without
-//! reaching a vendor is passed over.
+//! Finds the admission that a message repeats for `same_text`. Skips messages that were counted but ended without reaching a vendor.
 
 use std::time::Duration;
 
@@ -16,7 +15,7 @@ const ENDED_UNSENT: &str =
 #[derive(Default)]
 pub(super) struct Found {
     pub(super) is_repeat: bool,
-    /// The admissions that were passed over.
+    /// The `seq` of each skipped admission.
     pub(super) unsent: Vec<i64>,
 }
 

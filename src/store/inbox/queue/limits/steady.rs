@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::clock::{self, JUMP_MS, Now};
 
-/// One reading of the system's clocks.
 #[derive(Clone, Copy)]
 pub(crate) struct Reading<'a> {
     pub(crate) boot_id: &'a str,
@@ -27,7 +26,7 @@ pub(super) struct SteadyClock {
     uptime_offset_ms: i64,
     /// Steady time minus the wall clock, when that was last trusted.
     wall_offset_ms: Option<i64>,
-    /// The time before this boot has not been added yet.
+    /// The downtime before this boot has not been added yet.
     owes_downtime: bool,
 }
 

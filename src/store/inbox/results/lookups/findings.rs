@@ -16,13 +16,12 @@ const RESEMBLANCES_MAX: usize = 10;
 #[derive(Default)]
 pub(crate) struct LookupFindings {
     pub resemblances: Vec<Resemblance>,
-    /// Why the last lookup failed.
     pub error: Option<String>,
 }
 
 impl LookupFindings {
     pub(crate) fn read(inbox: &Connection, id: i64) -> rusqlite::Result<Self> {
-        // Commands that only read do not migrate.
+        // Read-only commands do not migrate.
         if !inbox.table_exists(None, "lookup")? {
             return Ok(Self::default());
         }
@@ -37,7 +36,7 @@ impl LookupFindings {
 }
 
 impl Turn<'_> {
-    /// At the start: keeps the times of the requests that were in flight.
+    /// At startup: saves the claim times of the requests that were in flight, for lookups.
     pub(in crate::store::inbox) fn keep_claim_times(&self) -> rusqlite::Result<()> {
         let sql = "INSERT OR REPLACE INTO lookup (message, claimed_at_ms) SELECT id, updated_at_ms FROM inbox WHERE status = 'SENDING'";
         self.execute(sql, []).map(drop)
@@ -72,7 +71,7 @@ impl Turn<'_> {
         Ok(LookupQuery { message, related_ids: Vec::new(), earliest_ms, latest_ms })
     }
 
-    /// Adds to the resemblances that earlier lookups found. Those that belong to another message of ours are left out.
+    /// Stores vendor records that resemble the message, with those found earlier. Omits any that belong to a known message.
     pub(crate) fn store_resemblances(&self, id: i64, found: &[Resemblance]) -> rusqlite::Result<()> {
         let known = LookupFindings::read(self, id)?.resemblances;
         let mut is_ours = self.prepare_cached("SELECT 1 FROM inbox WHERE vendor_ref = ?1")?;

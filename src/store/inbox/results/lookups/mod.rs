@@ -1,4 +1,4 @@
-//! Messages with an unknown outcome, whose vendor can be asked what became of them.
+//! Lookups: asking the vendor about messages with an unknown outcome.
 
 mod findings;
 
@@ -11,11 +11,10 @@ use crate::model::reason::ReasonCode;
 use crate::model::reports::{LookedUp, Progress, VendorReport};
 use crate::store::db::Lossy;
 use crate::store::inbox::doubt::{Grounds, objection};
-use crate::store::inbox::{By, Move, Signal, Turn, note, set_note};
+use crate::store::inbox::{By, Move, Signal, Turn, meta, set_meta};
 
-/// First and longest pause before a message is looked up again, in milliseconds. In between it is half the time that the
-/// message has been an ERROR.
-const PAUSE_MS: (i64, i64) = (10_000, 6 * 3_600_000);
+/// Minimum and maximum delay between lookups. Within these, it is half the time since the message became ERROR.
+const BACKOFF_MS: (i64, i64) = (10_000, 6 * 3_600_000);
 
 impl Turn<'_> {
     pub(crate) fn next_lookup_except(
@@ -24,26 +23,25 @@ impl Turn<'_> {
         in_flight: &[i64],
     ) -> rusqlite::Result<Option<(i64, MessageId)>> {
         let in_flight = serde_json::Value::from(in_flight).to_string();
-        // A time that is further ahead than the longest pause was set by a wrong clock.
+        // A due time beyond the maximum backoff was set by a wrong clock.
         self.prepare_cached(
             "SELECT id, message_id FROM inbox WHERE status = 'ERROR' AND destination = ?1 AND due_ms NOT BETWEEN ?2 + 1 AND ?2 + ?3
                 AND id NOT IN (SELECT value FROM json_each(?4)) ORDER BY due_ms LIMIT 1",
         )?
-        .query_row(params![destination, self.now_ms, PAUSE_MS.1, in_flight], |row| Ok((row.lossy("id")?, row.lossy("message_id")?)))
+        .query_row(params![destination, self.now_ms, BACKOFF_MS.1, in_flight], |row| Ok((row.lossy("id")?, row.lossy("message_id")?)))
         .optional()
     }
 
-    /// A lookup brought nothing to go by: another one follows. False if the message is no ERROR any more.
+    /// Schedules another lookup after an inconclusive one. False if the message is no longer in ERROR.
     pub fn look_up_later(&self, id: i64) -> rusqlite::Result<bool> {
         let later = self.prepare_cached(
             "UPDATE inbox SET due_ms = ?2 + min(max((?2 - updated_at_ms) / 2, ?3), ?4) WHERE id = ?1 AND status = 'ERROR'",
         )?
-        .execute([id, self.now_ms, PAUSE_MS.0, PAUSE_MS.1])?;
+        .execute([id, self.now_ms, BACKOFF_MS.0, BACKOFF_MS.1])?;
         Ok(later == 1)
     }
 
-    /// Settles an ERROR. What the vendor never received goes again, but only once, and not if there is a report of it. False if
-    /// it is no ERROR any more.
+    /// Settles an ERROR; false if its status has changed. A message never received is requeued, but only once and if it has no report.
     pub fn settle_by_lookup(
         &self,
         id: i64,
@@ -72,7 +70,7 @@ impl Turn<'_> {
             destination: None,
         };
         let by = By { who: "lookup".into(), did: "LOOKUP", note: Some(format!("code {code}")) };
-        // Before the status, whose event includes them.
+        // Set these first, because the status change copies them into its event.
         self.prepare_cached(
             "UPDATE inbox SET vendor_code = ?2, vendor_ref = coalesce(?3, vendor_ref) WHERE id = ?1 AND status = 'ERROR'",
         )?
@@ -86,8 +84,8 @@ impl Turn<'_> {
         Ok(is_changed)
     }
 
-    /// Stores a verdict that the vendor had the message as a report. It also counts if a person has requeued the message meanwhile.
-    /// `asked_for` is the id of the message, or that of another message of its event.
+    /// If the vendor had the message, stores that as a report, which counts even if an operator has requeued it meanwhile.
+    /// `asked_for` is the id of the message, or of another message of its event.
     pub(crate) fn keep_lookup_verdict(
         &self,
         id: i64,
@@ -122,12 +120,12 @@ impl Turn<'_> {
             .try_for_each(|vendor_ref| self.match_early_reports(&message.destination, id, vendor_ref))
     }
 
-    /// At the start: remembers since which change a destination has led to this account.
+    /// At startup: if the destination's account has changed, records the change number at which it did.
     pub(crate) fn note_account(&self, destination: &DestinationName, account: u32) -> rusqlite::Result<()> {
         let (key, account) = (format!("account of {destination}"), account.to_string());
-        if note(self, &key)?.as_ref() != Some(&account) {
-            set_note(self, &key, &account)?;
-            set_note(self, &format!("account since {destination}"), &self.next.get().change.to_string())?;
+        if meta(self, &key)?.as_ref() != Some(&account) {
+            set_meta(self, &key, &account)?;
+            set_meta(self, &format!("account since {destination}"), &self.next.get().change.to_string())?;
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! What the stored reports make of their message. All of them are read each time, so their order does not matter.
+//! Derives a message's result from its stored reports. All are read each time, so their order does not matter.
 
 use rusqlite::params;
 
@@ -33,7 +33,6 @@ struct StoredReport {
     opt_out: Option<String>,
 }
 
-/// What the failure reports of a message add up to.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Failure {
     /// Another channel may still deliver it.
@@ -44,7 +43,7 @@ enum Failure {
 }
 
 impl Turn<'_> {
-    /// Brings a message in line with its reports. Returns whether its status changed.
+    /// Updates a message from its reports. Returns whether its status changed.
     pub(in crate::store::inbox) fn apply_reports(&self, id: i64) -> rusqlite::Result<bool> {
         let subject = self.subject(id)?;
         let mut reports = self.stored_reports(&subject.message_id)?;
@@ -67,10 +66,10 @@ impl Turn<'_> {
             delivery = delivery.filter(|_| failure != Some(Failure::FallbackOpen));
         }
         if let Some(delivery) = delivery {
-            self.note_delivery(&subject, delivery)?;
+            self.store_delivery(&subject, delivery)?;
         }
         self.signal_causes(&subject, &reports, delivery);
-        // The cancellation came too late.
+        // A message that was cancelled in doubt is settled like an ERROR.
         let was_open = subject.status == Status::Cancelled && self.has_incomplete_history(id)?;
         let status = if was_open { Status::Error } else { subject.status };
         let Some(next) = status_after_report(status, delivery) else { return Ok(false) };
@@ -100,7 +99,7 @@ impl Turn<'_> {
         Ok(decisive.map(|report| (next, ReasonCode::Report.with(&report.text))))
     }
 
-    /// At the start: release 0.1.0 left a message queued unless its report said "delivered".
+    /// At startup, because release 0.1.0 left a message queued unless its report said "delivered".
     pub(in crate::store::inbox) fn settle_reported_backlog(&self) -> rusqlite::Result<()> {
         let ids: Vec<i64> = self
             .prepare("SELECT id FROM inbox WHERE status = 'PENDING' AND EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id)")?
@@ -120,7 +119,7 @@ impl Turn<'_> {
         for id in ids {
             let subject = self.subject(id)?;
             self.store_failure(&subject.message_id, Some(Failure::Unproven))?;
-            self.note_delivery(&subject, Delivery::Undelivered)?;
+            self.store_delivery(&subject, Delivery::Undelivered)?;
         }
         Ok(())
     }
@@ -176,9 +175,9 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// What reached the customer stays there, whatever other reports say.
-    fn note_delivery(&self, subject: &Subject, delivery: Delivery) -> rusqlite::Result<()> {
-        // The alerts go by the numbers of changes, and the outbox hears whether it did not arrive.
+    /// DELIVERED is final, whatever other reports say.
+    fn store_delivery(&self, subject: &Subject, delivery: Delivery) -> rusqlite::Result<()> {
+        // Alerts and the write-back of UNDELIVERED both need a change number.
         let change = (subject.status == Status::Sent).then(|| self.next_change());
         let noted = self.prepare_cached(
             "UPDATE inbox SET delivery = ?2, change = CASE WHEN 'UNDELIVERED' IN (?2, delivery) THEN coalesce(?3, change) ELSE change END
@@ -192,7 +191,7 @@ impl Turn<'_> {
         self.stop_awaiting_report(subject.id)
     }
 
-    /// Repeating these signals has no effect.
+    /// The signals are idempotent.
     fn signal_causes(&self, subject: &Subject, reports: &[StoredReport], delivery: Option<Delivery>) {
         let signal = |signal| self.signal(&subject.destination, signal);
         for scope in reports.iter().filter_map(|report| serde_json::from_str(report.opt_out.as_ref()?).ok()) {

@@ -1,4 +1,4 @@
-//! What vendors say later. Each report is kept, and counts once, however often and in whatever order they come.
+//! Stores delivery reports. Each counts once, however often and in whatever order it arrives.
 
 mod apply;
 mod awaited;
@@ -27,19 +27,19 @@ macro_rules! same_account {
     };
 }
 
-/// What became of some reports.
+/// Counts for a batch of reports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct ReportsTaken {
-    /// Not known before.
+    /// Reports that were not duplicates.
     pub new: usize,
-    /// They changed the state of a message.
+    /// Reports that changed a message's status.
     pub settled: usize,
-    /// They name no message of ours. Something else sends by the same account.
+    /// Reports that match no message, as when another system uses the account.
     pub strange: usize,
 }
 
 impl ReportsTaken {
-    /// Says in the log what is worth reading.
+    /// Logs the counts.
     pub fn log(&self, destination: &DestinationName) {
         let Self { new, settled, strange } = self;
         log::debug!("{destination}: {new} new delivery reports");
@@ -86,7 +86,7 @@ impl Turn<'_> {
         Ok(taken)
     }
 
-    /// Follows the storing of a report. Returns whether the message's status changed, or `None` if there is no such message.
+    /// Applies a report just stored. Returns whether the message's status changed, or `None` if there is no such message.
     pub(in crate::store::inbox) fn apply_to_message(
         &self,
         destination: &DestinationName,
@@ -131,7 +131,7 @@ impl Turn<'_> {
         id: i64,
         vendor_ref: &str,
     ) -> rusqlite::Result<bool> {
-        // Every accepted message comes through here, and nearly none has such a report.
+        // A cheap check first: this runs for every accepted message, and few have such a report.
         let sql =
             "SELECT 1 FROM report INDEXED BY report_unmatched WHERE message_id = '' AND vendor_ref = ?1";
         if !self.prepare_cached(sql)?.exists([vendor_ref])?
@@ -147,7 +147,7 @@ impl Turn<'_> {
         Ok(self.prepare_cached(sql)?.execute(params![destination, id, vendor_ref])? > 0)
     }
 
-    /// False if the message has one already.
+    /// False if the message already has a `vendor_ref`.
     fn learn_vendor_ref(&self, id: i64, vendor_ref: &str) -> rusqlite::Result<bool> {
         let sql = "UPDATE inbox SET vendor_ref = ?2 WHERE id = ?1 AND vendor_ref IS NULL";
         Ok(self.prepare_cached(sql)?.execute(params![id, vendor_ref])? == 1)

@@ -8,14 +8,13 @@ use crate::model::reports::Delivery::*;
 use crate::store::db;
 use crate::store::inbox::{Arrival, Inbox, InitialStatus, NextStatus, UNDELIVERED, changes_after};
 
-/// The request ends, or a report comes.
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Step {
     Outcome(Status),
     Report(u8, Option<Delivery>),
 }
 
-/// How a message ends that is being sent when these things happen.
+/// The final status and delivery of a claimed message after these steps.
 fn end(turn: &Turn<'_>, id: &str, steps: &[Step]) -> rusqlite::Result<String> {
     let destination = DestinationName::new("d");
     turn.take_over("outbox", &Arrival { message: Message::for_tests(id), initial: InitialStatus::Wait })?;
