@@ -1,5 +1,4 @@
-//! Settings as meant: complete and checked. Every key, its default and what it takes stand in `sections.rs`,
-//! `destination.rs` and the adapters; `reader.rs` finds the mistakes.
+//! Loads and validates the settings. The keys and their defaults are defined in `src/settings/` and `src/adapters/`.
 
 mod route;
 mod sample;
@@ -34,15 +33,15 @@ pub use crate::settings::sections::{
 use crate::settings::values::whole;
 pub use crate::settings::values::{Rate, parse_duration};
 
-/// Where the settings are, unless somebody says otherwise.
+/// The default settings file.
 pub const DEFAULT_PATH: &str = "/etc/onceward/onceward.toml";
 
 /// All settings.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Settings {
-    /// Where they were read.
+    /// The absolute path of the settings file.
     pub file: PathBuf,
-    /// The same file as it was named. If that path is relative, so are the paths that the settings derive from it.
+    /// The path as it was given. If it is relative, so are the paths derived from it.
     pub(crate) file_as_named: PathBuf,
     /// `[agent]`
     pub agent: AgentSettings,
@@ -58,7 +57,6 @@ pub struct Settings {
     pub routes: Vec<Route>,
     /// The fallbacks of those routes that have one.
     pub fallbacks: Vec<Fallback>,
-    /// `[[template]]`
     pub(crate) templates: Vec<crate::model::content::Template>,
     /// `[[source]]`
     pub sources: Vec<SourceSettings>,
@@ -76,7 +74,7 @@ pub struct Settings {
     pub with_secrets: bool,
 }
 
-/// Why there are no settings.
+/// Why the settings could not be loaded.
 #[derive(Debug, thiserror::Error)]
 pub enum SettingsError {
     /// There is no such file.
@@ -106,13 +104,13 @@ pub fn find(cli: Option<&Path>, env: Option<&str>) -> PathBuf {
 }
 
 impl Settings {
-    /// Reads the settings, and no secrets: every [`Secret`] is empty, only the form of the references is checked. For all
-    /// commands but `run`: a systemd credential can be read by the service alone.
+    /// Loads the settings without secrets: every [`Secret`] is empty, and only the syntax of its reference is checked. For all commands but
+    /// `run`, because only the service can read a systemd credential.
     pub fn load(path: &Path) -> Result<Self, SettingsError> {
         sound(path, read(path, &text(path)?, Reading::Nothing))
     }
 
-    /// Reads the settings and every secret that they refer to. For whoever talks to a vendor.
+    /// Loads the settings and all their secrets, as needed to call a vendor.
     pub fn load_with_secrets(path: &Path) -> Result<Self, SettingsError> {
         sound(path, read(path, &text(path)?, Reading::All))
     }
@@ -122,8 +120,8 @@ impl Settings {
         text(path).is_ok_and(|text| read(path, &text, Reading::Files).1.is_empty())
     }
 
-    /// Like [`Settings::load`], but defaults stand in for mistakes that are not about the databases or the socket. For
-    /// commands that a person needs even after a slip of the pen in the settings.
+    /// Like [`Settings::load`], but uses defaults for invalid keys outside `[agent]` and `[listen]`, so that emergency commands work
+    /// despite a typo.
     pub fn load_despite_mistakes(path: &Path) -> Result<(Self, Option<SettingsError>), SettingsError> {
         let (settings, problems) = read(path, &text(path)?, Reading::Nothing);
         let vital = ["[agent]", "[listen]"];
@@ -137,7 +135,6 @@ impl Settings {
         }
     }
 
-    /// The destination of this name, if it reads neutral payloads.
     pub(crate) fn neutral_destination(&self, name: &str) -> Option<&DestinationSettings> {
         self.destination(name).filter(|destination| destination.capabilities().neutral.is_some())
     }
@@ -171,7 +168,7 @@ fn sound(path: &Path, (settings, problems): (Settings, Vec<Problem>)) -> Result<
 fn read(path: &Path, text: &str, reading: Reading) -> (Settings, Vec<Problem>) {
     let secrets = Secrets { read: reading, beside: path.parent().unwrap_or(Path::new("")) };
     let (settings, problems) = read_text(text, secrets);
-    // The agent reads them again when somebody asks for a check.
+    // Absolute, because the agent reloads the file for `onceward check`.
     let file = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     (Settings { file, file_as_named: path.to_owned(), ..settings }, problems)
 }

@@ -12,7 +12,7 @@ use crate::settings::values::duration;
 /// `[[route]]`: the first one that matches decides.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Route {
-    /// A kind; `*` stands for any text.
+    /// A message kind; `*` matches any text.
     pub kind: String,
     /// Name of a destination.
     pub destination: String,
@@ -31,7 +31,6 @@ pub struct Fallback {
 }
 
 impl Route {
-    /// `above` are the routes before this one.
     pub(super) fn read(section: &Section<'_>, destinations: &[String], above: &[Self]) -> Self {
         let kind = section.required("kind", "\"GRADE_*\"", some_text);
         let destination =
@@ -77,7 +76,7 @@ impl Fallback {
 
 fn destination_name(value: &DeValue<'_>, destinations: &[String]) -> Result<String, String> {
     let name = some_text(value)?;
-    // A destination without a name is a mistake of its own.
+    // A destination without a name is reported separately.
     if destinations.contains(&name) || destinations.iter().any(String::is_empty) {
         return Ok(name);
     }

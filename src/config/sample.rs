@@ -1,4 +1,4 @@
-//! The settings that `onceward init` writes: what most people need.
+//! The settings file that `onceward init` writes.
 
 use std::path::Path;
 
@@ -13,7 +13,6 @@ pub fn sample(state_dir: &Path, socket: &Path) -> String {
     Preset::default().settings(state_dir, socket)
 }
 
-/// A value of `init --vendor`.
 #[derive(Clone)]
 pub(crate) struct Preset {
     /// Also the name of the destination.
@@ -62,7 +61,7 @@ impl Default for Preset {
     }
 }
 
-/// The zone of this machine, if it names one. Many servers have UTC, whatever the time of their customers.
+/// The system's time zone, unless it is UTC or similar: many servers use UTC wherever their customers are.
 fn system_zone() -> Option<String> {
     let zone = TimeZone::try_system().ok()?;
     let name = zone.iana_name()?;

@@ -1,15 +1,15 @@
-//! Whole files: what is allowed, what is refused and on which line, and that nothing repeats a secret.
+//! Tests of whole settings files: valid input, errors and their lines, and that no error quotes a secret.
 
 use std::collections::BTreeSet;
 
 use super::*;
 
-/// One destination of each type, just enough to be right.
+/// Minimal valid destinations.
 const GATEWAY: &str = "[[destination]]\nname = 'gateway'\ntype = 'http'\nurl = 'https://gw.example/send'\n";
 const BIZPPURIO: &str =
     "[[destination]]\nname = 'biz'\ntype = 'bizppurio'\naccount = 'a'\npassword = 'env:P'\nfrom = '02'\n";
 
-/// `LINE PLACE what`.
+/// Each problem as `LINE PLACE MESSAGE`.
 fn problems(text: &str) -> Vec<String> {
     match text.parse::<Settings>() {
         Ok(_) => Vec::new(),
@@ -172,7 +172,7 @@ fn a_template_that_no_message_can_fill_is_refused() {
         r#"{"all": {{ payload }}}"#,
         r#"{{ payload }}"#,
         r#"{"first": {{ payload.items[0] }}, "sum": {{ payload.left + 1 }}}"#,
-        // Right for both types that this shop has.
+        // Valid JSON only for the two types that the application uses.
         r#"{"to": {{ recipient }}, {% if payload.type == "sms" %}"short": true{% elif payload.type == "lms" %}"short": false{% endif %}}"#,
         r#"[{% for item in payload.items %}{{ item.name }},{% endfor %}0]"#,
     ] {
@@ -227,7 +227,7 @@ fn only_who_asks_for_secrets_needs_them() {
         std::fs::write(&path, text).expect("written");
         (Settings::load(&path), Settings::load_with_secrets(&path))
     };
-    // The service's credential, as `sudo -u onceward onceward check` meets it.
+    // As in `sudo -u onceward onceward check`, which cannot read the service's credential.
     let (without, with) = load(&BIZPPURIO.replace("env:P", "credential:bizppurio"));
     assert!(without.is_ok_and(|settings| !settings.with_secrets));
     assert!(with.is_err_and(|error| error.to_string().contains("LoadCredential=bizppurio")));

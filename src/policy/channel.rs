@@ -5,7 +5,6 @@ const KAKAO: [&str; 10] = ["at", "ai", "ut", "ui", "uw", "ul", "uc", "um", "up",
 /// Common payload types of HTTP destinations.
 const COMMON: [&str; 9] = ["email", "mail", "push", "voice", "fax", "whatsapp", "line", "telegram", "slack"];
 
-/// For error messages.
 pub(crate) const NAMES: &str =
     "all, sms (includes lms and mms), kakao, alimtalk, rcs, ntalk, or a Kakao type such as at";
 
@@ -35,14 +34,12 @@ pub(crate) fn group_of(payload_type: &str) -> Option<&'static str> {
     ["alimtalk", "kakao"].into_iter().find(|group| members(group).contains(&normalize(payload_type).as_str()))
 }
 
-/// Whether an opt-out of the channel `name` covers a payload type.
 pub(crate) fn covers(name: &str, payload_type: &str) -> bool {
     let (name, payload_type) = (normalize(name), normalize(payload_type));
     let is_covered = |one: &&str| *one == name || members(&name).contains(one);
     is_covered(&payload_type.as_str()) || members(&payload_type).iter().any(is_covered)
 }
 
-/// Whether the name is one of [`NAMES`].
 pub(crate) fn is_built_in(name: &str) -> bool {
     ["", "sms", "kakao", "alimtalk", "rcs", "ntalk"]
         .iter()

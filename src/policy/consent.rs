@@ -31,7 +31,7 @@ pub struct OptOut {
 /// An in-memory list for library users, in region KR. The agent uses the index in `inbox.db` instead.
 #[derive(Debug, Default)]
 pub struct OptOuts {
-    /// The list to which the others were added.
+    /// The base list that this one extends.
     pub(crate) first: Option<Arc<OptOuts>>,
     pub(crate) by_recipient: HashMap<Box<str>, Vec<OptOut>>,
 }
@@ -61,7 +61,7 @@ fn first_reason(opt_outs: &[OptOut], message: &Message, channels: &[String]) -> 
     opt_outs.iter().find(|opt_out| opt_out.covers(message, channels)).map(OptOut::reason)
 }
 
-/// The main channel of a rendered message, then its fallbacks. Empty if the payload does not tell.
+/// The main channel of a rendered message, then its fallbacks. Empty if the payload names none.
 pub(crate) fn channels(message: &Message) -> Vec<String> {
     match content::channels(message) {
         Some(channels) => channels.into_iter().map(str::to_owned).collect(),

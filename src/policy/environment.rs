@@ -1,16 +1,16 @@
-//! Outside production only listed recipients ever get anything. The relay, the dispatcher and the worker all ask, so that a
-//! mistake in one of them sends no text to a customer from a test system.
+//! Outside production, only `allowed_recipients` receive messages. The relay, the dispatcher and the worker all check this, so that a bug
+//! in one of them cannot send a test message to a customer.
 
 use super::number::canonical;
 use crate::model::message::Message;
 use crate::model::recipient::{self, Region};
 
-/// The rule of one agent.
+/// The recipients that an agent may send to.
 #[derive(Clone, Debug)]
 pub struct Environment {
     is_production: bool,
     allowed: Vec<String>,
-    /// Only the most likely reading of each entry: an ambiguous one must not allow a stranger.
+    /// Only the most likely reading of each entry, so that an ambiguous entry cannot allow another person's number.
     allowed_keys: Vec<String>,
     region: Region,
 }
@@ -33,7 +33,7 @@ impl Environment {
             )
     }
 
-    /// Whether this recipient may get anything from here.
+    /// Whether this recipient may receive messages.
     pub fn allows(&self, recipient: &str) -> bool {
         self.is_production
             || self.allowed.contains(&canonical(recipient))

@@ -1,11 +1,10 @@
-//! Whether a message could ever be sent, and how long its texts are. Needs no secret and no network.
+//! Validates a message for its destination and measures its texts, without secrets or network access.
 
 use crate::adapters::{Fit, Unfit};
 use crate::config::Settings;
 use crate::model::message::Message;
 
-/// Whether the message's destination could ever send it. One that the settings do not have says nothing here: the relay parks
-/// such a message.
+/// Whether the message's destination could ever send it. An unknown destination passes, because the relay parks such messages.
 pub fn check(settings: &Settings, message: &Message) -> Result<Fit, Unfit> {
     let destination = settings.destination(message.destination.as_str());
     destination

@@ -11,17 +11,16 @@ use crate::config::{DestinationSettings, Idempotency};
 /// For adapters that deduplicate and have no `idempotency_window` setting.
 const DEFAULT_WINDOW: Duration = Duration::from_secs(300);
 
-/// A destination, as far as its memory of keys is concerned.
+/// A destination's identity and window for idempotency keys.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Receiver {
     /// A short hash of the URL and the credentials. Only this account can tell whether it has received a message.
     pub(crate) account: u32,
-    /// A hash of the settings that decide who gets the key, and of the boot in which uptimes are comparable.
+    /// A hash of the settings that decide who receives the key, and of the boot id, because uptimes compare only within a boot.
     pub(crate) scope: i64,
     window: Duration,
 }
 
-/// A moment by both clocks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Moment {
     pub(crate) uptime_ms: i64,
@@ -36,7 +35,6 @@ pub(crate) struct Doubt {
     pub(crate) until: Moment,
 }
 
-/// Why a message in doubt cannot be retried.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub(crate) enum NoRetry {
     #[error("the destination's settings changed, or the server was rebooted or upgraded from 0.1.0")]
@@ -57,7 +55,6 @@ impl Receiver {
         Self { account: hash(&account) as u32, scope, window }
     }
 
-    /// The doubt about a request that began `elapsed` ago.
     pub(crate) fn doubt(&self, elapsed: Duration, now: Moment) -> Doubt {
         let left_ms = clock::ms(self.window) - clock::ms(elapsed);
         Doubt {

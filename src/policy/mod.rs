@@ -1,5 +1,5 @@
-//! The rules: whether a message may be sent now, where it goes, and when it is tried again. They read no clock and no table.
-//! How long a text may be is for the adapters to say: each vendor counts in its own way.
+//! Rules for whether a message may be sent now, where it goes, and when it is retried. They read neither the clock nor a database. Length
+//! limits are in the adapters, because each vendor counts differently.
 
 pub(crate) mod channel;
 pub mod consent;
@@ -22,7 +22,7 @@ use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
 pub use crate::model::recipient::frozen as number;
 
-/// What the rules need of the settings.
+/// The sending rules: test environment, deadlines and advertising hours.
 #[derive(Debug)]
 pub struct Policy {
     timezone: TimeZone,
@@ -31,10 +31,10 @@ pub struct Policy {
     settings: Settings,
 }
 
-/// Who asks. Advertising is claimed a little shorter than it may be sent.
+/// Where the check runs. Claims of advertising stop earlier in the day than requests do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Stage {
-    /// The relay, before it hands the message over.
+    /// The relay, before ingestion.
     TakeOver,
     /// The dispatcher, before its claim.
     Claim,
@@ -42,32 +42,32 @@ pub enum Stage {
     Request,
 }
 
-/// The answer.
+/// The result of [`Policy::judge`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// Send it. The request has to begin before then, UTC milliseconds.
+    /// Send. The request must start before this time, in UTC milliseconds.
     Go(Option<i64>),
-    /// Not now.
+    /// Postpone.
     Wait {
-        /// Try again then, UTC milliseconds.
+        /// When to check again, in UTC milliseconds.
         until_ms: i64,
-        /// For people.
+        /// Shown to operators.
         reason: String,
     },
-    /// Never: SKIPPED.
+    /// The message becomes SKIPPED.
     Skip(String),
-    /// Too late: EXPIRED.
+    /// The message becomes EXPIRED.
     Expire(String),
 }
 
-/// A message that waits for a clock that is certainly wrong is looked at again after this; sooner, when the clock is right.
+/// Recheck interval while the clock is known to be wrong. Correcting the clock ends the wait early.
 const CLOCK_RETRY_MS: i64 = 60_000;
 
-/// 2001-09-09 in milliseconds. What is below was meant in seconds.
+/// 2001-09-09 in milliseconds. A smaller timestamp was meant as seconds.
 const SECONDS_MAX: i64 = 1_000_000_000_000;
 
 impl Policy {
-    /// From the settings.
+    /// Builds the rules from the settings.
     pub fn new(settings: &Settings) -> Self {
         let agent = &settings.agent;
         Self {
@@ -78,7 +78,6 @@ impl Policy {
         }
     }
 
-    /// For rendering, and for rules that depend on the destination.
     pub(crate) fn settings(&self) -> &Settings {
         &self.settings
     }
@@ -144,7 +143,7 @@ impl Policy {
     }
 }
 
-/// When the program wants a message sent: now, if it names no time and its clock was wrong when it inserted the message.
+/// The intended send time: now, if the message is unscheduled and the application's clock was wrong at the insert.
 fn wanted_ms(message: &Message, now_ms: i64) -> i64 {
     let is_scheduled = message.not_before_ms > message.created_at_ms;
     let is_plausible = (SECONDS_MAX..=now_ms).contains(&message.not_before_ms);
@@ -213,7 +212,7 @@ mod tests {
             (Class::Advertising, noon, None, Stage::Request, "2026-11-30T20:50:00", "wait"),
             (Class::Advertising, noon, None, Stage::Request, "2026-12-01T09:00:00", "go"),
             (Class::Advertising, noon, None, Stage::Request, "2026-12-02T09:00:00", "expire"),
-            // Its deadline is before the next opening: no use in waiting.
+            // The deadline precedes the next window, so waiting is pointless.
             (
                 Class::Advertising,
                 noon,
@@ -291,7 +290,7 @@ mod tests {
             ("2026-11-28T12:00:00", 0, "expire"),
             ("1970-01-01T12:00:00", 0, "go"),
             ("2029-11-30T12:00:00", 0, "go"),
-            ("2029-11-30T12:00:00", 1, "wait"), // the program names this time
+            ("2029-11-30T12:00:00", 1, "wait"), // explicitly scheduled
         ] {
             let mut message = message(Class::Advertising, inserted, None);
             message.not_before_ms += due_in_ms;

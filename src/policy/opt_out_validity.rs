@@ -7,7 +7,7 @@ use super::consent::OptOut;
 use crate::config::{DestinationSettings, Settings};
 use crate::model::recipient::{Recipient, RecipientError, Region, strict};
 
-/// What a recipient is, as far as validity depends on it.
+/// The type of recipient, which decides where an opt-out is valid.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) enum RecipientKind {
     Phone,
@@ -44,7 +44,7 @@ pub(crate) enum Defect {
     Destination,
     #[error("the channel is unknown (use {})", channel::NAMES)]
     Channel,
-    /// More likely a mistake than not, but it can match.
+    /// Probably a mistake, but it can match.
     #[error(
         "the channel is unknown (use {}), and matches only that payload type at HTTP destinations",
         channel::NAMES
@@ -52,7 +52,6 @@ pub(crate) enum Defect {
     CustomChannel,
 }
 
-/// The first defect of an opt-out.
 pub(crate) fn defect(kind: RecipientKind, scope: &OptOut, settings: &Settings) -> Option<Defect> {
     let covered = || settings.destinations.iter().filter(|one| scope.covers_destination(&one.name));
     let is_http = |one: &DestinationSettings| one.capabilities().any_recipient;

@@ -1,11 +1,10 @@
-//! When a message is tried again that was certainly not sent, for a reason of its own.
+//! The retry schedule for a message that was refused without being sent.
 
 use std::time::Duration;
 
 use crate::config::RetrySettings;
 
-/// The pause before the next attempt; none after the last one: the message is PARKED. `attempt` is the one that has just
-/// failed, counted from 1.
+/// The delay after failed attempt number `attempt`, counted from 1. `None` after the last one: the message is PARKED.
 pub fn pause(retry: &RetrySettings, attempt: u32) -> Option<Duration> {
     let RetrySettings { quick, later } = retry;
     if attempt <= quick.times {

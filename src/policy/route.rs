@@ -1,4 +1,4 @@
-//! Which destination a kind goes to: the first route that matches. `*` stands for any text.
+//! Maps a kind to a destination. The first matching route wins, and `*` matches any text.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,6 @@ pub fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str> {
     routes.iter().find(|route| matches(&route.kind, kind)).map(|route| route.destination.as_str())
 }
 
-/// The fallback of a kind's route, if it has one.
 pub(crate) fn fallback<'a>(settings: &'a Settings, kind: &str) -> Option<&'a Fallback> {
     let route = settings.routes.iter().find(|route| matches(&route.kind, kind))?;
     settings.fallbacks.iter().find(|fallback| fallback.route == *route)

@@ -1,7 +1,7 @@
-//! When advertising may be sent: hours of the day, in a time zone.
+//! The daily window in which advertising may be sent.
 //!
-//! It goes out in the window of its own day, or in that of the next day. A window that closes before it opens lies over
-//! midnight. Where a zone changes its clocks, a window is rather shorter: nothing goes out at a wrong hour.
+//! A message is sent in the window of its due day or of the next day. A window that closes before it opens spans midnight. A daylight
+//! saving change shortens a window rather than allowing a wrong hour.
 
 use jiff::civil::{Date, Time};
 use jiff::tz::TimeZone;
@@ -11,18 +11,18 @@ use super::Stage;
 use crate::base::clock;
 use crate::config::WindowSettings;
 
-/// The answer.
+/// The result of [`Window::judge`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Hours {
-    /// It may be sent; the request has to begin before then, UTC milliseconds.
+    /// The request must start before this time, in UTC milliseconds.
     Open(i64),
-    /// It may be sent from then on, UTC milliseconds.
+    /// The next window opens at this time, in UTC milliseconds.
     Opens(i64),
-    /// Its last window has passed.
+    /// The message's last window has passed.
     Over,
 }
 
-/// The hours, in a zone.
+/// The advertising hours in a time zone.
 #[derive(Clone, Debug)]
 pub struct Window {
     zone: TimeZone,
@@ -30,7 +30,7 @@ pub struct Window {
 }
 
 impl Window {
-    /// In this zone.
+    /// Interprets `settings` in `zone`.
     pub fn new(zone: TimeZone, settings: WindowSettings) -> Self {
         Self { zone, settings }
     }
@@ -39,7 +39,7 @@ impl Window {
     pub fn judge(&self, due_ms: i64, stage: Stage, now_ms: i64) -> Hours {
         let WindowSettings { opens, closes, relay_until } = self.settings;
         let due = clock::local(due_ms, &self.zone).date();
-        // The window of the day before may lie over midnight.
+        // The previous day's window may span midnight.
         for day in [due.saturating_sub(1.day()), due, due.saturating_add(1.day())] {
             let end =
                 |time: Time| self.ends(if time <= opens { day.saturating_add(1.day()) } else { day }, time);
@@ -53,19 +53,19 @@ impl Window {
         Hours::Over
     }
 
-    /// For people: `08:00 to 20:50`.
+    /// For display: `08:00 to 20:50`.
     pub fn describe(&self) -> String {
         let short = |time: Time| time.strftime("%H:%M").to_string();
         format!("{} to {}", short(self.settings.opens), short(self.settings.closes))
     }
 
-    /// A local time that comes twice, or not at all, is the later one at the beginning of a window,
+    /// Resolves an ambiguous or skipped local time to the later instant.
     fn begins(&self, day: Date, time: Time) -> i64 {
         let moment = self.zone.to_ambiguous_timestamp(day.to_datetime(time)).later();
         moment.map_or(i64::MAX, Timestamp::as_millisecond)
     }
 
-    /// and the earlier one at its end.
+    /// Resolves an ambiguous or skipped local time to the earlier instant.
     fn ends(&self, day: Date, time: Time) -> i64 {
         let moment = self.zone.to_ambiguous_timestamp(day.to_datetime(time)).earlier();
         moment.map_or(i64::MIN, Timestamp::as_millisecond)
@@ -110,7 +110,7 @@ mod tests {
             (&night, "02T22:30", claim, "03T03:00", "+"),
             (&night, "02T22:30", claim, "03T05:30", "03T22:00"),
             (&night, "02T22:30", request, "03T05:59", "+"),
-            (&night, "03T03:00", claim, "03T03:00", "+"), // the night that is under way
+            (&night, "03T03:00", claim, "03T03:00", "+"), // the window that opened the day before
             (&night, "03T12:00", claim, "03T12:00", "03T22:00"),
         ] {
             let moment = |text: &str| ms(&format!("2026-12-{text}:00+09:00"));

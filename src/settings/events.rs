@@ -11,12 +11,10 @@ use crate::base::standard_webhooks::SigningKey;
 /// `[events]`
 #[derive(Clone, PartialEq, Debug)]
 pub struct EventSettings {
-    /// How long events are retained.
     pub(crate) keep: Duration,
     pub(crate) webhook: Option<EventWebhookSettings>,
 }
 
-/// Where events are pushed.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct EventWebhookSettings {
     pub(crate) url: String,

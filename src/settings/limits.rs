@@ -1,4 +1,4 @@
-//! `[limits]`: brakes for an application that inserts far more messages than it means to.
+//! `[limits]`: protects customers from an application that inserts far more messages than intended.
 
 use std::fmt;
 use std::time::Duration;
@@ -9,7 +9,6 @@ use super::values::{duration, parse_duration, text, unless_empty};
 /// `[limits]`
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct LimitSettings {
-    /// Minimum time between two identical messages to one recipient.
     pub(crate) same_text: Option<Duration>,
     pub(crate) per_recipient: Option<Quota>,
     pub(crate) total: Option<Quota>,
@@ -41,7 +40,6 @@ impl LimitSettings {
     }
 }
 
-/// A number of messages in a sliding window, such as `20/d`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Quota {
     pub(crate) messages: u32,

@@ -1,17 +1,17 @@
-//! Reads settings key by key. Each key is named once, together with its default and with what it takes. So one pass finds
-//! every mistake with its line, unknown keys included, and the same calls list all keys for the documentation.
+//! Reads settings key by key. One call names a key, its default and its parser. So a single pass finds every error with its line, including
+//! unknown keys, and also lists all keys for the documentation.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 
 use toml::de::{DeTable, DeValue};
 
-/// One mistake.
+/// An error in the settings file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// Line in the settings file, from 1.
     pub line: usize,
-    /// `[section].key`; empty where the file is no TOML.
+    /// `[section].key`; empty for a TOML syntax error.
     pub place: String,
     /// What is wrong, and what was expected.
     pub what: String,
@@ -22,13 +22,13 @@ pub struct Problem {
 pub struct Key {
     /// `[relay]`, `[[destination]]`, ...
     pub section: String,
-    /// `poll`, or `quick.times` inside another one.
+    /// `poll`, or `quick.times` in a nested table.
     pub name: String,
-    /// As one would write it; empty for a key that has to be there.
+    /// In TOML syntax; empty for a required key.
     pub default: String,
 }
 
-/// What is noted while the settings are read.
+/// Collects the problems and keys found while reading.
 #[derive(Default)]
 pub(crate) struct Notes {
     problems: RefCell<Vec<Problem>>,
@@ -68,7 +68,6 @@ impl Notes {
         1 + self.line_ends.partition_point(|end| *end < at)
     }
 
-    /// All problems in the order of their lines, and all keys.
     pub(crate) fn into_parts(self) -> (Vec<Problem>, Vec<Key>) {
         let mut problems = self.problems.into_inner();
         // On a line with a syntax error, and below a section header with one, the parser has only guessed.
@@ -83,10 +82,10 @@ impl Notes {
     }
 }
 
-/// A table of the settings. When it is dropped, the keys that nobody has asked for are reported.
+/// A TOML table. Dropping it reports every unread key as unknown.
 pub(crate) struct Section<'a> {
     notes: &'a Notes,
-    /// `[relay]`, and `quick.` for a table inside of it.
+    /// `name` is like `[relay]`. `inside` is the key prefix of a nested table, like `quick.`.
     name: String,
     inside: String,
     at: usize,
@@ -97,7 +96,6 @@ pub(crate) struct Section<'a> {
 }
 
 impl<'a> Section<'a> {
-    /// The whole file.
     pub(crate) fn root(notes: &'a Notes, table: &'a DeTable<'a>) -> Self {
         Self::new(notes, String::new(), String::new(), 0, Some(table))
     }
@@ -122,7 +120,7 @@ impl<'a> Section<'a> {
         }
     }
 
-    /// The value of a key or its default. After a mistake the default stands in, so that the reading can go on.
+    /// The key's value or its default. The default also replaces an invalid value, so that reading can continue.
     pub(crate) fn get<T>(
         &self,
         key: &'static str,
@@ -133,7 +131,7 @@ impl<'a> Section<'a> {
         given.unwrap_or_else(|| read(&parsed(default)).expect("defaults are allowed"))
     }
 
-    /// The value of a key, where its default depends on other things. `default` is for the documentation.
+    /// For a key without a fixed default. `default` is only for the documentation.
     pub(crate) fn optional<T>(
         &self,
         key: &'static str,
@@ -151,7 +149,6 @@ impl<'a> Section<'a> {
         read(value).map_err(|what| self.problem(key, what)).ok()
     }
 
-    /// The value of a key that has to be there.
     pub(crate) fn required<T: Default>(
         &self,
         key: &'static str,
@@ -164,7 +161,7 @@ impl<'a> Section<'a> {
         self.optional(key, "", read).unwrap_or_default()
     }
 
-    /// A table inside of this one. Where it is missing, all its keys have their defaults.
+    /// A nested table. If it is missing, all its keys have their defaults.
     pub(crate) fn table(&self, key: &'static str) -> Self {
         let (name, inside) = match self.name.as_str() {
             "" => (format!("[{key}]"), String::new()),
@@ -174,7 +171,7 @@ impl<'a> Section<'a> {
         let (table, at) = match self.value(key) {
             None => (None, self.at),
             Some((DeValue::Table(table), at)) => (Some(table), at),
-            // Not repeated, because it may be a credential, as in `auth = "Bearer ..."`.
+            // Not quoted in the error, because it may be a credential, as in `auth = "Bearer ..."`.
             Some((DeValue::String(_), at)) => {
                 self.problem(key, "is a string, expected a table");
                 (None, at)
@@ -187,7 +184,7 @@ impl<'a> Section<'a> {
         Self::new(self.notes, name, inside, at, table)
     }
 
-    /// The tables of a key that is written as an array. None if it is written in another way.
+    /// The tables in an array. `None` if the key is missing or not an array.
     pub(crate) fn inner_tables(&self, key: &'static str) -> Option<Vec<Self>> {
         let (mut tables, inside) = (Vec::new(), format!("{}{key}.", self.inside));
         for entry in self.value(key)?.0.as_array()?.iter() {
@@ -220,7 +217,7 @@ impl<'a> Section<'a> {
         tables
     }
 
-    /// All keys with their values, where names are free.
+    /// All entries of a table that accepts any key.
     pub(crate) fn entries(&self) -> Vec<(&'a str, &'a DeValue<'a>)> {
         self.takes_any_key.set(true);
         let name = self.inside.trim_end_matches('.').to_owned();
@@ -229,7 +226,6 @@ impl<'a> Section<'a> {
         entries.map(|(key, value)| (key.get_ref().as_ref(), value.get_ref())).collect()
     }
 
-    /// Does not report this key as unknown.
     pub(crate) fn allow_key(&self, key: &'static str) {
         let mut known = self.known.borrow_mut();
         if !known.contains(&key) {
@@ -237,7 +233,7 @@ impl<'a> Section<'a> {
         }
     }
 
-    /// The keys that `read` asks for. Its mistakes are discarded.
+    /// The keys that `read` asks for. Its errors are discarded.
     pub(crate) fn keys_read_by(&self, read: impl FnOnce(&Section<'_>)) -> Vec<&'static str> {
         let notes = Notes::default();
         let copy = Section::new(&notes, self.name.clone(), self.inside.clone(), self.at, self.table);
@@ -245,24 +241,23 @@ impl<'a> Section<'a> {
         copy.known.borrow().clone()
     }
 
-    /// Whether the file has this key.
     pub(crate) fn has(&self, key: &str) -> bool {
         self.table.is_some_and(|table| table.contains_key(key))
     }
 
-    /// Whether a key that takes a table says "off" instead.
+    /// Whether the value is `"off"` instead of a table.
     pub(crate) fn is_off(&self, key: &'static str) -> bool {
         self.value(key).is_some_and(|(value, _)| value.as_str() == Some("off"))
     }
 
-    /// Whether nothing is wrong with these keys, so that their values can be compared with each other.
+    /// Whether these keys are valid, so that their values can be compared.
     pub(crate) fn are_sound(&self, keys: &[&str]) -> bool {
         let problems = self.notes.problems.borrow();
         let is_about = |problem: &Problem| keys.iter().any(|key| problem.place.starts_with(&self.place(key)));
         !problems[self.problems_before..].iter().any(is_about)
     }
 
-    /// Notes a mistake in a key, or in the section if it does not have the key.
+    /// Reports an error on the key's line, or on the section's if the key is absent.
     pub(crate) fn problem(&self, key: &str, what: impl Into<String>) {
         let at = self
             .table
@@ -307,14 +302,14 @@ impl Drop for Section<'_> {
     }
 }
 
-/// The known word that is nearest to a mistyped one, if any is near.
+/// A spelling suggestion for a mistyped word.
 pub(crate) fn nearest<'w>(word: &str, known: impl IntoIterator<Item = &'w str>) -> Option<&'w str> {
     let word = word.to_lowercase();
     let edits = |known: &&str| strsim::osa_distance(&word, &known.to_lowercase());
     known.into_iter().min_by_key(edits).filter(|near| edits(near) <= (word.len() / 3).max(1))
 }
 
-/// What came and what was expected.
+/// The error text "is VALUE, expected ...".
 pub(crate) fn wrong(value: &DeValue<'_>, expected: &str) -> String {
     let came = match value {
         DeValue::String(text) if text.len() <= 60 => format!("{text:?}"),

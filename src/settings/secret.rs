@@ -1,4 +1,4 @@
-//! Secrets: no secret stands in the settings file, only the place where it is kept.
+//! Resolves secrets. The settings file contains only references to them.
 
 use std::fmt;
 use std::io::ErrorKind;
@@ -8,7 +8,7 @@ use std::path::Path;
 use ring::digest::{SHA256, digest};
 use toml::de::DeValue;
 
-/// A secret. Prints as stars. Empty where the settings were loaded without secrets.
+/// A value that is redacted in debug output. Empty if the settings were loaded without secrets.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Secret(String);
 
@@ -17,15 +17,15 @@ impl Secret {
     pub fn new(value: String) -> Self {
         Self(value)
     }
-    /// The secret that is kept in this place, like `file:PATH`.
+    /// Resolves a reference such as `file:PATH`.
     pub fn read(place: &str) -> Result<Self, String> {
         Secrets { read: Reading::All, beside: Path::new("") }.get(|_| Ok(()))(&DeValue::String(place.into()))
     }
-    /// The value, for the request that needs it.
+    /// The plain value.
     pub fn reveal(&self) -> &str {
         &self.0
     }
-    /// Whether somebody knows it. Compares digests, so that the time it takes tells nothing of the secret.
+    /// Whether `given` equals the secret. Compares digests, to prevent timing attacks.
     pub fn is(&self, given: &str) -> bool {
         digest(&SHA256, given.as_bytes()).as_ref() == digest(&SHA256, self.0.as_bytes()).as_ref()
     }
@@ -37,7 +37,6 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Resolves the references to secrets in a settings file.
 #[derive(Clone, Copy)]
 pub(crate) struct Secrets<'a> {
     pub(crate) read: Reading,
@@ -58,7 +57,7 @@ const PLACES: &str =
     "must be a reference to a secret: \"credential:NAME\" (systemd), \"file:PATH\" or \"env:NAME\"";
 
 impl Secrets<'_> {
-    /// A secret that `check` accepts. Errors never repeat what stands in the file, since that may be the secret itself.
+    /// Parses a secret and validates it with `check`. Errors never quote an invalid reference, which may be the secret itself.
     pub(crate) fn get(
         self,
         check: impl Fn(&str) -> Result<(), String>,
@@ -101,7 +100,6 @@ impl Secrets<'_> {
     }
 }
 
-/// Kind and name of a reference.
 pub(crate) fn place(text: &str) -> Option<(&str, &str)> {
     text.split_once(':')
         .filter(|(kind, name)| ["credential", "file", "env"].contains(kind) && !name.is_empty())

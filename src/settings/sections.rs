@@ -1,4 +1,4 @@
-//! The sections for the agent itself: each struct, and below it what its keys take and their defaults.
+//! The settings sections that do not depend on an adapter, each with its parser and defaults.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -20,13 +20,13 @@ use crate::model::recipient::Region;
 /// `[agent]`
 #[derive(Clone, PartialEq, Debug)]
 pub struct AgentSettings {
-    /// Folder of both databases.
+    /// The directory of `inbox.db` and `outbox.db`.
     pub state_dir: PathBuf,
-    /// With any name but `production`, only `allowed_recipients` get anything.
+    /// Any value but `production` restricts sending to `allowed_recipients`.
     pub environment: String,
     /// The only recipients outside production.
     pub allowed_recipients: Vec<String>,
-    /// For sending hours and for times shown to people.
+    /// For sending hours and displayed times.
     pub timezone: TimeZone,
     /// The region of phone numbers that have no country code.
     pub region: Region,
@@ -38,7 +38,7 @@ impl AgentSettings {
         let agent = Self {
             state_dir: section.get("state_dir", "'/var/lib/onceward'", path(secrets.beside)),
             environment: section.get("environment", "'production'", some_text),
-            // People's numbers: not repeated in errors.
+            // Errors must not quote phone numbers.
             allowed_recipients:
                 section.get("allowed_recipients", "[]", |value| {
                     list(|entry| {
@@ -76,7 +76,7 @@ impl AgentSettings {
 /// `[relay]`
 #[derive(Clone, PartialEq, Debug)]
 pub struct RelaySettings {
-    /// An outbox is looked at this often, even if nothing tells of a new message.
+    /// Poll interval when no commit is detected.
     pub poll: Duration,
 }
 
@@ -89,18 +89,18 @@ impl RelaySettings {
 /// `[retry]`: for messages that were certainly not sent. After the last attempt they are PARKED.
 #[derive(Clone, PartialEq, Debug)]
 pub struct RetrySettings {
-    /// First these.
+    /// The first retries.
     pub quick: Repeat,
-    /// Then these.
+    /// The retries that follow the quick ones.
     pub later: Repeat,
 }
 
 /// `{ times = 2, every = "1s" }`
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Repeat {
-    /// How often.
+    /// The number of retries.
     pub times: u32,
-    /// The pause before each.
+    /// The delay before each retry.
     pub every: Duration,
 }
 
@@ -120,29 +120,27 @@ impl RetrySettings {
 /// `[[source]]`: an outbox in PostgreSQL, which several agents may share.
 #[derive(Clone, PartialEq, Debug)]
 pub struct SourceSettings {
-    /// Its name here. It belongs to the dedup_keys.
+    /// The source's name, which scopes its deduplication keys.
     pub name: String,
     /// `postgres://USER@HOST/DATABASE`, without a password.
     pub url: String,
     /// The password, if the server asks for one.
     pub password: Option<Secret>,
-    /// Certificates that the server may have; otherwise the system's. Only where the address asks for TLS.
+    /// CA certificates that replace the system's, if the URL uses TLS.
     pub ca_file: Option<PathBuf>,
 }
 
-/// The databases that can hold a shared outbox.
 pub(crate) enum SharedDatabase {
     Postgres,
 }
 
 impl SourceSettings {
-    /// Whether an outbox can have this name. The agent's own is called `outbox`.
+    /// Whether this is a valid source name. `outbox` is reserved for the built-in source.
     pub fn can_be_called(name: &str) -> bool {
         let fits = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
         (1..=40).contains(&name.len()) && name.bytes().all(fits) && name != "outbox"
     }
 
-    /// The kind of database that the URL names.
     pub(crate) fn database(&self) -> Option<SharedDatabase> {
         match self.url.split_once("://")?.0 {
             "postgres" | "postgresql" => Some(SharedDatabase::Postgres),
@@ -156,9 +154,8 @@ impl SourceSettings {
         }
     }
 
-    /// `above` are the sources before this one.
     pub(crate) fn read(section: Section<'_>, secrets: Secrets<'_>, above: &[Self]) -> Self {
-        // Errors do not repeat it: it may hold a password.
+        // Errors must not quote the URL, which may contain a password.
         let address = |value: &DeValue<'_>| {
             value
                 .as_str()
@@ -198,7 +195,7 @@ pub struct WindowSettings {
     pub opens: Time,
     /// Closing, local time. If it is before `opens`, on the next day.
     pub closes: Time,
-    /// From this time on no more advertising is begun, so that what is under way ends before the closing.
+    /// No advertising is claimed after this time, so that requests in flight finish before `closes`.
     pub relay_until: Time,
 }
 
@@ -228,11 +225,11 @@ impl WindowSettings {
 /// `[listen]`
 #[derive(Clone, PartialEq, Debug)]
 pub struct ListenSettings {
-    /// The local API.
+    /// The Unix socket of the local API.
     pub socket: PathBuf,
-    /// Page, API and metrics; only this machine can reach them.
+    /// The loopback address of the page, API and metrics.
     pub http: Option<SocketAddr>,
-    /// Lets programs use the API over `http`.
+    /// The bearer token for the API on `http`.
     pub token: Option<Secret>,
     /// The address of a TLS proxy that forwards to `http`.
     pub public_url: Option<PublicUrl>,
@@ -266,7 +263,7 @@ impl ListenSettings {
 /// `[alert]`
 #[derive(Clone, PartialEq, Debug)]
 pub struct AlertSettings {
-    /// An address that takes what Slack takes.
+    /// The URL of a Slack-compatible webhook.
     pub webhook: Option<Secret>,
     /// Proxy for the webhook.
     pub proxy: Option<String>,
@@ -274,22 +271,22 @@ pub struct AlertSettings {
     pub ca_file: Option<PathBuf>,
     /// A program and its arguments.
     pub command: Vec<String>,
-    /// Longest run of the program.
+    /// The timeout of `command`.
     pub command_timeout: Duration,
-    /// Shortest time between two alerts of the same cause and destination.
+    /// Minimum interval between alerts about the same problem.
     pub interval: Duration,
-    /// Alerts when a vendor refuses a message for good.
+    /// Alert when a vendor permanently rejects a message.
     pub failed: bool,
-    /// Alerts when the oldest message that could go waits for longer.
+    /// Alert when a due message has waited longer than this.
     pub backlog_age: Duration,
-    /// Alerts when the disk of the state folder has less room, bytes; 0 = never.
+    /// Alert when `state_dir` has fewer free bytes than this. 0 disables the alert.
     pub disk_free: u64,
 }
 
 impl AlertSettings {
     pub(crate) fn read(section: Section<'_>, secrets: Secrets<'_>) -> Self {
         let command = |value: &DeValue<'_>| match list(some_text)(value)? {
-            // The service has another PATH than the shell in which it was tried.
+            // The service's PATH differs from that of the administrator's shell.
             words if words.first().is_some_and(|program| !program.starts_with('/')) => {
                 Err("must start with an absolute path, for example [\"/usr/local/bin/notify\"]".into())
             }
@@ -312,9 +309,9 @@ impl AlertSettings {
 /// `[retention]`
 #[derive(Clone, PartialEq, Debug)]
 pub struct RetentionSettings {
-    /// Texts and numbers are wiped after this.
+    /// How long a finished message keeps its text and recipient.
     pub bodies: Duration,
-    /// After this a message is forgotten, and its event could be sent again.
+    /// How long keys are kept for deduplication.
     pub keys: Duration,
 }
 
@@ -331,7 +328,6 @@ impl RetentionSettings {
     }
 }
 
-/// Any text that is not empty.
 pub(crate) fn some_text(value: &DeValue<'_>) -> Result<String, String> {
     text("a non-empty quoted string", |text| (!text.is_empty()).then(|| text.to_owned()))(value)
 }

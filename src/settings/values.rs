@@ -1,4 +1,4 @@
-//! What keys take: each function here turns one TOML value into what it means, or says what was expected.
+//! Parsers for setting values. Each converts one TOML value, or says what was expected.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -16,7 +16,7 @@ pub fn parse_duration(text: &str) -> Option<Duration> {
     span.to_duration(jiff::SpanRelativeTo::days_are_24_hours()).ok()?.try_into().ok()
 }
 
-/// How many requests may begin in a second, a minute or an hour: `20/s`, `100/m`, `1/h`.
+/// A maximum request rate: `20/s`, `100/m` or `1/h`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Rate {
     requests: u32,
@@ -31,7 +31,7 @@ impl Rate {
         Some(Self { requests, unit })
     }
 
-    /// Between the beginnings of two requests.
+    /// The minimum interval between the starts of two requests.
     pub fn gap(self) -> Duration {
         let unit_s = match self.unit {
             's' => 1,
@@ -48,7 +48,6 @@ impl std::fmt::Display for Rate {
     }
 }
 
-/// A text that `parse` understands.
 pub(crate) fn text<T>(
     expected: &str,
     parse: impl Fn(&str) -> Option<T>,
@@ -63,7 +62,6 @@ pub(crate) fn unless_empty<T>(
     move |value| if value.as_str() == Some("") { Ok(None) } else { read(value).map(Some) }
 }
 
-/// A list of such values.
 pub(crate) fn list<T>(
     read: impl Fn(&DeValue<'_>) -> Result<T, String>,
 ) -> impl Fn(&DeValue<'_>) -> Result<Vec<T>, String> {
@@ -96,7 +94,6 @@ pub(crate) fn yes_or_no(value: &DeValue<'_>) -> Result<bool, String> {
     value.as_bool().ok_or_else(|| wrong(value, "true or false, without quotes"))
 }
 
-/// A duration within these bounds.
 pub(crate) fn duration(first: &str, last: &str) -> impl Fn(&DeValue<'_>) -> Result<Duration, String> {
     move |value| {
         let given = value.as_str().and_then(parse_duration);
@@ -108,7 +105,6 @@ pub(crate) fn duration(first: &str, last: &str) -> impl Fn(&DeValue<'_>) -> Resu
     }
 }
 
-/// A size in bytes: `64MiB`, `2GiB`, or `0`.
 pub(crate) fn size(value: &DeValue<'_>) -> Result<u64, String> {
     let parse = |text: &str| {
         let units = [("KiB", 10), ("MiB", 20), ("GiB", 30), ("TiB", 40)];
@@ -130,7 +126,6 @@ pub(crate) fn time_of_day(value: &DeValue<'_>) -> Result<Time, String> {
     text("a time of day like \"08:00\"", crate::base::text::time::time_of_day)(value)
 }
 
-/// An IANA time zone.
 pub(crate) fn zone(value: &DeValue<'_>) -> Result<TimeZone, String> {
     let name = value.as_str().unwrap_or_default();
     // "Etc/Unknown" is a name that stands for no zone.
@@ -146,12 +141,12 @@ pub(crate) fn zone(value: &DeValue<'_>) -> Result<TimeZone, String> {
     Err(format!("{}{hint}", wrong(value, "a time zone like \"Asia/Seoul\"")))
 }
 
-/// A path; a relative one is beside the settings file.
+/// Resolves a relative path against the directory of the settings file.
 pub(crate) fn path(beside: &Path) -> impl Fn(&DeValue<'_>) -> Result<PathBuf, String> {
     move |value| text("a path", |path| (!path.is_empty()).then(|| beside.join(path)))(value)
 }
 
-/// An address on the web. Errors do not repeat it: it may hold a password.
+/// An HTTP or HTTPS URL. Errors do not quote it, because it may contain a password.
 pub(crate) fn url(text: &str) -> Result<Uri, String> {
     let uri = text.parse::<Uri>().ok();
     let uri = uri.filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
@@ -166,7 +161,7 @@ pub(crate) fn url(text: &str) -> Result<Uri, String> {
     Ok(uri)
 }
 
-/// The same, and plain http only to this machine or where it is allowed.
+/// Like `url`, but allows plain HTTP only to loopback or with `insecure_http`.
 pub(crate) fn safe_url(insecure_http: bool) -> impl Fn(&DeValue<'_>) -> Result<Uri, String> {
     move |value| {
         let uri = url(value.as_str().unwrap_or_default())?;
@@ -195,7 +190,7 @@ pub(crate) fn proxy(value: &DeValue<'_>) -> Result<String, String> {
 mod tests {
     use super::*;
 
-    /// The value written as TOML, read and shown; or `-`.
+    /// The parsed value in debug format, or `-` for an error.
     fn read<T: std::fmt::Debug>(toml: &str, read: impl Fn(&DeValue<'_>) -> Result<T, String>) -> String {
         let value = DeValue::parse(toml).expect("TOML");
         read(value.get_ref()).map_or("-".into(), |value| format!("{value:?}"))

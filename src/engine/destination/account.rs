@@ -1,28 +1,27 @@
-//! Account trouble: wrong credentials, an empty balance, an exhausted quota. A probe cannot show that it is over, so one message at a
-//! time is sent as a trial. If the vendor refuses requests, a trial costs nothing. If it tells the trouble only in reports, a trial may
-//! cost the message, and only its delivery resumes sending.
+//! Account trouble: wrong credentials, an empty balance, an exhausted quota. A probe cannot show that it is over, so one message at a time
+//! is sent as a trial. If the vendor refuses requests, a trial costs nothing. If only delivery reports show the trouble, a trial may lose
+//! the message, and only its delivery resumes sending.
 
 use std::time::{Duration, Instant};
 
 use super::DENIED;
-use super::breaker::{CircuitBreaker, Pauses};
+use super::breaker::{Backoff, CircuitBreaker};
 use crate::model::message::{Finished, NotSentKind, Outcome};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::store::inbox::AccountState;
 
-/// Where there is no login that could be locked. Trials come soon, because a 403 may be about one message.
-const REFUSED: Pauses = (Duration::from_secs(5), Duration::from_secs(60));
-const REPORTED: Pauses = (Duration::from_secs(60), Duration::from_secs(3_600));
-/// The number of denied messages that are remembered.
+/// For vendors without a login that could be locked. Short, because a 403 may concern only one message.
+const REFUSED: Backoff = (Duration::from_secs(5), Duration::from_secs(60));
+const REPORTED: Backoff = (Duration::from_secs(60), Duration::from_secs(3_600));
 const DENIALS_MAX: usize = 256;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Account {
     pub(super) breaker: CircuitBreaker,
-    refusal_pauses: Pauses,
+    refusal_backoff: Backoff,
     is_reported: bool,
     reports_from_ms: i64,
-    /// As `inbox.db` has it.
+    /// The state in `inbox.db`.
     stored: AccountState,
     /// Oldest first. Nearly always empty.
     denials: Vec<Denial>,
@@ -38,7 +37,7 @@ impl Account {
     pub(super) fn new(has_login: bool) -> Self {
         Self {
             breaker: CircuitBreaker::default(),
-            refusal_pauses: if has_login { DENIED } else { REFUSED },
+            refusal_backoff: if has_login { DENIED } else { REFUSED },
             is_reported: false,
             reports_from_ms: 0,
             stored: AccountState::default(),
@@ -46,19 +45,18 @@ impl Account {
         }
     }
 
-    /// Continues where the last agent stopped. Without reports, an accepted trial has to be enough.
+    /// Restores the stored state. Without delivery reports, an accepted trial ends the trouble.
     pub(super) fn restore(&mut self, state: AccountState, has_reports: bool, now: Instant) {
         (self.is_reported, self.reports_from_ms) = (state.is_reported && has_reports, state.reports_from_ms);
         match &state.trouble {
             Some(reason) if self.is_reported => self.breaker.fail(now, REPORTED, reason, now),
             // The restart may have brought new credentials.
-            Some(reason) => self.breaker = CircuitBreaker::closed(reason, now),
+            Some(reason) => self.breaker = CircuitBreaker::tripped(reason, now),
             None => {}
         }
         self.stored = state;
     }
 
-    /// The state to store, if it has changed.
     pub(crate) fn take_change(&mut self, now_ms: i64) -> Option<&AccountState> {
         // After the clock was set back, all reports would be ignored.
         self.reports_from_ms = self.reports_from_ms.min(now_ms + crate::base::clock::JUMP_MS);
@@ -72,22 +70,21 @@ impl Account {
     }
 
     pub(crate) fn trouble(&self) -> Option<&str> {
-        self.breaker.why_closed().map(|(reason, _)| reason)
+        self.breaker.why_tripped().map(|(reason, _)| reason)
     }
 
-    /// A request that began at that time has ended.
     pub(super) fn finish(&mut self, began: Instant, outcome: &Outcome, now: Instant) {
         match (outcome, self.trouble().map(str::to_owned)) {
             (Outcome::NotSent { kind: NotSentKind::Denied, reason, .. }, _) => {
-                self.breaker.fail(began, self.refusal_pauses, reason, now);
+                self.breaker.fail(began, self.refusal_backoff, reason, now);
             }
             (_, None) => {}
             // The vendor may have the trial, so its report decides.
             (Outcome::Accepted { .. } | Outcome::Unknown { .. }, Some(reason)) if self.is_reported => {
                 self.breaker.fail(began, REPORTED, &reason, now);
             }
-            (Outcome::Accepted { .. }, _) if !self.breaker.is_known(began) => self.breaker.succeed(),
-            _ => self.breaker.learn_nothing(began, now),
+            (Outcome::Accepted { .. }, _) if !self.breaker.is_stale(began) => self.breaker.succeed(),
+            _ => self.breaker.inconclusive(began, now),
         }
     }
 
@@ -100,7 +97,7 @@ impl Account {
         let earlier =
             self.denials.iter().position(|denial| denial.id == id).map(|at| self.denials.remove(at));
         match &finished.reply.outcome {
-            Outcome::Accepted { .. } if !self.breaker.is_known(began) => {
+            Outcome::Accepted { .. } if !self.breaker.is_stale(began) => {
                 self.denials.iter_mut().for_each(|denial| denial.others_succeed = true);
                 if self.trouble().is_some() && !self.is_reported {
                     self.reports_from_ms = finished.started_at_ms;
@@ -126,7 +123,7 @@ impl Account {
         }
     }
 
-    /// So many due messages include one that has not been denied.
+    /// How many due messages to read, so that at least one has not been denied.
     pub(crate) fn trial_candidates(&self) -> u32 {
         self.denials.len() as u32 + 1
     }

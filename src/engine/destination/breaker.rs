@@ -1,116 +1,105 @@
-//! Keeps requests back after a failure. Each further failure makes the pause longer, until something succeeds.
-//!
-//! Open and closed are meant as with a shop, and not as with an electric switch: while it is closed, nothing is sent.
+//! A circuit breaker with exponential backoff. Its states avoid the words "open" and "closed", which describe destinations.
 
 use std::time::{Duration, Instant};
 
-/// After a try that showed nothing, the next one follows after this.
-const AGAIN_SOON: Duration = Duration::from_secs(1);
+const TRIAL_RETRY: Duration = Duration::from_secs(1);
 
-/// First and longest pause.
-pub(super) type Pauses = (Duration, Duration);
+/// Minimum and maximum delay.
+pub(super) type Backoff = (Duration, Duration);
 
-/// Closed by failures, open again after a success.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CircuitBreaker {
-    closed: Option<Closed>,
-    /// The last pause; zero after a success.
+    trip: Option<Trip>,
+    /// The current backoff; zero after a success.
     pause: Duration,
-    /// The last failure that counted. What began before it and fails later says nothing new.
-    failed: Option<Instant>,
+    last_failure: Option<Instant>,
 }
 
 #[derive(Clone, Debug)]
-struct Closed {
+struct Trip {
     reason: String,
     since: Instant,
-    /// None while a try is under way.
-    next_try: Option<Instant>,
+    /// `None` while a trial is in flight.
+    next_trial: Option<Instant>,
 }
 
-/// Whether something may begin.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum BreakerState {
-    Open,
-    /// One, to see whether it works again.
-    Try,
-    /// Nothing before then, or before the end of the try that is under way.
-    Closed(Option<Instant>),
+    Passing,
+    /// One request may start, to test for recovery.
+    Trial,
+    /// No request may start until this time or, if `None`, until the trial in flight ends.
+    Tripped(Option<Instant>),
 }
 
 impl CircuitBreaker {
-    /// Closed from the start: a try comes first.
-    pub(super) fn closed(reason: &str, now: Instant) -> Self {
-        let closed = Closed { reason: reason.to_owned(), since: now, next_try: Some(now) };
-        Self { closed: Some(closed), pause: Duration::ZERO, failed: None }
+    /// Starts tripped, with a trial due at once.
+    pub(super) fn tripped(reason: &str, now: Instant) -> Self {
+        let trip = Trip { reason: reason.to_owned(), since: now, next_trial: Some(now) };
+        Self { trip: Some(trip), pause: Duration::ZERO, last_failure: None }
     }
 
     pub(super) fn state(&self, now: Instant) -> BreakerState {
-        match &self.closed {
-            None => BreakerState::Open,
-            Some(Closed { next_try: Some(next_try), .. }) if *next_try <= now => BreakerState::Try,
-            Some(closed) => BreakerState::Closed(closed.next_try),
+        match &self.trip {
+            None => BreakerState::Passing,
+            Some(Trip { next_trial: Some(next_trial), .. }) if *next_trial <= now => BreakerState::Trial,
+            Some(trip) => BreakerState::Tripped(trip.next_trial),
         }
     }
 
-    /// What keeps it closed, and when it is tried next.
-    pub(super) fn why_closed(&self) -> Option<(&str, Option<Instant>)> {
-        self.closed.as_ref().map(|closed| (closed.reason.as_str(), closed.next_try))
+    /// The reason, and the time of the next trial.
+    pub(super) fn why_tripped(&self) -> Option<(&str, Option<Instant>)> {
+        self.trip.as_ref().map(|trip| (trip.reason.as_str(), trip.next_trial))
     }
 
-    /// A try begins.
-    pub(super) fn start_try(&mut self) {
-        if let Some(closed) = &mut self.closed {
-            closed.next_try = None;
+    pub(super) fn start_trial(&mut self) {
+        if let Some(trip) = &mut self.trip {
+            trip.next_trial = None;
         }
     }
 
-    /// Something that began then has failed.
-    pub(super) fn fail(&mut self, began: Instant, pauses: Pauses, reason: &str, now: Instant) {
-        if self.is_known(began) {
+    pub(super) fn fail(&mut self, began: Instant, backoff: Backoff, reason: &str, now: Instant) {
+        if self.is_stale(began) {
             return;
         }
-        self.pause = (self.pause * 2).clamp(pauses.0, pauses.1);
-        self.failed = Some(now);
-        let since = self.closed_since().unwrap_or(now);
-        self.closed = Some(Closed { reason: reason.to_owned(), since, next_try: Some(now + self.pause) });
+        self.pause = (self.pause * 2).clamp(backoff.0, backoff.1);
+        self.last_failure = Some(now);
+        let since = self.tripped_since().unwrap_or(now);
+        self.trip = Some(Trip { reason: reason.to_owned(), since, next_trial: Some(now + self.pause) });
     }
 
-    /// Something that began then has ended, and has told nothing.
-    pub(super) fn learn_nothing(&mut self, began: Instant, now: Instant) {
-        if let Some(closed) = &mut self.closed
-            && closed.next_try.is_none()
-            && self.failed.is_none_or(|failed| failed <= began)
+    /// Schedules another trial if the one in flight has neither succeeded nor failed.
+    pub(super) fn inconclusive(&mut self, began: Instant, now: Instant) {
+        if let Some(trip) = &mut self.trip
+            && trip.next_trial.is_none()
+            && self.last_failure.is_none_or(|last_failure| last_failure <= began)
         {
-            closed.next_try = Some(now + AGAIN_SOON);
+            trip.next_trial = Some(now + TRIAL_RETRY);
         }
     }
 
-    /// It seems to work again. The next failure still makes the pause longer.
-    pub(super) fn open(&mut self) {
-        self.closed = None;
+    /// Lets requests pass but keeps the backoff, so that the next failure still doubles it.
+    pub(super) fn resume(&mut self) {
+        self.trip = None;
     }
 
-    /// It works.
     pub(super) fn succeed(&mut self) {
-        self.closed = None;
+        self.trip = None;
         self.pause = Duration::ZERO;
     }
 
-    /// A person wants it tried now.
     pub(super) fn try_now(&mut self, now: Instant) {
-        if let Some(Closed { next_try: Some(next_try), .. }) = &mut self.closed {
-            *next_try = now;
+        if let Some(Trip { next_trial: Some(next_trial), .. }) = &mut self.trip {
+            *next_trial = now;
         }
     }
 
-    /// Since when it has been closed without a break.
-    pub(super) fn closed_since(&self) -> Option<Instant> {
-        self.closed.as_ref().map(|closed| closed.since)
+    pub(super) fn tripped_since(&self) -> Option<Instant> {
+        self.trip.as_ref().map(|trip| trip.since)
     }
 
-    /// Whether something began before the last failure, and so says nothing about the time after it.
-    pub(super) fn is_known(&self, began: Instant) -> bool {
-        self.failed.is_some_and(|failed| began < failed)
+    /// Whether a request began before the last failure, so that its outcome is no new evidence.
+    pub(super) fn is_stale(&self, began: Instant) -> bool {
+        self.last_failure.is_some_and(|last_failure| began < last_failure)
     }
 }

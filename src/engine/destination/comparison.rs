@@ -8,32 +8,33 @@ const PAUSE_MAX: Duration = Duration::from_secs(6 * 3_600);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Comparison {
-    /// The last row that this round has reached.
-    after: i64,
+    last_row: i64,
     next_round: Option<Instant>,
     pause: Duration,
 }
 
 impl Default for Comparison {
     fn default() -> Self {
-        Self { after: 0, next_round: None, pause: PAUSE_MIN }
+        Self { last_row: 0, next_round: None, pause: PAUSE_MIN }
     }
 }
 
 impl Comparison {
     /// The row after which to continue. `None` between rounds.
     pub(crate) fn position(&self, now: Instant) -> Option<i64> {
-        self.next_round.is_none_or(|next| next <= now).then_some(self.after)
+        self.next_round.is_none_or(|next| next <= now).then_some(self.last_row)
     }
 
     /// `next` is the row that follows the position. Without one, the round is over.
     pub(crate) fn advance(&mut self, next: Option<i64>, now: Instant) {
         *self = match next {
-            Some(after) => Self { after, ..*self },
-            None if self.after == 0 => Self::default(),
-            None => {
-                Self { after: 0, next_round: Some(now + self.pause), pause: (self.pause * 4).min(PAUSE_MAX) }
-            }
+            Some(last_row) => Self { last_row, ..*self },
+            None if self.last_row == 0 => Self::default(),
+            None => Self {
+                last_row: 0,
+                next_round: Some(now + self.pause),
+                pause: (self.pause * 4).min(PAUSE_MAX),
+            },
         };
     }
 }

@@ -1,5 +1,5 @@
-//! What the dispatcher knows of a destination and decides by: free workers, the rate, and what keeps requests back. Plain
-//! data: no lock, no thread, no clock of its own. A turn works on a copy, which counts only after the commit.
+//! The dispatcher's view of a destination: free workers, rate limit and circuit breakers. Plain data without locks, threads or clock. A
+//! turn changes a copy, which takes effect after the commit.
 
 mod account;
 mod breaker;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use self::account::Account;
-use self::breaker::{BreakerState, CircuitBreaker, Pauses};
+use self::breaker::{Backoff, BreakerState, CircuitBreaker};
 use self::polls::Polls;
 pub(crate) use self::polls::UNNAMED;
 use self::unknown::Kind;
@@ -22,47 +22,42 @@ use crate::model::message::{DestinationName, NotSentKind, Outcome};
 use crate::policy::idempotency::Receiver;
 use crate::store::inbox::AccountState;
 
-/// Pauses while a destination cannot be reached. A link that is back is used within a minute.
-const UNREACHABLE: Pauses = (Duration::from_secs(1), Duration::from_secs(60));
-/// Pauses after a refused login: too many of them lock an account.
-const DENIED: Pauses = (Duration::from_secs(60), Duration::from_secs(600));
-/// Pause when a destination asks us to slow down and does not say for how long.
+const UNREACHABLE: Backoff = (Duration::from_secs(1), Duration::from_secs(60));
+/// Long, because repeated failed logins lock an account.
+const DENIED: Backoff = (Duration::from_secs(60), Duration::from_secs(600));
+/// Pause after a rate limit response that names no delay.
 const SLOW_DOWN: Duration = Duration::from_secs(5);
-/// The longest such pause that is believed.
 const SLOW_DOWN_MAX: Duration = Duration::from_secs(3_600);
-/// How far behind its rate a destination may catch up: timers are not exact.
+/// How far a destination may catch up with its rate after a late timer.
 const CATCH_UP: Duration = Duration::from_millis(20);
 
-/// One destination.
+/// The sending state of one destination.
 #[derive(Clone, Debug)]
 pub struct Destination {
-    /// Its name.
+    /// The name in the settings.
     pub name: DestinationName,
     /// Workers without a job.
     pub free: usize,
-    /// A person has paused it.
+    /// Paused by an operator.
     pub paused: bool,
-    /// A worker connects and logs in. Messages wait for it.
     probing: bool,
-    /// So many agents share its rate.
+    /// The number of agents that share the rate limit.
     pub agents: u32,
-    /// Between two requests, of all agents.
+    /// Minimum interval between requests, across all agents.
     gap: Duration,
-    /// The next request may begin then.
     next_start: Instant,
-    /// The longest time that a request takes.
     timeout: Duration,
-    /// It has asked us to slow down: until when, and in which words.
+    /// The end of a pause that the vendor asked for, and the reason.
     slow_until: Option<(Instant, String)>,
     /// Since when every response has been a refusal with status 503.
     unavailable_since: Option<Instant>,
-    /// It cannot be reached, or refuses the login. Tried by connecting and logging in, so that no message is risked.
+    /// Trips when connecting or logging in fails. Its trial is a probe, which risks no message.
     link: CircuitBreaker,
-    /// Too many unknown outcomes in a row. Tried with one message, each time of another kind.
-    answers: CircuitBreaker,
+    /// Trips after consecutive unknown outcomes. Each trial is one message of a different kind.
+    outcomes: CircuitBreaker,
     close_after_unknown: u32,
     unknown_in_a_row: u32,
-    /// Kinds whose last outcome was unknown; the one that was tried last is the last. Nearly always empty.
+    /// Kinds whose last outcome was unknown, least recently tried first. Usually empty.
     kinds: Vec<Kind>,
     polls: Polls,
     pub(crate) account: Account,
@@ -70,37 +65,37 @@ pub struct Destination {
     pub(crate) receiver: Receiver,
 }
 
-/// What may begin now.
+/// Which requests may start now.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Permit {
-    /// So many messages.
+    /// Up to this many messages.
     Messages(usize),
     /// One message, of a kind that was not tried lately.
     OneOfAnotherKind,
-    /// A try without a message: connect and log in.
+    /// A probe: connect and log in, without a message.
     Probe,
-    /// Nothing before then, or before something happens.
+    /// None until this time or, if `None`, until the next event.
     Nothing(Option<Instant>),
 }
 
-/// How a destination is, for people.
+/// The state of a destination, as shown to operators.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum State<'a> {
-    /// Messages flow.
+    /// Sending normally.
     Open,
-    /// It has asked us to slow down.
+    /// Rate limited by the vendor: the reason and the end of the pause.
     Waiting(&'a str, Instant),
-    /// Nothing is sent, for this reason; the next try is then, or under way.
+    /// A circuit breaker has tripped: the reason and the next trial (`None` while one is in flight).
     Closed(&'a str, Option<Instant>),
 }
 
 impl Destination {
-    /// As it is at a start. If it was closed when the agent ended, one message goes alone first.
+    /// The state at startup. If the destination was CLOSED when the agent stopped, it starts with one trial message.
     pub fn new(settings: &DestinationSettings, was_closed: bool, now: Instant) -> Self {
-        // A fiftieth slower, so that catching up never exceeds the rate in any second.
+        // 2% slower, so that catching up never exceeds the rate in any second.
         let gap = settings.rate.map_or(Duration::ZERO, Rate::gap) * 51 / 50;
-        let answers = match was_closed && settings.close_after_unknown > 0 {
-            true => CircuitBreaker::closed("the circuit breaker had tripped when the agent stopped", now),
+        let outcomes = match was_closed && settings.close_after_unknown > 0 {
+            true => CircuitBreaker::tripped("the circuit breaker had tripped when the agent stopped", now),
             false => CircuitBreaker::default(),
         };
         Self {
@@ -110,12 +105,12 @@ impl Destination {
             probing: false,
             agents: 1,
             gap,
-            next_start: now + gap, // many restarts do not exceed the rate either
+            next_start: now + gap, // so that frequent restarts cannot exceed the rate
             timeout: settings.timeout,
             slow_until: None,
             unavailable_since: None,
             link: CircuitBreaker::default(),
-            answers,
+            outcomes,
             close_after_unknown: settings.close_after_unknown,
             unknown_in_a_row: 0,
             kinds: Vec::new(),
@@ -126,7 +121,7 @@ impl Destination {
         }
     }
 
-    /// What may begin now.
+    /// Which requests may start now.
     pub fn permit(&self, now: Instant) -> Permit {
         if self.paused || self.probing || self.free == 0 {
             return Permit::Nothing(None);
@@ -137,59 +132,57 @@ impl Destination {
             return Permit::Nothing(Some(*until));
         }
         match self.link.state(now) {
-            BreakerState::Open => {}
-            BreakerState::Try => return Permit::Probe,
-            BreakerState::Closed(next_try) => return Permit::Nothing(next_try),
+            BreakerState::Passing => {}
+            BreakerState::Trial => return Permit::Probe,
+            BreakerState::Tripped(next_try) => return Permit::Nothing(next_try),
         }
         let earliest = self.earliest(now);
         if earliest > now {
             return Permit::Nothing(Some(earliest));
         }
         let account = self.account.breaker.state(now);
-        if let BreakerState::Closed(next_try) = account {
+        if let BreakerState::Tripped(next_try) = account {
             return Permit::Nothing(next_try);
         }
-        match self.answers.state(now) {
-            BreakerState::Open if account == BreakerState::Try => Permit::Messages(1),
-            BreakerState::Open if self.gap.is_zero() => Permit::Messages(self.free),
-            BreakerState::Open => {
+        match self.outcomes.state(now) {
+            BreakerState::Passing if account == BreakerState::Trial => Permit::Messages(1),
+            BreakerState::Passing if self.gap.is_zero() => Permit::Messages(self.free),
+            BreakerState::Passing => {
                 let ready = 1 + (now - earliest).as_nanos() / (self.gap * self.agents).as_nanos();
                 Permit::Messages(self.free.min(usize::try_from(ready).unwrap_or(usize::MAX)))
             }
-            BreakerState::Try => Permit::OneOfAnotherKind,
-            BreakerState::Closed(next_try) => Permit::Nothing(next_try),
+            BreakerState::Trial => Permit::OneOfAnotherKind,
+            BreakerState::Tripped(next_try) => Permit::Nothing(next_try),
         }
     }
 
-    /// When the rate allows the next request.
     fn earliest(&self, now: Instant) -> Instant {
         self.next_start.max(now.checked_sub(CATCH_UP).unwrap_or(now))
     }
 
-    /// Takes a worker, and a turn of the rate.
     fn take_worker(&mut self, now: Instant) {
         self.free -= 1;
         self.next_start = self.earliest(now) + self.gap * self.agents;
     }
 
-    /// A worker sends a message of this kind.
+    /// Records the start of a request for a message of this kind.
     pub fn start_message(&mut self, kind: &str, now: Instant) {
         self.take_worker(now);
         self.polls.started_message();
-        self.account.breaker.start_try();
-        self.answers.start_try();
+        self.account.breaker.start_trial();
+        self.outcomes.start_trial();
         if let Some(kind) = self.kind(kind) {
-            kind.breaker.start_try();
+            kind.breaker.start_trial();
         }
     }
 
-    /// A worker connects and logs in.
+    /// Records the start of a probe.
     pub fn start_probe(&mut self, now: Instant) {
         self.take_worker(now);
         self.probing = true;
     }
 
-    /// A worker is back with the outcome of a message whose request began then.
+    /// Records a request's outcome and frees its worker.
     pub fn finish_message(
         &mut self,
         kind: &str,
@@ -209,14 +202,14 @@ impl Destination {
             Outcome::Rejected { .. } => self.succeeded(kind, now),
             Outcome::Unknown { reason, .. } => self.learn_unknown(kind, began, reason, now),
             Outcome::NotSent { kind: why, reason, .. } => {
-                self.answers.learn_nothing(began, now);
+                self.outcomes.inconclusive(began, now);
                 if let Some(kind) = self.kind(kind) {
-                    kind.breaker.learn_nothing(began, now);
+                    kind.breaker.inconclusive(began, now);
                 }
                 match why {
                     NotSentKind::Unreachable => self.link.fail(began, UNREACHABLE, reason, now),
                     NotSentKind::Throttled(asked) => pause = asked.or(pause).or(Some(SLOW_DOWN)),
-                    // About the account, or the message alone.
+                    // These concern the account or the message, not the connection.
                     NotSentKind::Denied
                     | NotSentKind::Postponed
                     | NotSentKind::NotAllowed
@@ -230,12 +223,12 @@ impl Destination {
         }
     }
 
-    /// A worker is back from connecting and logging in.
+    /// Records a probe's outcome and frees its worker.
     pub fn finish_probe(&mut self, outcome: Result<(), &Outcome>, now: Instant) {
         self.free += 1;
         self.probing = false;
         match outcome {
-            Ok(()) | Err(Outcome::Accepted { .. }) => self.link.open(),
+            Ok(()) | Err(Outcome::Accepted { .. }) => self.link.resume(),
             Err(Outcome::NotSent { kind: NotSentKind::Throttled(pause), reason, .. }) => {
                 self.slow_down(pause.unwrap_or(SLOW_DOWN), reason, now);
             }
@@ -252,37 +245,36 @@ impl Destination {
         }
     }
 
-    /// A person wants it tried now.
+    /// Ends every backoff, at an operator's request.
     pub fn try_now(&mut self, now: Instant) {
         self.slow_until = None;
         *self.comparison() = Default::default();
         let kinds = self.kinds.iter_mut().map(|kind| &mut kind.breaker);
         kinds
-            .chain([&mut self.link, &mut self.account.breaker, &mut self.answers])
+            .chain([&mut self.link, &mut self.account.breaker, &mut self.outcomes])
             .for_each(|breaker| breaker.try_now(now));
     }
 
-    /// In the first turn: continues with the stored state of the account.
     pub(crate) fn restore_account(&mut self, state: AccountState, has_reports: bool, now: Instant) {
         if state.trouble.is_some() {
-            self.answers.succeed(); // unknown outcomes were not what closed it
+            self.outcomes.succeed(); // the account, not unknown outcomes, closed the destination
         }
         self.account.restore(state, has_reports, now);
     }
 
     /// Since when it has been unreachable, unavailable, in account trouble, or returning only unknown outcomes.
     pub(crate) fn down_since(&self) -> Option<Instant> {
-        [&self.link, &self.account.breaker, &self.answers]
+        [&self.link, &self.account.breaker, &self.outcomes]
             .into_iter()
-            .filter_map(CircuitBreaker::closed_since)
+            .filter_map(CircuitBreaker::tripped_since)
             .chain(self.unavailable_since)
             .min()
     }
 
-    /// How it is.
+    /// The current state.
     pub fn state(&self, now: Instant) -> State<'_> {
-        let breakers = [&self.link, &self.account.breaker, &self.answers];
-        match (breakers.into_iter().find_map(CircuitBreaker::why_closed), &self.slow_until) {
+        let breakers = [&self.link, &self.account.breaker, &self.outcomes];
+        match (breakers.into_iter().find_map(CircuitBreaker::why_tripped), &self.slow_until) {
             (Some((reason, next_try)), _) => State::Closed(reason, next_try),
             (None, Some((until, reason))) if now < *until => State::Waiting(reason, *until),
             _ => State::Open,

@@ -1,4 +1,4 @@
-//! When a free worker asks the vendor for something that is no message: for reports, and for what became of an ERROR.
+//! Schedules the requests that send no message: polls for delivery reports, and lookups.
 
 use std::time::{Duration, Instant};
 
@@ -7,40 +7,32 @@ use super::comparison::Comparison;
 use crate::adapters::NoReports;
 use crate::config::{DestinationSettings, FollowUp};
 
-/// Longest pause after reports could not be fetched.
 const FETCH_PAUSE_MAX: Duration = Duration::from_secs(600);
-/// So many accepted messages bring the next poll forward. A trickle does not, because vendors may block frequent polls.
+/// This many accepted messages bring the next poll forward. Fewer do not, because vendors may block frequent polls.
 const EARLY_AFTER_ACCEPTED: u32 = 10;
 /// Pause after a lookup has failed, or none was due.
 const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
 /// Stands for the message of a lookup whose caller did not name it. No row has this id.
 pub(crate) const UNNAMED: i64 = 0;
 
-/// What is asked.
 #[derive(Clone, Debug)]
 pub(super) struct Polls {
-    /// None: reports are not fetched.
     reports: Option<Fetching>,
-    /// Lookups: how long the vendor has to say "never received" until that is believed. None: never.
-    believed_after: Option<Duration>,
+    /// How long lookups must return "never received" before that is trusted. `None`: never.
+    trusted_after: Option<Duration>,
     /// When to search for a message to look up. None: the vendor has no lookups.
     next_look_up: Option<Instant>,
-    /// The end of the pause after a failed lookup.
     look_ups_paused_until: Instant,
-    /// The messages that are being looked up.
     looking_up: Vec<i64>,
     comparison: Comparison,
     follow_up: Option<FollowUp>,
     /// Fetches and lookups alternate while both are due.
     fetched_last: bool,
-    /// A message has started since the last poll.
     message_since_poll: bool,
-    /// When the last poll started.
-    started: Instant,
-    /// A lone worker gives messages as much time as the last poll took.
+    last_started: Instant,
+    /// With a single worker, messages get as much time as the last poll took.
     messages_first_until: Instant,
-    /// ERRORs that the vendor has never received, and since when it says so. Measured by the clock that never jumps: the
-    /// request may still be on its way.
+    /// Messages that the vendor reports as never received, and since when. The request may still be in transit.
     never_received: Vec<(i64, Instant)>,
 }
 
@@ -48,13 +40,13 @@ pub(super) struct Polls {
 struct Fetching {
     every: Duration,
     pause: Duration,
-    /// None while a worker is at it.
+    /// `None` while a fetch is in flight.
     next: Option<Instant>,
     trouble: Option<String>,
     early_interval: Option<Duration>,
     /// How far `next` may be brought forward. None after a failure.
     earliest: Option<Instant>,
-    /// Since the last fetch started.
+    /// Messages accepted since the last fetch started.
     accepted: u32,
 }
 
@@ -68,7 +60,7 @@ impl Fetching {
 impl Polls {
     pub(super) fn new(settings: &DestinationSettings, now: Instant) -> Self {
         let can = settings.capabilities();
-        let (every, believed_after) = (can.poll_interval(), can.never_received_after);
+        let (every, trusted_after) = (can.poll_interval(), can.never_received_after);
         let reports = every.map(|every| Fetching {
             every,
             pause: every,
@@ -80,7 +72,7 @@ impl Polls {
         });
         Self {
             reports,
-            believed_after,
+            trusted_after,
             next_look_up: can.lookup.then_some(now),
             look_ups_paused_until: now,
             looking_up: Vec::new(),
@@ -88,7 +80,7 @@ impl Polls {
             follow_up: can.follow_up,
             fetched_last: false,
             message_since_poll: true,
-            started: now,
+            last_started: now,
             messages_first_until: now,
             never_received: Vec::new(),
         }
@@ -114,21 +106,20 @@ impl Polls {
 }
 
 impl Destination {
-    /// Whether a worker is free, and the vendor would answer. Where messages have no clear outcome, asking helps most.
+    /// Whether a worker is free and the vendor is available. Unknown outcomes do not stop polls, because polls settle them.
     pub fn may_poll(&self, now: Instant) -> bool {
         let is_slowed_down = self.slow_until.as_ref().is_some_and(|(until, _)| now < *until);
-        self.free > 0 && !self.probing && !is_slowed_down && self.link.why_closed().is_none()
+        self.free > 0 && !self.probing && !is_slowed_down && self.link.why_tripped().is_none()
     }
 
-    /// When a fetch or lookup may start. None: not before something happens. Polls count towards the rate, and use at most half of
-    /// the workers, rounded up.
+    /// When a fetch or lookup may start; `None` until the next event. Polls count towards the rate, and use at most half of the workers,
+    /// rounded up.
     pub(crate) fn next_poll(&self, now: Instant) -> Option<Instant> {
         let due = self.polls.next_fetch().into_iter().chain(self.polls.next_look_up).min()?;
         let has_room = self.may_poll(now) && self.polls.in_flight() < self.settings.threads.div_ceil(2);
         has_room.then(|| due.max(self.earliest(now)))
     }
 
-    /// Whether a poll that is due goes before the messages that are.
     pub(crate) fn polls_go_first(&self, now: Instant) -> bool {
         self.polls.message_since_poll && self.polls.messages_first_until <= now
     }
@@ -138,19 +129,19 @@ impl Destination {
     }
 
     fn start_poll(&mut self, now: Instant) {
-        (self.polls.message_since_poll, self.polls.started) = (false, now);
+        (self.polls.message_since_poll, self.polls.last_started) = (false, now);
         self.take_worker(now);
     }
 
     fn finish_poll(&mut self, now: Instant) {
         self.free += 1;
         if self.settings.threads == 1 {
-            let took = now.saturating_duration_since(self.polls.started);
+            let took = now.saturating_duration_since(self.polls.last_started);
             self.polls.messages_first_until = now + took.min(self.timeout);
         }
     }
 
-    /// Takes a worker to fetch reports, if it is time.
+    /// Takes a worker to fetch reports, if a fetch is due.
     pub fn start_fetch(&mut self, now: Instant) -> bool {
         let Some(reports) = &mut self.polls.reports else { return false };
         let is_time = reports.due().is_some_and(|due| due <= now);
@@ -162,7 +153,7 @@ impl Destination {
         is_time
     }
 
-    /// A worker is back from fetching reports; there may be more.
+    /// Records a fetch and frees its worker. `Ok(true)` means that more reports may be waiting.
     pub fn finish_fetch(&mut self, outcome: Result<bool, &NoReports>, now: Instant) {
         self.finish_poll(now);
         let Some(reports) = &mut self.polls.reports else { return };
@@ -181,7 +172,7 @@ impl Destination {
         reports.trouble = outcome.err().map(|refused| refused.reason.clone());
     }
 
-    /// Why reports could not be fetched the last time.
+    /// Why the last fetch of reports failed.
     pub fn reports_trouble(&self) -> Option<&str> {
         self.polls.reports.as_ref()?.trouble.as_deref()
     }
@@ -199,7 +190,6 @@ impl Destination {
         &self.polls.looking_up
     }
 
-    /// `wait` is the pause that the vendor has asked for.
     pub(crate) fn pause_look_ups(&mut self, wait: Option<Duration>, now: Instant) {
         let until = now + wait.unwrap_or_default().clamp(LOOKUP_PAUSE, FETCH_PAUSE_MAX);
         self.polls.look_ups_paused_until = self.polls.look_ups_paused_until.max(until);
@@ -223,13 +213,12 @@ impl Destination {
         self.start_poll(now);
     }
 
-    /// A request for this message has ended. What the vendor said of it before says nothing of this request.
+    /// Discards a message's lookup results, which a newer request has made obsolete.
     pub fn forget_look_ups(&mut self, id: i64) {
         self.polls.never_received.retain(|(known, _)| *known != id);
     }
 
-    /// A worker is back from looking this message up. True if the vendor has never received it, and has said so for long
-    /// enough.
+    /// Records a lookup and frees its worker. True if the vendor has reported "never received" for long enough to be trusted.
     pub fn finish_look_up(&mut self, id: i64, never_received: bool, now: Instant) -> bool {
         self.finish_poll(now);
         let polls = &mut self.polls;
@@ -245,6 +234,6 @@ impl Destination {
                 now
             }
         };
-        polls.believed_after.is_some_and(|after| now.saturating_duration_since(since) >= after)
+        polls.trusted_after.is_some_and(|after| now.saturating_duration_since(since) >= after)
     }
 }

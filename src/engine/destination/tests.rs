@@ -7,17 +7,14 @@ use super::*;
 use crate::config::Settings;
 use crate::model::message::NotSentProof;
 
-/// What happens to a destination.
 #[derive(Clone, Copy, Debug)]
 enum Do {
-    /// A message of this kind is sent.
     Send(&'static str),
-    /// The one of this kind that was sent first has ended.
+    /// The oldest request of this kind ends.
     End(&'static str, Ended),
-    /// A worker connects and logs in, and is back.
     Probe,
     Probed(Ended),
-    /// Nothing: only time has passed.
+    /// Only time passes.
     Look,
     TryNow,
 }
@@ -29,7 +26,7 @@ enum Ended {
     Unreachable,
     Denied,
     Refused,
-    /// Asked to slow down for so many seconds; 0: did not say for how long.
+    /// The requested pause in seconds; 0 if the vendor named none.
     Throttled(u64),
 }
 
@@ -59,10 +56,10 @@ fn destination(keys: &str, now: Instant) -> Destination {
     Destination::new(&settings.destinations[0], false, now)
 }
 
-/// What is allowed, in words: `5` messages, `another kind`, `probe`, `at 7` (seconds), or `wait` for an event.
+/// A permit as text: `5` messages, `another kind`, `probe`, `at 7` (seconds), or `wait` for an event.
 fn words(permit: Permit, start: Instant) -> String {
     match permit {
-        Permit::Messages(most) => most.to_string(),
+        Permit::Messages(limit) => limit.to_string(),
         Permit::OneOfAnotherKind => "another kind".into(),
         Permit::Probe => "probe".into(),
         Permit::Nothing(Some(at)) => format!("at {}", (at - start).as_secs()),
@@ -70,7 +67,7 @@ fn words(permit: Permit, start: Instant) -> String {
     }
 }
 
-/// Plays a table: when, what happens, what is allowed then.
+/// Runs a table of (second, event, expected permit).
 #[track_caller]
 fn play(keys: &str, table: &[(u64, Do, &str)]) -> Destination {
     let start = Instant::now();
@@ -108,13 +105,13 @@ fn f12_one_that_cannot_be_reached_is_probed_without_a_message() {
             (0, Send("A"), "2"),
             (0, Send("A"), "1"),
             (1, End("A", Unreachable), "at 2"),
-            (1, End("A", Unreachable), "at 2"), // began before: says nothing new
+            (1, End("A", Unreachable), "at 2"), // began before the trip, so it is ignored
             (2, Look, "probe"),
             (2, Probe, "wait"), // one at a time
             (3, Probed(Unreachable), "at 5"),
             (5, Probe, "wait"),
             (5, Probed(Well), "3"),
-            // Connections work, and requests do not: the pauses go on growing.
+            // Probes succeed but requests fail, so the backoff keeps growing.
             (5, Send("A"), "2"),
             (6, End("A", Unreachable), "at 10"),
             (10, Probe, "wait"),
@@ -149,7 +146,7 @@ fn a_refused_account_is_tried_rarely() {
             (1, Probed(Denied), "at 61"),
             (61, Probe, "wait"),
             (61, Probed(Denied), "at 181"),
-            (100, TryNow, "probe"), // a person has corrected the password
+            (100, TryNow, "probe"), // an operator has corrected the password
             (100, Probe, "wait"),
             (101, Probed(Well), "2"),
         ],
@@ -164,7 +161,7 @@ fn only_an_accepted_trial_ends_a_denial() {
             (0, Send("A"), "1"),
             (0, Send("B"), "wait"),
             (1, End("A", Denied), "at 6"),
-            (1, End("B", Well), "at 6"), // began before
+            (1, End("B", Well), "at 6"), // began before the denial
             (2, Probe, "wait"),
             (2, Probed(Well), "at 6"),
             (6, Look, "1"),
@@ -201,16 +198,16 @@ fn f21_unknown_outcomes_close_it_and_messages_go_alone_each_of_another_kind() {
             (1, End("A", Unknown), "2"),
             (1, End("A", Unknown), "3"),
             (1, End("B", Unknown), "at 61"),
-            (30, End("B", Unknown), "at 61"), // began before it closed: the pause does not begin anew
+            (30, End("B", Unknown), "at 61"), // began before the trip, so the backoff stays
             (61, Look, "another kind"),
             (61, Send("C"), "wait"),
-            (62, End("C", Refused), "at 63"), // told nothing
+            (62, End("C", Refused), "at 63"), // inconclusive
             (63, Send("C"), "wait"),
             (64, End("C", Unknown), "at 184"),
             (184, Send("A"), "wait"),
             (185, End("A", Unreachable), "at 186"),
             (186, Probe, "wait"),
-            (186, Probed(Well), "another kind"), // the link is back; nobody knows about the answers
+            (186, Probed(Well), "another kind"), // reachable, but the other breaker is still tripped
             (186, Send("B"), "wait"),
             (187, End("B", Unknown), "at 427"),
         ],
@@ -244,12 +241,12 @@ fn f22_whoever_asks_us_to_slow_down_gets_the_longest_pause_that_was_asked_for() 
             (0, Send("A"), "wait"),
             (1, End("A", Throttled(30)), "at 31"),
             (1, End("A", Throttled(0)), "at 31"),
-            (2, End("A", Well), "at 31"), // began before; the pause stands
+            (2, End("A", Well), "at 31"), // an older request does not end the pause
             (3, End("A", Throttled(100_000)), "at 3603"),
             (3603, Look, "4"),
         ],
     );
-    // It does not open what is closed for another reason.
+    // The end of the pause does not reset a tripped breaker.
     play(
         "close_after_unknown = 1",
         &[
@@ -270,7 +267,7 @@ fn f35_a_kind_that_always_fails_waits_alone() {
     let end = |destination: &mut Destination, kind: &str, began, now, ended: Ended| {
         destination.finish_message(kind, at(began), &ended.outcome(), None, at(now));
     };
-    // Three of five are lost, and meanwhile another kind goes well.
+    // Three of five outcomes are unknown, while another kind succeeds.
     (0..5).for_each(|_| destination.start_message("BAD", at(0)));
     end(&mut destination, "BAD", 0, 1, Unknown);
     destination.start_message("GOOD", at(1));
@@ -278,13 +275,13 @@ fn f35_a_kind_that_always_fails_waits_alone() {
     end(&mut destination, "BAD", 0, 2, Unknown);
     assert_eq!(destination.kind_waits("BAD", at(2)), None);
     end(&mut destination, "BAD", 0, 3, Unknown);
-    // The other two began before: the pause stays.
+    // The other two began before the trip, so the backoff stays.
     end(&mut destination, "BAD", 0, 4, Unknown);
     end(&mut destination, "BAD", 0, 5, Unknown);
     assert_eq!(destination.kind_waits("BAD", at(5)), Some(Duration::from_secs(58)));
     assert_eq!(destination.closed_kinds().collect::<Vec<_>>(), ["BAD"]);
     assert_eq!(destination.kind_waits("GOOD", at(5)), None);
-    // One is tried, the others wait for it. However often it fails, the destination stays open.
+    // One trial at a time. However often it fails, the destination stays OPEN.
     let mut now = 63;
     for _ in 0..20 {
         assert_eq!(destination.kind_waits("BAD", at(now)), None);
@@ -343,14 +340,14 @@ fn the_rate_holds_in_every_second_however_late_the_agent_looks() {
         let mut destination = destination(&format!("threads = 256\nrate = '{rate}/s'"), start);
         let (mut now, mut begun, mut seed) = (start, Vec::new(), 1_u64);
         while now < start + Duration::from_secs(5) {
-            if let Permit::Messages(most) = destination.permit(now) {
-                (0..most).for_each(|_| {
+            if let Permit::Messages(limit) = destination.permit(now) {
+                (0..limit).for_each(|_| {
                     destination.start_message("A", now);
                     destination.finish_message("A", now, &Well.outcome(), None, now);
                     begun.push(now);
                 });
             }
-            // Looks come up to 20 ms late, as they like.
+            // Timers fire up to 20 ms late, at random.
             seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
             now += Duration::from_micros(if seed >> 63 == 0 { 100 } else { (seed >> 33) % 20_000 });
         }
@@ -370,7 +367,7 @@ fn never_received_is_believed_only_of_the_last_request() {
                              never_received = { status = [404] }, never_received_after = '1m' }";
     let mut destination = destination(lookup, start);
     assert!(!destination.finish_look_up(7, true, at(0)));
-    // A person lets it go again, and the outcome is unknown again.
+    // An operator requeues the message, and the outcome is unknown again.
     destination.forget_look_ups(7);
     assert!(!destination.finish_look_up(7, true, at(61)), "this request may still be on its way");
     assert!(destination.finish_look_up(7, true, at(122)));

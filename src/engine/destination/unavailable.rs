@@ -7,7 +7,7 @@ use crate::model::message::{Outcome, Reply};
 use crate::model::reason::ReasonCode;
 
 impl Destination {
-    /// Returns whether this response and the previous one are both such refusals. A single one may be about its message.
+    /// True if this response and the previous one are both 503 refusals. A single one may concern only its message.
     pub(crate) fn track_availability(&mut self, reply: &Reply, now: Instant) -> bool {
         let Some(status) = reply.http_status else { return false };
         let is_unavailable = status == 503 && matches!(reply.outcome, Outcome::NotSent { .. });
@@ -16,7 +16,7 @@ impl Destination {
         is_unavailable && since.is_some()
     }
 
-    /// Messages can fail over only between trials.
+    /// Spaces the requests out, because messages can fail over only while the destination has no free slot.
     pub(crate) fn pause_while_unavailable(&mut self, now: Instant) {
         self.slow_down(
             SLOW_DOWN,

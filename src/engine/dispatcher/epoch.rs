@@ -1,8 +1,7 @@
-//! The stretch of time in which the wall clock has not jumped. It is stored, so that a restart within one boot keeps what the agent
-//! knew about its clock.
+//! An epoch is a period in which the wall clock has not jumped. It is stored, so that it survives a restart within one boot.
 //!
-//! A producer that inserted a row in this epoch computed its deadline by the clock that we read now. So the time left is right even if
-//! the clock is wrong, and such a message need not wait until the clock is trusted.
+//! A row inserted in this epoch got its deadline from the same clock. Its time left is therefore right even if the clock is wrong, and
+//! it need not wait for a trusted clock.
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +11,7 @@ use crate::base::clock::{self, JUMP_MS, Now};
 use crate::model::message::Class;
 use crate::store::inbox::{Turn, Waiting};
 
-/// A message that lives no longer than this would expire while it waits for the clock, or right after.
+/// A message with at most this lifetime would expire while waiting for a trusted clock, or soon after.
 const SHORT_LIFE: Duration = clock::STEADY.saturating_add(Duration::from_secs(60));
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -20,17 +19,16 @@ pub(super) struct Epoch {
     boot_id: String,
     /// Wall clock minus uptime. It changes only when the clock is set.
     offset_ms: i64,
-    /// When the epoch began, by the wall clock.
     since_ms: i64,
     /// The last inbox row from before the epoch.
     last_old_row: i64,
-    /// It began with a jump or a contradiction, not with a first start.
+    /// The epoch began with a clock jump or an implausible time, not with a first start.
     is_suspect: bool,
     is_trusted: bool,
 }
 
 impl Epoch {
-    /// At the start: loads the stored epoch, and tells the clock if it has been steady since.
+    /// At startup: loads the stored epoch, and tells the clock how long it has been steady.
     pub(super) fn resume(stored: Option<&str>, now: Now, mono: Instant) -> Option<Self> {
         let epoch: Self =
             serde_json::from_str(stored?).ok().filter(|epoch: &Self| epoch.boot_id == clock::boot_id())?;
@@ -41,7 +39,7 @@ impl Epoch {
         Some(epoch)
     }
 
-    /// At the beginning of a turn: the current epoch, stored if it differs from the `previous` one.
+    /// Returns the current epoch, and stores it if it has changed.
     pub(super) fn advance(
         previous: Option<&Self>,
         turn: &Turn<'_>,
@@ -71,8 +69,8 @@ impl Epoch {
         (now.ms - clock::uptime_ms(mono) - self.offset_ms).abs() > JUMP_MS
     }
 
-    /// Whether a due message may go although the clock is not trusted. Sending hours are absolute, so advertising never may. While the
-    /// clock is suspect, a message that can afford to wait does.
+    /// Whether a due message may be sent although the clock is not trusted. Never advertising, which depends on the time of day. In a
+    /// suspect epoch, only a message too short-lived to wait.
     pub(super) fn vouches_for(&self, waiting: &Waiting, taken_at_ms: i64, now_ms: i64) -> bool {
         let message = &waiting.message;
         let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);

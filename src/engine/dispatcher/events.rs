@@ -1,4 +1,4 @@
-//! The way to the dispatcher: what can be sent to it, and how to have something written.
+//! The dispatcher's input: its events, and the handle that other threads send them with.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
@@ -19,59 +19,59 @@ use crate::model::reports::LookedUp;
 use crate::store::db;
 use crate::store::inbox::Turn;
 
-/// What reaches the dispatcher.
+/// An input to the dispatcher.
 pub enum Event {
-    /// What came of a message.
+    /// A message's request has finished.
     Finished(FinishedRequest),
-    /// What came of a probe or a login.
+    /// A probe or login has finished.
     Probed {
         /// Index of the destination.
         destination: usize,
-        /// Nothing, or why not.
+        /// Success, or the failure.
         outcome: Result<(), Outcome>,
     },
-    /// Reports were fetched and stored, and there may be more; or why not.
+    /// A fetch of delivery reports has finished.
     Fetched {
         /// Index of the destination.
         destination: usize,
-        /// Whether there may be more.
+        /// Whether more reports may be waiting.
         outcome: Result<bool, NoReports>,
     },
-    /// What the vendor says became of an ERROR.
+    /// A lookup has finished.
     LookedUp {
         /// Index of the destination.
         destination: usize,
-        /// Its row.
+        /// The inbox row.
         id: i64,
-        /// Its id at the vendor.
+        /// The id that was looked up.
         message_id: MessageId,
-        /// None if the answer was not clear.
+        /// `None` if the lookup was inconclusive.
         answer: Option<LookedUp>,
     },
-    /// Something to be written, by somebody who waits for it.
+    /// A write whose caller waits for the commit.
     Write(Box<dyn Write>),
-    /// What an outbox that several agents share allows this one.
+    /// A lease from a shared outbox.
     Permission(SourcePermission),
-    /// A person wants closed destinations to be tried now: this one, or all.
+    /// End the backoff of the named destination, or of all.
     TryNow(Option<String>),
-    /// Begin nothing more; workers end after their job.
+    /// Start no new requests. Workers exit after their current job.
     Stop,
-    /// End after this turn.
+    /// Exit after this turn.
     End,
 }
 
-/// What an outbox that several agents share allows this one.
+/// This agent's lease on a shared outbox.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SourcePermission {
-    /// Its name.
+    /// The source's name.
     pub source: String,
-    /// Until then this agent may begin to send messages from there.
+    /// Requests for the source's messages must start before this time.
     pub until: Instant,
-    /// So many agents share it, and the vendors' rates.
+    /// The number of agents that share the outbox and the vendors' rate limits.
     pub agents: u32,
 }
 
-/// What came of one message.
+/// The result of one message's request.
 pub struct FinishedRequest {
     pub(super) destination: usize,
     pub(super) id: i64,
@@ -81,26 +81,26 @@ pub struct FinishedRequest {
     pub(super) finished: Finished,
 }
 
-/// A piece of writing, part of a turn.
+/// A write that runs inside a turn.
 pub trait Write: Send {
-    /// Writes. An error here means that the whole turn has failed.
+    /// Runs the write. An error fails the whole turn.
     fn apply(&mut self, turn: &Turn<'_>) -> rusqlite::Result<()>;
-    /// It is on disk; or it is not, for this reason.
+    /// Replies after the commit, or with the reason why the turn failed.
     fn answer(self: Box<Self>, failed: Option<&str>);
 }
 
-/// Why something was not written.
+/// Why a write failed.
 #[derive(Debug, thiserror::Error)]
 pub enum WriteError {
-    /// Not now: the database is locked, the disk is full, the agent stops. Try again later.
+    /// Transient: the database is locked, the disk is full, or the agent is stopping.
     #[error("{0}")]
     NotNow(String),
-    /// The database refused it.
+    /// The database rejected this write.
     #[error("{0}")]
     Refused(#[from] rusqlite::Error),
 }
 
-/// For every part that has something to tell the dispatcher.
+/// The handle through which other threads reach the dispatcher.
 #[derive(Clone)]
 pub struct ToDispatcher {
     pub(super) events: Sender<Event>,
@@ -136,8 +136,7 @@ impl ToDispatcher {
         *self.trouble.lock().unwrap_or_else(PoisonError::into_inner) = why;
     }
 
-    /// Has something written in the next turn, and waits until it is on disk. `work` may run more than once; its own
-    /// errors undo it alone.
+    /// Runs `work` in the next turn, and waits for the commit. `work` may run more than once. Its errors roll back only its own changes.
     pub fn write<T: Send + 'static>(
         &self,
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
@@ -155,7 +154,7 @@ impl ToDispatcher {
         answer.recv().unwrap_or_else(|_| Err(WriteError::NotNow("the agent is stopping".into())))
     }
 
-    /// Tells something. After the end nobody listens.
+    /// Sends an event, which is dropped if the dispatcher has exited.
     pub fn send(&self, event: Event) {
         let _ = self.events.send(event);
     }

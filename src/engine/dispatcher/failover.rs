@@ -128,7 +128,6 @@ impl Planner<'_> {
         Ok(None)
     }
 
-    /// The reason to skip a rendered message, if an opt-out covers it.
     pub(super) fn opt_out(&self, message: &Message) -> rusqlite::Result<Option<String>> {
         let opt_outs = opt_outs::of_recipient(self.turn, message, self.region)?;
         Ok(consent::judge_at(self.rules.policy.settings(), &opt_outs, message))
@@ -169,7 +168,6 @@ impl Planner<'_> {
     }
 }
 
-/// How many messages a destination can start now.
 fn free_slots(destination: &Destination, now: Instant) -> usize {
     match destination.permit(now) {
         Permit::Messages(count) => count,
@@ -179,7 +177,6 @@ fn free_slots(destination: &Destination, now: Instant) -> usize {
 }
 
 impl Direction {
-    /// How many messages may move now.
     fn capacity(&mut self, destinations: &[Destination], now: Instant) -> usize {
         let from = &destinations[self.from];
         let after = if self.is_return { Duration::ZERO } else { self.fallback.after };
@@ -240,7 +237,6 @@ impl Direction {
         *self.rescan_at.get_or_insert(now + RESCAN_AFTER) += RESCAN_PER_SKIPPED;
     }
 
-    /// The message as the other destination would send it, if it may move and could be sent now.
     fn render_if_movable(
         &self,
         planner: &Planner<'_>,
@@ -251,7 +247,7 @@ impl Direction {
             (planner.turn, planner.rules.policy.settings(), &plan.destinations[self.to]);
         let message = &waiting.message;
         let has_lost_lease =
-            plan.shared.iter().any(|lease| lease.source == waiting.source && lease.until <= planner.mono);
+            plan.leases.iter().any(|lease| lease.source == waiting.source && lease.until <= planner.mono);
         let may_move = route::fallback(settings, &message.kind) == Some(&self.fallback)
             && !has_lost_lease
             && (!self.is_return || origin(turn, &message.message_id)?.as_ref() == Some(&to.name))
@@ -264,7 +260,7 @@ impl Direction {
         let own = if self.is_return { &to.name } else { &message.destination };
         let is_opted_out_there = planner.opt_out(&moved)?.is_some()
             || planner.opt_out(&Message { destination: own.clone(), ..moved })?.is_some();
-        // One that is opted out at both moves, so that the claim ends it without waiting for the outage.
+        // If both destinations are opted out, the message moves, so that the claim skips it without waiting for the outage to end.
         Ok((!is_opted_out_there || planner.opt_out(message)?.is_some()).then_some(rendered))
     }
 }

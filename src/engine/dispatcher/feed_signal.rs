@@ -3,7 +3,7 @@
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Readers look again after this, because the rare delivery report for an unfinished message is committed without a signal.
+/// Caps each wait, because the rare delivery report for an unfinished message is committed without a signal.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 /// Half of the connections that each listener of the API accepts.
 const LONG_POLLS_MAX: usize = 16;

@@ -42,7 +42,7 @@ enum Decision {
     },
     /// The message leaves the queue with this status and reason.
     End(Status, String),
-    /// The gate has already stored what becomes of the message.
+    /// The gate has already stored the message's new state.
     Recorded,
 }
 
@@ -52,7 +52,6 @@ impl Decision {
     }
 }
 
-/// A due message on its way through the gates.
 struct Candidate<'a> {
     waiting: Waiting,
     destination: &'a Destination,
@@ -70,7 +69,6 @@ impl Candidate<'_> {
 }
 
 impl Planner<'_> {
-    /// Claims a due message for the destination with index `at`, or records why it cannot be sent now.
     pub(super) fn claim_one(
         &self,
         at: usize,
@@ -113,7 +111,6 @@ impl Planner<'_> {
             && self.epoch.vouches_for(waiting, self.turn.taken_at_ms(waiting.id)?, self.now.ms))
     }
 
-    /// The policy's verdict, and the destination's delay for this kind of message.
     pub(super) fn judge(
         &self,
         message: &Message,
@@ -178,7 +175,7 @@ fn not_in_doubt(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlit
                 turn.stop_retries(id, Status::Pending, Some(&cause.to_string())).map(|()| Decision::Recorded)
             }
         },
-        // Only a release ends such doubt, so this message has returned to the queue in another way.
+        // Only a release ends this doubt, so the message was requeued by some other path.
         Some(Cause::Restore | Cause::Unrecorded) => {
             turn.hold(&[id], adopt::MAY_BE_SENT).map(|()| Decision::Recorded)
         }

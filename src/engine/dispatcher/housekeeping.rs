@@ -1,4 +1,4 @@
-//! Work that is not driven by events: the setup in the first turn, and the tasks that one turn per second does.
+//! Work that is not driven by events: the setup in the first turn, and periodic tasks.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,6 @@ use crate::store::inbox::Turn;
 use crate::store::inbox::events::EventRetention;
 
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
-/// Maximum number of messages that one task expires in one turn.
 const EXPIRED_MAX: u32 = 256;
 
 pub(super) struct Housekeeping {
@@ -50,7 +49,7 @@ impl Housekeeping {
         if let Some(limiter) = &planner.limiter {
             planner.attempt("delete old counts of [limits]", |_| limiter.expire())?;
         }
-        // A copy does not know what became of its messages, so none of them may expire.
+        // A restored or copied inbox may lack its messages' results, so none may expire.
         if planner.now.trusted && !is_copy {
             turn.expire(EXPIRED_MAX)?;
             planner.attempt("expire fallbacks", |turn| turn.expire_fallbacks(EXPIRED_MAX))?;
@@ -64,13 +63,12 @@ impl Housekeeping {
     }
 }
 
-/// Stores the active failovers, and parks damaged rows that no claim would find.
+/// Also parks damaged rows that no claim would find.
 pub(super) fn check_destinations(turn: &Turn<'_>, failover: &Failover, plan: &Plan) -> rusqlite::Result<()> {
     turn.show_failovers(&failover.active(&plan.destinations))?;
     plan.destinations.iter().filter(|_| plan.may_send).try_for_each(|one| turn.park_unreachable(&one.name))
 }
 
-/// In the first turn: records the destinations, routes and accounts of the current settings.
 pub(super) fn record_settings(
     turn: &Turn<'_>,
     settings: &Settings,
@@ -86,7 +84,6 @@ pub(super) fn record_settings(
     Ok(())
 }
 
-/// Whether the wall clock has jumped between two moments, or has become (un)trusted.
 fn has_jumped((mono, then): (Instant, Now), (mono_now, now): (Instant, Now)) -> bool {
     let expected_ms = then.ms + clock::ms(mono_now.saturating_duration_since(mono));
     then.trusted != now.trusted || (now.ms - expected_ms).abs() > clock::JUMP_MS

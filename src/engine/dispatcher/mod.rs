@@ -1,9 +1,8 @@
-//! The loop at the heart of the agent, and the only writer of `inbox.db`.
+//! The agent's main loop, and the only writer of `inbox.db`.
 //!
-//! In each turn it takes what has arrived (outcomes, messages, reports, actions of people), writes it in one transaction
-//! together with the next claims, commits with a sync, and only then answers and hands out jobs. Its memory changes only
-//! after the commit, so a turn can be thrown away. Start with `turn.rs`. `gates.rs` lists the checks before a claim, `events.rs` has the
-//! dispatcher's input, and `trouble.rs` handles failed commits.
+//! Each turn writes the pending events and the next claims in one synced transaction, and only then replies and assigns jobs. Memory
+//! changes only after the commit, so any turn can be rolled back. Start with `turn.rs`. `gates.rs` lists the checks before a claim,
+//! `events.rs` has the input, and `trouble.rs` handles failed commits.
 
 mod epoch;
 mod events;
@@ -33,7 +32,7 @@ use self::failover::Failover;
 use self::housekeeping::Housekeeping;
 use self::opt_outs::OptOutSync;
 use self::pause_gate::PauseGate;
-use self::recovery::{Found, clean_up};
+use self::recovery::{Recovered, clean_up};
 pub(crate) use self::request_gate::RequestProgress;
 use self::trouble::Trouble;
 use crate::adapters::Vendor;
@@ -48,56 +47,53 @@ use crate::store::inbox::{DestinationState, Inbox};
 use crate::store::outbox::opt_outs::OptOutList;
 use crate::store::outbox::waker::Wakers;
 
-/// What a worker does.
+/// A job for a worker.
 #[expect(clippy::large_enum_variant, reason = "nearly every job is the large one")]
 pub enum Job {
-    /// Sends a message, whose SENDING row is on disk. The request has to begin before then.
+    /// Sends a message whose SENDING row is on disk. The request must start before the given time.
     Send(Sending, Message, Option<Instant>),
     /// Connects and logs in, without a message.
     Probe,
-    /// Fetches reports.
+    /// Fetches delivery reports.
     FetchReports,
-    /// Asks what became of an ERROR: its row, and its id at the vendor.
+    /// Looks up a message at the vendor: its inbox row and message id.
     LookUp(i64, MessageId),
 }
 
-/// A destination's adapter, and the way to its workers.
+/// A destination's adapter and job queue.
 pub struct Workers {
     /// The adapter.
     pub vendor: Arc<dyn Vendor>,
-    /// Their jobs. Without it they end.
+    /// Dropping the sender stops the workers.
     pub jobs: Option<Sender<Job>>,
 }
 
-/// What the dispatcher decides by, beside its destinations.
+/// The rules that apply to all destinations.
 pub struct Rules {
     /// Sending hours and environment.
     pub policy: Arc<Policy>,
     /// The opt-out list.
     pub opt_outs: Arc<OptOutList>,
-    /// Pauses between attempts.
+    /// The retry schedule.
     pub retry: RetrySettings,
 }
 
-/// The dispatcher.
+/// Owns `inbox.db` and decides which requests start.
 pub struct Dispatcher {
     inbox: Inbox,
     events: Receiver<Event>,
-    /// For the workers: their outcomes come back to us.
     handle: ToDispatcher,
     workers: Vec<Workers>,
     destinations: Vec<Destination>,
-    /// How each destination is, as `inbox.db` has it.
-    shown: Vec<DestinationState>,
-    /// The outboxes that this agent shares with others.
-    shared: Vec<SourcePermission>,
+    stored_states: Vec<DestinationState>,
+    leases: Vec<SourcePermission>,
     rules: Rules,
     housekeeping: Housekeeping,
     limits: LimitSettings,
     state_dir: PathBuf,
     /// False in a command that runs without workers.
     sends: bool,
-    /// Of the relays: they write changes of status into their outboxes.
+    /// Wakes the relays to write status changes back.
     wakers: Wakers,
     stopping: bool,
     trouble: Option<Trouble>,
@@ -108,8 +104,7 @@ pub struct Dispatcher {
 }
 
 impl Dispatcher {
-    /// Takes over an opened inbox. Without `sends`, it only takes over and writes. What was being sent when the last agent ended
-    /// becomes ERROR now.
+    /// Recovers the inbox: messages that were in flight at the last stop become ERROR. Without `sends`, no requests are made.
     pub fn start(
         mut inbox: Inbox,
         settings: &Settings,
@@ -120,7 +115,7 @@ impl Dispatcher {
     ) -> Result<(Self, ToDispatcher), DbError> {
         let (now, mono) = (clock::now(), clock::mono());
         let epoch = Epoch::resume(inbox.clock_epoch().as_deref(), now, mono);
-        let Found { lost, closed, shared } = clean_up(&mut inbox, settings, now.ms, &rules.policy)
+        let Recovered { lost, closed, shared } = clean_up(&mut inbox, settings, now.ms, &rules.policy)
             .map_err(|error| DbError::new(inbox.path(), error))?;
         if lost > 0 {
             log::warn!(
@@ -140,9 +135,9 @@ impl Dispatcher {
                 .iter()
                 .map(|settings| Destination::new(settings, closed.contains(&settings.name), mono))
                 .collect(),
-            shown: vec![DestinationState::default(); workers.len()],
-            // Nothing from there is sent until its relay has heard from it.
-            shared: shared
+            stored_states: vec![DestinationState::default(); workers.len()],
+            // Expired leases: a shared outbox sends nothing until its relay has reached it.
+            leases: shared
                 .into_iter()
                 .map(|source| SourcePermission { source, until: mono, agents: 1 })
                 .collect(),

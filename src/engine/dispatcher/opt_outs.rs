@@ -33,7 +33,6 @@ pub(crate) enum SyncError {
     Write(#[from] WriteError),
 }
 
-/// Commits an update to `inbox.db`.
 type Commit<'a> = &'a mut dyn FnMut(Update) -> Result<(), WriteError>;
 
 /// Shared by all threads of an agent. The running dispatcher never takes its locks, because their holders wait for it.
@@ -212,7 +211,7 @@ impl OptOutSync {
         }
     }
 
-    /// Makes both lists their union. Changes that programs make meanwhile are in the log after the returned position.
+    /// Merges both lists into their union. Concurrent changes by applications are in the log after the returned position.
     fn merge(
         &self,
         readers: &Readers,
@@ -231,7 +230,6 @@ impl OptOutSync {
     }
 }
 
-/// Adds every row of `suppress` to the index, and then sets the cursor.
 fn index_all(
     outbox: &Connection,
     cursor: LogPosition,

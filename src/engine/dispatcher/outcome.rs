@@ -1,4 +1,4 @@
-//! What the outcome of a request means for its message.
+//! Maps a request's outcome to the message's next status.
 
 use std::time::Duration;
 
@@ -10,21 +10,18 @@ use crate::policy::idempotency::NoRetry;
 use crate::policy::retry;
 use crate::store::inbox::NextStatus;
 
-/// A message whose request began too late, or whose rules could not be read, is tried again after this.
+/// Retry delay for a message that the worker's final check has postponed.
 const POSTPONED_MS: i64 = 1_000;
 
-/// What an unknown outcome means at a destination.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Unknown {
-    /// Never sent again by itself.
     Error,
-    /// The receiver really deduplicates.
-    Again,
-    /// The same, and no message gets a clear answer: then the message loses no attempt.
-    AgainForFree,
+    /// The vendor deduplicates requests.
+    Retry,
+    /// Like `Retry`, but uses up no attempt, because the destination's breaker has tripped.
+    FreeRetry,
 }
 
-/// What an outcome means for the message.
 pub(super) fn next_status(
     outcome: &Outcome,
     unknown: Unknown,
@@ -38,7 +35,7 @@ pub(super) fn next_status(
         Outcome::Accepted { .. } => next(Status::Sent, now_ms, true),
         Outcome::Rejected { .. } => next(Status::Failed, now_ms, true),
         Outcome::Unknown { .. } if unknown == Unknown::Error => next(Status::Error, now_ms, true),
-        Outcome::Unknown { .. } if unknown == Unknown::AgainForFree => keeps_its_place,
+        Outcome::Unknown { .. } if unknown == Unknown::FreeRetry => keeps_its_place,
         Outcome::Unknown { .. } | Outcome::NotSent { kind: NotSentKind::Refused, .. } => {
             match retry::pause(retry, attempt) {
                 Some(pause) => next(Status::Pending, now_ms + clock::ms(pause), true),
@@ -49,7 +46,7 @@ pub(super) fn next_status(
             NotSentKind::NotAllowed => next(Status::Skipped, now_ms, false),
             NotSentKind::Expired => next(Status::Expired, now_ms, false),
             NotSentKind::Postponed => next(Status::Pending, now_ms + POSTPONED_MS, false),
-            // The destination's trouble, not the message's.
+            // The destination is at fault, so no attempt is used up.
             NotSentKind::Unreachable
             | NotSentKind::Throttled(_)
             | NotSentKind::Denied
@@ -94,12 +91,12 @@ mod tests {
             proof: NotSentProof::before_the_request(),
         };
         let unknown = Outcome::Unknown { code: None, reason: String::new() };
-        for (outcome, told, attempt, status, wait_s, counts) in [
+        for (outcome, handling, attempt, status, wait_s, counts) in [
             (&unknown, Unknown::Error, 1, Status::Error, 0, true),
-            (&unknown, Unknown::Again, 1, Status::Pending, 1, true),
-            (&unknown, Unknown::Again, 6, Status::Parked, 0, true),
-            // While nobody gets an answer, nothing is parked, however long it takes.
-            (&unknown, Unknown::AgainForFree, 100, Status::Pending, 0, false),
+            (&unknown, Unknown::Retry, 1, Status::Pending, 1, true),
+            (&unknown, Unknown::Retry, 6, Status::Parked, 0, true),
+            // An outage parks nothing, however long it lasts.
+            (&unknown, Unknown::FreeRetry, 100, Status::Pending, 0, false),
             (&not_sent(NotSentKind::Unreachable), Unknown::Error, 100, Status::Pending, 0, false),
             (&not_sent(NotSentKind::Throttled(None)), Unknown::Error, 100, Status::Pending, 0, false),
             (&not_sent(NotSentKind::Denied), Unknown::Error, 100, Status::Pending, 0, false),
@@ -109,11 +106,11 @@ mod tests {
             (&not_sent(NotSentKind::NotAllowed), Unknown::Error, 1, Status::Skipped, 0, false),
             (&not_sent(NotSentKind::Expired), Unknown::Error, 1, Status::Expired, 0, false),
         ] {
-            // Without a wait it keeps its place.
+            // Without a delay, the message keeps its place in the queue.
             let due_ms = (status != Status::Pending || wait_s > 0).then_some(1_000 * wait_s);
             let expected = NextStatus { status, due_ms, counts };
             assert_eq!(
-                next_status(outcome, told, attempt, &settings.retry, 0),
+                next_status(outcome, handling, attempt, &settings.retry, 0),
                 expected,
                 "{outcome:?} {attempt}"
             );

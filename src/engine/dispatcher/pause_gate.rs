@@ -1,5 +1,5 @@
-//! Keeps an agent that has just started or was frozen from sending until its relays have read the pauses of all servers. Local messages
-//! need no lease, so nothing else would stop them. The wait is bounded, because they must flow while the database is away.
+//! After a start or a freeze, blocks sending until the relays have read `pause --all-servers`. Local messages need no lease, so nothing
+//! else would stop them. The wait is bounded, because they must be sent even while the shared database is down.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,7 +11,6 @@ const READ_VALID_FOR: Duration = Duration::from_secs(2);
 const WAIT_MAX: Duration = Duration::from_secs(3);
 /// A running dispatcher has a turn every second.
 const FROZEN_AFTER: Duration = Duration::from_secs(3);
-/// Poll interval of the dispatcher while the gate is closed.
 pub(super) const RECHECK: Duration = Duration::from_millis(50);
 
 /// When each relay began its last complete read.

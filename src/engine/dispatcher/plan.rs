@@ -1,4 +1,4 @@
-//! What one turn writes and decides. Everything here counts only after the commit.
+//! The writes and decisions of one turn, which take effect only after the commit.
 
 use std::time::{Duration, Instant};
 
@@ -19,40 +19,38 @@ use crate::store::db;
 use crate::store::inbox::queue::limits::Limiter;
 use crate::store::inbox::{DestinationState, Turn, Waiting};
 
-/// Messages that one turn checks for one destination: those that have to wait take time, too.
+/// Limit per turn and destination. It includes postponed messages, which also take time to check.
 const CHECKED_MAX: usize = 256;
 /// A turn that takes longer is followed by the next one at once.
 const SLOW_TURN: Duration = Duration::from_millis(5);
 
-/// The memory as it will be after the commit, and the jobs to hand out then.
+/// The dispatcher's state after the commit, and the jobs to assign then.
 pub(super) struct Plan {
     pub(super) destinations: Vec<Destination>,
-    pub(super) shown: Vec<DestinationState>,
-    pub(super) shared: Vec<SourcePermission>,
+    pub(super) stored_states: Vec<DestinationState>,
+    pub(super) leases: Vec<SourcePermission>,
     pub(super) claims: Vec<Claim>,
-    /// What else workers should do, by destination.
+    /// Probes, fetches and lookups, by destination index.
     pub(super) jobs: Vec<(usize, Job)>,
-    /// There is more to do: the next turn follows at once.
+    /// Work is left, so the next turn starts at once.
     pub(super) more: bool,
-    /// A status has changed that an outbox should know.
     pub(super) status_changed: bool,
-    /// Nothing keeps the agent as a whole from sending.
+    /// False if sending is suspended for the whole agent.
     pub(super) may_send: bool,
 }
 
-/// A message that will be sent after the commit.
 pub(super) struct Claim {
     pub(super) destination: usize,
     pub(super) waiting: Waiting,
     /// The end of the lease from its shared outbox, the end of its idempotency window, or its deadline.
     pub(super) begin_before: Option<Instant>,
-    /// It goes although the clock is not trusted: see [`Epoch::vouches_for`].
+    /// Sent although the clock is not trusted: see [`Epoch::vouches_for`].
     pub(super) is_timed_by_arrival: bool,
     /// The cursor of the opt-out index at the time of the claim.
     pub(super) cleared_at: Option<LogPosition>,
 }
 
-/// What a turn decides by.
+/// The read-only context of a turn.
 pub(super) struct Planner<'a> {
     pub(super) turn: &'a Turn<'a>,
     pub(super) rules: &'a Rules,
@@ -79,7 +77,7 @@ impl<'a> Planner<'a> {
         Self { turn, rules, workers, health, requests, epoch, limiter, region: opt_outs.region, now, mono }
     }
 
-    /// Writes what has arrived. An error means that the whole turn has failed.
+    /// An error fails the whole turn.
     pub(super) fn apply(&self, event: &mut Event, plan: &mut Plan) -> rusqlite::Result<()> {
         match event {
             Event::Finished(done) => self.finish(done, plan),
@@ -96,9 +94,9 @@ impl<'a> Planner<'a> {
             }
             Event::Write(work) => work.apply(self.turn),
             Event::Permission(shared) => {
-                plan.shared.retain(|known| known.source != shared.source);
-                plan.shared.push(shared.clone());
-                let agents = plan.shared.iter().map(|shared| shared.agents).max().unwrap_or(1);
+                plan.leases.retain(|known| known.source != shared.source);
+                plan.leases.push(shared.clone());
+                let agents = plan.leases.iter().map(|shared| shared.agents).max().unwrap_or(1);
                 plan.destinations.iter_mut().for_each(|one| one.agents = agents);
                 Ok(())
             }
@@ -122,8 +120,8 @@ impl<'a> Planner<'a> {
         destination.forget_look_ups(done.id);
         let unknown = match self.workers[done.destination].vendor.deduplicates() {
             false => Unknown::Error,
-            true if destination.is_unclear() => Unknown::AgainForFree,
-            true => Unknown::Again,
+            true if destination.is_unclear() => Unknown::FreeRetry,
+            true => Unknown::Retry,
         };
         if unknown != Unknown::Error && matches!(reply.outcome, Outcome::Unknown { .. }) {
             let elapsed = self.mono.saturating_duration_since(done.began);
@@ -143,7 +141,6 @@ impl<'a> Planner<'a> {
         self.follow_outcome(destination, done.id, outcome)
     }
 
-    /// For a message in doubt: the time left to retry it at this destination.
     pub(super) fn retry_window(
         &self,
         id: i64,
@@ -156,7 +153,6 @@ impl<'a> Planner<'a> {
         Moment { uptime_ms: clock::uptime_ms(self.mono), wall_ms: self.now.ms }
     }
 
-    /// Applies the operators' pauses.
     pub(super) fn read_pauses(&self, plan: &mut Plan) -> rusqlite::Result<()> {
         let paused = self.turn.paused()?;
         for destination in &mut plan.destinations {
@@ -166,19 +162,17 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// Gives work to the free workers of each destination, and stores the destinations' states.
     pub(super) fn dispatch(&self, plan: &mut Plan, are_pauses_known: bool) -> rusqlite::Result<()> {
         for at in 0..plan.destinations.len() {
             if plan.may_send && are_pauses_known {
                 self.assign_workers(at, plan)?;
             }
-            self.show(at, plan)?;
+            self.store_state(at, plan)?;
             plan.more |= clock::mono().saturating_duration_since(self.mono) > SLOW_TURN;
         }
         Ok(())
     }
 
-    /// Claims the next messages of a destination for its free workers.
     pub(super) fn claim(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<()> {
         let destination = &mut plan.destinations[at];
         let mut checked = 0;
@@ -191,7 +185,7 @@ impl<'a> Planner<'a> {
                     return Ok(());
                 }
                 Permit::Messages(_) if destination.account.trouble().is_some() => self.trial(destination)?,
-                Permit::Messages(most) => self.turn.due(&destination.name, most.min(CHECKED_MAX) as u32)?,
+                Permit::Messages(limit) => self.turn.due(&destination.name, limit.min(CHECKED_MAX) as u32)?,
                 Permit::OneOfAnotherKind => {
                     self.turn.due_of_another_kind(&destination.name, &destination.unclear_kinds())?
                 }
@@ -200,14 +194,14 @@ impl<'a> Planner<'a> {
                 return Ok(());
             }
             if !self.workers[at].vendor.is_ready() {
-                // It has to log in first. The messages wait unclaimed.
+                // The adapter must log in first. The messages stay unclaimed.
                 destination.start_probe(self.mono);
                 plan.jobs.push((at, Job::Probe));
                 return Ok(());
             }
             for waiting in candidates {
                 checked += 1;
-                let lease = plan.shared.iter().find(|shared| shared.source == waiting.source);
+                let lease = plan.leases.iter().find(|shared| shared.source == waiting.source);
                 if let Some(claim) =
                     self.claim_one(at, destination, waiting, lease.map(|lease| lease.until))?
                 {
@@ -220,7 +214,7 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// Writes something that is repeated later anyway. If the database refuses just that, the failure is reported and the turn goes on.
+    /// Runs a write that is repeated later anyway. If only this write fails, the failure is reported and the turn continues.
     pub(super) fn attempt<T>(
         &self,
         what: &str,
@@ -234,23 +228,21 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// Writes down how a destination is, if that has changed.
-    fn show(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<()> {
-        let shown = shown(&plan.destinations[at], self.mono, self.now.ms);
-        // The time of the next try moves a little with each look.
-        let known = &plan.shown[at];
-        if (shown.state, &shown.reason, &shown.reports, shown.until_ms.map(|ms| ms / 1_000))
+    fn store_state(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<()> {
+        let new = state_to_store(&plan.destinations[at], self.mono, self.now.ms);
+        // Compared in whole seconds, because `until_ms` jitters between turns.
+        let known = &plan.stored_states[at];
+        if (new.state, &new.reason, &new.reports, new.until_ms.map(|ms| ms / 1_000))
             != (known.state, &known.reason, &known.reports, known.until_ms.map(|ms| ms / 1_000))
         {
-            self.turn.show_destination(plan.destinations[at].name.as_str(), &shown)?;
-            plan.shown[at] = shown;
+            self.turn.show_destination(plan.destinations[at].name.as_str(), &new)?;
+            plan.stored_states[at] = new;
         }
         Ok(())
     }
 }
 
-/// How a destination is, for people.
-fn shown(destination: &Destination, mono: Instant, now_ms: i64) -> DestinationState {
+fn state_to_store(destination: &Destination, mono: Instant, now_ms: i64) -> DestinationState {
     let at_ms = |moment: Instant| Some(now_ms + clock::ms(moment.saturating_duration_since(mono)));
     let (state, reason, until_ms) = match destination.state(mono) {
         State::Open => {

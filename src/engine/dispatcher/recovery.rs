@@ -5,23 +5,22 @@ use crate::config::Settings;
 use crate::policy::{Policy, idempotency};
 use crate::store::inbox::Inbox;
 
-/// What a start finds.
-pub(super) struct Found {
-    /// So many messages were being sent.
+pub(super) struct Recovered {
+    /// The number of messages that were in flight.
     pub(super) lost: usize,
-    /// These destinations were closed.
+    /// The destinations that were CLOSED.
     pub(super) closed: Vec<String>,
-    /// These outboxes are shared with other agents.
+    /// The names of the shared outboxes.
     pub(super) shared: Vec<String>,
 }
 
-/// Cleans up after the last agent: messages that were being sent, waits by an old clock, destinations that were renamed or removed.
+/// Recovers in-flight messages, resets delays, and handles renamed or removed destinations.
 pub(super) fn clean_up(
     inbox: &mut Inbox,
     settings: &Settings,
     now_ms: i64,
     policy: &Policy,
-) -> rusqlite::Result<Found> {
+) -> rusqlite::Result<Recovered> {
     let names: Vec<&str> =
         settings.destinations.iter().map(|destination| destination.name.as_str()).collect();
     let turn = inbox.begin(now_ms, &policy.day(now_ms))?;
@@ -44,5 +43,5 @@ pub(super) fn clean_up(
         settings.sources.iter().map(|source| (source.name.as_str(), source.url.as_str())).collect();
     let shared = turn.list_shared(&shared)?;
     turn.commit()?;
-    Ok(Found { lost, closed, shared })
+    Ok(Recovered { lost, closed, shared })
 }

@@ -1,5 +1,5 @@
-//! Keeps a scheduled message back until its source's requests have been read after its due time. A request that was committed before
-//! that time therefore always wins. Relays report their reads here, and the dispatcher asks before each claim.
+//! Blocks a scheduled message until its source's cancel and reschedule requests have been read after its due time, so that a request
+//! committed before that time always wins. Relays report their reads here, and the dispatcher checks before each claim.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -41,7 +41,6 @@ pub(crate) enum RequestProgress {
 }
 
 impl RequestGate {
-    /// Registers the relay to wake when a message waits for it.
     pub(crate) fn register(&self, source: &str, relay: Waker) {
         self.with(source, |gate| gate.relay = Some(relay));
     }

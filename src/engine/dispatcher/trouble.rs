@@ -1,5 +1,4 @@
-//! After a commit that reports an error: nothing of the turn counts, outcomes are kept, and nothing is sent until the file can
-//! be written again.
+//! Recovery from a failed commit: the turn is discarded, its outcomes are kept, and nothing is sent until `inbox.db` is writable.
 
 use std::time::{Duration, Instant};
 
@@ -8,14 +7,12 @@ use crate::base::clock;
 use crate::store::db::DbError;
 use crate::store::inbox::Inbox;
 
-/// First and longest pause before a failed commit is tried again.
 const RETRY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
 
-/// After a failed commit, and at a start: an earlier agent may have ended in the middle of one.
+/// Exists after a failed commit, and at startup, because the previous agent may have died during a commit.
 pub(super) struct Trouble {
-    /// None: nothing has failed here yet.
+    /// `None` at startup, before any failure.
     pub(super) why: Option<String>,
-    /// Its commit reported an error, and may be in the file all the same.
     uncertain: Option<UncertainCommit>,
     /// Outcomes that are still to be written.
     pub(super) kept: Vec<Event>,
@@ -24,20 +21,19 @@ pub(super) struct Trouble {
 }
 
 impl Trouble {
-    /// Before anything has failed.
     pub(super) fn new(mono: Instant) -> Self {
         Self { why: None, uncertain: None, kept: Vec::new(), pause: Duration::ZERO, next_try: mono }
     }
 }
 
-/// A turn that may be in the file, with the rows that it has claimed.
+/// A turn whose commit failed but may be on disk anyway, and the rows that it claimed.
 pub(super) struct UncertainCommit {
     pub(super) turn: i64,
     pub(super) claims: Vec<i64>,
 }
 
 impl Dispatcher {
-    /// Nothing of the turn counts. Outcomes are kept; everything else is refused, since whoever sent it still has it.
+    /// Discards the turn. Outcomes are kept; writes are refused, because their callers can retry.
     pub(super) fn failed(
         &mut self,
         why: String,
@@ -69,8 +65,8 @@ impl Dispatcher {
         }
     }
 
-    /// Opens the file anew. Its turn number tells whether the commit had landed after all. Then the claims of
-    /// that turn are taken back, since nobody has sent them; its outcomes are there, and writing them again changes nothing.
+    /// Reopens the file, whose turn number shows whether the failed commit took effect. If so, its claims are undone, because no worker
+    /// received them. Writing its outcomes again is harmless.
     pub(super) fn recover(&mut self) -> Result<(), String> {
         let path = self.inbox.path().to_owned();
         self.inbox.check_place().map_err(|why| DbError::unusable(&path, why).to_string())?;

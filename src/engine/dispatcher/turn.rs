@@ -13,11 +13,10 @@ use crate::store::db::{self, DbError};
 use crate::store::inbox;
 use crate::store::inbox::queue::limits::{Limiter, Reading};
 
-/// Maximum number of events in one turn.
 const EVENTS_MAX: usize = 256;
 
 impl Dispatcher {
-    /// One turn with what has arrived so far. True after the last one.
+    /// Runs one turn with the pending events. Returns true after the last turn.
     pub fn turn(&mut self, first: Option<Event>) -> bool {
         let (mut arrived, end) = self.receive(first);
         let mono = clock::mono();
@@ -31,8 +30,8 @@ impl Dispatcher {
         }
         let mut plan = Plan {
             destinations: self.destinations.clone(),
-            shown: self.shown.clone(),
-            shared: self.shared.clone(),
+            stored_states: self.stored_states.clone(),
+            leases: self.leases.clone(),
             claims: Vec::new(),
             jobs: Vec::new(),
             more: false,
@@ -116,15 +115,15 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// The turn is on disk. From here on, every message to be sent has its SENDING row there.
+    /// The turn is durable: every claimed message has its SENDING row on disk.
     fn committed(&mut self, plan: Plan, arrived: Vec<Event>, mono: Instant) {
         if self.trouble.take().is_some_and(|trouble| trouble.why.is_some()) {
             self.handle.set_trouble(None);
             log::info!("{}: writable again", self.inbox.path().display());
         }
         self.destinations = plan.destinations;
-        self.shown = plan.shown;
-        self.shared = plan.shared;
+        self.stored_states = plan.stored_states;
+        self.leases = plan.leases;
         if plan.status_changed {
             self.wakers.wake_all();
             self.handle.feed.notify();
@@ -177,7 +176,6 @@ impl Dispatcher {
             && self.rules.opt_outs.check_place().is_ok()
     }
 
-    /// When to look again if nothing arrives.
     fn next_moment(&self, mono: Instant) -> Instant {
         let mut next = mono + housekeeping::INTERVAL;
         let now_ms = clock::wall_ms();

@@ -14,7 +14,6 @@ use crate::store::inbox::{Signal, Waiting};
 const COMPARED_MAX: usize = 256;
 
 impl Planner<'_> {
-    /// In the first turn: restores the account trouble that the last agent left.
     pub(super) fn restore_accounts(&self, plan: &mut Plan) -> rusqlite::Result<()> {
         let all: Vec<_> = plan.destinations.iter().map(|one| one.settings.clone()).collect();
         for destination in &mut plan.destinations {
@@ -30,7 +29,7 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Acts on what the writes of this turn have learned, before anything is claimed.
+    /// Applies the signals from this turn's writes, before any claim.
     pub(super) fn apply_signals(&self, plan: &mut Plan) -> rusqlite::Result<()> {
         for (name, signal) in self.turn.take_signals() {
             match (signal, plan.destinations.iter_mut().find(|one| one.name == name)) {
@@ -60,7 +59,6 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// What follows from a recorded outcome besides the message's status.
     pub(super) fn follow_outcome(
         &self,
         destination: &Destination,
@@ -85,7 +83,6 @@ impl Planner<'_> {
         destination.follow_up().map_or(Ok(()), |rule| self.turn.await_report(id, rule.after))
     }
 
-    /// The message with which to test an account in trouble, if one is due.
     pub(super) fn trial(&self, destination: &Destination) -> rusqlite::Result<Vec<Waiting>> {
         let due = self.turn.due(&destination.name, destination.account.trial_candidates())?;
         Ok(due
@@ -105,7 +102,6 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Lets a free worker fetch reports, or look up a message. False if nothing is to be done now.
     fn poll(&self, at: usize, plan: &mut Plan) -> rusqlite::Result<bool> {
         let destination = &mut plan.destinations[at];
         if destination.next_poll(self.mono).is_none_or(|next| self.mono < next) {
@@ -147,7 +143,7 @@ impl Planner<'_> {
         Ok(None)
     }
 
-    /// Settles a message as the vendor says, if it knows.
+    /// Settles a message if the lookup was conclusive.
     pub(super) fn looked_up(
         &self,
         destination: &mut Destination,

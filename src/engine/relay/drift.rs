@@ -87,7 +87,7 @@ impl Link {
         for record @ Record { id, message, .. } in records.iter().filter(|record| !record.wiped) {
             let former = former_options(&self.inbox, *id).map_err(inbox_failed)?;
             match row_of(&message.dedup_key) {
-                // The row of its original is finished, so the application or retention may delete it at any time.
+                // The original's row is finished, so the application or retention may delete it at any time.
                 None if record.is_copy() => {}
                 None if original_key(&message.dedup_key).and_then(row_of).is_some() => {}
                 None => held.push((*id, "its row was deleted")),
@@ -106,7 +106,7 @@ impl Link {
         })
     }
 
-    /// The inbox holds this arrival, because its key is known with other content.
+    /// The inbox will hold this message as a key conflict.
     fn correction(&self, row: &Row) -> Arrival {
         let mut message = row.message.clone();
         route::assign(&mut message, &self.context.intake.routes);
@@ -115,14 +115,13 @@ impl Link {
     }
 }
 
-/// The key of the row behind a message that reused it with other content.
 fn original_key(key: &str) -> Option<&str> {
     // A conflict in PostgreSQL has a row of its own, and another kind of suffix.
     let conflict = key.rsplit_once('#').filter(|(_, suffix)| fingerprint::of_wiped("", suffix).is_some());
     conflict.map(|(original, _)| original)
 }
 
-/// A value that the agent itself has replaced is no change by the application.
+/// Ignores values that the agent itself has replaced.
 fn has_same_options(row: &Message, queued: &Message, mut known: Vec<Options>) -> bool {
     known.push(Options { not_before_ms: queued.not_before_ms, destination: queued.destination.to_string() });
     let is_row_immediate = row.not_before_ms <= row.created_at_ms;

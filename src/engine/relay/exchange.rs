@@ -1,4 +1,4 @@
-//! The steps that every round is made of: write statuses back, claim new rows, and ingest them.
+//! The steps of every round: write statuses back, claim new rows, and ingest them.
 
 use std::time::Duration;
 
@@ -12,10 +12,8 @@ use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::{self, StatusChange, Turn};
 use crate::store::outbox::{Look, Place, Row, Taken, Wanted};
 
-/// How often old rows are looked for, to be deleted.
 const DELETE_EVERY: Duration = Duration::from_secs(3_600);
 
-/// What one exchange writes to the outbox.
 pub(super) struct Updates {
     pub(super) taken: Vec<Taken>,
     changes: Vec<StatusChange>,
@@ -33,7 +31,7 @@ impl Updates {
 
 impl Link {
     pub(super) fn can_claim(&self, look: &Look) -> bool {
-        // Rows that were just taken over still count there until they are marked.
+        // Ingested rows count as waiting until they are marked PUBLISHED.
         look.waiting as usize > self.taken.len() && !disk::is_low(&self.context.state_dir)
     }
 
@@ -82,7 +80,7 @@ impl Link {
         Ok(is_idle.then_some(self.context.poll))
     }
 
-    /// What the outbox should hear: how the messages stand whose rows it has just handed over, and every later change.
+    /// The changes to write back: the status of the rows just ingested, and every change after `last_change`.
     fn changes(&self, last_change: i64, limit: u32) -> rusqlite::Result<Vec<StatusChange>> {
         let _snapshot = self.inbox.unchecked_transaction()?; // one read lock instead of one per row
         let ids: Vec<&MessageId> = self.taken.iter().map(|taken| &taken.message_id).collect();
@@ -94,10 +92,10 @@ impl Link {
         Ok(changes)
     }
 
-    /// How long until the outbox should hear of changes, or be looked at for them anyway.
+    /// The time until the next write-back is due.
     pub(super) fn wait_for_changes(&mut self, last_change: i64) -> Duration {
         let now = clock::mono();
-        // Another number than ours: somebody has put an old copy of the outbox in its place.
+        // A different cursor means that the outbox was replaced by an older copy.
         let Some((_, since)) = self.up_to_date.filter(|(last, _)| *last == last_change) else {
             return Duration::ZERO;
         };
@@ -108,7 +106,7 @@ impl Link {
         CHANGES_WAIT.saturating_sub(now.saturating_duration_since(since))
     }
 
-    /// Deletes rows whose messages the inbox has forgotten, in small steps.
+    /// Deletes one batch of the rows whose messages retention has removed from the inbox.
     fn delete_old_rows(&mut self) -> Result<(), String> {
         let now = clock::mono();
         if self.next_delete <= now {
@@ -125,7 +123,7 @@ impl Link {
         Ok(())
     }
 
-    /// Hands rows to the dispatcher. They are marked PUBLISHED with the next exchange; if this fails, they come again.
+    /// Ingests rows. The next exchange marks them PUBLISHED; after a failure, they are ingested again.
     pub(super) fn hand_over(
         &mut self,
         mut rows: Vec<Row>,
@@ -157,7 +155,6 @@ impl Link {
         Ok(())
     }
 
-    /// The opt-outs of each row's recipient.
     fn opt_outs_of(&self, rows: &[Row]) -> rusqlite::Result<Vec<Vec<OptOut>>> {
         let (snapshot, region) =
             (self.inbox.unchecked_transaction()?, self.context.dispatcher.opt_outs.region);

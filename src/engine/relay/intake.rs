@@ -1,4 +1,4 @@
-//! Decides how a new message begins: its destination, its rendered content, and whether it can ever be sent.
+//! Routes, renders and validates a new message, and chooses its initial status.
 
 use std::sync::Arc;
 
@@ -15,30 +15,28 @@ use crate::store::inbox::{Arrival, InitialStatus};
 use crate::store::outbox::opt_outs::OptOutList;
 use crate::store::outbox::{Place, Row};
 
-/// What decides whether a message can ever be sent.
+/// The settings and adapters that validate new messages.
 pub struct Intake {
-    /// From kind to destination.
+    /// Maps kinds to destinations.
     pub routes: Vec<crate::config::Route>,
     /// The adapters, by destination.
     pub vendors: Vec<(String, Arc<dyn Vendor>)>,
-    /// The rules.
+    /// The sending rules.
     pub policy: Arc<Policy>,
     /// The opt-out list.
     pub opt_outs: Arc<OptOutList>,
 }
 
-/// A message that is ready for the inbox.
 pub(super) struct Judged {
     pub arrival: Arrival,
     pub rendered: Option<Rendered>,
 }
 
 impl Intake {
-    /// Finds the message's destination, and whether it can ever be sent.
     pub(super) fn judge(&self, row: Row, opt_outs: &[OptOut], health: &Health) -> Judged {
         let mut message = row.message;
         route::assign(&mut message, &self.routes);
-        // A message that crashes its adapter must not keep the rest of the outbox back.
+        // A message that crashes its adapter must not block the rest of the outbox.
         let (initial, rendered) = (row.initial.map(|initial| (initial, None)))
             .or_else(|| health.guard(Thread::Relay, || self.examine(&message, opt_outs)))
             .unwrap_or_else(|| {
@@ -47,7 +45,7 @@ impl Intake {
                 (InitialStatus::Park(reason), None)
             });
         let initial = match (row.place, initial) {
-            // The first row of its key may be gone: the program deleted it in time.
+            // The inbox may not know the key, if the application deleted the first row before it was ingested.
             (Place::Conflict(_), InitialStatus::Wait) => InitialStatus::Hold(
                 ReasonCode::OtherContent.with("its dedup_key was used before, with other content"),
             ),

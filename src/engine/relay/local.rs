@@ -8,7 +8,6 @@ use crate::model::message::MessageId;
 use crate::store::{inbox, outbox};
 
 impl Link {
-    /// See [`Relay::round`](super::Relay::round).
     pub(super) fn round(&mut self, stopping: bool) -> Result<Option<Duration>, String> {
         let look = self.look_and_answer(|_, _| true)?;
         self.restore_keys()?;

@@ -1,7 +1,7 @@
-//! Carries messages from an outbox to the dispatcher, and each change of status back. One thread for each outbox.
+//! Ingests messages from an outbox and writes status changes back, with one thread per outbox.
 //!
-//! It has no memory that could be lost: which rows still have to be handed over, and which statuses the outbox knows, is
-//! written in the outbox itself. `local.rs` has the round of a single host, `shared/` that of an outbox that several agents share.
+//! A crash loses nothing, because the outbox itself records which rows are ingested and which changes are written back. `local.rs` has the
+//! round for an outbox file, and `shared/` the round for a shared outbox.
 
 mod drift;
 mod exchange;
@@ -27,33 +27,31 @@ use crate::store::inbox::{SourceKind, Turn};
 use crate::store::outbox::waker::Waker;
 use crate::store::outbox::{Outbox, Source, Taken};
 
-/// Rows of one handover, and changes of status in one exchange. With fewer, ingestion falls behind 64 workers.
+/// Maximum rows or status changes per exchange. With fewer, ingestion falls behind 64 workers.
 const BATCH: u32 = 256;
-/// Changes of status wait this long for new rows, to share one commit with them.
+/// Status changes wait this long for new rows, to share one commit with them.
 const CHANGES_WAIT: Duration = Duration::from_millis(100);
-/// Pause after a failure.
 const RETRY: Duration = Duration::from_secs(1);
 
 /// What all relays share.
 pub struct RelayContext {
-    /// Decides whether a message can ever be sent.
+    /// Validates new messages.
     pub intake: Intake,
-    /// Where messages go.
+    /// Writes to the inbox.
     pub dispatcher: ToDispatcher,
-    /// For the room on its disk.
+    /// Checked for free disk space.
     pub state_dir: PathBuf,
-    /// How long after its end a message is wiped.
+    /// How long a finished message keeps its text.
     pub wiped_after: Duration,
-    /// An outbox is looked at this often even if nobody wakes its relay.
+    /// Poll interval when nothing wakes the relay.
     pub poll: Duration,
-    /// Each destination, and with how many waiting messages it has enough to do. The rest stays in shared outboxes.
+    /// The prefetch size of each destination. Further messages stay in the shared outbox.
     pub enough: Vec<(String, u32)>,
 }
 
 /// One outbox's relay.
 pub struct Relay {
     link: Link,
-    /// Only for an outbox that several agents share.
     membership: Option<Membership>,
 }
 
@@ -64,18 +62,16 @@ struct Link {
     waker: Waker,
     inbox: Connection,
     context: Arc<RelayContext>,
-    /// Rows that the agent has on its disk, still to be marked PUBLISHED. If that fails, they simply come again.
+    /// Ingested rows that are not marked PUBLISHED yet. If marking fails, they are ingested again.
     taken: Vec<Taken>,
-    /// A remark that is shown while the source works.
+    /// A warning for `onceward status` that does not stop the source.
     notice: Option<String>,
-    /// Since when the outbox should hear of something.
     changes_wait_since: Option<Instant>,
-    /// The last change that the outbox has heard of, and when that was all there was. None: there may be more.
+    /// The last change written back, and when no newer one existed. `None` if more may be pending.
     up_to_date: Option<(i64, Instant)>,
-    /// What people are told of the outbox: how it is, and why. None: nothing yet.
-    shown: Option<(SourceCondition, Option<String>)>,
-    /// False if writing `shown` to the inbox failed and has to be repeated.
-    is_shown_stored: bool,
+    reported: Option<(SourceCondition, Option<String>)>,
+    /// False if writing `reported` to the inbox failed and must be retried.
+    is_report_stored: bool,
     failing_since: Option<Instant>,
     next_delete: Instant,
     has_restored_keys: bool,
@@ -83,7 +79,7 @@ struct Link {
 }
 
 impl Relay {
-    /// `inbox` is a reader. `waker` is the one that the outbox waits for.
+    /// `inbox` is a read-only connection. `waker` must be the one that `outbox` waits on.
     pub fn new(
         source: Source,
         outbox: Box<dyn Outbox>,
@@ -103,8 +99,8 @@ impl Relay {
             notice: None,
             changes_wait_since: None,
             up_to_date: None,
-            shown: None,
-            is_shown_stored: false,
+            reported: None,
+            is_report_stored: false,
             failing_since: None,
             next_delete: clock::mono(),
             has_restored_keys: false,
@@ -138,8 +134,7 @@ impl Relay {
         }
     }
 
-    /// Looks into the outbox. If there is something to do, one exchange: the outbox hears of changes, and gives new rows, which
-    /// go to the dispatcher. Returns how long to wait then, if at all.
+    /// Polls the outbox, writes status changes back and ingests new rows. Returns how long to wait before the next round, if at all.
     pub fn round(&mut self, stopping: bool) -> Result<Option<Duration>, String> {
         match &mut self.membership {
             None => self.link.round(stopping),
@@ -149,7 +144,7 @@ impl Relay {
 }
 
 impl Link {
-    /// Waits after a failure, whatever programs write meanwhile.
+    /// Backs off after a failure, even if applications commit meanwhile.
     fn pause(&mut self) {
         let end = clock::mono() + RETRY;
         while !self.waker.is_stopped() && clock::mono() < end {

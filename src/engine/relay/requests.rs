@@ -10,7 +10,6 @@ use crate::store::inbox::{self, StatusChange};
 use crate::store::outbox::requests::{RequestTable, Selection};
 use crate::store::outbox::{Look, Row};
 
-/// Requests per round.
 const BATCH: u32 = 256;
 
 pub(super) enum LookError {
@@ -32,7 +31,7 @@ impl From<LookError> for String {
 }
 
 impl Link {
-    /// Looks into the outbox and answers its requests. After a failure, its scheduled messages wait.
+    /// Polls the outbox and answers its requests. After a failure, its scheduled messages wait.
     pub(super) fn look_and_answer(
         &mut self,
         may_answer: impl FnOnce(&mut Self, &Look) -> bool,
@@ -91,7 +90,6 @@ impl Link {
         self.write(move |turn| turn.apply_requests(&source, &requests)).map(drop)
     }
 
-    /// Updates the gate, and unblocks the messages that may pass it now.
     fn report_progress(&self, progress: RequestProgress) -> Result<(), String> {
         let (gate, source) = (&self.context.dispatcher.requests, &self.source.name);
         let was_catching_up = matches!(gate.progress(source), Some(RequestProgress::CatchingUp { .. }));
@@ -105,13 +103,12 @@ impl Link {
         })
     }
 
-    /// The requests for rows that were just claimed.
     pub(super) fn requests_for(&mut self, rows: &[Row]) -> Result<Vec<OutboxRequest>, String> {
         let keys: Vec<&str> = rows.iter().map(|row| row.message.dedup_key.as_str()).collect();
         self.request_table(|table| table.unanswered(Selection::Keys(&keys)))
     }
 
-    /// Writes the new times among these changes: those that an operator has set, and those that a restored outbox has lost.
+    /// Writes back the send times that an operator has changed, or that a restored outbox has lost.
     pub(super) fn write_send_times(&mut self, changes: &[StatusChange]) -> Result<(), String> {
         let waiting = changes.iter().filter(|change| !change.status.is_finished());
         self.write_back(&[], waiting.map(|change| &change.dedup_key)).map(drop)

@@ -15,7 +15,7 @@ impl Link {
     }
 
     pub(super) fn failed(&mut self, trouble: &str, began: Instant) {
-        // A file that somebody is just replacing looks damaged for a moment: no reason to worry people.
+        // A file that is being replaced looks damaged for a moment, so brief failures are not reported.
         let since = *self.failing_since.get_or_insert(began);
         if clock::mono().saturating_duration_since(since) < RETRY {
             return;
@@ -27,11 +27,11 @@ impl Link {
         self.show(SourceCondition::Trouble, Some(trouble.to_owned()));
     }
 
-    /// Writes down how the source is, for `onceward status`, if that has changed.
+    /// Logs and stores the source's state, if it has changed.
     fn show(&mut self, state: SourceCondition, reason: Option<String>) {
         let new = Some((state, reason.clone()));
-        let before = std::mem::replace(&mut self.shown, new.clone());
-        if before == new && self.is_shown_stored {
+        let before = std::mem::replace(&mut self.reported, new.clone());
+        if before == new && self.is_report_stored {
             return;
         }
         let name = self.source.name.clone();
@@ -43,7 +43,7 @@ impl Link {
                 log::warn!("source {name}: {}", reason.as_deref().map_or(state.as_str(), reason::detail))
             }
         }
-        self.is_shown_stored =
+        self.is_report_stored =
             self.write(move |turn| turn.show_source(&name, state.as_str(), reason.as_deref())).is_ok();
     }
 }

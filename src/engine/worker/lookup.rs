@@ -9,8 +9,8 @@ use crate::model::message::Message;
 use crate::model::reports::{LookedUp, LookupQuery};
 
 impl Fetcher {
-    /// Asks for every id that the message's text can have, until one is found. Returns the verdict of a lookup rule about the message itself, on
-    /// which the caller has to act.
+    /// Looks up the message's id, then its related ids unless that was conclusive. Returns a lookup rule's verdict on the message itself,
+    /// which the caller must apply.
     pub(crate) fn look_up(
         &self,
         queries: &dyn Queries,

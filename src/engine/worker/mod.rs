@@ -1,4 +1,4 @@
-//! Sends one message at a time: a final check, one request, one outcome. Now and then it asks the vendor for something else.
+//! Runs one job at a time: a message (final check, one request, one outcome), a probe, a report fetch or a lookup.
 
 mod lookup;
 mod reports;
@@ -19,7 +19,7 @@ use crate::model::reason::{Reason, ReasonCode};
 use crate::policy::{Policy, Stage, Verdict, consent};
 use crate::store::outbox::opt_outs::OptOutList;
 
-const BROKE_OFF: &str = "the worker crashed";
+const CRASHED: &str = "the worker crashed";
 
 /// One of a destination's workers.
 pub struct Worker {
@@ -27,15 +27,15 @@ pub struct Worker {
     pub destination: usize,
     /// The adapter.
     pub vendor: Arc<dyn Vendor>,
-    /// Its work.
+    /// The destination's job queue.
     pub jobs: Receiver<Job>,
-    /// Where the outcomes go.
+    /// Receives the outcomes.
     pub dispatcher: ToDispatcher,
-    /// The rules.
+    /// The rules for the final check.
     pub policy: Arc<Policy>,
     /// The opt-out list.
     pub opt_outs: Arc<OptOutList>,
-    /// Fetches reports.
+    /// Runs polls and lookups.
     pub reports: Arc<Fetcher>,
 }
 
@@ -47,24 +47,23 @@ impl Worker {
         }
     }
 
-    /// One job, to its end.
+    /// Runs one job and reports its result.
     pub fn work(&self, job: Job) {
         let (destination, queries) = (self.destination, || (self.reports.queries_of)(&self.vendor));
         match job {
-            // If it breaks off, `sending` is dropped, and reports "unknown".
+            // After a panic, dropping `sending` reports an unknown outcome.
             Job::Send(sending, message, begin_before) => {
                 self.guard(|| self.send(sending, &message, begin_before));
             }
             Job::Probe => {
-                let broke_off =
-                    || Outcome::Unknown { code: None, reason: ReasonCode::Internal.with(BROKE_OFF) };
-                let outcome = self.guard(|| self.probe()).unwrap_or_else(|| Err(broke_off()));
+                let crashed = || Outcome::Unknown { code: None, reason: ReasonCode::Internal.with(CRASHED) };
+                let outcome = self.guard(|| self.probe()).unwrap_or_else(|| Err(crashed()));
                 self.dispatcher.send(Event::Probed { destination, outcome });
             }
             Job::FetchReports => {
                 let outcome =
                     self.guard(|| self.reports.fetch(&*queries(), &self.dispatcher)).unwrap_or_else(|| {
-                        Err(NoReports { reason: ReasonCode::Internal.with(BROKE_OFF), wait: None })
+                        Err(NoReports { reason: ReasonCode::Internal.with(CRASHED), wait: None })
                     });
                 self.dispatcher.send(Event::Fetched { destination, outcome });
             }
@@ -102,7 +101,7 @@ impl Worker {
         sending.finish(Finished { started_at_ms, reply });
     }
 
-    /// The rules once more, right before the request. Says until when it has to begin.
+    /// Rechecks opt-outs and policy right before the request. Returns the deadline for starting it, in UTC milliseconds.
     fn final_check(&self, sending: &Sending, message: &Message) -> Result<Option<i64>, Outcome> {
         let opt_outs = self.dispatcher.recheck_opt_outs(message, sending.cleared_at).map_err(|error| {
             not_sent(
@@ -131,7 +130,7 @@ impl Worker {
         })
     }
 
-    /// Runs a job. None if it panics: a bug in one job must not end the worker.
+    /// Returns `None` after a panic: a bug in one job must not end the worker.
     fn guard<T>(&self, job: impl FnOnce() -> T) -> Option<T> {
         self.dispatcher.health.guard(Thread::Worker, job)
     }

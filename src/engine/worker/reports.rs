@@ -15,7 +15,6 @@ use crate::model::reports::VendorReport;
 use crate::store::inbox::Turn;
 use crate::store::outbox::shared::ReportExchange;
 
-/// Reports or opt-outs that are written in one turn.
 const ITEMS_IN_A_TURN: usize = 50;
 
 /// Finds the [`Queries`] of a worker's adapter. The public [`Vendor`] trait does not include them.
@@ -101,7 +100,6 @@ impl Fetcher {
         results.into_iter().try_fold(false, |more, result| Ok(result? || more))
     }
 
-    /// Fetches, stores and confirms one page of reports.
     pub(crate) fn fetch_page(
         &self,
         queries: &dyn Queries,

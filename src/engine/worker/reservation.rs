@@ -1,4 +1,4 @@
-//! Gives this process the sole right to poll an account whose reports go to whoever asks first.
+//! Gives this process the sole right to poll an account whose vendor returns each report only once.
 
 use std::collections::BTreeMap;
 use std::os::linux::net::SocketAddrExt;

@@ -1,4 +1,4 @@
-//! Builds, starts and stops the parts.
+//! Builds, starts and stops the agent's components.
 
 mod relays;
 mod shared;
@@ -41,29 +41,29 @@ pub struct Agent {
     /// None in a command that sends nothing.
     alerts: Option<Alerts>,
     event_webhook: Option<EventWebhook>,
-    /// Given back last.
+    /// Declared last, so that it is released last.
     _lock: Lock,
 }
 
 /// Why an agent cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// Another agent, or a command, has the state folder.
+    /// Another agent or a command has locked the state directory.
     #[error(transparent)]
     Lock(#[from] LockError),
-    /// A database.
+    /// A database cannot be used.
     #[error(transparent)]
     Db(#[from] crate::store::db::DbError),
-    /// The settings, as far as only an adapter can check them.
+    /// The settings or the state directory do not allow a start.
     #[error("{0}")]
     Settings(String),
-    /// The system.
+    /// An operating system error.
     #[error("{0}")]
     Io(#[from] std::io::Error),
 }
 
 impl Agent {
-    /// Starts everything. With `sends` false there are no workers: messages are taken over, and nothing is sent.
+    /// Starts all threads. Without `sends` there are no workers: messages are ingested but not sent.
     pub fn start(settings: &Settings, sends: bool) -> Result<Self, StartError> {
         if sends && !settings.with_secrets {
             return Err(StartError::Settings("the settings were loaded without their secrets".into()));
@@ -163,22 +163,22 @@ impl Agent {
         })
     }
 
-    /// The way to the dispatcher.
+    /// The dispatcher's handle.
     pub fn dispatcher(&self) -> &ToDispatcher {
         &self.to_dispatcher
     }
 
-    /// Whether the dispatcher has broken off, which only a bug can do. Nothing works then.
+    /// Whether the dispatcher has crashed, which leaves the agent unusable.
     pub fn has_died(&self) -> bool {
         self.dispatcher.is_finished()
     }
 
-    /// Begins nothing more, waits for the requests under way, and writes everything down.
+    /// Starts no new requests, waits for those in flight, and records their outcomes.
     pub fn stop(mut self) {
         self.alerts.iter_mut().for_each(Alerts::stop);
         self.to_dispatcher.send(Event::Stop);
         self.workers.into_iter().for_each(|worker| drop(worker.join()));
-        // The last outcomes are written before the relays look for changes.
+        // Commits the last outcomes before the relays' final write-back.
         let _ = self.to_dispatcher.write(|_| Ok(()));
         drop(self.relays_run);
         let _ = self.relays.join();
@@ -203,7 +203,7 @@ fn start_event_webhook(
     Ok(Some(EventWebhook::start(endpoint, inbox, dispatcher.clone())?))
 }
 
-/// Migrates both of our files, or neither if one of them is too new.
+/// Migrates `inbox.db` and `outbox.db`, or neither if one is too new.
 fn open_and_migrate(state_dir: &Path) -> Result<Inbox, StartError> {
     let outbox_path = sqlite::own_path(state_dir);
     let mut outbox = OUTBOX.open(&outbox_path, Use::Application)?;

@@ -1,5 +1,5 @@
-//! Keeps a relay running for each outbox in the table `source`, and none at all until `adopt` if this is a copy. So whatever a
-//! command writes there takes effect by itself.
+//! Runs one relay per row of the table `source`, and none while the inbox waits for `adopt`. The table is polled, so a command's changes
+//! take effect without a restart.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -21,8 +21,7 @@ use crate::store::outbox::sqlite::SqliteOutbox;
 use crate::store::outbox::waker::{Waker, Wakers};
 use crate::store::outbox::{self, Outbox, Source};
 
-/// How often the table is looked at.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_EVERY: Duration = Duration::from_secs(1);
 
 pub(super) struct Relays {
     state_dir: PathBuf,
@@ -51,14 +50,14 @@ impl Relays {
         Ok(Self { state_dir, inbox, settings, context, wakers, running: Vec::new() })
     }
 
-    /// Runs until the other end of the channel is gone. Then each relay tells its outbox the last changes.
+    /// Runs until the sender of `stop` is dropped. Each relay then writes back its last changes.
     pub(super) fn run(mut self, stop: &Receiver<()>) {
         let health = self.context.dispatcher.health.clone();
         loop {
             if let Some(Err(error)) = health.guard(Thread::Relay, || self.follow()) {
                 health.report(Thread::Relay, format!("cannot start or stop relays: {error}"));
             }
-            if stop.recv_timeout(LOOK_EVERY) != Err(RecvTimeoutError::Timeout) {
+            if stop.recv_timeout(POLL_EVERY) != Err(RecvTimeoutError::Timeout) {
                 return end(self.running);
             }
         }
@@ -71,7 +70,6 @@ impl Relays {
         files.map(|source| source.name).collect()
     }
 
-    /// Starts and stops relays, until they are those of the table.
     fn follow(&mut self) -> Result<(), StartError> {
         let (listed, agent) = self.read().map_err(|error| {
             StartError::Db(crate::store::db::DbError::new(&inbox::path(&self.state_dir), error))
@@ -113,7 +111,7 @@ impl Relays {
         Ok((rows.into_iter().map(source).filter(|source| self.can_serve(source)).collect(), agent))
     }
 
-    /// A command has no passwords, so it takes nothing over from shared outboxes.
+    /// A command loads no secrets, so it cannot serve shared outboxes.
     fn can_serve(&self, source: &Source) -> bool {
         let is_listed = self.settings.sources.iter().any(|listed| listed.name == source.name);
         source.kind() == SourceKind::File || self.settings.with_secrets && is_listed

@@ -22,7 +22,7 @@ pub(super) fn prepare(inbox: &mut Inbox, settings: &Settings) -> Result<(), DbEr
     apply_pauses(inbox, settings)
 }
 
-/// Applies the pauses of all servers. Messages from local outboxes need no lease, and would be sent before a relay has read them.
+/// Applies `pause --all-servers`. Messages from local outboxes need no lease, and would be sent before a relay has read the pause.
 fn apply_pauses(inbox: &mut Inbox, settings: &Settings) -> Result<(), DbError> {
     for source in &settings.sources {
         // The relay reports a failure, and tries again.

@@ -23,7 +23,6 @@ pub(super) fn warnings(name: &str, facts: &AccountFacts) -> Vec<Lasting> {
     low.chain(failed).collect()
 }
 
-/// The warnings as sentences.
 pub(crate) fn account_remarks(name: &str, facts: &AccountFacts) -> Vec<String> {
     warnings(name, facts).iter().map(|warning| format!("{}: {}.", warning.what, warning.why)).collect()
 }

@@ -13,7 +13,6 @@ use crate::store::inbox;
 /// Shorter failures of one hook are not reported to the others.
 const GRACE_PERIOD: Duration = Duration::from_secs(30);
 
-/// The state of one configured hook.
 pub(crate) struct HookHealth {
     /// `webhook` or `command`.
     pub name: &'static str,
@@ -22,12 +21,10 @@ pub(crate) struct HookHealth {
 }
 
 impl HookHealth {
-    /// The failure as a sentence for `status`.
     pub(crate) fn remark(&self) -> Option<String> {
         self.alert().map(|alert| format!("{}: {}.", alert.what, alert.why))
     }
 
-    /// The failure as an alert for the other hooks.
     pub(super) fn alert(&self) -> Option<Lasting> {
         let why = self.failure.clone()?;
         Some(Lasting { what: format!("The alert {} is failing", self.name), why, after: GRACE_PERIOD })

@@ -1,4 +1,4 @@
-//! Ways to a person: the log, a Slack-compatible webhook, a program.
+//! Alert channels: the log, a Slack-compatible webhook and a command.
 
 use std::io::Write;
 use std::os::unix::process::CommandExt;
@@ -15,10 +15,9 @@ use crate::net::client::{Answer, Client, ClientSettings, Exchange};
 use crate::net::pace;
 
 const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often a running program is looked at.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
-/// When the agent stops, a running program gets so long to end. What was told and not noted would be told again.
-const AT_STOP: Duration = Duration::from_secs(1);
+const POLL_EVERY: Duration = Duration::from_millis(50);
+/// Time for a running command to finish when the agent stops. If it is killed, its alert is repeated after the restart.
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The program gets nothing else of the agent's environment, which may hold secrets.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
@@ -66,18 +65,18 @@ fn is_permanent(status: u16) -> bool {
     (300..500).contains(&status) && !matches!(status, 408 | 425 | 429)
 }
 
-/// One way.
+/// An alert channel.
 pub enum Hook {
-    /// The log.
+    /// The agent's log.
     Log,
-    /// A URL that takes what Slack takes.
+    /// A Slack-compatible webhook and its URL.
     Webhook(Box<Client>, Secret),
-    /// A program with its arguments, and how long it may run. It reads the lines from its standard input, like `mail`.
+    /// A command line and its timeout. The command reads the alert from standard input, like `mail`.
     Command(Vec<String>, Duration),
 }
 
 impl Hook {
-    /// The log, and what the settings name.
+    /// The log and the configured hooks.
     pub fn all(settings: &Settings) -> Result<Vec<Self>, String> {
         let alert = &settings.alert;
         let mut all = vec![Self::Log];
@@ -104,7 +103,7 @@ impl Hook {
         webhook.into_iter().chain((!settings.alert.command.is_empty()).then_some("command"))
     }
 
-    /// As the settings call it.
+    /// The hook's name in the settings and in `inbox.db`.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Log => "log",
@@ -113,7 +112,7 @@ impl Hook {
         }
     }
 
-    /// Tells lines. `stop` ends a program that runs for long.
+    /// Delivers an alert. `stop` shortens a command's timeout.
     pub fn tell(&self, lines: &[&str], stop: &Receiver<()>) -> Result<(), DeliveryError> {
         if let Self::Log = self {
             lines.iter().for_each(|line| log::error!("alert: {line}"));
@@ -125,8 +124,8 @@ impl Hook {
         match self {
             Self::Log => Ok(()),
             Self::Webhook(client, url) => post(client, url.reveal(), &text),
-            Self::Command(words, longest) => {
-                run(words, *longest, &text, stop).map_err(DeliveryError::transient)
+            Self::Command(words, timeout) => {
+                run(words, *timeout, &text, stop).map_err(DeliveryError::transient)
             }
         }
     }
@@ -138,7 +137,7 @@ fn post(client: &Client, url: &str, text: &str) -> Result<(), DeliveryError> {
             "the webhook's URL is a secret that only a running agent can read. Start the agent",
         ));
     }
-    // The only characters that Slack takes for its own.
+    // Slack's only control characters.
     let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     let body = serde_json::json!({ "text": text }).to_string();
     match client.post_once(url, &[("Content-Type", "application/json")], body.as_bytes()).0 {
@@ -154,7 +153,7 @@ fn post(client: &Client, url: &str, text: &str) -> Result<(), DeliveryError> {
     }
 }
 
-fn run(words: &[String], longest: Duration, text: &str, stop: &Receiver<()>) -> Result<(), String> {
+fn run(words: &[String], timeout: Duration, text: &str, stop: &Receiver<()>) -> Result<(), String> {
     let mut child = Command::new(&words[0])
         .args(&words[1..])
         .current_dir("/")
@@ -167,9 +166,9 @@ fn run(words: &[String], longest: Duration, text: &str, stop: &Receiver<()>) -> 
         .spawn()
         .map_err(|error| format!("cannot start {}: {error}", words[0]))?;
     if let Some(mut stdin) = child.stdin.take() {
-        let _ = stdin.write_all(text.as_bytes()); // it may not care to read
+        let _ = stdin.write_all(text.as_bytes()); // the command need not read its input
     }
-    let mut end = clock::mono() + longest;
+    let mut end = clock::mono() + timeout;
     loop {
         match child.try_wait() {
             Ok(Some(status)) if status.success() => return Ok(()),
@@ -181,14 +180,13 @@ fn run(words: &[String], longest: Duration, text: &str, stop: &Receiver<()>) -> 
             kill(&mut child);
             return Err(format!("{} did not exit in time and was killed", words[0]));
         }
-        if stop.recv_timeout(LOOK_EVERY) != Err(RecvTimeoutError::Timeout) {
-            end = end.min(clock::mono() + AT_STOP);
-            std::thread::sleep(LOOK_EVERY);
+        if stop.recv_timeout(POLL_EVERY) != Err(RecvTimeoutError::Timeout) {
+            end = end.min(clock::mono() + STOP_TIMEOUT);
+            std::thread::sleep(POLL_EVERY);
         }
     }
 }
 
-/// Ends a program with all that it has started.
 fn kill(child: &mut Child) {
     let _ = kill_process_group(Pid::from_child(child), Signal::KILL);
     let _ = child.wait();

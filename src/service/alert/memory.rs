@@ -1,5 +1,5 @@
-//! What a hook has heard, and so what is news for it. It hears of a trouble at once, and then at most once in each interval;
-//! of the end of what lasted, once. What it could not be told stays news.
+//! Deduplicates a hook's alerts. A problem is reported at once, then at most once per interval, and its resolution once. An alert stays
+//! pending until it is delivered.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -8,24 +8,24 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::clock::ms;
 
-/// What is over may come back right after a restart, so its end is told only after this.
-const SURELY_OVER: Duration = Duration::from_secs(60);
+/// Delay before "Resolved", because a problem can briefly disappear after a restart.
+const RESOLVED_AFTER: Duration = Duration::from_secs(60);
 
-/// Something that is wrong and lasts.
+/// An ongoing problem.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Lasting {
-    /// What. Always the same words for the same thing.
+    /// The headline, which also identifies the problem and so must be stable.
     pub what: String,
-    /// Why, and what follows from it.
+    /// The cause and its consequences.
     pub why: String,
-    /// It is told if it lasts for so long.
+    /// How long the problem must last to be reported.
     pub after: Duration,
 }
 
-/// The memory of one hook, as it is kept in `inbox.db`.
+/// A hook's alert history, stored in `inbox.db`.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Memory {
-    /// The last change of a message that was looked at.
+    /// The number of the last status change examined.
     pub seen: i64,
     /// Why the last delivery failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -34,37 +34,37 @@ pub struct Memory {
     #[serde(default)]
     pub rejected: usize,
     known: BTreeMap<String, Known>,
-    /// What is not as the hook knows it, and since when.
+    /// When each unreported start or end of a problem was first seen.
     #[serde(skip)]
     differs: BTreeMap<String, Instant>,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Known {
-    /// When the hook heard of it, UTC milliseconds.
+    /// When the last alert was delivered, in UTC milliseconds.
     told_ms: Option<i64>,
-    /// Messages that it has not heard of.
+    /// The number of affected messages not reported yet.
     untold: u32,
-    /// It knows that this lasts.
+    /// Reported as ongoing, and not yet as resolved.
     lasts: bool,
 }
 
-/// One line for the hook.
+/// A pending alert.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct News {
     what: String,
-    /// For people.
+    /// The text to deliver.
     pub line: String,
     lasts: bool,
 }
 
 impl Memory {
-    /// Messages got into trouble.
+    /// Counts messages affected by the problem `what`.
     pub fn add(&mut self, what: String, messages: u32) {
         self.known.entry(what).or_default().untold += messages;
     }
 
-    /// What the hook should hear now. `lasting` is all that is wrong.
+    /// The alerts that are due. `lasting` must list every ongoing problem.
     pub fn news(&mut self, lasting: &[Lasting], interval: Duration, now: Instant, now_ms: i64) -> Vec<News> {
         let mut news = Vec::new();
         let is_quiet = |known: Option<&Known>| {
@@ -91,12 +91,12 @@ impl Memory {
                 continue;
             }
             let since = *self.differs.entry(what.clone()).or_insert(now);
-            let for_so_long = now.saturating_duration_since(since);
+            let elapsed = now.saturating_duration_since(since);
             match lasts {
-                Some(one) if for_so_long >= one.after && is_quiet(known) => {
+                Some(one) if elapsed >= one.after && is_quiet(known) => {
                     news.push(News { line: format!("{what}: {}", one.why), what, lasts: true });
                 }
-                None if for_so_long >= SURELY_OVER => {
+                None if elapsed >= RESOLVED_AFTER => {
                     news.push(News { line: format!("Resolved: {what}"), what, lasts: false });
                 }
                 _ => {}
@@ -105,7 +105,7 @@ impl Memory {
         news
     }
 
-    /// The hook has heard this.
+    /// Records that these alerts were delivered.
     pub fn heard(&mut self, news: &[News], interval: Duration, now_ms: i64) {
         for one in news {
             let known = self.known.entry(one.what.clone()).or_default();
@@ -141,16 +141,16 @@ mod tests {
             (5, 1, false, true, &[]),
             (900, 1, true, false, &["ERROR: 2 messages"]), // the hook fails
             (910, 0, true, true, &["ERROR: 2 messages"]),
-            (925, 0, true, true, &[]), // not for long enough
+            (925, 0, true, true, &[]), // has not lasted 30 s yet
             (930, 0, true, false, &["gateway is closed: no connection"]),
             (940, 0, true, true, &["gateway is closed: no connection"]),
             (945, 0, true, true, &[]),
             (950, 0, false, true, &[]),
-            (980, 0, true, true, &[]), // it comes and goes
+            (980, 0, true, true, &[]), // flapping
             (990, 0, false, true, &[]),
             (1_050, 0, false, true, &["Resolved: gateway is closed"]),
             (1_060, 0, true, true, &[]),
-            (1_100, 0, true, true, &[]), // it was told 160 s ago
+            (1_100, 0, true, true, &[]), // reported only 160 s ago
             (1_840, 1, true, true, &["ERROR: 1 message", "gateway is closed: no connection"]),
         ] {
             if messages > 0 {
@@ -164,7 +164,7 @@ mod tests {
             if works {
                 memory.heard(&news, interval, now_ms);
             }
-            // As after a restart, but for what has not lasted long enough.
+            // Simulates a restart, but keeps the timers in `differs`.
             let differs = std::mem::take(&mut memory.differs);
             let text = serde_json::to_string(&memory).expect("JSON");
             memory = Memory { differs, ..serde_json::from_str(&text).expect("the same") };

@@ -1,4 +1,4 @@
-//! What is wrong right now, as far as it lasts. The same facts as in `onceward status`.
+//! Detects ongoing problems, from the same facts as `onceward status`.
 
 use std::time::Duration;
 
@@ -14,14 +14,13 @@ use crate::store::inbox::queue::failover::ActiveFailover;
 use crate::store::inbox::{self, EventWebhookStatus};
 
 const AT_ONCE: Duration = Duration::ZERO;
-/// Shorter troubles of vendors and outboxes are part of life.
-const A_WHILE: Duration = Duration::from_secs(30);
-/// A clock that nobody synchronises is trusted after ten minutes.
+/// Brief outages of vendors and outboxes are normal.
+const GRACE: Duration = Duration::from_secs(30);
+/// Longer than the ten minutes after which an unsynchronised clock is trusted.
 const CLOCK: Duration = Duration::from_secs(15 * 60);
 /// Vendors keep reports for some days.
 const REPORTS: Duration = Duration::from_secs(3_600);
 
-/// Everything that is wrong, as far as the inbox tells.
 pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<Vec<Lasting>> {
     let mut found = Vec::new();
     let mut add = |what: String, why: String, after| found.push(Lasting { what, why, after });
@@ -46,7 +45,7 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
         add(rows.headline(), rows.to_string(), AT_ONCE);
     }
     if let Some(problem) = EventWebhookStatus::read(inbox, settings)?.and_then(|status| status.problem) {
-        add(EventWebhookStatus::HEADLINE.into(), problem, A_WHILE);
+        add(EventWebhookStatus::HEADLINE.into(), problem, GRACE);
     }
     for source in inbox::sources(inbox)? {
         let is_ok = source.is_ok();
@@ -55,9 +54,9 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
             Some(why) if source.reason_code == Some(ReasonCode::SourceDrift) => {
                 add(format!("The outbox {name} needs repair"), why, AT_ONCE)
             }
-            Some(why) if is_ok => add(format!("Messages wait in the outbox {name}"), why, A_WHILE),
+            Some(why) if is_ok => add(format!("Messages wait in the outbox {name}"), why, GRACE),
             None if is_ok => {}
-            why => add(format!("The outbox {name} cannot be used"), why.unwrap_or(source.state), A_WHILE),
+            why => add(format!("The outbox {name} cannot be used"), why.unwrap_or(source.state), GRACE),
         }
     }
     for failover in ActiveFailover::read_all(inbox)? {
@@ -73,7 +72,7 @@ pub(super) fn now(settings: &Settings, inbox: &Connection) -> rusqlite::Result<V
                 add(
                     format!("{name} is closed"),
                     format!("{}. Its messages stay queued{exception}", reason.detail),
-                    if reason.code.is_about_the_account() { AT_ONCE } else { A_WHILE },
+                    if reason.code.is_about_the_account() { AT_ONCE } else { GRACE },
                 );
             } else if reason.code == ReasonCode::KindWaits {
                 let why =

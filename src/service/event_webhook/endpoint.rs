@@ -19,11 +19,9 @@ pub(crate) struct Endpoint {
     key: SigningKey,
 }
 
-/// Why an event was not acknowledged.
 pub(super) struct PushError {
     /// Quotes neither the URL's path nor the response body.
     pub(super) reason: String,
-    /// The delay that the receiver asks for.
     pub(super) retry_after: Option<Duration>,
 }
 
@@ -46,7 +44,6 @@ impl Endpoint {
         Ok(Self { client, url: settings.url.clone(), key: SigningKey::parse(settings.secret.reveal())? })
     }
 
-    /// Connects without making a request.
     pub(crate) fn probe(&self) -> Result<String, String> {
         self.client.connect_only(&self.url).map_err(|why| reason::detail(&why).to_owned())
     }

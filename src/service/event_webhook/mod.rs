@@ -25,7 +25,6 @@ const STORE_EVERY: Duration = Duration::from_secs(1);
 const BACKOFF_MIN: Duration = Duration::from_secs(1);
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
 
-/// The running webhook.
 pub(crate) struct EventWebhook {
     tracker: Arc<Tracker>,
     /// Dropping it stops the thread.
@@ -155,7 +154,7 @@ impl Pusher {
     }
 
     fn next_batch(&self) -> rusqlite::Result<Vec<Entry>> {
-        // The original of a copy may still be running, and has the true results.
+        // If this inbox is a copy, the original agent may still be running, and has the true results.
         if inbox::needs_adopt(&self.inbox)?.is_some() {
             return Ok(Vec::new());
         }

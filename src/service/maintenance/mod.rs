@@ -20,17 +20,15 @@ use crate::store::inbox::{self, Erasure, Inbox};
 use crate::store::outbox::{OWN, sqlite};
 
 const ROUND_EVERY: Duration = Duration::from_secs(2);
-/// Backoff after a failed rebuild.
 const REBUILD_RETRY: Duration = Duration::from_secs(60);
 /// Twice the size at which our WALs are checkpointed. Only a long reader or a huge transaction leaves a larger one.
 const WAL_BYTES_MAX: u64 = 16 << 20;
-/// A rebuild blocks writers, so larger files are rebuilt only when a person asks for it with `purge`.
+/// A rebuild blocks writers, so larger files are rebuilt only by `purge`.
 const AUTOMATIC_REBUILD_BYTES_MAX: u64 = 64 << 20;
 
 /// Keeps `purge` and the maintenance thread from rebuilding at the same time.
 static REBUILDING: Mutex<()> = Mutex::new(());
 
-/// Our two databases.
 pub(crate) struct OwnFiles {
     inbox: PathBuf,
     outbox: PathBuf,
@@ -61,7 +59,7 @@ impl OwnFiles {
         marked.inspect_err(|_| inbox.distrust_wal()).map_err(|error| DbError::new(&self.inbox, error))
     }
 
-    /// The first change that the relay still has to write to `outbox.db` before all wiped messages are wiped there, too.
+    /// The first change that the relay must still write back before `outbox.db` has wiped the same messages as the inbox.
     pub(crate) fn awaited_change(&self, erasure: Erasure) -> Result<Option<i64>, DbError> {
         let written = sqlite::waiting::page(&self.outbox, 0, 0)?.last_change;
         let next = inbox::changes_after(&Inbox::open_reader(&self.inbox)?, OWN, written, 1)
@@ -102,7 +100,6 @@ impl OwnFiles {
     }
 }
 
-/// The maintenance thread.
 pub(crate) struct Maintenance {
     files: OwnFiles,
     places: [FilePlace; 2],
@@ -129,7 +126,6 @@ impl Maintenance {
         })
     }
 
-    /// Runs until the other end of the channel is dropped.
     pub(crate) fn run(mut self, stop: &Receiver<()>) {
         let health = self.dispatcher.health.clone();
         while stop.recv_timeout(ROUND_EVERY) == Err(RecvTimeoutError::Timeout) {

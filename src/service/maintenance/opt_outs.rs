@@ -1,5 +1,4 @@
-//! Copies the opt-outs that vendors have reported from `inbox.db` to `suppress`. A copy is recorded after it is durable, and can be
-//! repeated.
+//! Copies the opt-outs that vendors have reported from `inbox.db` to `suppress`. Copying is idempotent, and is recorded once it is durable.
 
 use rusqlite::{Connection, Transaction, TransactionBehavior};
 

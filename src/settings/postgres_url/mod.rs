@@ -183,7 +183,7 @@ impl TlsOptions {
                     (mode.unwrap_or(Prefer), file.map(Path::new).or(default_ca_file).map(Path::to_owned))
                 }
             };
-        // Anybody can get a certificate for some name from a public CA.
+        // Without a host name check, any certificate from a public CA would pass.
         if mode == VerifyCa && ca_file.is_none() {
             return Err(
                 "has sslmode=verify-ca, which needs the server's CA in `sslrootcert` or `ca_file`".into()

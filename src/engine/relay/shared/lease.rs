@@ -9,7 +9,6 @@ use crate::engine::relay::{Link, inbox_failed};
 use crate::store::inbox;
 use crate::store::outbox::{Look, Permission};
 
-/// How often the dispatcher's lease is extended.
 const RENEW_EVERY: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -25,7 +24,6 @@ pub(super) enum Lease {
     },
 }
 
-/// What the relay does next.
 pub(super) enum Next {
     Exchange,
     Reconcile {

@@ -27,10 +27,10 @@ use crate::store::outbox::{Look, Row};
 const REFILL: Duration = Duration::from_millis(10);
 /// Poll interval for pauses, reports and new local opt-outs.
 const FOLLOW_EVERY: Duration = Duration::from_millis(400);
-/// The other agents need a moment to notice that one more shares the vendors' rates.
+/// Time for the other agents to notice a new one, and to reduce their share of the rate limits.
 const NOTICE: Duration = Duration::from_millis(600);
 
-/// What a relay remembers of a shared outbox.
+/// A relay's state for a shared outbox.
 #[derive(Default)]
 pub(super) struct Membership {
     lease: Lease,
@@ -41,16 +41,15 @@ pub(super) struct Membership {
     confirmed: Vec<MessageId>,
     prefetch: Prefetch,
     last_exchange: Option<Instant>,
-    /// This agent's starts, the present one last. Empty before the first reconciliation.
+    /// The ids of this agent's runs, the current one last. Empty before the first reconciliation.
     runs: Vec<String>,
 }
 
 impl Membership {
-    /// See [`Relay::round`](super::Relay::round).
     pub(super) fn round(&mut self, link: &mut Link, stopping: bool) -> Result<Option<Duration>, String> {
         if stopping {
             hand_back::prepare_to_stop(link);
-        } else if self.has_enough(link)? {
+        } else if self.is_prefetch_full(link)? {
             return Ok(Some(REFILL));
         }
         let look = link.look_and_answer(|link, look| {
@@ -99,7 +98,7 @@ impl Membership {
     }
 
     fn exchange(&mut self, link: &mut Link, look: &Look, stopping: bool) -> Result<Option<Duration>, String> {
-        self.confirm(link)?; // if that has failed before
+        self.confirm(link)?; // retries an earlier failure
         // Claims are serialized across all agents, so none is made before the previous one counts towards the prefetch buffer.
         let claims = !stopping && link.taken.is_empty() && link.can_claim(look);
         // Ingested rows do not wait, because they are sent only once the outbox has confirmed them.
@@ -126,7 +125,6 @@ impl Membership {
         link.finish_round(is_idle)
     }
 
-    /// Unblocks the messages that the outbox has confirmed.
     fn confirm(&mut self, link: &Link) -> Result<(), String> {
         if !self.confirmed.is_empty() {
             let confirmed = self.confirmed.clone();
@@ -150,8 +148,9 @@ impl Membership {
         Ok(())
     }
 
-    /// Whether the workers have enough to do. The outbox hears of changes soon in any case, and gives what can only expire.
-    fn has_enough(&mut self, link: &Link) -> Result<bool, String> {
+    /// Whether all prefetch buffers are full. False once the last exchange is old, so that statuses are written back and expired rows
+    /// claimed.
+    fn is_prefetch_full(&mut self, link: &Link) -> Result<bool, String> {
         let is_recent = |at| clock::mono().saturating_duration_since(at) < CHANGES_WAIT;
         Ok(self.lease != Lease::Unreconciled
             && link.taken.is_empty()

@@ -1,5 +1,5 @@
-//! Publishes the opt-outs that this agent has and the shared outbox lacks: those from a vendor or a local program, those from before the
-//! agent joined, and those that a failover has lost.
+//! Publishes the opt-outs that this agent has and the shared outbox lacks: those from a vendor or a local application, those from before
+//! the agent joined, and those that a failover has lost.
 
 use crate::engine::relay::{Link, inbox_failed};
 use crate::model::reason::ReasonCode;
@@ -30,7 +30,7 @@ pub(super) fn publish_all(link: &mut Link) -> Result<(), String> {
     }
 }
 
-/// Must follow a look, which applies the shared log, so that an opt-out that was removed is not published again.
+/// Must follow `Outbox::look`, which applies the shared log, so that a removed opt-out is not published again.
 pub(super) fn publish_page(link: &mut Link) -> Result<Progress, String> {
     let Some(outbox) = link.outbox.shared() else { return Ok(Progress::Complete) };
     let Session { store, opt_outs: replica, .. } = outbox.session();

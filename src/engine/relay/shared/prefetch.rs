@@ -15,7 +15,6 @@ use crate::store::inbox::queries::counters;
 
 /// One claim lasts at least this long at the measured rate. The next one begins when half of it is left.
 const CLAIM_LASTS: Duration = Duration::from_millis(250);
-/// A buffer grows no further, whatever the rate.
 const GROWN_MAX: u32 = 128;
 /// Between frequent refills, how often a claim is made for expired messages alone.
 const EXPIRED_EVERY: Duration = Duration::from_secs(2);
@@ -31,11 +30,10 @@ pub(super) struct Prefetch {
 
 #[derive(Default)]
 struct Throughput {
-    /// All messages that the destination has ever accepted.
+    /// The destination's total of accepted messages.
     sent: i64,
-    /// How many it accepts within [`CLAIM_LASTS`].
+    /// Messages accepted per [`CLAIM_LASTS`].
     per_claim: u32,
-    /// `sent` at the last claim.
     sent_at_claim: i64,
     /// How much of the last large claim may still be in the buffer.
     surplus: u32,
@@ -54,7 +52,6 @@ impl Throughput {
     }
 }
 
-/// What to claim now.
 #[derive(Default)]
 pub(super) struct Demand {
     /// The destinations for which this agent claims only expired messages.
@@ -67,7 +64,7 @@ pub(super) struct Buffer {
     destination: String,
     configured: u32,
     size: u32,
-    /// It is full, and is due only for half a claim.
+    /// The buffer is full, and gets only half a claim.
     has_surplus: bool,
 }
 
@@ -121,8 +118,8 @@ impl Prefetch {
         Ok(Demand { busy: busy.cloned().collect(), rows })
     }
 
-    /// Claims are serialized across all agents, so most of these are skipped between refills. Not all: a refill takes an expired message
-    /// only if it is as urgent as the backlog.
+    /// Whether to claim only expired messages now. Claims are serialized across all agents, so most such claims are skipped between
+    /// refills. Some are needed, because a refill takes an expired message only if it is as urgent as the backlog.
     fn begin_expired_claim(&mut self, now: Instant) -> bool {
         let is_within = |at: Option<Instant>, interval| at.is_some_and(|at| now < at + interval);
         if is_within(self.last_refill, CLAIM_LASTS) && is_within(self.last_expired_claim, EXPIRED_EVERY) {
@@ -172,7 +169,7 @@ mod tests {
     fn only_a_fast_destination_gets_more_than_its_configured_size() {
         let (mut prefetch, start) = (Prefetch::default(), clock::mono());
         for (second, fast_total, slow_total, expected) in [
-            (0, 90_000, 90_000, [16, 16]), // history is no rate
+            (0, 90_000, 90_000, [16, 16]), // the first sample gives no rate
             (1, 90_400, 90_020, [100, 16]),
             (2, 99_000, 90_040, [GROWN_MAX, 16]),
             (3, 99_000, 90_060, [16, 16]),

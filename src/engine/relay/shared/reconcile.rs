@@ -11,22 +11,22 @@ use crate::store::outbox::{Compared, batches};
 const ANOTHER: &str =
     "another agent with the same identity is using the shared outbox, so one of the two is a copy";
 
-/// Pause while a request is under way that began before.
+/// Poll interval while a reconciliation has to wait.
 const SOON: Duration = Duration::from_millis(50);
 
 impl Membership {
-    /// Puts back what the outbox has forgotten, and gives up what belongs to another agent now. Returns how long to wait then.
+    /// Restores the records that the outbox has lost, and gives up messages that another agent now owns. Returns how long to wait.
     pub(super) fn reconcile(
         &mut self,
         link: &mut Link,
-        mut told: i64,
+        mut cursor: i64,
         agents: u32,
     ) -> Result<Duration, String> {
         let source = link.source.name.clone();
         // Even an attempt that fails may commit, after which the outbox no longer shows that it has lost rows.
         self.agents = None;
         self.lease.revoke(link, agents)?;
-        // What is under way comes to its end first.
+        // Requests in flight must finish first.
         if inbox::is_sending_from(&link.inbox, &source).map_err(inbox_failed)? {
             return Ok(SOON);
         }
@@ -45,15 +45,15 @@ impl Membership {
         link.notice = None;
         self.confirmed.clear();
         loop {
-            let changed = inbox::changed_after(&link.inbox, &source, told, BATCH).map_err(inbox_failed)?;
+            let changed = inbox::changed_after(&link.inbox, &source, cursor, BATCH).map_err(inbox_failed)?;
             let (ids, changes): (Vec<i64>, Vec<i64>) = changed.into_iter().unzip();
             let Some(last) = changes.last() else { break };
-            reports::publish_vendor_ids(link, told, *last)?;
-            told = *last;
+            reports::publish_vendor_ids(link, cursor, *last)?;
+            cursor = *last;
             let records = inbox::records(&link.inbox, &ids).map_err(inbox_failed)?;
             if link
                 .outbox
-                .compare(&self.runs, &records, told, false)
+                .compare(&self.runs, &records, cursor, false)
                 .map_err(|error| error.source_reason())?
                 .is_none()
             {
@@ -63,7 +63,7 @@ impl Membership {
         let ids = inbox::could_be_sent(&link.inbox, &source).map_err(inbox_failed)?;
         let mine = inbox::records(&link.inbox, &ids).map_err(inbox_failed)?;
         let compared =
-            link.outbox.compare(&self.runs, &mine, told, true).map_err(|error| error.source_reason())?;
+            link.outbox.compare(&self.runs, &mine, cursor, true).map_err(|error| error.source_reason())?;
         let Some(Compared { lost, doubtful, may_send }) = compared else {
             return suspend_as_copy(link, ANOTHER);
         };
@@ -81,7 +81,7 @@ impl Membership {
             }
             Ok(())
         })?;
-        // Not before: what belongs to another agent must not be sent here.
+        // Only now, after giving up the messages that other agents own.
         if may_send {
             replay_cancels(link)?;
             self.lease = Lease::Reconciled;
@@ -90,7 +90,7 @@ impl Membership {
     }
 }
 
-/// Once after a restore, before the first lease.
+/// Reapplies answered cancellations, once after a restore and before the first lease.
 fn replay_cancels(link: &mut Link) -> Result<(), String> {
     let mut after = 0;
     while inbox::actions::requests::needs_replay(&link.inbox, &link.source.name).map_err(inbox_failed)? {
@@ -105,7 +105,7 @@ fn replay_cancels(link: &mut Link) -> Result<(), String> {
     Ok(())
 }
 
-/// Nothing goes out from here any more until `adopt`, whatever outbox it came from.
+/// Suspends sending from every source until `adopt`.
 pub(super) fn suspend_as_copy(link: &Link, why: &'static str) -> Result<Duration, String> {
     if link.write(move |turn| inbox::mark_as_copy(turn, why))? {
         log::error!("sending is suspended: {why}. See `onceward adopt`");

@@ -1,4 +1,4 @@
-//! Takes in the delivery reports that other agents have received, and restores those that a failover has lost.
+//! Imports the delivery reports that other agents have received, and restores those that a failover has lost.
 
 use super::ask;
 use crate::base::clock;
