@@ -9,7 +9,6 @@ use crate::operations::health::check::Check;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Ledger, Refusal, TryAlerts};
 
-/// Arguments of `check`.
 #[derive(clap::Args)]
 pub struct Args {
     /// Only test the connection and login to this destination

@@ -91,7 +91,6 @@ fn agent_row(one: &SharingAgent) -> Vec<String> {
     ]
 }
 
-/// Arguments of `backup`.
 #[derive(clap::Args)]
 #[command(after_help = "Example:\n  onceward backup --keep 7 /var/backups/onceward")]
 pub struct BackupArgs {
@@ -105,7 +104,6 @@ pub struct BackupArgs {
     is_final: bool,
 }
 
-/// Arguments of `adopt`.
 #[derive(clap::Args)]
 pub struct AdoptArgs {
     /// State that the data is from `backup --final`, and that no server has run from that backup. Nothing is put on hold
@@ -117,7 +115,6 @@ fn backups_to_keep(text: &str) -> Result<NonZeroUsize, &'static str> {
     text.parse().map_err(|_| "must be a whole number of at least 1, because the new backup counts too")
 }
 
-/// Arguments of `restore`.
 #[derive(clap::Args)]
 pub struct FolderArgs {
     /// Backup directory
@@ -181,7 +178,6 @@ pub fn adopt(context: &Context, args: &AdoptArgs) -> Result<(), Refusal> {
     if adopted.left.is_empty() { Ok(()) } else { Err(Refusal::new(Kind::TryAgain, "")) }
 }
 
-/// Arguments of `migrate`.
 #[derive(clap::Args)]
 pub struct MigrateArgs {
     #[command(flatten)]

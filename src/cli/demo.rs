@@ -32,7 +32,6 @@ const MESSAGES: [(&str, &str, Status); 8] = [
     ("the same event twice: one message", "01000002222", Status::Sent),
 ];
 
-/// Arguments of `demo`.
 #[derive(clap::Args)]
 pub struct Args {
     /// Create the demo's files in this new directory and keep them

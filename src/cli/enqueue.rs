@@ -30,7 +30,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// `--wait` explains why a message is still queued after this delay.
 const EXPLAIN_AFTER: Duration = Duration::from_secs(1);
 
-/// Arguments of `enqueue`.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Running the command again is safe: messages are deduplicated by key.

@@ -15,7 +15,6 @@ use crate::store::inbox::events::{EventType, ResultEvent};
 /// The length of one long poll, and the retry interval while the agent is down.
 const POLL: Duration = Duration::from_secs(1);
 
-/// Arguments of `events`.
 #[derive(clap::Args)]
 #[command(after_help = "Example:\n  onceward events --after now --follow --json")]
 pub struct Args {

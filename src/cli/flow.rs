@@ -15,7 +15,6 @@ use crate::operations::{GetStatus, Kind, Pause, Refusal, Request, Resume, Switch
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Arguments of `status`.
 #[derive(clap::Args)]
 pub struct StatusArgs {
     #[command(flatten)]
@@ -100,7 +99,6 @@ fn by_age(overview: &Overview) {
     print::table(&heads, rows);
 }
 
-/// Arguments of `pause` and `resume`.
 #[derive(clap::Args)]
 pub(super) struct Scoped<R: clap::Args> {
     #[command(flatten)]
@@ -147,7 +145,6 @@ pub fn change(context: &Context, request: &impl Request<Answer = Flow>) -> Resul
     Ok(())
 }
 
-/// Arguments of `drain`.
 #[derive(clap::Args)]
 pub struct DrainArgs {
     /// Maximum time to wait, such as 30s or 10m. Messages scheduled after the timeout are ignored

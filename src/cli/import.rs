@@ -18,7 +18,6 @@ const BATCH_RECIPIENTS: usize = 10_000;
 /// Maximum bytes of recipients per request. Even fully escaped, they fit into the API's body limit.
 const BATCH_BYTES: usize = onceward_wire::BODY_BYTES_MAX / 8;
 
-/// Arguments of `suppress import`.
 #[derive(clap::Args)]
 #[command(after_help = "\
 The encoding, separator, heading row and phone column are detected. Rejected rows are listed and cause exit code 65; all other \

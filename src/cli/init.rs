@@ -16,7 +16,6 @@ use crate::operations::{Kind, Refusal};
 use crate::store::inbox;
 use crate::store::outbox::sqlite;
 
-/// Arguments of `init`.
 #[derive(clap::Args)]
 #[command(after_help = "\
 By default, the settings file is /etc/onceward/onceward.toml and the databases are in /var/lib/onceward. If --config or \

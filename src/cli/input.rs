@@ -28,3 +28,10 @@ pub(super) fn unreadable(name: &Path, error: &io::Error) -> Refusal {
     let refusal = Refusal::unreadable(name, error);
     if error.kind() == ErrorKind::InvalidData { Refusal { kind: Kind::BadData, ..refusal } } else { refusal }
 }
+
+/// Reads the answer to a `[y/N]` prompt.
+pub(super) fn reads_yes() -> Result<bool, Refusal> {
+    let mut line = String::new();
+    std::io::stdin().read_line(&mut line)?;
+    Ok(matches!(line.trim().to_lowercase().as_str(), "y" | "yes"))
+}

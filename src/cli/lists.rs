@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use jiff::tz::TimeZone;
 
+use super::input;
 use super::input::{Input, unreadable};
 use super::print::{self, errln, outln};
 use super::reach::Context;
@@ -91,9 +92,7 @@ fn review(report: &ListReport, args: &SendArgs, zone: &TimeZone) -> Result<Optio
 
 fn agrees(count: u32) -> Result<bool, Refusal> {
     outln!("Queue {}? [y/N]", words::count(count, "message", "messages"));
-    let mut line = String::new();
-    stdin().read_line(&mut line)?;
-    Ok(matches!(line.trim().to_lowercase().as_str(), "y" | "yes"))
+    input::reads_yes()
 }
 
 fn print_preview(report: &ListReport, zone: &TimeZone) {

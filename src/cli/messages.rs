@@ -8,6 +8,7 @@ use jiff::tz::TimeZone;
 use super::export::{self, CsvArgs};
 use super::filter::Filters;
 use super::ids;
+use super::input;
 use super::print::{self, ago, errln, outln, time};
 use super::reach::Context;
 use super::vendor_list::{self, ListArgs};
@@ -24,7 +25,6 @@ use crate::operations::{
 /// On a terminal, a longer key is cut to its end, which usually has the order number.
 const KEY_WIDTH: usize = 24;
 
-/// Arguments of `queue`.
 #[derive(clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -111,7 +111,6 @@ fn row(message: &Summary, with_destination: bool, zone: &TimeZone) -> Vec<String
     row
 }
 
-/// Arguments of `show`.
 #[derive(clap::Args)]
 pub struct ShowArgs {
     #[command(flatten)]
@@ -199,7 +198,6 @@ fn facts(story: &Story, zone: &TimeZone) -> Vec<(&'static str, Option<String>)> 
     ]
 }
 
-/// Arguments of `hold`, and of `release` and `cancel`, too.
 #[derive(clap::Args)]
 pub struct ChangeArgs {
     /// Message ids or keys; - reads them from standard input, one per line
@@ -221,7 +219,6 @@ pub struct ChangeArgs {
     note: Option<String>,
 }
 
-/// Arguments of `release`.
 #[derive(clap::Args)]
 pub struct ReleaseArgs {
     /// Apply to all messages that this limit has held
@@ -243,7 +240,6 @@ pub struct ReleaseArgs {
     change: ChangeArgs,
 }
 
-/// Arguments of `cancel`.
 #[derive(clap::Args)]
 pub struct CancelArgs {
     /// Apply to all messages that this limit has held
@@ -298,12 +294,7 @@ fn confirm_unverified(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result
         return Ok(());
     }
     errln!("{}\nRelease anyway? [y/N]", plan.text);
-    let mut answer = String::new();
-    std::io::stdin().read_line(&mut answer)?;
-    match answer.trim().to_lowercase().as_str() {
-        "y" | "yes" => Ok(()),
-        _ => Err(Refusal::new(Kind::No, "nothing was released")),
-    }
+    if input::reads_yes()? { Ok(()) } else { Err(Refusal::new(Kind::No, "nothing was released")) }
 }
 
 pub fn cancel(context: &Context, args: CancelArgs) -> Result<(), Refusal> {
@@ -368,7 +359,6 @@ fn change(context: &Context, action: Action, mut args: ChangeArgs, is_sure: bool
     })
 }
 
-/// Arguments of `settle`.
 #[derive(clap::Args)]
 #[command(group = clap::ArgGroup::new("fate").required(true), after_help = "\
 Look up the message id at the vendor first. If you use --not-sent for a message that was sent, the customer receives it twice.

@@ -7,7 +7,6 @@ use onceward_sandbox::{FAULTS_HELP, Fault, MAGIC_HELP, Options, Sandbox, magic_f
 use super::print::outln;
 use crate::operations::{Kind, Refusal};
 
-/// Arguments of `sandbox`.
 #[derive(clap::Args)]
 #[command(after_long_help = format!("{FAULTS_HELP}\nWith --magic, the last digits of the recipient choose a fault:\n{MAGIC_HELP}"))]
 pub struct Args {

@@ -4,7 +4,6 @@ use onceward_client::TableName;
 
 use super::print;
 
-/// Arguments of `schema`.
 #[derive(clap::Args)]
 pub struct Args {
     /// Print the schema of a shared PostgreSQL outbox instead

@@ -16,7 +16,6 @@ use crate::operations::{Kind, Refusal};
 use crate::store::inbox;
 use crate::store::outbox::sqlite;
 
-/// Arguments of `sql`.
 #[derive(clap::Args)]
 #[command(after_help = "\
 You can query the tables of inbox.db and the views v_waiting, v_trouble, v_today and v_message; outbox.db is attached as `producers`.

@@ -88,8 +88,6 @@ pub enum SettingsError {
     Wrong(PathBuf, Vec<Problem>),
 }
 
-impl SettingsError {}
-
 fn in_lines(path: &Path, problems: &[Problem]) -> String {
     let line = |Problem { line, place, what }: &Problem| {
         format!("{}:{line}: {}", path.display(), format!("{place} {what}").trim_start())

@@ -124,9 +124,9 @@ pub struct Message {
     pub payload: Value,
     /// Whether it is advertising.
     pub class: Class,
-    /// Where it goes, instead of where its kind goes.
+    /// Overrides the destination that the route of its kind selects.
     pub destination: Option<String>,
-    /// Messages of one key go one after another.
+    /// Messages with the same key are sent one at a time, in insertion order.
     pub ordering_key: Option<String>,
     /// 0 (first) to 9; 5 by default.
     pub priority: u8,

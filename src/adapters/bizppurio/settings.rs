@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::{BizPpurio, report_codes, reports};
 use crate::adapters::contract::{Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest};
+use crate::adapters::rest::keys;
 use crate::adapters::{Capabilities, DestinationSettings, Fit, FollowUp, NeutralChannels, Reports, Unfit};
 use crate::model::content::Limits;
 use crate::model::message::Message;
@@ -59,17 +60,13 @@ impl BizPpurioSettings {
             let fits = text.len() <= 20 && text.bytes().all(|byte| byte.is_ascii_graphic() && byte != b':');
             (fits && !text.is_empty()).then(|| text.to_owned())
         });
-        let digits = text("a registered sender number, digits only, in quotes", |text| {
-            let fits = (1..=16).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
-            fits.then(|| text.to_owned())
-        });
         let sender_key = text("a Kakao sender key of at most 40 characters", |text| {
             (text.len() <= 40 && text.bytes().all(|byte| byte.is_ascii_graphic())).then(|| text.to_owned())
         });
         Self {
             account: section.required("account", "\"branch01\"", account),
             password: section.required("password", "\"credential:bizppurio\"", secrets.get(|_| Ok(()))),
-            from: section.required("from", "\"0212345678\"", digits),
+            from: keys::sender_number(section),
             kakao_channel: section.get("kakao_channel", "''", unless_empty(sender_key)),
             reports: Reports::read(section, secrets),
         }

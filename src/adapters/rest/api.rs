@@ -4,8 +4,9 @@ use std::fmt::Display;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::utf8_percent_encode;
 
+use crate::adapters::http::template::ENCODED;
 use crate::adapters::{DestinationSettings, NoReports, not_sent, refusal_code, reply};
 use crate::model::message::{NotSentKind, Outcome, Reply};
 use crate::model::reason::ReasonCode;
@@ -16,7 +17,6 @@ use crate::net::pace;
 const ANSWER_BYTES_MAX: u64 = 8 * 1024 * 1024;
 /// The pause after a 429 that gives no wait time and leaves the outcome unknown.
 const RATE_LIMIT_PAUSE: Duration = Duration::from_secs(10);
-const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 pub(crate) struct Api {
     client: Client,
@@ -111,7 +111,6 @@ pub(crate) fn unexpected(problem: impl Display) -> NoReports {
 }
 
 pub(crate) fn url_encoded(fields: &[(&str, &str)]) -> String {
-    let fields =
-        fields.iter().map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, RESERVED)));
+    let fields = fields.iter().map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, ENCODED)));
     fields.collect::<Vec<_>>().join("&")
 }

@@ -99,9 +99,7 @@ impl Request for Probe {
         if let Some(why) = Obstacles::now(operator)?.stopped() {
             return Err(Refusal::unavailable(why));
         }
-        let dispatcher = operator.dispatcher.as_ref();
-        let dispatcher = dispatcher.ok_or_else(|| Refusal::unavailable("the agent is not running"))?;
-        dispatcher.send(Event::TryNow((scope != Scope::All).then(|| scope.as_str().to_owned())));
+        operator.running()?.send(Event::TryNow((scope != Scope::All).then(|| scope.as_str().to_owned())));
         operator.write(|_| Ok(()))?; // after this, the probe has started or awaits a message
         let asked_ms = clock::wall_ms();
         let end = clock::mono() + PROBE_TIMEOUT;

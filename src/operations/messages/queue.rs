@@ -201,7 +201,16 @@ fn recipient_key(operator: &Operator, message: &Message) -> String {
 
 impl From<&Record> for Summary {
     fn from(record: &Record) -> Self {
+        let message = record.outgoing();
         Self {
+            message_id: message.message_id.to_string(),
+            source: record.source.clone(),
+            class: message.class.as_str().into(),
+            destination: message.destination.to_string(),
+            recipient: words::masked(&message.recipient),
+            dedup_key: message.dedup_key,
+            kind: message.kind,
+            created_at_ms: message.created_at_ms,
             status: record.status,
             in_outbox: false,
             reason: record.reason.clone(),
@@ -212,7 +221,8 @@ impl From<&Record> for Summary {
             asked_at_ms: record.asked_at_ms,
             in_doubt: record.doubt.is_some(),
             updated_at_ms: record.updated_at_ms,
-            ..Self::in_outbox(&record.outgoing(), &record.source)
+            agent: None,
+            opted_out: false,
         }
     }
 }
@@ -240,28 +250,7 @@ impl Summary {
 
     /// The summary of a message that is not ingested yet.
     pub fn in_outbox(message: &Message, source: &str) -> Self {
-        Self {
-            message_id: message.message_id.to_string(),
-            source: source.to_owned(),
-            dedup_key: message.dedup_key.clone(),
-            kind: message.kind.clone(),
-            class: message.class.as_str().into(),
-            destination: message.destination.to_string(),
-            recipient: words::masked(&message.recipient),
-            status: Status::Pending,
-            in_outbox: true,
-            agent: None,
-            reason: None,
-            reason_code: None,
-            delivery: None,
-            attempts: 0,
-            created_at_ms: message.created_at_ms,
-            due_ms: Some(message.not_before_ms),
-            asked_at_ms: None,
-            updated_at_ms: message.created_at_ms,
-            opted_out: false,
-            in_doubt: false,
-        }
+        Self { in_outbox: true, ..Self::from(&Record::not_ingested(message.clone(), source)) }
     }
 }
 

@@ -214,7 +214,6 @@ impl Request for ListSources {
     type Answer = Vec<SourceStatus>;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Vec<SourceStatus>, Refusal> {
-        #[allow(unused_mut, reason = "only PostgreSQL has more to tell")]
         let mut sources = status::sources(operator, &*operator.read()?)?;
         for shared in &operator.settings.sources {
             if let Some(source) = sources.iter_mut().find(|source| source.name == shared.name) {
