@@ -224,3 +224,21 @@ fn f31_dies_before_it_takes_back_a_claim_that_is_in_the_file_after_all() {
     world.ends(&id, "ERROR", 0);
     agent.stop();
 }
+
+/// SQLite skips an UPDATE that changes nothing, so `check` would pass on a disk that takes no write.
+#[test]
+fn check_really_writes_to_both_databases() {
+    let world = World::new();
+    let _agent = world.start();
+    let databases = ["outbox", "inbox"].map(|name| world.open(name));
+    let commits = || {
+        databases
+            .each_ref()
+            .map(|one| one.pragma_query_value(None, "data_version", |row| row.get::<_, i64>(0)).unwrap())
+    };
+    world.exits(0, &["check"]); // whatever the start writes is done now
+    let before = commits();
+    world.exits(0, &["check"]);
+    let after = commits();
+    assert!(before[0] != after[0] && before[1] != after[1], "{before:?} {after:?}");
+}

@@ -12,7 +12,9 @@ fn a_filter_may_name_a_module_by_its_released_path() {
     ] {
         let world = World::new();
         let id = world.insert("K:1");
-        let agent = world.start_with(&[("RUST_LOG", filter)]);
+        let mut command = world.program(&["run"]);
+        command.env("RUST_LOG", filter);
+        let agent = world.spawn(command);
         wait("it is sent", || world.status(&id) == "SENT");
         assert_eq!(
             agent.log().contains(&format!("{id} Some(200)")),

@@ -437,6 +437,19 @@ fn the_view_of_trouble_tells_the_whole_story() {
 }
 
 #[test]
+fn a_write_that_fails_leaves_no_count_behind() {
+    let world = World::new();
+    world.add("a", State::Pending, |_| {});
+    let cancel_and_fail = |turn: &Turn<'_>| {
+        assert!(turn.move_on(1, State::Pending, State::Cancelled, Some("CANCEL: test"))?);
+        turn.execute("INSERT INTO no_such_table VALUES (1)", [])
+    };
+    assert!(world.operator.write(cancel_and_fail).is_err());
+    let counted = "SELECT coalesce(sum(count), 0) FROM tally WHERE status = 'CANCELLED'";
+    assert_eq!(world.operator.read().expect("a reader").query_row(counted, [], |row| row.get(0)), Ok(0));
+}
+
+#[test]
 fn status_counts_what_waits_and_who_is_needed() {
     let mut world = World::new();
     let quiet = world.ask(GetStatus::default());

@@ -503,6 +503,15 @@ fn a_rows_nothing_listens_or_the_request_is_no_request() {
 }
 
 #[test]
+fn a_response_that_is_too_large_names_the_limit_of_its_client() {
+    let head = say("HTTP/1.1 200 OK\r\nContent-Length: 1000000000\r\n\r\n");
+    let server = Server::start(Security::Plain, vec![vec![Request, head, Flood(vec![b'x'; 4096])]]);
+    let client = Client::new(&settings(PATIENT)).unwrap().with_answers_up_to(512 * 1024);
+    check(Unknown(Some(200), "512 KiB"), &post(&client, &format!("http://{}/pay", server.address), b"{}"))
+        .unwrap();
+}
+
+#[test]
 fn d7_a_connection_that_nobody_accepts_is_unknown() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/pay", listener.local_addr().unwrap());

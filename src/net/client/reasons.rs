@@ -6,10 +6,10 @@ use std::time::Duration;
 use rustls::{AlertDescription, CertificateError};
 use ureq::Error;
 
+use super::ANSWER_HEAD_BYTES_MAX;
 use super::guard::Refused;
 use super::resolver::LookupFailed;
 use super::tls::NoCertificates;
-use super::{ANSWER_BYTES_MAX, ANSWER_HEAD_BYTES_MAX};
 use crate::model::reason::ReasonCode;
 
 pub(super) fn unsent(error: &Error, name: &str, proxied: bool, connect_timeout: Duration) -> String {
@@ -58,8 +58,8 @@ pub(super) fn unknown(error: &Error, status: Option<u16>, timeout: Duration) -> 
         (Error::Timeout(_), None) => ReasonCode::Timeout.with(format_args!("no response within {timeout}")),
         (Error::Timeout(_), Some(_)) => ReasonCode::ConnectionLost
             .with(format_args!("response truncated: the body was not complete within {timeout}")),
-        (Error::BodyExceedsLimit(_), _) => ReasonCode::UnclearResponse
-            .with(format_args!("response too large: the body exceeds {} KiB", ANSWER_BYTES_MAX / 1024)),
+        (Error::BodyExceedsLimit(limit), _) => ReasonCode::UnclearResponse
+            .with(format_args!("response too large: the body exceeds {} KiB", limit / 1024)),
         (Error::LargeResponseHeader(..), _) => ReasonCode::UnclearResponse.with(format_args!(
             "response too large: the headers exceed {} KiB",
             ANSWER_HEAD_BYTES_MAX / 1024

@@ -260,7 +260,8 @@ impl Turn<'_> {
     /// Runs `work` in a savepoint, so that its failure does not roll back the rest of the turn.
     pub fn alone<T>(&self, work: impl FnOnce(&Self) -> rusqlite::Result<T>) -> rusqlite::Result<T> {
         self.prepare_cached("SAVEPOINT one")?.execute([])?;
-        let signals_before = self.signals.borrow().len();
+        let (signals_before, tallies_before) =
+            (self.signals.borrow().len(), self.tally_deltas.borrow().clone());
         let done = work(self);
         if let Err(error) = &done {
             if db::is_about_the_file(error) {
@@ -268,6 +269,7 @@ impl Turn<'_> {
             }
             self.prepare_cached("ROLLBACK TO one")?.execute([])?;
             self.signals.borrow_mut().truncate(signals_before);
+            self.tally_deltas.replace(tallies_before);
         }
         self.prepare_cached("RELEASE one")?.execute([])?;
         done

@@ -279,9 +279,10 @@ pub fn bind(connection: &Connection, name: &str, agent: &str) -> rusqlite::Resul
     connection.execute(BIND, [name, agent]).map(drop)
 }
 
-/// Tests write access with a no-op UPDATE.
+/// Tests that the file can be written and synced, without changing its content.
 pub fn prove(connection: &Connection) -> rusqlite::Result<()> {
-    connection.execute("UPDATE outbox_meta SET value = value WHERE key = 'schema'", []).map(drop)
+    connection.execute("UPDATE outbox_meta SET value = value WHERE key = 'schema'", [])?;
+    put::force_sync_on_commit(connection)
 }
 
 /// The path of `outbox.db`.
