@@ -118,11 +118,11 @@ fn sent_messages_agree_with_the_inbox_and_can_be_erased(source: Source) {
     let _agent = source.world.start();
     wait("all are sent", || source.world.count("SENT") == 3);
     wait("the outbox is up to date", || {
-        run(&source.world, &["check", "--ledger"]).trim_end().ends_with("Inbox and outboxes agree.")
+        run(&source.world, &["check", "--ledger"]).contains("Inbox and outboxes agree.\n")
     });
     assert_eq!(source.status()["waiting"], 0);
     assert_eq!(source.keys(&[]).len(), 3);
-    assert_eq!(source.json(&["erase", "010-2000-0001", "--yes"])["messages"], 1);
+    assert_eq!(source.json(&["erase", "--to", "010-2000-0001", "--yes"])["messages"], 1);
     assert_eq!(source.keys(&["--to", "010-2000-0001"]), [""; 0]);
 }
 
