@@ -51,8 +51,13 @@ fn it_notices_a_replaced_or_deleted_file() {
     create(&other, 2);
     let pool = Pool::new(&path);
     assert_eq!(value(&pool.get().unwrap()), 1);
+    let aside = folder.path().join("aside.db");
+    std::fs::rename(&path, &aside).unwrap();
     std::fs::rename(&other, &path).unwrap();
-    assert_eq!(value(&pool.get().unwrap()), 2);
+    assert!(pool.get().err().unwrap().to_string().contains("was replaced"));
+    assert_eq!(descriptors(&path), 0, "the new file must not meet the old file's WAL");
+    std::fs::rename(&aside, &path).unwrap();
+    assert_eq!(std::panic::catch_unwind(|| value(&pool.get().unwrap())).unwrap(), 1);
     std::fs::remove_file(&path).unwrap();
     assert!(matches!(pool.get().err(), Some(DbError::Missing(_))));
 }

@@ -63,6 +63,8 @@ fn violations(order: &[&str], module: &[&str], code: &str) -> Vec<String> {
     let inner_order = INNER_ORDERS.iter().find(|(parent, _)| *parent == module[0]).map(|(_, order)| order);
     let is_violation = |path: &Vec<String>| match (inner_order, module.get(1), path.get(1)) {
         (Some(inner), Some(from), Some(to)) if path[0] == module[0] => !is_allowed(inner, from, to),
+        // An import of the whole parent would reach its later children.
+        (Some(_), Some(_), None) if path[0] == module[0] => true,
         _ => !is_allowed(order, module[0], &path[0]),
     };
     imports(module, code).into_iter().filter(is_violation).map(|path| path.join("::")).collect()
@@ -85,7 +87,10 @@ fn each_module_imports_only_from_those_before_it() {
         }
         let module: Vec<&str> = name.split('/').filter(|segment| *segment != "mod").collect();
         let code = fs::read_to_string(&file).unwrap();
-        assert!(!code.contains("#[path"), "{name} hides where a module belongs");
+        assert!(
+            !code.contains("#[path") && !code.contains("crate as "),
+            "{name} hides where a module belongs"
+        );
         found.extend(violations(&order, &module, &code).iter().map(|path| format!("{name} imports {path}")));
     }
     assert!(found.is_empty(), "{}", found.join("\n"));
@@ -102,6 +107,7 @@ fn an_upward_import_is_found_however_it_is_written() {
     );
     assert_eq!(check("fn f() { super::super::super::engine::run() }"), ["engine::run"]);
     assert_eq!(check("use super::super::outbox::Outbox;"), ["store::outbox::Outbox"]);
+    assert_eq!(check("use crate::store; fn f() { store::outbox::open() }"), ["store"]);
     assert_eq!(check("use crate::relay::Relay;"), ["relay::Relay"]);
     assert_eq!(check("#[cfg(test)]\nmod tests {\n}\nuse crate::engine;"), ["engine"]);
 }

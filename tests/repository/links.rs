@@ -30,7 +30,7 @@ fn links(page: &Path) -> Vec<Link> {
         let file = if file.is_empty() { page.to_owned() } else { page.with_file_name(file) };
         Link { file, heading: heading.to_owned() }
     };
-    targets.filter(|target| !target.starts_with("http")).map(parse).collect()
+    targets.filter(|target| !target.contains("://")).map(parse).collect()
 }
 
 /// What a link calls a heading: `## Hold and cancel` is `hold-and-cancel`.

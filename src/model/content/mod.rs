@@ -26,13 +26,14 @@ use crate::model::reason::ReasonCode;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct ContentError {
+    pub code: ReasonCode,
     /// In the stored form, `CODE: detail`.
     pub reason: String,
 }
 
 impl ContentError {
     fn new(code: ReasonCode, detail: impl Display) -> Self {
-        Self { reason: code.with(detail) }
+        Self { code, reason: code.with(detail) }
     }
 
     fn invalid(detail: impl Display) -> Self {

@@ -7,7 +7,7 @@ use super::variables::{self, Variables};
 use super::{ContentError, Limits, Number, Sms, SmsType, check_size};
 use crate::base::text::normalize;
 use crate::model::message::Message;
-use crate::model::reason::{Reason, ReasonCode};
+use crate::model::reason::ReasonCode;
 use crate::model::recipient::Region;
 
 /// Kakao's limits, which apply at every vendor.
@@ -102,7 +102,7 @@ impl Neutral {
     pub(super) fn sms_type(&self, to: &Number, limits: &Limits) -> Option<SmsType> {
         match self.sms(to, limits) {
             Ok(sms) => sms.map(|sms| sms.kind),
-            Err(error) => (Reason::parse(&error.reason).code == ReasonCode::TooLong).then_some(SmsType::Lms),
+            Err(error) => (error.code == ReasonCode::TooLong).then_some(SmsType::Lms),
         }
     }
 

@@ -1,7 +1,6 @@
 //! Reads `--dest`, `--channel` and `--class`.
 
 use super::Covers;
-use crate::model::condition::Scope;
 use crate::model::message::Class;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::policy::channel;
@@ -14,8 +13,7 @@ pub(super) fn normalize(scope: &Covers, operator: &Operator) -> Result<Covers, R
         destination.clear();
     }
     let class = match scope.class.trim().to_ascii_uppercase().as_str() {
-        name if Scope::parse(name) == Scope::All => "",
-        "" => "",
+        "" | "ALL" => "",
         name => Class::parse(name)
             .ok_or_else(|| Refusal::in_field(Kind::BadData, "class", "must be TRANSACTIONAL or ADVERTISING"))?
             .as_str(),

@@ -108,7 +108,7 @@ fn status(operator: &Operator, reader: &Connection, mut source: AnySource<'_>) -
 }
 
 /// A running relay reports drift at once, but a repair only after a moment.
-fn may_be_stale(operator: &Operator, source: &SourceState) -> bool {
+pub(super) fn may_be_stale(operator: &Operator, source: &SourceState) -> bool {
     operator.dispatcher.is_none() || source.reason_code == Some(ReasonCode::SourceDrift)
 }
 

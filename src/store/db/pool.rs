@@ -1,6 +1,7 @@
 //! An r2d2 pool of read-only connections to one file.
 
 use std::ops::Deref;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
@@ -17,8 +18,14 @@ const SIZE_MAX: u32 = 1_024;
 /// Read-only connections to one file.
 pub struct Pool {
     path: PathBuf,
-    readers: OnceLock<r2d2::Pool<Manager>>,
+    /// The file as it was at the first [`Self::get`], and the connections to it.
+    opened: OnceLock<(FilePlace, r2d2::Pool<Manager>)>,
 }
+
+// No panic can leave the pool inconsistent. r2d2 hides that behind trait objects.
+impl UnwindSafe for Pool {}
+impl RefUnwindSafe for Pool {}
+impl UnwindSafe for Reader<'_> {}
 
 /// A connection that returns to its pool when it is dropped.
 pub struct Reader<'a>(&'a r2d2::Pool<Manager>, PooledConnection<Manager>);
@@ -28,35 +35,34 @@ pub struct Reader<'a>(&'a r2d2::Pool<Manager>, PooledConnection<Manager>);
 struct Manager;
 
 impl ManageConnection for Manager {
-    type Connection = Option<(Connection, FilePlace)>;
+    type Connection = Option<Connection>;
     type Error = std::io::Error;
 
     fn connect(&self) -> std::io::Result<Self::Connection> {
         Ok(None)
     }
 
-    /// A connection to a replaced file would keep reading the old one.
-    fn is_valid(&self, slot: &mut Self::Connection) -> std::io::Result<()> {
-        slot.as_ref().map_or(Ok(()), |(_, place)| place.check().map_err(std::io::Error::other))
+    fn is_valid(&self, _: &mut Self::Connection) -> std::io::Result<()> {
+        Ok(())
     }
 
     /// An open transaction would keep the WAL from shrinking.
     fn has_broken(&self, slot: &mut Self::Connection) -> bool {
-        slot.as_ref().is_none_or(|(connection, _)| !connection.is_autocommit())
+        slot.as_ref().is_none_or(|connection| !connection.is_autocommit())
     }
 }
 
 impl Pool {
     /// Opens no file and starts no thread.
     pub fn new(path: &Path) -> Self {
-        Self { path: path.to_owned(), readers: OnceLock::new() }
+        Self { path: path.to_owned(), opened: OnceLock::new() }
     }
 
-    /// An idle connection, or a new one.
+    /// An idle connection, or a new one. Fails while the file is replaced: opening the new one would apply the old one's WAL to it.
     pub fn get(&self) -> Result<Reader<'_>, DbError> {
         super::check_file(&self.path)?;
-        let readers = self.readers.get_or_init(|| {
-            r2d2::Pool::builder()
+        let (place, readers) = self.opened.get_or_init(|| {
+            let readers = r2d2::Pool::builder()
                 .max_size(SIZE_MAX)
                 .min_idle(Some(0))
                 .idle_timeout(None)
@@ -65,12 +71,13 @@ impl Pool {
                 .thread_pool(Arc::new(
                     ScheduledThreadPool::builder().num_threads(1).thread_name_pattern("pool").build(),
                 ))
-                .build_unchecked(Manager)
+                .build_unchecked(Manager);
+            (FilePlace::of(&self.path), readers)
         });
+        place.check().map_err(|why| DbError::unusable(&self.path, why))?;
         let mut slot = readers.get().map_err(|error| DbError::unusable(&self.path, error.to_string()))?;
         if slot.is_none() {
-            let place = FilePlace::of(&self.path);
-            *slot = Some((super::open(&self.path, Use::Reading)?, place));
+            *slot = Some(super::open(&self.path, Use::Reading)?);
         }
         Ok(Reader(readers, slot))
     }
@@ -79,7 +86,7 @@ impl Pool {
 impl Drop for Pool {
     /// Closes the connections now. r2d2's thread may keep its pool alive a moment longer.
     fn drop(&mut self) {
-        while let Some(mut slot) = self.readers.get().and_then(r2d2::Pool::try_get) {
+        while let Some(mut slot) = self.opened.get().and_then(|(_, readers)| readers.try_get()) {
             *slot = None;
         }
     }
@@ -88,7 +95,7 @@ impl Drop for Pool {
 impl Deref for Reader<'_> {
     type Target = Connection;
     fn deref(&self) -> &Connection {
-        &self.1.as_ref().expect("`Pool::get` has opened it").0
+        self.1.as_ref().expect("`Pool::get` has opened it")
     }
 }
 

@@ -62,7 +62,7 @@ pub(crate) type AnySource<'a> = Box<dyn SourceStore + 'a>;
 pub(crate) struct Unreadable {
     /// `CODE: detail`
     pub(crate) reason: String,
-    /// False if the cause cannot be the schema, for example a locked file.
+    /// Whether comparing the schema is worth another query. Not after a locked file, or if the relay would have reported drift.
     pub(crate) may_be_drift: bool,
 }
 

@@ -9,6 +9,7 @@ use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::operations::sources::sharing::BULK_TIMEOUT;
 use crate::operations::sources::status::COUNT_LIMIT;
+use crate::operations::sources::status::may_be_stale;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Filter, Kind, Operator, Refusal};
 use crate::store::db::DbError;
@@ -79,7 +80,7 @@ impl SourceStore for SharedSource<'_> {
         })
         .map_err(|refusal| Unreadable {
             reason: ReasonCode::SourceUnusable.with(refusal.text),
-            may_be_drift: true,
+            may_be_drift: may_be_stale(self.operator, &self.state),
         })
     }
 

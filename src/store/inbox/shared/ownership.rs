@@ -2,7 +2,7 @@
 
 use rusqlite::{Connection, params};
 
-use crate::model::condition::{DestinationCondition, Scope};
+use crate::model::condition::{DestinationCondition, Scope, SourceCondition};
 use crate::model::content::Rendered;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
@@ -144,7 +144,11 @@ impl Turn<'_> {
                 self.remove_source(name)?;
             } else {
                 let reason = "this [[source]] is no longer in the settings. Its messages stay queued until it is added again";
-                self.show_source(name, "TROUBLE", Some(&ReasonCode::SourceRemoved.with(reason)))?;
+                self.show_source(
+                    name,
+                    SourceCondition::Trouble.as_str(),
+                    Some(&ReasonCode::SourceRemoved.with(reason)),
+                )?;
             }
         }
         Ok(listed)
