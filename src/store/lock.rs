@@ -1,6 +1,6 @@
 //! Allows one agent per state directory. A command that writes while the agent is stopped takes the same lock.
 //!
-//! The `flock` is on the directory `inbox/`, because a lock file could be deleted and recreated. It ends with the process.
+//! The `flock` is on the directory `inbox/`, because a lock file could be deleted and recreated. The lock ends with the process.
 
 use std::fs::File;
 use std::io::ErrorKind;
@@ -24,7 +24,7 @@ pub enum LockError {
     InUse {
         /// The state folder.
         state_dir: PathBuf,
-        /// Such as `pid 12 [onceward]`.
+        /// The process that holds the lock, such as `pid 12 [onceward]`.
         holder: String,
     },
     /// The directory is missing or inaccessible.
@@ -65,7 +65,7 @@ mod tests {
         let refused = Lock::take(dir.path()).expect_err("taken").to_string();
         assert!(refused.contains(&format!("pid {}", std::process::id())), "{refused}");
         drop(first);
-        // A program that another test is just starting may hold it for a moment.
+        // A child process that another test is starting may inherit the lock for a moment.
         let free = (0..200).any(|_| {
             std::thread::sleep(std::time::Duration::from_millis(10));
             holder::of_folder(&dir.path().join("inbox")).is_none() && Lock::take(dir.path()).is_ok()

@@ -1,6 +1,6 @@
-//! Account trouble: wrong credentials, an empty balance, an exhausted quota. A probe cannot show that it is over, so one message at a time
-//! is sent as a trial. If the vendor refuses requests, a trial costs nothing. If only delivery reports show the trouble, a trial may lose
-//! the message, and only its delivery resumes sending.
+//! Account trouble: wrong credentials, an empty balance, an exhausted quota. A probe cannot show that the trouble is over, so one message
+//! at a time is sent as a trial. If the vendor refuses requests, a trial costs nothing. If only delivery reports show the trouble, a trial
+//! may lose the message, and sending resumes only once a trial is delivered.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use crate::model::message::{Finished, NotSentKind, Outcome};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::store::inbox::AccountState;
 
-/// For vendors without a login that could be locked. Short, because a 403 may concern only one message.
+/// The backoff after a denial, if the vendor has no login that could be locked. It is short, because a 403 may concern only one message.
 const REFUSED: Backoff = (Duration::from_secs(5), Duration::from_secs(60));
 const REPORTED: Backoff = (Duration::from_secs(60), Duration::from_secs(3_600));
 const DENIALS_MAX: usize = 256;
@@ -21,9 +21,8 @@ pub(crate) struct Account {
     refusal_backoff: Backoff,
     is_reported: bool,
     reports_from_ms: i64,
-    /// The state in `inbox.db`.
     stored: AccountState,
-    /// Oldest first. Nearly always empty.
+    /// The messages that the vendor has denied, oldest first. Nearly always empty.
     denials: Vec<Denial>,
 }
 
@@ -58,7 +57,7 @@ impl Account {
     }
 
     pub(crate) fn take_change(&mut self, now_ms: i64) -> Option<&AccountState> {
-        // After the clock was set back, all reports would be ignored.
+        // If the clock was set back, a cutoff in the future would make the agent ignore all reports.
         self.reports_from_ms = self.reports_from_ms.min(now_ms + crate::base::clock::JUMP_MS);
         let trouble = self.trouble().map(str::to_owned);
         let state =
@@ -79,7 +78,7 @@ impl Account {
                 self.breaker.fail(began, self.refusal_backoff, reason, now);
             }
             (_, None) => {}
-            // The vendor may have the trial, so its report decides.
+            // The vendor may have received the trial message, so wait for its delivery report.
             (Outcome::Accepted { .. } | Outcome::Unknown { .. }, Some(reason)) if self.is_reported => {
                 self.breaker.fail(began, REPORTED, &reason, now);
             }
@@ -88,8 +87,8 @@ impl Account {
         }
     }
 
-    /// Call this before the outcome is applied. If a message is denied again although the account has worked in between, the denial
-    /// is about the message, and the returned outcome replaces it.
+    /// Returns a `Refused` outcome to use instead if a message is denied again although others were accepted in between. The message is
+    /// then at fault, not the account. Call this before the outcome is applied.
     pub(crate) fn attribute(&mut self, id: i64, began: Instant, finished: &Finished) -> Option<Outcome> {
         let is_access = |reason: &str| {
             !matches!(Reason::parse(reason).code, ReasonCode::NoBalance | ReasonCode::AccountLimit)
@@ -128,7 +127,7 @@ impl Account {
         self.denials.len() as u32 + 1
     }
 
-    /// The lowest rank is the best trial: a message that was never denied, or else the one that was denied longest ago.
+    /// Ranks a message as a trial. Lowest is best: a message that was never denied, then the one that was denied longest ago.
     pub(crate) fn trial_rank(&self, id: i64) -> Option<usize> {
         self.denials.iter().position(|denial| denial.id == id)
     }
@@ -137,7 +136,7 @@ impl Account {
         if requested_ms < self.reports_from_ms {
             return;
         }
-        // A trial has already set the next pause, and a later trial may still succeed.
+        // Only the first report trips the breaker. After that, each trial sets the next pause itself, and a later trial may still succeed.
         if !self.is_reported {
             self.breaker.fail(now, REPORTED, reason, now);
             (self.is_reported, self.reports_from_ms) = (true, now_ms);

@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 const TRIAL_RETRY: Duration = Duration::from_secs(1);
 
-/// Minimum and maximum delay.
 pub(super) type Backoff = (Duration, Duration);
 
 #[derive(Clone, Debug, Default)]
@@ -33,7 +32,7 @@ pub(super) enum BreakerState {
 }
 
 impl CircuitBreaker {
-    /// Starts tripped, with a trial due at once.
+    /// Creates a tripped breaker, with a trial due at once.
     pub(super) fn tripped(reason: &str, now: Instant) -> Self {
         let trip = Trip { reason: reason.to_owned(), since: now, next_trial: Some(now) };
         Self { trip: Some(trip), pause: Duration::ZERO, last_failure: None }
@@ -47,7 +46,6 @@ impl CircuitBreaker {
         }
     }
 
-    /// The reason, and the time of the next trial.
     pub(super) fn why_tripped(&self) -> Option<(&str, Option<Instant>)> {
         self.trip.as_ref().map(|trip| (trip.reason.as_str(), trip.next_trial))
     }

@@ -1,5 +1,5 @@
 //! Paces the lookups of messages in doubt, such as those that were waiting in a backup. Each round asks the vendor about all of them.
-//! Rounds repeat, because lookups fail and vendors list messages late, but ever more rarely, because most were simply never sent.
+//! Rounds repeat, because lookups fail and vendors list messages late. The pauses grow, because most of the messages were never sent.
 
 use std::time::{Duration, Instant};
 
@@ -25,7 +25,7 @@ impl Comparison {
         self.next_round.is_none_or(|next| next <= now).then_some(self.last_row)
     }
 
-    /// `next` is the row that follows the position. Without one, the round is over.
+    /// Moves the position to `next`, the next inbox row in doubt. `None` ends the round.
     pub(crate) fn advance(&mut self, next: Option<i64>, now: Instant) {
         *self = match next {
             Some(last_row) => Self { last_row, ..*self },

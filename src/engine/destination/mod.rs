@@ -23,12 +23,12 @@ use crate::policy::idempotency::Receiver;
 use crate::store::inbox::AccountState;
 
 const UNREACHABLE: Backoff = (Duration::from_secs(1), Duration::from_secs(60));
-/// Long, because repeated failed logins lock an account.
+/// The backoff after a denial of access. It is long, because repeated failed logins lock an account.
 const DENIED: Backoff = (Duration::from_secs(60), Duration::from_secs(600));
 /// Pause after a rate limit response that names no delay.
 const SLOW_DOWN: Duration = Duration::from_secs(5);
 const SLOW_DOWN_MAX: Duration = Duration::from_secs(3_600);
-/// How far a destination may catch up with its rate after a late timer.
+/// How much time a destination may make up after a late timer, by starting requests closer together than its rate allows.
 const CATCH_UP: Duration = Duration::from_millis(20);
 
 /// The sending state of one destination.
@@ -74,7 +74,7 @@ pub enum Permit {
     OneOfAnotherKind,
     /// A probe: connect and log in, without a message.
     Probe,
-    /// None until this time or, if `None`, until the next event.
+    /// No request may start until this time or, if `None`, until the next event.
     Nothing(Option<Instant>),
 }
 
@@ -262,7 +262,7 @@ impl Destination {
         self.account.restore(state, has_reports, now);
     }
 
-    /// Since when it has been unreachable, unavailable, in account trouble, or returning only unknown outcomes.
+    /// Since when the destination has been unreachable, unavailable, in account trouble, or returning only unknown outcomes.
     pub(crate) fn down_since(&self) -> Option<Instant> {
         [&self.link, &self.account.breaker, &self.outcomes]
             .into_iter()

@@ -12,21 +12,21 @@ const FETCH_PAUSE_MAX: Duration = Duration::from_secs(600);
 const EARLY_AFTER_ACCEPTED: u32 = 10;
 /// Pause after a lookup has failed, or none was due.
 const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
-/// Stands for the message of a lookup whose caller did not name it. No row has this id.
+/// A placeholder row id, for lookups that `compat` starts without naming a message. No row has this id.
 pub(crate) const UNNAMED: i64 = 0;
 
 #[derive(Clone, Debug)]
 pub(super) struct Polls {
     reports: Option<Fetching>,
-    /// How long lookups must return "never received" before that is trusted. `None`: never.
+    /// How long lookups must keep returning "never received" before that answer is trusted. `None` if it is never trusted.
     trusted_after: Option<Duration>,
-    /// When to search for a message to look up. None: the vendor has no lookups.
+    /// When to search for a message to look up. `None` if the vendor has no lookups.
     next_look_up: Option<Instant>,
     look_ups_paused_until: Instant,
     looking_up: Vec<i64>,
     comparison: Comparison,
     follow_up: Option<FollowUp>,
-    /// Fetches and lookups alternate while both are due.
+    /// The last poll was a fetch, not a lookup. The two alternate while both are due.
     fetched_last: bool,
     message_since_poll: bool,
     last_started: Instant,
@@ -44,7 +44,7 @@ struct Fetching {
     next: Option<Instant>,
     trouble: Option<String>,
     early_interval: Option<Duration>,
-    /// How far `next` may be brought forward. None after a failure.
+    /// The earliest time to which `next` may be brought forward. `None` after a failure.
     earliest: Option<Instant>,
     /// Messages accepted since the last fetch started.
     accepted: u32,
@@ -112,8 +112,8 @@ impl Destination {
         self.free > 0 && !self.probing && !is_slowed_down && self.link.why_tripped().is_none()
     }
 
-    /// When a fetch or lookup may start; `None` until the next event. Polls count towards the rate, and use at most half of the workers,
-    /// rounded up.
+    /// When the next fetch or lookup may start, or `None` if it must wait for an event. Polls count towards the rate limit, and use at most
+    /// half of the workers, rounded up.
     pub(crate) fn next_poll(&self, now: Instant) -> Option<Instant> {
         let due = self.polls.next_fetch().into_iter().chain(self.polls.next_look_up).min()?;
         let has_room = self.may_poll(now) && self.polls.in_flight() < self.settings.threads.div_ceil(2);
@@ -141,7 +141,7 @@ impl Destination {
         }
     }
 
-    /// Takes a worker to fetch reports, if a fetch is due.
+    /// Takes a worker and returns true if a fetch of reports is due.
     pub fn start_fetch(&mut self, now: Instant) -> bool {
         let Some(reports) = &mut self.polls.reports else { return false };
         let is_time = reports.due().is_some_and(|due| due <= now);
@@ -196,7 +196,7 @@ impl Destination {
         self.look_up_at(until);
     }
 
-    /// No message is due for a lookup.
+    /// Delays the next search for a message to look up, after finding none.
     pub(crate) fn idle_look_ups(&mut self, now: Instant) {
         self.look_up_at(now + LOOKUP_PAUSE);
     }

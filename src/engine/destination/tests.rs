@@ -10,7 +10,6 @@ use crate::model::message::NotSentProof;
 #[derive(Clone, Copy, Debug)]
 enum Do {
     Send(&'static str),
-    /// The oldest request of this kind ends.
     End(&'static str, Ended),
     Probe,
     Probed(Ended),
@@ -67,7 +66,6 @@ fn words(permit: Permit, start: Instant) -> String {
     }
 }
 
-/// Runs a table of (second, event, expected permit).
 #[track_caller]
 fn play(keys: &str, table: &[(u64, Do, &str)]) -> Destination {
     let start = Instant::now();

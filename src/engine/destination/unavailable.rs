@@ -7,7 +7,7 @@ use crate::model::message::{Outcome, Reply};
 use crate::model::reason::ReasonCode;
 
 impl Destination {
-    /// True if this response and the previous one are both 503 refusals. A single one may concern only its message.
+    /// Records a response. Returns true if it and the previous one are both 503 refusals; a single 503 may concern only its message.
     pub(crate) fn track_availability(&mut self, reply: &Reply, now: Instant) -> bool {
         let Some(status) = reply.http_status else { return false };
         let is_unavailable = status == 503 && matches!(reply.outcome, Outcome::NotSent { .. });

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::Destination;
 use super::breaker::{Backoff, BreakerState, CircuitBreaker};
 
-/// Long, because each trial may lose a message.
+/// The backoff after unknown outcomes. It is long, because each trial may lose a message.
 const UNKNOWN: Backoff = (Duration::from_secs(60), Duration::from_secs(3_600));
 /// Consecutive unknown outcomes that trip a kind's own breaker, if other kinds succeed.
 const KIND_UNKNOWN_MAX: u32 = 3;
@@ -16,7 +16,7 @@ const KINDS_MAX: usize = 100;
 pub(super) struct Kind {
     name: String,
     unknown_in_a_row: u32,
-    /// Another kind has succeeded since, so the destination is not at fault.
+    /// Another kind has succeeded since this kind began to fail, so the destination is not at fault.
     others_succeed: bool,
     pub(super) breaker: CircuitBreaker,
 }

@@ -1,7 +1,7 @@
 //! An epoch is a period in which the wall clock has not jumped. It is stored, so that it survives a restart within one boot.
 //!
-//! A row inserted in this epoch got its deadline from the same clock. Its time left is therefore right even if the clock is wrong, and
-//! it need not wait for a trusted clock.
+//! A row inserted in this epoch got its deadline from the same clock. The time until that deadline is therefore right even if the clock is
+//! wrong, so the message need not wait for a trusted clock.
 
 use std::time::{Duration, Instant};
 
@@ -69,8 +69,8 @@ impl Epoch {
         (now.ms - clock::uptime_ms(mono) - self.offset_ms).abs() > JUMP_MS
     }
 
-    /// Whether a due message may be sent although the clock is not trusted. Never advertising, which depends on the time of day. In a
-    /// suspect epoch, only a message too short-lived to wait.
+    /// Whether a due message may be sent although the clock is not trusted. It must be transactional, unexpired and inserted in this epoch.
+    /// If the epoch `is_suspect`, its lifetime must also be at most [`SHORT_LIFE`].
     pub(super) fn vouches_for(&self, waiting: &Waiting, taken_at_ms: i64, now_ms: i64) -> bool {
         let message = &waiting.message;
         let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);

@@ -136,7 +136,7 @@ impl ToDispatcher {
         *self.trouble.lock().unwrap_or_else(PoisonError::into_inner) = why;
     }
 
-    /// Runs `work` in the next turn, and waits for the commit. `work` may run more than once. Its errors roll back only its own changes.
+    /// Runs `work` in the next turn, and waits for the commit. `work` may run more than once. If it fails, its changes are rolled back.
     pub fn write<T: Send + 'static>(
         &self,
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,

@@ -1,7 +1,7 @@
 //! Moves neutral messages to their route's fallback while their destination is down. `tests/model/failover.rs` checks the rules.
 //!
-//! A turn moves only as many messages as the other destination can start at once. The backlog therefore stays where it is, and returns
-//! to normal as soon as its own destination recovers.
+//! A turn moves only as many messages as the fallback can start at once. The backlog therefore stays at its own destination, which sends it
+//! after recovering.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -19,19 +19,19 @@ use crate::policy::{Verdict, consent, route};
 use crate::store::inbox::queue::failover::{ActiveFailover, QueuePosition, origin};
 use crate::store::inbox::{self, Waiting, opt_outs};
 
-/// Messages that one turn examines per direction.
+/// The most messages that one turn examines per `Direction`.
 const EXAMINED_MAX: usize = 256;
-/// Skipped messages are examined again after this time, plus [`RESCAN_PER_SKIPPED`] for each. This bounds the cost of a large backlog.
+/// Unmovable messages are examined again after this time, plus [`RESCAN_PER_SKIPPED`] per message, to bound the cost of a large backlog.
 const RESCAN_AFTER: Duration = Duration::from_secs(1);
 const RESCAN_PER_SKIPPED: Duration = Duration::from_millis(2);
 
-/// Holds only search positions, so it needs no rollback after a failed commit.
+/// Holds no message state, so it needs no rollback after a failed commit.
 pub(super) struct Failover {
     directions: Vec<Direction>,
     demand: FailoverDemand,
 }
 
-/// The destinations that are down and have no message left that their fallback could take. A shared outbox may have more.
+/// The destinations that are down and have no movable message left in the inbox. Relays claim more for them from shared outboxes.
 #[derive(Clone, Default)]
 pub(crate) struct FailoverDemand(Arc<Mutex<Vec<DestinationName>>>);
 
@@ -40,9 +40,9 @@ struct Direction {
     fallback: Fallback,
     from: usize,
     to: usize,
-    /// Applies only to messages that failed over and then found the fallback down too.
+    /// True from the fallback back to the route's destination. Only messages that have failed over move this way.
     is_return: bool,
-    /// By urgency: the last message that could not move.
+    /// For each urgency, the position of the last unmovable message. The next scan resumes after it.
     skipped: HashMap<i64, QueuePosition>,
     rescan_at: Option<Instant>,
     /// A message has moved during the current outage.
@@ -73,7 +73,7 @@ impl Failover {
         Self { directions: settings.fallbacks.iter().filter_map(both_directions).flatten().collect(), demand }
     }
 
-    /// Runs before the claims of a turn.
+    /// Moves messages away from destinations that are down. Runs before the turn's claims.
     pub(super) fn run(&mut self, planner: &Planner<'_>, plan: &mut Plan) -> rusqlite::Result<()> {
         let mut demand = Vec::new();
         for direction in &mut self.directions {
@@ -99,8 +99,8 @@ impl Failover {
 }
 
 impl Planner<'_> {
-    /// Replaces an outcome that would cost a message its chance at the other destination. While a vendor refuses everything with
-    /// status 503, the message must not use up its attempts there. An opt-out that the worker has found is left to the next claim.
+    /// Returns a `Postponed` outcome in place of one that would cost the message its chance at the other destination. Repeated 503 refusals
+    /// must not use up its attempts. An opt-out that the worker finds after a failover is left to the next claim.
     pub(super) fn spare_for_failover(
         &self,
         destination: &mut Destination,
@@ -182,7 +182,7 @@ impl Direction {
         let after = if self.is_return { Duration::ZERO } else { self.fallback.after };
         let is_down = from.down_since().is_some_and(|since| now.saturating_duration_since(since) >= after);
         self.has_moved &= is_down;
-        // A destination that is due for a trial message keeps its messages for this turn.
+        // If the destination that is down may send a trial message now, nothing moves in this turn.
         if is_down && !from.paused && free_slots(from, now) == 0 {
             free_slots(&destinations[self.to], now)
         } else {
@@ -190,7 +190,7 @@ impl Direction {
         }
     }
 
-    /// Returns true if it ran out of messages before the capacity was used.
+    /// Moves due messages until `capacity` of them wait at the other destination. Returns true if it ran out of messages first.
     fn move_messages(
         &mut self,
         planner: &Planner<'_>,
@@ -218,7 +218,7 @@ impl Direction {
                     Some(_) if !planner.requests.admits(turn, &waiting)? => {}
                     Some(rendered) => {
                         turn.fail_over(&waiting, to, &rendered)?;
-                        plan.more = true; // if the claim skips it, no outcome would start the next turn
+                        plan.more = true; // if the claim skips the message, no outcome will start the next turn
                         if !std::mem::replace(&mut self.has_moved, true) {
                             log::warn!(
                                 "{from} is down: neutral messages of the route {:?} go to {to}",
@@ -256,11 +256,11 @@ impl Direction {
             return Ok(None);
         }
         let Some((rendered, moved)) = planner.render_for(waiting, &to.name)? else { return Ok(None) };
-        // The opt-outs of its own destination follow a message, and may cover a channel that only the fallback would use.
+        // Opt-outs at the message's original destination still apply, and may cover a channel that only the fallback would use.
         let own = if self.is_return { &to.name } else { &message.destination };
         let is_opted_out_there = planner.opt_out(&moved)?.is_some()
             || planner.opt_out(&Message { destination: own.clone(), ..moved })?.is_some();
-        // If both destinations are opted out, the message moves, so that the claim skips it without waiting for the outage to end.
+        // If the recipient has opted out at both destinations, move the message anyway, so that it is SKIPPED before the outage ends.
         Ok((!is_opted_out_there || planner.opt_out(message)?.is_some()).then_some(rendered))
     }
 }

@@ -5,14 +5,14 @@ use std::time::Duration;
 
 /// Caps each wait, because the rare delivery report for an unfinished message is committed without a signal.
 const WAIT_MAX: Duration = Duration::from_secs(1);
-/// Half of the connections that each listener of the API accepts.
+/// Long polls may use half of the connections that an API listener accepts.
 const LONG_POLLS_MAX: usize = 16;
 
 #[derive(Default)]
 pub(crate) struct FeedSignal {
     state: Mutex<State>,
     changed: Condvar,
-    /// Cloned by each long poll.
+    /// Each long poll holds a clone, so the reference count tracks their number.
     long_polls: Arc<()>,
 }
 

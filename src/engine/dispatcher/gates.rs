@@ -57,7 +57,7 @@ struct Candidate<'a> {
     destination: &'a Destination,
     /// `None` unless the message comes from a shared outbox.
     lease_end: Option<Instant>,
-    /// See [`Claim::begin_before`]. Gates can only move it earlier.
+    /// See [`Claim::begin_before`]. Gates can only move this time earlier.
     begin_before: Option<Instant>,
     is_timed_by_arrival: bool,
 }
@@ -129,7 +129,7 @@ impl Planner<'_> {
     }
 }
 
-/// A source is suspended while its schema has drifted.
+/// Postpones the message while its source is suspended for schema drift.
 fn source_not_suspended(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
     planner
         .turn
@@ -137,7 +137,7 @@ fn source_not_suspended(planner: &Planner<'_>, candidate: &mut Candidate<'_>) ->
         .map(Decision::pass_unless)
 }
 
-/// After the lease has ended, the shared outbox may give the message to another agent.
+/// Postpones the message if the lease has ended, because the shared outbox may then give it to another agent.
 fn lease_is_valid(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
     if candidate.lease_end.is_none_or(|end| planner.mono < end) {
         return Ok(Decision::Pass);
@@ -147,7 +147,7 @@ fn lease_is_valid(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusql
     Ok(Decision::Postpone { until_ms: planner.now.ms + NO_LEASE_DELAY_MS, reason })
 }
 
-/// A cancellation that came too late for an earlier attempt still forbids this one.
+/// Applies a cancellation that arrived while an earlier attempt was in flight.
 fn not_cancelled_in_flight(
     planner: &Planner<'_>,
     candidate: &mut Candidate<'_>,
@@ -155,12 +155,12 @@ fn not_cancelled_in_flight(
     planner.turn.apply_late_cancel(candidate.waiting.id).map(Decision::pass_unless)
 }
 
-/// The outbox may have an unread request to cancel or reschedule the message.
+/// Blocks the message while its outbox may have an unread request to cancel or reschedule it.
 fn requests_were_read(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
     Ok(Decision::pass_unless(!planner.requests.admits(planner.turn, &candidate.waiting)?))
 }
 
-/// A message that may have been sent goes again only to a receiver that still deduplicates it.
+/// Lets a message in doubt pass only if the vendor would still deduplicate the request.
 fn not_in_doubt(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
     let (turn, id) = (planner.turn, candidate.waiting.id);
     match turn.doubt(id)? {
@@ -175,7 +175,7 @@ fn not_in_doubt(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlit
                 turn.stop_retries(id, Status::Pending, Some(&cause.to_string())).map(|()| Decision::Recorded)
             }
         },
-        // Only a release ends this doubt, so the message was requeued by some other path.
+        // A release would have ended this doubt, so the message was requeued without one. Hold it again.
         Some(Cause::Restore | Cause::Unrecorded) => {
             turn.hold(&[id], adopt::MAY_BE_SENT).map(|()| Decision::Recorded)
         }
@@ -188,8 +188,8 @@ fn copy_is_still_needed(planner: &Planner<'_>, candidate: &mut Candidate<'_>) ->
     Ok(reason.map_or(Decision::Pass, |reason| Decision::End(Status::Cancelled, reason)))
 }
 
-/// Renders a message that ingestion has not, such as the backlog of an earlier release. So no path can send an unrendered template or
-/// overlook an advertising mark.
+/// Renders a message that was not rendered at ingest, such as one queued by an earlier release. This ensures that no template is sent
+/// unrendered and no advertising mark is overlooked.
 fn can_be_rendered(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
     let (settings, waiting) = (planner.rules.policy.settings(), &mut candidate.waiting);
     if !render::is_needed(settings, &waiting.message, waiting.message_type) {
@@ -210,7 +210,7 @@ fn can_be_rendered(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusq
     }
 }
 
-/// An opt-out may cover only the fallback destination. The message then returns to its original one.
+/// Skips the message if its recipient has opted out. If the opt-out covers only the fallback, moves the message back instead.
 fn not_opted_out(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
     Ok(match planner.opt_out(&candidate.waiting.message)? {
         None => Decision::Pass,
@@ -219,7 +219,7 @@ fn not_opted_out(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqli
     })
 }
 
-/// The send time, the deadline, the hours for advertising, and the allowed recipients of a test environment.
+/// Checks the send time, the deadline, the hours for advertising, and the allowed recipients of a test environment.
 fn policy_allows_it_now(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
     candidate.is_timed_by_arrival = planner.is_timed_by_arrival(&candidate.waiting)?;
     Ok(

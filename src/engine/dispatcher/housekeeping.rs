@@ -15,7 +15,7 @@ const EXPIRED_MAX: u32 = 256;
 pub(super) struct Housekeeping {
     retention: RetentionSettings,
     event_retention: EventRetention,
-    /// Both clocks at the last committed run.
+    /// The monotonic and wall-clock times of the last committed run.
     last_run: Option<(Instant, Now)>,
 }
 
@@ -40,7 +40,7 @@ impl Housekeeping {
         self.last_run = Some((mono, now));
     }
 
-    /// Expires messages and deletes old data. `is_copy`: the inbox was restored or copied, and waits for `adopt`.
+    /// Expires messages and deletes old data. `is_copy` means that the inbox was restored or copied, and waits for `adopt`.
     pub(super) fn expire(&self, planner: &Planner<'_>, is_copy: bool) -> rusqlite::Result<()> {
         let turn = planner.turn;
         turn.check_can_record()?;
@@ -63,7 +63,7 @@ impl Housekeeping {
     }
 }
 
-/// Also parks damaged rows that no claim would find.
+/// Records the active failovers, and parks damaged rows that no claim would find.
 pub(super) fn check_destinations(turn: &Turn<'_>, failover: &Failover, plan: &Plan) -> rusqlite::Result<()> {
     turn.show_failovers(&failover.active(&plan.destinations))?;
     plan.destinations.iter().filter(|_| plan.may_send).try_for_each(|one| turn.park_unreachable(&one.name))

@@ -64,7 +64,7 @@ pub enum Job {
 pub struct Workers {
     /// The adapter.
     pub vendor: Arc<dyn Vendor>,
-    /// Dropping the sender stops the workers.
+    /// The job queue. Dropping this sender stops the workers.
     pub jobs: Option<Sender<Job>>,
 }
 
@@ -93,7 +93,6 @@ pub struct Dispatcher {
     state_dir: PathBuf,
     /// False in a command that runs without workers.
     sends: bool,
-    /// Wakes the relays to write status changes back.
     wakers: Wakers,
     stopping: bool,
     trouble: Option<Trouble>,
@@ -104,7 +103,7 @@ pub struct Dispatcher {
 }
 
 impl Dispatcher {
-    /// Recovers the inbox: messages that were in flight at the last stop become ERROR. Without `sends`, no requests are made.
+    /// Recovers the inbox: messages that were in flight at the last stop become ERROR. If `sends` is false, no requests are made.
     pub fn start(
         mut inbox: Inbox,
         settings: &Settings,
@@ -136,7 +135,7 @@ impl Dispatcher {
                 .map(|settings| Destination::new(settings, closed.contains(&settings.name), mono))
                 .collect(),
             stored_states: vec![DestinationState::default(); workers.len()],
-            // Expired leases: a shared outbox sends nothing until its relay has reached it.
+            // Leases start expired, so that nothing from a shared outbox is sent until its relay has reached the database.
             leases: shared
                 .into_iter()
                 .map(|source| SourcePermission { source, until: mono, agents: 1 })

@@ -1,8 +1,8 @@
 //! Keeps the opt-out index in `inbox.db` up to date with `suppress` in `outbox.db`.
 //!
-//! A thread that needs a current index calls [`ToDispatcher::sync_opt_outs`]. It reads and parses the changes itself, and the
-//! dispatcher writes them in batches. If the change log does not continue from the index's cursor, a file was restored: both lists
-//! then become their union, and nothing is removed.
+//! A thread that needs a current index calls [`ToDispatcher::sync_opt_outs`]. That thread reads and parses the changes, and the dispatcher
+//! writes them in batches. If the change log does not continue from the index's cursor, one of the files was restored. The index and
+//! `suppress` then both become their union, and nothing is removed.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -22,7 +22,7 @@ use crate::store::inbox::{Inbox, opt_outs as index};
 use crate::store::outbox::opt_outs::OptOutList;
 use crate::store::outbox::suppress::{log as change_log, rows, search};
 
-/// Why the index is not known to be current. No request starts until it is.
+/// Why the index could not be brought up to date. No request starts until a sync succeeds.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SyncError {
     #[error(transparent)]
@@ -35,12 +35,11 @@ pub(crate) enum SyncError {
 
 type Commit<'a> = &'a mut dyn FnMut(Update) -> Result<(), WriteError>;
 
-/// Shared by all threads of an agent. The running dispatcher never takes its locks, because their holders wait for it.
+/// Shared by all threads of an agent. The running dispatcher must not wait for `state`, whose holder may be waiting for a commit.
 pub(crate) struct OptOutSync {
     pub(crate) region: Region,
     list: Arc<OptOutList>,
     inbox_path: PathBuf,
-    /// Held for the duration of a sync.
     state: Mutex<State>,
 }
 
@@ -62,7 +61,7 @@ impl ToDispatcher {
         self.opt_outs.sync(&mut |update| self.write(move |turn| turn.update_opt_outs(&update)))
     }
 
-    /// The current opt-outs of a message's recipient. Returns none if the list is unchanged since the message was `cleared_at`.
+    /// Returns the recipient's current opt-outs, or an empty list if the log is still at `cleared_at`, where the claim checked them.
     pub(crate) fn recheck_opt_outs(
         &self,
         message: &Message,
@@ -72,7 +71,7 @@ impl ToDispatcher {
         if cleared_at == Some(sync.list.head()?.position) {
             return Ok(Vec::new());
         }
-        // The lookup shares the lock with the sync: a later sync may have applied only the DELETE of a DELETE and INSERT.
+        // Keep the lock while reading the index. Otherwise another sync could have applied only the DELETE of a DELETE and INSERT pair.
         let mut state = lock(&sync.state);
         sync.sync_locked(&mut state, &mut |update| self.write(move |turn| turn.update_opt_outs(&update)))?;
         Ok(index::of_recipient(&sync.readers(&mut state)?.inbox, message, sync.region)?)
@@ -94,19 +93,19 @@ impl OptOutSync {
         sync
     }
 
-    /// Closes the read-only connections, which would leave the WAL files behind if they were the last ones.
+    /// Closes the read-only connections. If they were the last to close, SQLite would leave the WAL files behind.
     pub(super) fn close(&self) {
         self.list.close();
         if let Ok(mut state) = self.state.try_lock() {
             *state = State::default();
         }
-        // Closing a writable connection removes the WAL, which would corrupt a backup that is copied over the file.
+        // Open and close a writable connection to remove the WAL. A leftover WAL would corrupt a backup that is copied over the file.
         if self.list.check_place().is_ok() {
             let _ = OUTBOX.open(self.path(), Use::Application);
         }
     }
 
-    /// Deletes log entries that the index contains.
+    /// Deletes the log entries that have been applied to the index.
     pub(crate) fn trim_log(&self) -> Result<(), DbError> {
         let failed = |error| DbError::new(self.path(), error);
         let cursor = match &*lock(&self.state) {
@@ -156,7 +155,7 @@ impl OptOutSync {
         let regions = self.remember_regions(readers, commit)?;
         state.synced = Some(match head.has_log {
             true => self.follow_log(readers, &regions, commit)?,
-            // The index still becomes the union. `suppress` follows when the lock is released.
+            // `outbox.db` is locked and has no log yet. Add its opt-outs to the index now; a later sync merges the other way.
             false => index_all(&readers.outbox, head.position, &regions, commit)?,
         });
         Ok(())
@@ -174,7 +173,7 @@ impl OptOutSync {
         install().map_err(|error| DbError::new(self.path(), error))
     }
 
-    /// Records the regions in both files, so that either one is enough to rebuild the index. Returns all of them.
+    /// Records the regions for parsing phone numbers in both databases, so that either can rebuild the index. Returns all the regions.
     fn remember_regions(&self, readers: &Readers, commit: Commit<'_>) -> Result<Vec<Region>, SyncError> {
         let all = search::regions(&readers.outbox, Some(&readers.inbox), self.region)?;
         let lacks_some =
@@ -211,7 +210,7 @@ impl OptOutSync {
         }
     }
 
-    /// Merges both lists into their union. Concurrent changes by applications are in the log after the returned position.
+    /// Makes both `suppress` and the index their union. Returns a log position that precedes any change made during the merge.
     fn merge(
         &self,
         readers: &Readers,

@@ -55,7 +55,7 @@ pub(super) fn next_status(
     }
 }
 
-/// Fits the retry of a message in doubt into its idempotency window, or gives up.
+/// Fits the retry of a message in doubt into its idempotency window. Returns ERROR if no retry is safe or the vendor refused.
 pub(super) fn within_window(
     retry: NextStatus,
     outcome: &Outcome,

@@ -1,24 +1,25 @@
-//! After a start or a freeze, blocks sending until the relays have read `pause --all-servers`. Local messages need no lease, so nothing
-//! else would stop them. The wait is bounded, because they must be sent even while the shared database is down.
+//! After a start or a freeze of the process, blocks sending until the relays have checked the shared outboxes for `pause --all-servers`.
+//! Messages from local outboxes need no lease, so nothing else would stop them. The wait is bounded, because those messages must be sent
+//! even while the shared database is down.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// As long as `pause --all-servers` waits for confirmations.
+/// Equals the time for which `pause --all-servers` waits for confirmations.
 const READ_VALID_FOR: Duration = Duration::from_secs(2);
 /// Enough for a relay to notice a broken connection and to retry.
 const WAIT_MAX: Duration = Duration::from_secs(3);
-/// A running dispatcher has a turn every second.
+/// A longer gap between turns counts as a freeze. Normally there is a turn every second.
 const FROZEN_AFTER: Duration = Duration::from_secs(3);
 pub(super) const RECHECK: Duration = Duration::from_millis(50);
 
-/// When each relay began its last complete read.
+/// For each source, when its relay began the last complete read of the pauses.
 #[derive(Clone, Default)]
 pub(crate) struct PauseReads(Arc<Mutex<HashMap<String, Instant>>>);
 
 impl PauseReads {
-    /// The pauses must be durable in the inbox by now.
+    /// Call this only once the pauses that were read are durable in the inbox.
     pub(crate) fn report(&self, source: &str, began: Instant) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(source.to_owned(), began);
     }
@@ -30,7 +31,7 @@ impl PauseReads {
 }
 
 pub(super) struct PauseGate {
-    /// Each shared source, and the end of the wait for it.
+    /// For each shared source, when to stop waiting for a read. `None` while its last read is recent.
     deadlines: Vec<(String, Option<Instant>)>,
     last_turn: Instant,
     was_late: bool,
@@ -47,9 +48,8 @@ impl PauseGate {
         }
     }
 
-    /// Called in each turn, before the claims.
     pub(super) fn update(&mut self, reads: &PauseReads, now: Instant) {
-        // A series of slow turns counts once, so that it cannot keep the gate closed.
+        // A series of slow turns counts as one freeze, so that it cannot keep the gate closed.
         let is_late = now > self.last_turn + FROZEN_AFTER;
         let was_frozen = !std::mem::replace(&mut self.was_late, is_late) && is_late;
         for (source, deadline) in &mut self.deadlines {

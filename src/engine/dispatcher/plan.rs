@@ -19,7 +19,7 @@ use crate::store::db;
 use crate::store::inbox::queue::limits::Limiter;
 use crate::store::inbox::{DestinationState, Turn, Waiting};
 
-/// Limit per turn and destination. It includes postponed messages, which also take time to check.
+/// The most messages that a turn checks per destination, including those that it postpones.
 const CHECKED_MAX: usize = 256;
 /// A turn that takes longer is followed by the next one at once.
 const SLOW_TURN: Duration = Duration::from_millis(5);
@@ -30,7 +30,6 @@ pub(super) struct Plan {
     pub(super) stored_states: Vec<DestinationState>,
     pub(super) leases: Vec<SourcePermission>,
     pub(super) claims: Vec<Claim>,
-    /// Probes, fetches and lookups, by destination index.
     pub(super) jobs: Vec<(usize, Job)>,
     /// Work is left, so the next turn starts at once.
     pub(super) more: bool,
@@ -42,7 +41,8 @@ pub(super) struct Plan {
 pub(super) struct Claim {
     pub(super) destination: usize,
     pub(super) waiting: Waiting,
-    /// The end of the lease from its shared outbox, the end of its idempotency window, or its deadline.
+    /// The request must start before this time: the earliest of the lease's end, the idempotency window's end and, if
+    /// `is_timed_by_arrival`, the message's deadline.
     pub(super) begin_before: Option<Instant>,
     /// Sent although the clock is not trusted: see [`Epoch::vouches_for`].
     pub(super) is_timed_by_arrival: bool,
@@ -50,7 +50,6 @@ pub(super) struct Claim {
     pub(super) cleared_at: Option<LogPosition>,
 }
 
-/// The read-only context of a turn.
 pub(super) struct Planner<'a> {
     pub(super) turn: &'a Turn<'a>,
     pub(super) rules: &'a Rules,
@@ -77,7 +76,6 @@ impl<'a> Planner<'a> {
         Self { turn, rules, workers, health, requests, epoch, limiter, region: opt_outs.region, now, mono }
     }
 
-    /// An error fails the whole turn.
     pub(super) fn apply(&self, event: &mut Event, plan: &mut Plan) -> rusqlite::Result<()> {
         match event {
             Event::Finished(done) => self.finish(done, plan),
@@ -214,7 +212,7 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// Runs a write that is repeated later anyway. If only this write fails, the failure is reported and the turn continues.
+    /// Runs a write that will be repeated later anyway. An error is only reported, unless it concerns the whole database.
     pub(super) fn attempt<T>(
         &self,
         what: &str,

@@ -1,4 +1,4 @@
-//! The first commit of an agent, which settles what the previous one left unfinished.
+//! The first commit after a start, which cleans up what the previous run left unfinished.
 
 use crate::base::{clock, systemd};
 use crate::config::Settings;
@@ -6,7 +6,6 @@ use crate::policy::{Policy, idempotency};
 use crate::store::inbox::Inbox;
 
 pub(super) struct Recovered {
-    /// The number of messages that were in flight.
     pub(super) lost: usize,
     /// The destinations that were CLOSED.
     pub(super) closed: Vec<String>,
@@ -14,7 +13,6 @@ pub(super) struct Recovered {
     pub(super) shared: Vec<String>,
 }
 
-/// Recovers in-flight messages, resets delays, and handles renamed or removed destinations.
 pub(super) fn clean_up(
     inbox: &mut Inbox,
     settings: &Settings,

@@ -9,7 +9,7 @@ use crate::base::clock;
 use crate::store::inbox::{Turn, Waiting};
 use crate::store::outbox::waker::Waker;
 
-/// A read older than this admits nothing: the relay may be stuck.
+/// An older read lets no scheduled message pass, because the relay may be stuck.
 const READ_VALID_FOR: Duration = Duration::from_secs(5);
 /// At the start, a locked outbox delays unscheduled messages by about this many milliseconds.
 const START_TIMEOUT_MS: u32 = 1_000;
@@ -28,7 +28,7 @@ struct SourceGate {
 /// What a relay knows about the requests in its outbox.
 #[derive(Clone, Copy)]
 pub(crate) enum RequestProgress {
-    /// Requests were made while the agent was down. Even unscheduled messages wait for them, up to this inbox row.
+    /// The relay is applying requests from before the start. Even unscheduled messages wait, if their row is at most `last_row`.
     CatchingUp {
         last_row: i64,
     },
@@ -65,7 +65,7 @@ impl RequestGate {
         unblock().inspect_err(|_| self.with(source, |gate| gate.has_blocked_messages = true))
     }
 
-    /// Before the first turn: lets these relays find out whether requests were made during the downtime.
+    /// Waits briefly, before the first turn, until each source's relay has reported whether requests were made while the agent was down.
     pub(crate) fn wait_for_first_reports(&self, sources: &[String]) {
         for _ in 0..START_TIMEOUT_MS {
             if sources.iter().all(|source| self.progress(source).is_some()) {
@@ -99,14 +99,14 @@ impl RequestGate {
 }
 
 impl SourceGate {
-    /// `due_ms` is `None` for an unscheduled message.
+    /// Whether the message in `row` may be claimed. `due_ms` is `None` if it is unscheduled.
     fn is_open_for(&self, row: i64, due_ms: Option<i64>) -> bool {
         match (self.progress, due_ms) {
             (Some(RequestProgress::CatchingUp { last_row }), None) => row > last_row,
             (_, None) => true,
             (Some(RequestProgress::Read { wall_ms, mono }), Some(due_ms)) => {
                 let age = clock::mono().saturating_duration_since(mono);
-                // The two times differ if the clock was set since the read.
+                // The two estimates of the read's time differ if the clock was set since then. Use the earlier one.
                 age < READ_VALID_FOR && due_ms <= wall_ms.min(clock::wall_ms() - clock::ms(age))
             }
             (_, Some(_)) => false,

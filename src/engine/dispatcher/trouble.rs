@@ -9,12 +9,11 @@ use crate::store::inbox::Inbox;
 
 const RETRY: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(5));
 
-/// Exists after a failed commit, and at startup, because the previous agent may have died during a commit.
+/// The state of recovery from a failed commit. It also exists at startup, because the previous run may have died during a commit.
 pub(super) struct Trouble {
     /// `None` at startup, before any failure.
     pub(super) why: Option<String>,
     uncertain: Option<UncertainCommit>,
-    /// Outcomes that are still to be written.
     pub(super) kept: Vec<Event>,
     pause: Duration,
     pub(super) next_try: Instant,
@@ -65,8 +64,8 @@ impl Dispatcher {
         }
     }
 
-    /// Reopens the file, whose turn number shows whether the failed commit took effect. If so, its claims are undone, because no worker
-    /// received them. Writing its outcomes again is harmless.
+    /// Reopens `inbox.db`, whose turn number shows whether the failed commit took effect. If so, undoes that turn's claims, because no
+    /// worker received them. Writing the turn's outcomes again is harmless.
     pub(super) fn recover(&mut self) -> Result<(), String> {
         let path = self.inbox.path().to_owned();
         self.inbox.check_place().map_err(|why| DbError::unusable(&path, why).to_string())?;

@@ -73,7 +73,7 @@ impl Dispatcher {
 
     /// Writes the events and the next claims in one transaction. Changes to memory go into `plan`, which takes effect after the commit.
     fn try_turn(&mut self, plan: &mut Plan, arrived: &mut [Event], mono: Instant) -> rusqlite::Result<()> {
-        // Read together: recovery may have waited for a lock since `mono`.
+        // Read both clocks afresh, because recovery may have waited for a lock since `mono` was read.
         let (now, read_at) = (clock::now(), clock::mono());
         let (is_first, is_housekeeping) = (self.housekeeping.has_never_run(), self.housekeeping.is_due(mono));
         let turn = self.inbox.begin(now.ms, &self.rules.policy.day(now.ms))?;
@@ -115,7 +115,7 @@ impl Dispatcher {
         Ok(())
     }
 
-    /// The turn is durable: every claimed message has its SENDING row on disk.
+    /// Applies the plan, replies and hands out jobs. By now, every claimed message has its SENDING row on disk.
     fn committed(&mut self, plan: Plan, arrived: Vec<Event>, mono: Instant) {
         if self.trouble.take().is_some_and(|trouble| trouble.why.is_some()) {
             self.handle.set_trouble(None);

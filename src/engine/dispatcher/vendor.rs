@@ -29,7 +29,6 @@ impl Planner<'_> {
         Ok(())
     }
 
-    /// Applies the signals from this turn's writes, before any claim.
     pub(super) fn apply_signals(&self, plan: &mut Plan) -> rusqlite::Result<()> {
         for (name, signal) in self.turn.take_signals() {
             match (signal, plan.destinations.iter_mut().find(|one| one.name == name)) {
@@ -143,7 +142,6 @@ impl Planner<'_> {
         Ok(None)
     }
 
-    /// Settles a message if the lookup was conclusive.
     pub(super) fn looked_up(
         &self,
         destination: &mut Destination,

@@ -20,15 +20,15 @@ const REFRESH: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub(super) struct DriftState {
     is_suspended: bool,
-    /// A suspension has discarded the rows that were still to be marked PUBLISHED.
+    /// A suspension has cleared `Link::taken`, so a shared outbox must be reconciled again.
     pub(super) has_dropped_claims: bool,
     next_refresh: Option<Instant>,
-    /// Drift that does not stop sending.
+    /// The warning about drift that does not stop sending.
     pub(super) notice: Option<String>,
 }
 
 impl Link {
-    /// Suspends the source and fails while its schema has drifted.
+    /// Checks the outbox for schema drift. If the drift stops sending, suspends the source and returns an error.
     pub(super) fn check_schema(&mut self) -> Result<(), LookError> {
         let drift = self.outbox.drift().map_err(|error| error.source_reason())?;
         let now = clock::mono();
@@ -54,9 +54,9 @@ impl Link {
         Ok(())
     }
 
-    /// Ends a suspension. Called once the requests are applied, because one of them may cancel a queued message.
+    /// Ends the source's suspension. Call this after applying the outbox's requests, because one of them may cancel a queued message.
     pub(super) fn resume_after_repair(&mut self) -> Result<(), String> {
-        // A message in flight can still return to the queue.
+        // Wait for messages in flight, because they can still return to the queue.
         if !self.drift.is_suspended
             || inbox::is_sending_from(&self.inbox, &self.source.name).map_err(inbox_failed)?
         {
@@ -87,7 +87,7 @@ impl Link {
         for record @ Record { id, message, .. } in records.iter().filter(|record| !record.wiped) {
             let former = former_options(&self.inbox, *id).map_err(inbox_failed)?;
             match row_of(&message.dedup_key) {
-                // The original's row is finished, so the application or retention may delete it at any time.
+                // A copy has no row of its own, and its original's finished row may be deleted at any time.
                 None if record.is_copy() => {}
                 None if original_key(&message.dedup_key).and_then(row_of).is_some() => {}
                 None => held.push((*id, "its row was deleted")),
@@ -106,7 +106,7 @@ impl Link {
         })
     }
 
-    /// The inbox will hold this message as a key conflict.
+    /// Turns a changed row into a new message, which the inbox will hold as a key conflict.
     fn correction(&self, row: &Row) -> Arrival {
         let mut message = row.message.clone();
         route::assign(&mut message, &self.context.intake.routes);
@@ -116,12 +116,12 @@ impl Link {
 }
 
 fn original_key(key: &str) -> Option<&str> {
-    // A conflict in PostgreSQL has a row of its own, and another kind of suffix.
+    // Only a fingerprint suffix counts. A key conflict in PostgreSQL has a different suffix, and a row of its own.
     let conflict = key.rsplit_once('#').filter(|(_, suffix)| fingerprint::of_wiped("", suffix).is_some());
     conflict.map(|(original, _)| original)
 }
 
-/// Ignores values that the agent itself has replaced.
+/// Whether the row's time, destination, expiry and class match the queued message. Earlier times and destinations (`known`) also match.
 fn has_same_options(row: &Message, queued: &Message, mut known: Vec<Options>) -> bool {
     known.push(Options { not_before_ms: queued.not_before_ms, destination: queued.destination.to_string() });
     let is_row_immediate = row.not_before_ms <= row.created_at_ms;

@@ -17,9 +17,9 @@ const DELETE_EVERY: Duration = Duration::from_secs(3_600);
 pub(super) struct Updates {
     pub(super) taken: Vec<Taken>,
     changes: Vec<StatusChange>,
-    /// The outbox's cursor afterwards.
+    /// The outbox's cursor once `changes` are written.
     pub(super) last_change: i64,
-    /// The maximum number of changes, and of claims.
+    /// The most changes to write, and the most rows to claim, in one exchange.
     limit: u32,
 }
 
@@ -71,7 +71,6 @@ impl Link {
         Ok(rows)
     }
 
-    /// Returns how long to wait before the next round.
     pub(super) fn finish_round(&mut self, is_idle: bool) -> Result<Option<Duration>, String> {
         if is_idle {
             self.delete_old_rows()?;
@@ -86,13 +85,12 @@ impl Link {
         let ids: Vec<&MessageId> = self.taken.iter().map(|taken| &taken.message_id).collect();
         let mut changes = inbox::last_changes_of(&self.inbox, last_change, &ids)?;
         changes.extend(inbox::changes_after(&self.inbox, &self.source.name, last_change, limit)?);
-        // A damaged number would move the outbox's cursor past all future changes.
+        // A corrupt change number would move the outbox's cursor past all future changes.
         let latest = inbox::last_change(&self.inbox)?;
         changes.retain(|change| change.change <= latest);
         Ok(changes)
     }
 
-    /// The time until the next write-back is due.
     pub(super) fn wait_for_changes(&mut self, last_change: i64) -> Duration {
         let now = clock::mono();
         // A different cursor means that the outbox was replaced by an older copy.
@@ -106,7 +104,7 @@ impl Link {
         CHANGES_WAIT.saturating_sub(now.saturating_duration_since(since))
     }
 
-    /// Deletes one batch of the rows whose messages retention has removed from the inbox.
+    /// Deletes one batch of outbox rows whose messages are no longer retained in the inbox.
     fn delete_old_rows(&mut self) -> Result<(), String> {
         let now = clock::mono();
         if self.next_delete <= now {

@@ -23,7 +23,7 @@ pub struct Intake {
     pub vendors: Vec<(String, Arc<dyn Vendor>)>,
     /// The sending rules.
     pub policy: Arc<Policy>,
-    /// The opt-out list.
+    /// Never read by the engine. Kept for callers of earlier releases.
     pub opt_outs: Arc<OptOutList>,
 }
 
@@ -45,7 +45,7 @@ impl Intake {
                 (InitialStatus::Park(reason), None)
             });
         let initial = match (row.place, initial) {
-            // The inbox may not know the key, if the application deleted the first row before it was ingested.
+            // Hold it here, because the inbox sees no conflict if the application deleted the first row before it was ingested.
             (Place::Conflict(_), InitialStatus::Wait) => InitialStatus::Hold(
                 ReasonCode::OtherContent.with("its dedup_key was used before, with other content"),
             ),
@@ -87,7 +87,8 @@ impl Intake {
         }
     }
 
-    /// The channels are unknown and SKIPPED is final, so opt-outs of a single channel are left to the claim after a release.
+    /// Parks or skips a message that cannot be rendered. Its channels are unknown and SKIPPED is final, so only opt-outs of all channels
+    /// count here. The claim checks the others if the message is released.
     fn status_of_invalid(&self, message: &Message, unfit: Unfit, opt_outs: &[OptOut]) -> InitialStatus {
         let certain: Vec<OptOut> =
             opt_outs.iter().filter(|opt_out| opt_out.covers_all_channels()).cloned().collect();

@@ -1,4 +1,4 @@
-//! The round of an outbox that belongs to this agent alone.
+//! One round of the relay, for an outbox that belongs to this agent alone.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ impl Link {
         let look = self.look_and_answer(|_, _| true)?;
         self.restore_keys()?;
         if self.source.name == outbox::OWN {
-            // The commit that woke this relay may be an opt-out. A failure is reported when a message depends on the index.
+            // The commit that woke this relay may have added an opt-out. A failed sync is reported later, when a message needs the index.
             let _ = self.context.dispatcher.sync_opt_outs();
         }
         let claims = !stopping && self.can_claim(&look);
@@ -38,7 +38,7 @@ impl Link {
         self.finish_round(is_idle)
     }
 
-    /// Once, before the first claim: recovers from an outbox file the keys that release 0.1.0 could not read.
+    /// Copies to the inbox the deduplication keys that release 0.1.0 could not read from the outbox. Runs once, before the first claim.
     fn restore_keys(&mut self) -> Result<(), String> {
         if self.has_restored_keys {
             return Ok(());

@@ -1,7 +1,7 @@
 //! Ingests messages from an outbox and writes status changes back, with one thread per outbox.
 //!
-//! A crash loses nothing, because the outbox itself records which rows are ingested and which changes are written back. `local.rs` has the
-//! round for an outbox file, and `shared/` the round for a shared outbox.
+//! A crash loses nothing, because the outbox itself records which rows are ingested and which changes are written back. A *round* is one
+//! pass of the relay's loop: see `local.rs` for an outbox file, and `shared/` for a shared outbox.
 
 mod drift;
 mod exchange;
@@ -39,13 +39,13 @@ pub struct RelayContext {
     pub intake: Intake,
     /// Writes to the inbox.
     pub dispatcher: ToDispatcher,
-    /// Checked for free disk space.
+    /// The state directory. No rows are claimed while its disk is nearly full.
     pub state_dir: PathBuf,
     /// How long a finished message keeps its text.
     pub wiped_after: Duration,
     /// Poll interval when nothing wakes the relay.
     pub poll: Duration,
-    /// The prefetch size of each destination. Further messages stay in the shared outbox.
+    /// For each destination, how many messages to claim from a shared outbox ahead of the workers.
     pub enough: Vec<(String, u32)>,
 }
 
@@ -55,7 +55,6 @@ pub struct Relay {
     membership: Option<Membership>,
 }
 
-/// The connection between one outbox and the inbox.
 struct Link {
     source: Source,
     outbox: Box<dyn Outbox>,
@@ -67,7 +66,7 @@ struct Link {
     /// A warning for `onceward status` that does not stop the source.
     notice: Option<String>,
     changes_wait_since: Option<Instant>,
-    /// The last change written back, and when no newer one existed. `None` if more may be pending.
+    /// The number of the last change written back, and the time when it was known to be the latest. `None` if more may be pending.
     up_to_date: Option<(i64, Instant)>,
     reported: Option<(SourceCondition, Option<String>)>,
     /// False if writing `reported` to the inbox failed and must be retried.
@@ -79,7 +78,7 @@ struct Link {
 }
 
 impl Relay {
-    /// `inbox` is a read-only connection. `waker` must be the one that `outbox` waits on.
+    /// Creates a relay. `inbox` is a read-only connection. `waker` must be the one that `outbox` waits on.
     pub fn new(
         source: Source,
         outbox: Box<dyn Outbox>,

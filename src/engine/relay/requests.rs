@@ -31,7 +31,7 @@ impl From<LookError> for String {
 }
 
 impl Link {
-    /// Polls the outbox and answers its requests. After a failure, its scheduled messages wait.
+    /// Polls the outbox and, if `may_answer` agrees, answers its requests. After a failure, the source's scheduled messages wait.
     pub(super) fn look_and_answer(
         &mut self,
         may_answer: impl FnOnce(&mut Self, &Look) -> bool,
@@ -64,7 +64,7 @@ impl Link {
         let is_complete = requests.len() < BATCH as usize;
         let mut answers = self.write(move |turn| turn.apply_requests(&source, &requests))?;
         let _ = kill::point("relay-before-answers");
-        // These stay unanswered, so that they are read again with the rows that they still have to cover.
+        // A request whose row is not ingested yet stays unanswered, so that it is read again with that row.
         answers.retain(|answer| !answer.request.awaits_ingestion);
         let written = self.write_back(&answers, answers.iter().map(|answer| &answer.request.dedup_key))?;
         if is_complete {
@@ -76,8 +76,8 @@ impl Link {
         Ok(())
     }
 
-    /// A cancellation and its replacement can be committed after this round has read the requests, and before its claim. `same_text` would
-    /// then hold the replacement as a repeat. The next round writes the answers.
+    /// Applies requests again just before ingesting. An application may have cancelled a message and inserted a replacement since this
+    /// round read the requests, and the `same_text` limit would hold the replacement as a repeat. The next round writes the answers.
     pub(super) fn apply_requests_before_replacements(&mut self) -> Result<(), String> {
         if self.context.intake.policy.settings().limits.same_text.is_none() {
             return Ok(());

@@ -27,7 +27,6 @@ impl Link {
         self.show(SourceCondition::Trouble, Some(trouble.to_owned()));
     }
 
-    /// Logs and stores the source's state, if it has changed.
     fn show(&mut self, state: SourceCondition, reason: Option<String>) {
         let new = Some((state, reason.clone()));
         let before = std::mem::replace(&mut self.reported, new.clone());

@@ -9,8 +9,8 @@ use crate::model::message::Message;
 use crate::model::reports::{LookedUp, LookupQuery};
 
 impl Fetcher {
-    /// Looks up the message's id, then its related ids unless that was conclusive. Returns a lookup rule's verdict on the message itself,
-    /// which the caller must apply.
+    /// Looks up the message by its id and, if that does not settle it, by the ids of its originals and copies. If a `lookup` rule in the
+    /// settings gave a verdict on the message's own id, returns the verdict for the caller to apply.
     pub(crate) fn look_up(
         &self,
         queries: &dyn Queries,
@@ -37,7 +37,7 @@ impl Fetcher {
         Ok(if let Found::ByRule(verdict) = found { Some(verdict) } else { None })
     }
 
-    /// One lookup. Stores all that it finds, except the verdict of a rule.
+    /// Makes one lookup and stores the result, unless it is `Found::ByRule`.
     fn find(
         &self,
         queries: &dyn Queries,

@@ -33,7 +33,7 @@ pub struct Worker {
     pub dispatcher: ToDispatcher,
     /// The rules for the final check.
     pub policy: Arc<Policy>,
-    /// The opt-out list.
+    /// Never read by the engine. Kept for callers of earlier releases.
     pub opt_outs: Arc<OptOutList>,
     /// Runs polls and lookups.
     pub reports: Arc<Fetcher>,
@@ -115,7 +115,7 @@ impl Worker {
         let now = clock::now();
         match self.policy.judge(message, Stage::Request, now) {
             Verdict::Go(begin_before_ms) => Ok(begin_before_ms),
-            Verdict::Wait { .. } if sending.is_timed_by_arrival => Ok(None), // the job has its deadline
+            Verdict::Wait { .. } if sending.is_timed_by_arrival => Ok(None), // the job's `begin_before` enforces the deadline
             Verdict::Wait { reason, .. } => Err(not_sent(NotSentKind::Postponed, reason)),
             Verdict::Skip(reason) => Err(not_sent(NotSentKind::NotAllowed, reason)),
             Verdict::Expire(reason) => Err(not_sent(NotSentKind::Expired, reason)),

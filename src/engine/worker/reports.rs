@@ -20,7 +20,7 @@ const ITEMS_IN_A_TURN: usize = 50;
 /// Finds the [`Queries`] of a worker's adapter. The public [`Vendor`] trait does not include them.
 type QueriesOf = Box<dyn Fn(&Arc<dyn Vendor>) -> Arc<dyn Queries> + Send + Sync>;
 
-/// Polls and looks up for a destination. Its workers share one.
+/// Runs the polls and lookups of one destination. All of the destination's workers share it.
 pub struct Fetcher {
     destination: DestinationName,
     pub(super) queries_of: QueriesOf,
@@ -36,12 +36,12 @@ struct Timers {
     opt_outs: Timer,
 }
 
-/// When a poll is due again. None: at once.
+/// When a poll is next due. `None` means at once.
 #[derive(Default)]
 struct Timer(Option<Instant>);
 
 impl Timer {
-    /// Runs `poll` if it is enabled and due. It stays due if it fails, or returns true because there is more.
+    /// Runs `poll` if enabled and due. The timer stays due when `poll` fails or returns true (more to fetch).
     fn run(
         &mut self,
         every: Option<Duration>,
@@ -84,7 +84,7 @@ impl Fetcher {
         }
     }
 
-    /// Fetches one page of everything that is due. True if there may be more.
+    /// Runs each poll that is due, for one page. Returns true if there may be more to fetch.
     pub(super) fn fetch(&self, queries: &dyn Queries, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
         let (can, mut timers) =
             (&self.capabilities, self.timers.lock().unwrap_or_else(PoisonError::into_inner));
@@ -139,7 +139,7 @@ impl Fetcher {
         Ok(awaited.len() == rule.batch as usize)
     }
 
-    /// A failure at the vendor is stored instead of returned, so that it does not delay the reports.
+    /// Fetches one page of opt-outs. A vendor error is stored instead of returned, so that it does not delay the next poll for reports.
     fn fetch_opt_outs(&self, queries: &dyn Queries, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
         let cursor = self.write(dispatcher, |turn, name| turn.cursors(name))?.opt_out_cursor;
         let Page { items, cursor, more, .. } =

@@ -12,8 +12,9 @@ use crate::store::outbox::shared::ReportExchange;
 /// The sockets that this process holds for an account. Workers and `settle` lock it while they poll.
 type Reservation = Arc<Mutex<Vec<UnixDatagram>>>;
 
-/// Another agent on this machine would take reports that are ours. An abstract socket with the account's name keeps it out; the system
-/// frees it when the process ends. A second socket admits the agents that pass reports on through the same shared outboxes.
+/// Reserves the account by binding an abstract socket named after it, so that no other agent on this machine takes our reports. The system
+/// frees the socket when the process ends. A second socket is named after the shared outboxes too. An agent that finds that one taken may
+/// still poll, because both agents pass their reports on through those outboxes.
 pub(super) fn reserve(
     source: &dyn ReportSource,
     exchange: &ReportExchange,

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use super::{beside, place};
 
-/// `; held by pid 12 [sqlite3] (write lock)`, or empty if no other holder is visible.
+/// Describes the other processes that lock the database, as `; held by pid 12 [sqlite3] (write lock)`. Empty if none is visible.
 pub fn in_words(path: &Path) -> String {
     let list = std::fs::read_to_string("/proc/locks").unwrap_or_default();
     let mut holders = parse(&list, place(path), place(&beside(path, "-shm")));
@@ -27,7 +27,7 @@ pub fn of_folder(path: &Path) -> Option<String> {
     })
 }
 
-/// `pid 12 [sqlite3]`; the name only where this user may see it.
+/// Formats a process as `pid 12 [sqlite3]`. The name is omitted if this user cannot read it.
 fn process(pid: u32) -> String {
     let command = std::fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
     // A process chooses its own name, which must not inject line breaks.
@@ -37,7 +37,6 @@ fn process(pid: u32) -> String {
 
 type Id = Option<(u64, u64)>;
 
-/// Returns the pid and lock name of each holder.
 fn parse(list: &str, file: Id, shm: Id) -> Vec<(u32, &'static str)> {
     let mut holders = Vec::new();
     for line in list.lines() {
@@ -62,7 +61,7 @@ fn parse(list: &str, file: Id, shm: Id) -> Vec<(u32, &'static str)> {
     holders
 }
 
-/// `08:01:5678`: device in hexadecimal, inode.
+/// Parses an id such as `08:01:5678` (major and minor in hexadecimal, then the inode) into device and inode.
 fn file_id(text: &str) -> Option<(u64, u64)> {
     let mut parts = text.split(':');
     let mut hex = || u32::from_str_radix(parts.next()?, 16).ok();

@@ -49,7 +49,8 @@ pub(crate) const POSTGRES_INITIAL: &str = include_str!("migrations/postgres/0001
 /// Applies only to `outbox.db`, because applications' files have no opt-outs. Running it again repairs the triggers.
 pub(crate) const SUPPRESS_LOG: &str = include_str!("migrations/outbox/0003_suppress_log.sql");
 
-/// A key in `outbox_meta`: the file had lost triggers before it was migrated from version 1, and is served as it was then until its repair.
+/// A key in `outbox_meta`, set if the file had lost triggers before its migration from version 1. Until the file is repaired, the agent
+/// tolerates the same drift as in version 1.
 pub(crate) const INHERITED_DRIFT: &str = "inherited_drift";
 
 /// The shared outbox. The relay must keep working with every version. Agents since 0.2.0 stop at a version that they do not know, so
@@ -61,7 +62,6 @@ pub(crate) const POSTGRES: Migrations = Migrations(&[
     include_str!("migrations/postgres/0005_pauses_and_reports.sql"),
 ]);
 
-/// The SQL that leads to version 2, 3 and so on.
 pub(crate) struct Migrations(&'static [&'static str]);
 
 impl Migrations {
@@ -89,7 +89,7 @@ impl Migrations {
 
 /// A kind of SQLite database.
 pub(crate) struct Store {
-    /// Holds the version under the key `schema`. `PRAGMA user_version` belongs to the application.
+    /// The table that holds the version, under the key `schema`. `PRAGMA user_version` is left to the application.
     meta_table: &'static str,
     unmarked_version: Option<u32>,
     pub(crate) migrations: Migrations,
@@ -106,7 +106,7 @@ impl Store {
         Ok(connection)
     }
 
-    /// Like [`Self::version`], for a connection that is closed after an error.
+    /// Like [`Self::version`], but after an error, closing the connection leaves the file and its WAL untouched.
     pub(crate) fn check(&self, connection: &Connection, path: &Path) -> Result<u32, DbError> {
         self.version(connection).map_err(|error| {
             super::skip_checkpoint_on_close(connection);
@@ -137,10 +137,10 @@ impl Store {
         connection.execute(&sql, [self.migrations.latest()]).map(drop)
     }
 
-    /// The statements that lead from `version` to the latest one. Applied late, they never lower the stored version.
+    /// The SQL that migrates from `version` to the latest version. If run on a newer file, it does not lower the stored version.
     pub(crate) fn statements(&self, version: u32, has_opt_outs: bool) -> String {
         let mut statements = self.statements_between(version, self.migrations.latest(), has_opt_outs);
-        // Only `outbox.db` has opt-outs, and it is migrated without a command and therefore without a repair.
+        // Only `outbox.db` has opt-outs. It is migrated automatically and without a repair, so record whether it has lost triggers.
         if has_opt_outs && version == 1 {
             statements += &format!(
                 "INSERT OR IGNORE INTO outbox_meta (key, value) SELECT '{INHERITED_DRIFT}', 1 WHERE 4 > (SELECT count(*) FROM sqlite_schema\n  \

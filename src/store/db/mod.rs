@@ -44,7 +44,7 @@ pub enum DbError {
     /// The user lacks permission.
     #[error("{}: permission denied", .0.display())]
     NotPermitted(PathBuf),
-    /// Another process holds its lock.
+    /// Another process holds a lock on the database.
     #[error("{}: locked by another process{holder}", path.display())]
     Locked {
         /// The file.
@@ -52,7 +52,7 @@ pub enum DbError {
         /// `; held by pid 12 [sqlite3]`, if known.
         holder: String,
     },
-    /// Damaged, from another version, or not ours.
+    /// The file is damaged, has an unsupported version, or is not an Onceward database.
     #[error("{}: {reason}", path.display())]
     Unusable {
         /// The file.
@@ -240,7 +240,7 @@ pub(crate) fn skip_checkpoint_on_close(connection: &Connection) {
     let _ = connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true);
 }
 
-/// One part of `schema.sql`.
+/// The section of `schema.sql` that follows `-- part: ` and the given name.
 pub fn schema(part: &str) -> &'static str {
     let all = include_str!("../../../schema.sql");
     all.split("-- part: ").find_map(|text| text.strip_prefix(part)).unwrap_or_default()
@@ -293,7 +293,7 @@ pub fn other(text: impl Into<String>) -> rusqlite::Error {
     rusqlite::Error::ToSqlConversionFailure(text.into().into())
 }
 
-/// The error of a [`crate::base::kill::point`] that a test makes fail.
+/// The error to return when a test injects a failure at a [`crate::base::kill::point`].
 pub(crate) fn simulated_disk_full() -> rusqlite::Error {
     rusqlite::Error::SqliteFailure(
         rusqlite::ffi::Error::new(rusqlite::ffi::SQLITE_FULL),

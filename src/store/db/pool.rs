@@ -22,7 +22,7 @@ pub struct Pool {
     opened: OnceLock<(FilePlace, r2d2::Pool<Manager>)>,
 }
 
-// No panic can leave the pool inconsistent. r2d2 hides that behind trait objects.
+// No panic can leave the pool inconsistent, but r2d2's trait objects keep the compiler from inferring these traits.
 impl UnwindSafe for Pool {}
 impl RefUnwindSafe for Pool {}
 impl UnwindSafe for Reader<'_> {}
@@ -30,8 +30,8 @@ impl UnwindSafe for Reader<'_> {}
 /// A connection that returns to its pool when it is dropped.
 pub struct Reader<'a>(&'a r2d2::Pool<Manager>, PooledConnection<Manager>);
 
-/// Hands out empty slots, which [`Pool::get`] opens. r2d2 would connect on its own thread, retry until a timeout, and reduce the
-/// [`DbError`] to text.
+/// Hands out empty slots, in which [`Pool::get`] opens the connections. If r2d2 opened them, it would do so on its own thread, retry until
+/// a timeout, and reduce the [`DbError`] to text.
 struct Manager;
 
 impl ManageConnection for Manager {
@@ -46,19 +46,19 @@ impl ManageConnection for Manager {
         Ok(())
     }
 
-    /// An open transaction would keep the WAL from shrinking.
+    /// Discards a connection with an open transaction, which would keep the WAL from shrinking.
     fn has_broken(&self, slot: &mut Self::Connection) -> bool {
         slot.as_ref().is_none_or(|connection| !connection.is_autocommit())
     }
 }
 
 impl Pool {
-    /// Opens no file and starts no thread.
+    /// Creates a pool without opening the file or starting a thread.
     pub fn new(path: &Path) -> Self {
         Self { path: path.to_owned(), opened: OnceLock::new() }
     }
 
-    /// An idle connection, or a new one. Fails while the file is replaced: opening the new one would apply the old one's WAL to it.
+    /// Returns an idle or new connection. Fails if the file was replaced, because SQLite would apply the old file's WAL to the new file.
     pub fn get(&self) -> Result<Reader<'_>, DbError> {
         super::check_file(&self.path)?;
         let (place, readers) = self.opened.get_or_init(|| {

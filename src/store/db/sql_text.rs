@@ -41,12 +41,10 @@ pub(crate) fn words(tokens: &[Token]) -> Vec<&str> {
     tokens.iter().map(|token| token.text.as_str()).collect()
 }
 
-/// The tokens of `sql`, separated by single spaces.
 pub(crate) fn normalize(sql: &str) -> String {
     words(&tokens(sql)).join(" ")
 }
 
-/// The original text of consecutive tokens.
 pub(crate) fn source<'a>(sql: &'a str, tokens: &[Token]) -> &'a str {
     tokens.first().zip(tokens.last()).map_or("", |(first, last)| &sql[first.span.start..last.span.end])
 }

@@ -1,9 +1,10 @@
-//! Makes everything that a database shows durable, after a sync that may have failed. It does not wait for readers.
+//! Makes all visible commits of a database durable, after a sync that may have failed. This does not wait for readers.
 //!
 //! When a sync fails, Linux keeps the data in its cache but marks it clean, so later syncs succeed without writing it. The WAL then
 //! has a hole on disk, and a power cut discards every commit behind the hole. Writing the same bytes again marks them dirty.
 //!
-//! SQLite then rebuilds the wal-index, which it does by itself after a crash only if no other process has the database open:
+//! This module then makes SQLite rebuild the wal-index. (After a crash, SQLite does so by itself only if no other process has the database
+//! open.) The rebuild has two effects:
 //!
 //! - The next checkpoint copies every frame again. A checkpoint that stops at a reader's snapshot does not sync the database file, so
 //!   a later failed sync can lose pages that the index counts as copied.
@@ -56,7 +57,7 @@ pub(crate) fn make_durable(connection: &mut Connection) -> Result<(), RewriteErr
     match result {
         // Frees disk space unless a reader uses the WAL. A failure loses nothing, because the WAL is durable.
         Ok(()) => drop(super::try_truncate_wal(connection)),
-        // A checkpoint does not verify the frames that it copies.
+        // A checkpoint would copy the damaged frames into the database without verifying them.
         Err(RewriteError::Damaged) => super::skip_checkpoint_on_close(connection),
         Err(RewriteError::Sqlite(_)) => {}
     }
@@ -79,7 +80,7 @@ fn rewrite(connection: &mut Connection) -> Result<(), RewriteError> {
         let Some(next) = header.verify(&frame, checksum) else { break };
         wal.write_at(&frame, offset)?;
         (offset, checksum) = (offset + frame.len() as i64, next);
-        // The frames of an earlier WAL or of a failed commit are valid too, but have other checksums.
+        // Frames from an earlier WAL or a failed commit can be valid too, so compare the checksum as well as the frame number.
         has_last_commit |= number == last_commit.frame && checksum == last_commit.checksum;
     }
     if !has_last_commit {

@@ -14,7 +14,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 const NOT_RECONCILED: &str = "the database is unreachable, or the agents are still reconciling with it";
 
 impl Membership {
-    /// Runs after the last round. The next start completes whatever fails here.
+    /// Hands back unsent messages after the last round. The next start completes whatever fails here.
     pub(in crate::engine::relay) fn leave(&mut self, link: &mut Link) {
         if let Err(error) = self.hand_back(link) {
             let (source, error) = (&link.source.name, reason::detail(&error));
@@ -29,7 +29,7 @@ impl Membership {
             let unsent = inbox::could_be_sent(&link.inbox, &link.source.name).map_err(inbox_failed)?;
             return if unsent.is_empty() { Ok(()) } else { Err(NOT_RECONCILED.into()) };
         };
-        // A lone agent keeps its holds, so that an operator can still find and release them.
+        // With no other agent running, held messages stay here, so that an operator can still find and release them.
         let source = link.source.name.clone();
         let count = link.write(move |turn| turn.give_up_unstarted(&source, agents > 1))?;
         let _ = kill::point("hand-back-after-inbox");

@@ -16,7 +16,7 @@ pub(super) enum Lease {
     /// This agent and the outbox may disagree on which messages it owns.
     #[default]
     Unreconciled,
-    /// They agree, but the dispatcher has no lease yet.
+    /// This agent and the outbox agree, but the dispatcher has no lease yet.
     Reconciled,
     Granted {
         at: Instant,
@@ -79,7 +79,7 @@ impl Lease {
         Ok(Next::Exchange)
     }
 
-    /// Once this returns, the dispatcher claims no further message from this outbox.
+    /// Ends the lease. Once this returns, the dispatcher claims no further message from this outbox.
     pub(super) fn revoke(&mut self, link: &Link, agents: u32) -> Result<(), String> {
         *self = Self::Unreconciled;
         grant(link, clock::mono(), agents);

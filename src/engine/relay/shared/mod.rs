@@ -1,5 +1,5 @@
-//! The round of an outbox that several agents share. The relay reconciles first, claims only what this agent can send soon, and
-//! lets the dispatcher send only while it holds a lease.
+//! One round of the relay, for an outbox that several agents share. The relay reconciles first, claims only what this agent can send soon,
+//! and lets the dispatcher send only while the agent holds a lease.
 
 mod hand_back;
 mod lease;
@@ -30,11 +30,10 @@ const FOLLOW_EVERY: Duration = Duration::from_millis(400);
 /// Time for the other agents to notice a new one, and to reduce their share of the rate limits.
 const NOTICE: Duration = Duration::from_millis(600);
 
-/// A relay's state for a shared outbox.
 #[derive(Default)]
 pub(super) struct Membership {
     lease: Lease,
-    /// The number of running agents, if the last complete round found this one reconciled, and no reconciliation has begun since.
+    /// The number of running agents at the last complete round. `None` if this agent was unreconciled then, or has been since.
     agents: Option<u32>,
     next_follow: Option<Instant>,
     /// Messages that the outbox has confirmed as ours, and that are still blocked in the inbox.
@@ -58,7 +57,7 @@ impl Membership {
             }
             self.lease.is_valid(look)
         });
-        // A pause also covers this agent's other sources, so it applies even if this one has drifted.
+        // A pause also covers this agent's other sources, so read the pauses even if this source has drifted.
         let look = look.inspect_err(|error| {
             if matches!(error, LookError::SchemaDrift(_)) {
                 let _ = pause::follow(link);
@@ -99,9 +98,9 @@ impl Membership {
 
     fn exchange(&mut self, link: &mut Link, look: &Look, stopping: bool) -> Result<Option<Duration>, String> {
         self.confirm(link)?; // retries an earlier failure
-        // Claims are serialized across all agents, so none is made before the previous one counts towards the prefetch buffer.
+        // Agents claim one at a time, so avoid needless claims: wait until the last claim's rows count towards the prefetch buffer.
         let claims = !stopping && link.taken.is_empty() && link.can_claim(look);
-        // Ingested rows do not wait, because they are sent only once the outbox has confirmed them.
+        // Mark ingested rows without delay, because they are sent only once the outbox has confirmed them.
         let wait =
             if link.taken.is_empty() { link.wait_for_changes(look.last_change) } else { Duration::ZERO };
         if !claims && !stopping && !wait.is_zero() {
@@ -148,8 +147,8 @@ impl Membership {
         Ok(())
     }
 
-    /// Whether all prefetch buffers are full. False once the last exchange is old, so that statuses are written back and expired rows
-    /// claimed.
+    /// Whether the round can be skipped because all prefetch buffers are full. Returns false once the last exchange is old, so that
+    /// statuses are still written back and expired rows are still claimed.
     fn is_prefetch_full(&mut self, link: &Link) -> Result<bool, String> {
         let is_recent = |at| clock::mono().saturating_duration_since(at) < CHANGES_WAIT;
         Ok(self.lease != Lease::Unreconciled
@@ -159,7 +158,7 @@ impl Membership {
     }
 }
 
-/// Calls the shared store with this agent's name. A library user's own outbox has no store.
+/// Runs `call` with the shared store and this agent's name. Returns the default for a custom `Outbox` that has no store.
 fn ask<T: Default>(
     link: &mut Link,
     call: impl FnOnce(&mut dyn SharedStore, &str) -> Result<T, DbError>,

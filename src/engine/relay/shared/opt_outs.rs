@@ -15,7 +15,7 @@ pub(super) enum Progress {
     Blocked,
 }
 
-/// Must precede a reconciliation, after which other agents can send messages that this one would have skipped.
+/// Call this before reconciling, after which other agents could send messages that this agent would have skipped.
 pub(super) fn publish_all(link: &mut Link) -> Result<(), String> {
     loop {
         match publish_page(link)? {
@@ -30,7 +30,7 @@ pub(super) fn publish_all(link: &mut Link) -> Result<(), String> {
     }
 }
 
-/// Must follow `Outbox::look`, which applies the shared log, so that a removed opt-out is not published again.
+/// Publishes one page. Call this after `Outbox::look` has applied the shared log, so that a removed opt-out is not published again.
 pub(super) fn publish_page(link: &mut Link) -> Result<Progress, String> {
     let Some(outbox) = link.outbox.shared() else { return Ok(Progress::Complete) };
     let Session { store, opt_outs: replica, .. } = outbox.session();

@@ -1,7 +1,7 @@
 //! How many messages an agent claims ahead of its workers.
 //!
-//! A refill takes two transactions in the shared database, and the workers must not run out meanwhile. But claimed messages wait for
-//! this agent if it crashes. So the buffer grows beyond its configured size only while a destination is fast enough to need that.
+//! A refill takes two transactions in the shared database, and the workers must not run out of messages meanwhile. But if this agent
+//! crashes, its claimed messages wait for it. So the buffer exceeds its configured size only while a destination is fast enough.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -13,10 +13,10 @@ use crate::store::inbox;
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::queries::counters;
 
-/// One claim lasts at least this long at the measured rate. The next one begins when half of it is left.
+/// A claim should keep the workers busy this long at the measured rate. The next claim begins when half of the messages are left.
 const CLAIM_LASTS: Duration = Duration::from_millis(250);
 const GROWN_MAX: u32 = 128;
-/// Between frequent refills, how often a claim is made for expired messages alone.
+/// While refills are frequent, the interval between claims that take only expired messages.
 const EXPIRED_EVERY: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
@@ -35,13 +35,13 @@ struct Throughput {
     /// Messages accepted per [`CLAIM_LASTS`].
     per_claim: u32,
     sent_at_claim: i64,
-    /// How much of the last large claim may still be in the buffer.
+    /// How many messages of the last large claim may still be in the buffer.
     surplus: u32,
 }
 
 impl Throughput {
-    /// After a slowdown, a large buffer lasts for minutes, and urgent messages would wait in the outbox. So claims continue at their
-    /// usual interval, but with half the size, until the surplus is gone.
+    /// Whether to claim although the buffer is full. After a slowdown, a large buffer lasts for minutes, and urgent messages would wait in
+    /// the outbox. So claims continue at their usual interval, with half the size, until the surplus is gone.
     fn is_due_despite_surplus(&self, size: u32) -> bool {
         self.surplus > 2 * size && self.sent - self.sent_at_claim >= i64::from(size)
     }
@@ -59,17 +59,15 @@ pub(super) struct Demand {
     pub(super) rows: u32,
 }
 
-/// The number of messages to claim for one destination.
 pub(super) struct Buffer {
     destination: String,
     configured: u32,
     size: u32,
-    /// The buffer is full, and gets only half a claim.
+    /// The buffer is full, so the claim has half the usual size.
     has_surplus: bool,
 }
 
 impl Prefetch {
-    /// The buffers that need a refill.
     pub(super) fn free(&mut self, link: &Link) -> Result<Vec<Buffer>, String> {
         let now = clock::mono();
         if self.measured_at.is_none_or(|at| at + CLAIM_LASTS <= now) {
@@ -118,8 +116,8 @@ impl Prefetch {
         Ok(Demand { busy: busy.cloned().collect(), rows })
     }
 
-    /// Whether to claim only expired messages now. Claims are serialized across all agents, so most such claims are skipped between
-    /// refills. Some are needed, because a refill takes an expired message only if it is as urgent as the backlog.
+    /// Whether to make a claim for expired messages alone. Agents claim one at a time, so these claims are rationed while refills are
+    /// frequent. Some are needed, because a refill takes an expired message only if it is as urgent as the backlog.
     fn begin_expired_claim(&mut self, now: Instant) -> bool {
         let is_within = |at: Option<Instant>, interval| at.is_some_and(|at| now < at + interval);
         if is_within(self.last_refill, CLAIM_LASTS) && is_within(self.last_expired_claim, EXPIRED_EVERY) {
@@ -129,8 +127,8 @@ impl Prefetch {
         true
     }
 
-    /// Keeps the buffers to claim for, and returns the claim's size. All its rows can belong to any of them, so a large claim leaves out
-    /// slow destinations, and alternates with a small one for all.
+    /// Returns the size of the next claim, and leaves in `free` the buffers that it serves. One destination could get all the rows, so a
+    /// large claim leaves out slow destinations, and alternates with a small claim for all destinations.
     fn choose(&mut self, free: &mut Vec<Buffer>) -> u32 {
         if let Some(full) = free.iter().find(|one| one.has_surplus) {
             return full.size.div_ceil(2);

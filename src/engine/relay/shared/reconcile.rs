@@ -23,10 +23,9 @@ impl Membership {
         agents: u32,
     ) -> Result<Duration, String> {
         let source = link.source.name.clone();
-        // Even an attempt that fails may commit, after which the outbox no longer shows that it has lost rows.
+        // Forbid a hand-back from here on. Even a failed attempt may commit, after which the outbox no longer shows that it has lost rows.
         self.agents = None;
         self.lease.revoke(link, agents)?;
-        // Requests in flight must finish first.
         if inbox::is_sending_from(&link.inbox, &source).map_err(inbox_failed)? {
             return Ok(SOON);
         }
@@ -81,7 +80,7 @@ impl Membership {
             }
             Ok(())
         })?;
-        // Only now, after giving up the messages that other agents own.
+        // The lease may be granted only now that the messages of other agents are given up.
         if may_send {
             replay_cancels(link)?;
             self.lease = Lease::Reconciled;

@@ -7,7 +7,7 @@ use crate::store::inbox::shared::report_exchange::{self, ReportCursor, ReportPag
 use crate::store::outbox::Row;
 use crate::store::outbox::shared::report_log::LogEntry;
 
-/// Handles one page in each direction. True if there is more.
+/// Imports one page of reports, and republishes one page if needed. Returns true if there is more to do.
 pub(super) fn follow(link: &mut Link) -> Result<bool, String> {
     let Some(log) = ask(link, |store, _| store.report_log())? else { return Ok(false) };
     let stored = report_exchange::cursor(&link.inbox, &link.source.name).map_err(inbox_failed)?;
@@ -41,7 +41,7 @@ pub(super) fn follow(link: &mut Link) -> Result<bool, String> {
     Ok(has_more)
 }
 
-/// Returns where to continue.
+/// Appends one page of stored reports with ids below `before` to the shared log again. Returns the next `before`, or `None` at the end.
 fn republish(link: &mut Link, before: i64) -> Result<Option<i64>, String> {
     let page =
         report_exchange::foreign_before(&link.inbox, before, clock::wall_ms()).map_err(inbox_failed)?;
@@ -52,8 +52,8 @@ fn republish(link: &mut Link, before: i64) -> Result<Option<i64>, String> {
     Ok(page.last)
 }
 
-/// Lets any agent find the recipient of an opt-out that names only the vendor's id. Must precede writing these changes to the outbox,
-/// which moves this agent's cursor past them.
+/// Publishes the vendor's message ids, so that any agent can find the recipient of an opt-out that names only such an id. Call this before
+/// writing the changes to the outbox, which moves this agent's cursor past them.
 pub(super) fn publish_vendor_ids(link: &mut Link, after_change: i64, last_change: i64) -> Result<(), String> {
     let destinations = &link.context.intake.policy.settings().destinations;
     let mut entries = Vec::new();
