@@ -1,5 +1,5 @@
-//! How batches are stored. Their messages are ordinary rows with the keys `batch:NAME:DIGEST`. The definition that these keys
-//! derive from is stored under `batch:NAME` in every database that has the keys, so that backups and replicas have both.
+//! How batches are stored. A batch's messages are ordinary rows with the keys `batch:NAME:DIGEST`. The keys derive from the batch's
+//! definition, so every database that has them also stores the definition, under `batch:NAME`. Backups and replicas then have both.
 
 use std::path::Path;
 
@@ -15,7 +15,7 @@ use crate::store::inbox::admin::batches::PREFIX;
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Definition {
     pub(crate) name: String,
-    /// The key of the digests. Without it, the digests in events and exports reveal no phone number.
+    /// The secret that the digests in the keys are made with. Without it, the keys in events and exports reveal no phone number.
     pub(crate) secret: String,
     pub(crate) source: String,
     /// The server of the first upload.
@@ -44,14 +44,14 @@ impl Definition {
         serde_json::to_string(self).expect("it consists of strings and numbers")
     }
 
-    /// A damaged copy counts as missing. A batch that has keys and no definition accepts no upload.
+    /// Parses the definitions, and skips damaged ones. A batch that has keys but no definition accepts no upload.
     pub(crate) fn parse_all(stored: &[String]) -> Vec<Self> {
         stored.iter().filter_map(|json| serde_json::from_str(json).ok()).collect()
     }
 }
 
-/// The keys and values that a shared outbox must have: its own batches, which it may have lost, and this server's local batches,
-/// which no other server may start again.
+/// The batch definitions to store in a shared outbox: that source's (it may have lost them), and this server's local ones (so that no other
+/// server starts them again).
 pub(crate) fn to_share(
     inbox: &Connection,
     state_dir: &Path,

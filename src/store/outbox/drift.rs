@@ -10,7 +10,7 @@ use crate::model::reason::ReasonCode;
 
 const MAX_LISTED: usize = 5;
 
-/// In the order of creation.
+/// Listed in the order in which objects must be created.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Kind {
     Table,
@@ -48,7 +48,7 @@ pub struct Drift {
     pub(crate) differences: Vec<Difference>,
     /// The schema was repaired, and the agent has yet to compare its queued messages with their rows.
     pub(crate) was_repaired: bool,
-    /// Release 0.1.0 served the outbox despite these differences, and they cannot cause a duplicate.
+    /// Sending continues despite these differences, because they cannot cause a duplicate and release 0.1.0 accepted them.
     pub(crate) is_tolerated: bool,
 }
 
@@ -75,7 +75,8 @@ impl Drift {
         Self { version, differences, was_repaired: false, is_tolerated: false }
     }
 
-    /// Compares with the earliest of `versions` that fits best. A schema dump keeps the tables, but not the row with their version.
+    /// Compares `actual` with each of `versions`, and returns the smallest drift; the earliest version wins a tie. The version must be
+    /// guessed because a schema dump omits the row that stores it.
     pub(crate) fn from_closest<E>(
         versions: RangeInclusive<u32>,
         actual: &Shape,
@@ -100,7 +101,7 @@ impl Drift {
         self.differences.is_empty()
     }
 
-    /// An index affects only speed. Anything else can break a guarantee.
+    /// Whether anything but an index differs. An index affects only speed.
     pub(crate) fn needs_repair(&self) -> bool {
         self.objects().any(|object| object.kind != Kind::Index)
     }
@@ -117,7 +118,6 @@ impl Drift {
         self.objects().any(|object| object.kind == Kind::Table && object.name == name)
     }
 
-    /// The warning for the operator. `None` if the schema is intact.
     pub(crate) fn reason(&self, source: &str) -> Option<String> {
         let effect = if self.stops_sending() {
             "Its messages are not sent"

@@ -24,7 +24,7 @@ use crate::store::inbox::{InitialStatus, Record, SourceKind, StatusChange};
 pub struct Look {
     /// The number of the last status change written back. If it decreases, the outbox was restored.
     pub last_change: i64,
-    /// Rows to ingest, counted up to about 1,000. A shared outbox counts this agent's claims, and only the presence of other work.
+    /// The number of rows to ingest, up to about 1,000. A shared outbox counts only this agent's claims in full, not unclaimed rows.
     pub waiting: u32,
     /// Set only by a shared outbox.
     pub permission: Option<Permission>,
@@ -33,7 +33,7 @@ pub struct Look {
 /// An agent's lease on a shared outbox.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Permission {
-    /// The agent may start requests until then. `None`: it must reconcile first.
+    /// The agent may start requests until this time. `None` if it must reconcile first.
     pub until: Option<Instant>,
     /// The number of running agents, which share the rate limits.
     pub agents: u32,
@@ -111,8 +111,8 @@ impl Place {
 pub trait Outbox: Send {
     /// Polls for work, without changing any message.
     fn look(&mut self) -> Result<Look, DbError>;
-    /// In one transaction: marks `taken` rows PUBLISHED, writes statuses back, and claims new rows. A claim is synced, together with
-    /// all earlier commits. A claimed row is returned again until it is marked PUBLISHED.
+    /// In one transaction: marks `taken` rows PUBLISHED, writes statuses back, and claims new rows. A commit that claims rows is synced,
+    /// together with all earlier commits. A claimed row is returned again until it is marked PUBLISHED.
     fn exchange(
         &mut self,
         taken: &[Taken],
@@ -120,7 +120,7 @@ pub trait Outbox: Send {
         wanted: &Wanted<'_>,
     ) -> Result<Vec<Row>, DbError>;
     /// Reconciles a shared outbox with one batch of inbox records, restoring the rows that it has lost. `told` is the last status change
-    /// in the batch. The `last` batch has every message that could still be sent.
+    /// in the batch. `last` marks the final batch, which has every message that could still be sent.
     ///
     /// `runs` are the ids of this agent's starts, the current one last. Returns `None` if the outbox detects a copy of this agent.
     fn compare(
@@ -138,7 +138,7 @@ pub trait Outbox: Send {
     }
     /// Deletes some rows that finished before `before_ms`. True if there may be more.
     fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError>;
-    /// Like [`Self::delete_old`], but keeps the rows whose message id `is_retained`: a row's time may come from a wrong clock.
+    /// Like [`Self::delete_old`], but keeps a row if `is_retained` accepts its message id. The row's time may come from a wrong clock.
     fn delete_old_except(
         &mut self,
         before_ms: i64,
@@ -146,7 +146,7 @@ pub trait Outbox: Send {
     ) -> Result<bool, DbError> {
         self.delete_old(before_ms)
     }
-    /// The cancel and reschedule requests, if supported.
+    /// Access to the table of cancel and reschedule requests, if this outbox supports it.
     #[doc(hidden)]
     fn requests(&mut self) -> Option<&mut dyn requests::RequestTable> {
         None

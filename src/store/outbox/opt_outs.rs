@@ -1,4 +1,4 @@
-//! The location of the opt-out list. If `outbox.db` is moved or replaced while the agent runs, nothing is sent.
+//! Reads the opt-out list from `outbox.db`. If that file is moved or replaced while the agent runs, nothing is sent.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};

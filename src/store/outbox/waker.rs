@@ -50,7 +50,7 @@ impl Waker {
         }
     }
 
-    /// Ends the current or next wait, without announcing a change of status.
+    /// Ends the current or next wait, without setting [`Waker::was_woken`].
     pub(crate) fn interrupt(&self) {
         let _ = rustix::io::write(&self.0.fd, &1u64.to_ne_bytes());
     }
@@ -87,7 +87,6 @@ impl Waker {
         &self.0.fd
     }
 
-    /// Clears the eventfd after poll(2).
     pub(super) fn drain(&self) {
         let _ = rustix::io::read(&self.0.fd, &mut [0u8; 8]);
     }

@@ -9,7 +9,7 @@ use crate::model::reason::ReasonCode;
 use crate::store::db::DbError;
 use crate::store::outbox::shared::{Reassigned, SharingAgent};
 
-/// An agent starts no request this long after its last heartbeat: the lease, plus a margin for clock drift.
+/// After this long without a heartbeat, an agent can no longer start a request. It is the lease plus a margin for clock drift.
 const SILENCE_MIN: Duration = Duration::from_secs(45);
 
 pub(super) fn last_applied_change(server: &mut Server, agent: &str) -> Result<Option<i64>, DbError> {
@@ -67,7 +67,7 @@ impl Server {
             }
             let reason = ReasonCode::Reassigned.with(format_args!("it may have been sent by the agent {from}, which was last seen at {last_seen}"));
             let forgotten = ReasonCode::MayBeSent.with(format_args!("it may have been sent by the agent {from}, which has not been seen since the database failed over"));
-            // The agent never reconciled after a failover, so it may have sent any row that looks unclaimed.
+            // If the lost agent has not reconciled since a failover, it may have sent any row that looks unclaimed.
             let held = client
                 .execute_typed(
                     "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = coalesce(reason, $3), claimed_by = $2,
@@ -77,7 +77,7 @@ impl Server {
                     &[(from, Type::TEXT), (to, Type::TEXT), (&forgotten, Type::TEXT)],
                 )
                 .await?;
-            // The lost commits may include another agent's hand-back of a row that it had only claimed.
+            // Also hold the rows that other agents are ingesting: the failover may have lost a hand-back that gave them to the lost agent.
             let claimed = client
                 .execute_typed(
                     "UPDATE onceward.outbox SET reason = $2

@@ -11,7 +11,8 @@ use crate::model::reason::{self, ReasonCode};
 use crate::store::inbox::{Record, reason_in_outbox};
 use crate::store::outbox::Compared;
 
-/// If an agent has records from before a new schema, the schema replaces a lost one, and needs the full wait of a failover.
+/// Restarts the wait before claims. If an agent has records older than a new schema, that schema replaces a lost one, and needs the full
+/// wait of a failover.
 const RESTART_FIRST_WAIT: &str =
     "UPDATE onceward.server SET since = clock_timestamp() WHERE since > clock_timestamp() - interval '57 s'";
 
@@ -21,7 +22,7 @@ pub(super) enum Found {
     OwnedByOther,
     /// A row that is unclaimed, or newly claimed by this agent.
     Free,
-    /// The row was deleted.
+    /// The row was deleted, but its key is retained.
     KeyOnly,
     Nothing,
 }
@@ -61,8 +62,8 @@ impl Comparing<'_> {
             client.batch_execute("ROLLBACK").await?;
             return Ok(Joined::Compared(Compared::default()));
         }
-        // This lock blocks all claims, so time out and retry rather than wait for a row that an application has locked.
-        // If the server id has changed, the UPDATE blocks claims for another 30 s.
+        // Locking `onceward.server` blocks all claims, so time out and retry rather than wait for a row that an application has locked. If
+        // the server id has changed, the UPDATE blocks claims for another 30 s.
         client
             .batch_execute("SELECT FROM onceward.server FOR UPDATE; SET LOCAL lock_timeout = '200ms'")
             .await?;
@@ -71,7 +72,7 @@ impl Comparing<'_> {
                 "UPDATE onceward.server SET id = onceward.server_id(), since = clock_timestamp() WHERE id <> onceward.server_id()",
             )
             .await?;
-        // An earlier run in the same state directory has ended, because this run holds the directory's lock.
+        // A recent heartbeat from this state directory is no sign of a copy: that run has ended, since this one holds the lock.
         let before = client
             .query_typed_opt(
                 "SELECT seen_at IS NULL AS was_given_up, compared IS NOT DISTINCT FROM onceward.server_id() AS is_same_server,
@@ -94,7 +95,7 @@ impl Comparing<'_> {
             client.batch_execute(RESTART_FIRST_WAIT).await?;
         }
         if !was_reassigned && !is_same_server {
-            // An agent lost in the failover may have sent rows that look new. Register it again, so that all agents wait for it.
+            // Register the agents that the failover has forgotten, so that all wait for them. They may have sent rows that look new.
             for sql in [
                 "INSERT INTO onceward.agent (id, version, seen_at, told) SELECT id, '', clock_timestamp(), 0 FROM unnest($1) AS id
                  ON CONFLICT (id) DO NOTHING",
@@ -149,8 +150,8 @@ impl Comparing<'_> {
             .map(drop)
     }
 
-    /// Writes this agent's records to the outbox. If it is `registered` (not reassigned), its final statuses override other agents'
-    /// claims. It reclaims an unclaimed row only once `all_known`, because another agent may have sent the message.
+    /// Writes this agent's records back. If the agent is `registered` (not reassigned), its results override other agents' claims. An
+    /// unfinished message reclaims an unclaimed row only once `all_known`, because another agent may have sent it.
     async fn put_back(&self, client: &Client, registered: bool, all_known: bool) -> Result<Compared, Error> {
         let keys: Vec<&str> = self.mine.iter().map(|one| one.message.dedup_key.as_str()).collect();
         let ids: Vec<&str> = self.mine.iter().map(|one| one.message.message_id.as_str()).collect();
@@ -180,7 +181,7 @@ impl Comparing<'_> {
             )
             .await?;
         if self.is_last {
-            // The inbox gave these messages away, but the database has lost that. They become ERROR.
+            // This agent owns these rows but has no record of them: it gave them away in commits that were lost. Ingest them as ERROR.
             let reason = ReasonCode::Reassigned.with("the agent that owned it has no record of it");
             client
                 .execute_typed(
@@ -203,7 +204,7 @@ impl Comparing<'_> {
                 Found::OwnedByOther => compared.lost.push(one.id),
                 // Only finished rows are deleted, so the next owner has finished the message.
                 Found::KeyOnly if !registered => compared.lost.push(one.id),
-                // Restore finished rows even if redacted: `erase` wipes events that are recent enough to be inserted again.
+                // Do not restore a wiped message that is unfinished. Restore a finished one, because its event may be inserted again.
                 _ if one.wiped && waits => {}
                 // Another agent may have sent it before a failover, or an operator requeued it after its row was deleted.
                 Found::KeyOnly if waits && !is_doubted => compared.doubtful.push(one.id),
@@ -233,14 +234,14 @@ impl Comparing<'_> {
         Ok(if key.is_some() { Found::KeyOnly } else { Found::Nothing })
     }
 
-    /// Restores a row that the database has lost.
     pub(super) async fn insert_again(&self, client: &Client, mine: &Record) -> Result<(), Error> {
         let (message, status) = (&mine.message, mine.status.in_outbox());
         let (key, id, class) = (&message.dedup_key, message.message_id.as_str(), message.class.as_str());
         // Blocks while the application is inserting the same key again.
         let insert_key = "INSERT INTO onceward.outbox_key (dedup_key) VALUES ($1) ON CONFLICT DO NOTHING";
         client.execute_typed(insert_key, &[(key, Type::TEXT)]).await?;
-        // Our row replaces a reinserted duplicate. Different content moves to a conflict key and is held, unless that key exists.
+        // Delete a reinserted row with the same content. A row with other content gets a conflict key below and is held, or is deleted here
+        // if that key exists.
         client
             .execute_typed(
                 "DELETE FROM onceward.outbox WHERE dedup_key = $1 AND status = 'PENDING'
@@ -264,7 +265,7 @@ impl Comparing<'_> {
                 &[(key, Type::TEXT)],
             )
             .await?;
-        // Conflicts if this agent has already claimed the reinserted event.
+        // Inserts nothing if this agent has already claimed the row that the application inserted again.
         client
             .execute_typed(
                 "INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, message_id, class, destination, priority,

@@ -14,7 +14,7 @@ use crate::store::outbox::drift::{Drift, Kind, Object, Shape};
 /// Interval of the full comparison while the triggers are unchanged.
 const COMPARE_EVERY: Duration = Duration::from_secs(10);
 
-/// Changes when a trigger on the outbox or its function changes. Deduplication depends on these, so this is read before every claim.
+/// Selects a value that changes whenever an outbox trigger or its function does. Read before every claim, as deduplication needs them.
 const TRIGGER_STAMP: &str = "
     SELECT string_agg(xmin || '/' || (SELECT p.xmin FROM pg_catalog.pg_proc AS p WHERE p.oid = tgfoid), ',' ORDER BY tgname)
       FROM pg_catalog.pg_trigger WHERE tgrelid = pg_catalog.to_regclass('onceward.outbox')";
@@ -72,7 +72,7 @@ impl Server {
             }
         }
         let expected = |version| shape::of(shape::objects(version));
-        // Migrations cannot be repeated, so a version counts once it has left an object, even if its number is lost.
+        // Migrations cannot be repeated. So if the version number is lost, assume the latest version that has an object in the schema.
         let has_left_object = |next: &u32| {
             let before = expected(next - 1);
             expected(*next).keys().any(|object| actual.contains_key(object) && !before.contains_key(object))
@@ -86,7 +86,7 @@ impl Server {
         Ok(drift)
     }
 
-    /// False for a role that may not read the table, such as a bridge's.
+    /// Whether the table is empty. False if this role may not read it, as with a bridge's role.
     fn is_empty(&mut self, table: &str) -> Result<bool, DbError> {
         let may_read =
             self.ask(&format!("SELECT WHERE has_table_privilege('onceward.{table}', 'SELECT')"), &[])?;

@@ -12,7 +12,8 @@ use crate::store::db::DbError;
 use crate::store::inbox::privacy::erase::cancel_reason;
 use crate::store::inbox::{Record, reason_in_outbox};
 
-/// An SQL prefilter for a recipient search. Keeps non-ASCII text with few ASCII digits, whose digits may be in another script.
+/// An SQL condition that is true if `text` may match a recipient search for `needle`. It is also true for non-ASCII text with few ASCII
+/// digits, because that may have digits in another script.
 pub(super) fn may_match(text: &str, needle: &str) -> String {
     format!(
         "(strpos(lower(regexp_replace({text}, '[^0-9A-Za-z]', '', 'g')), {needle}) > 0
@@ -21,7 +22,7 @@ pub(super) fn may_match(text: &str, needle: &str) -> String {
 }
 
 impl Server {
-    /// Reads the whole table, because no index covers every spelling.
+    /// Scans the whole table, because no index covers every spelling of a recipient.
     pub(crate) fn rows_of_customer(
         &mut self,
         customer: &RecipientSearch,
@@ -57,7 +58,7 @@ impl Server {
         })
     }
 
-    /// While the agent is stopped, no relay writes the final status back.
+    /// Needed while the agent is stopped, when no relay writes the final status back.
     pub(crate) fn finish_own(&mut self, record: &Record, this: &str) -> Result<(), DbError> {
         let reason = reason_in_outbox(record.status, record.delivery.as_deref(), record.reason.as_deref());
         self.run(async |client| {

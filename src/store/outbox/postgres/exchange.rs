@@ -16,17 +16,16 @@ impl PostgresOutbox {
         wanted: &Wanted<'_>,
     ) -> Result<Vec<Row>, DbError> {
         let (agent, run, claims) = (&self.agent, &self.run, wanted.most > 0 && self.clocks_agree);
-        // Keep only the last change of each message.
         let mut to_write = std::mem::take(&mut self.deferred);
         for change in changes {
             to_write.retain(|known| known.message_id != change.message_id);
             to_write.push(change.clone());
         }
-        // After a failure the cursor stays reset, so that reconciliation writes these changes again.
+        // If the transaction fails, `self.cursor` stays 0, so that reconciliation writes these changes again.
         let cursor = std::mem::take(&mut self.cursor).max(changes.last().map_or(0, |last| last.change));
         let done = self.server.run(async |client| {
             client.batch_execute(BEGIN).await?;
-            // Also locks this agent's row, which blocks `source reassign`.
+            // This heartbeat also locks the agent's row, which blocks `source reassign`.
             let known = client
                 .execute_typed(
                     &format!(
@@ -54,7 +53,7 @@ impl PostgresOutbox {
     }
 }
 
-/// The agent may send these rows only after this commits. Returns how many it still owns.
+/// Marks `taken` rows PUBLISHED, and returns how many the agent still owned. It may send them only after the commit.
 async fn mark_published(
     client: &tokio_postgres::Client,
     agent: &String,

@@ -1,4 +1,4 @@
-//! The second half of a hand-back: the rows of messages that an agent has given up go to the other agents.
+//! The PostgreSQL side of a hand-back: passes the rows of messages that an agent has given up to the other agents.
 
 use std::time::Duration;
 
@@ -19,7 +19,8 @@ const MINE: &str = "FROM unnest($2, $3, $4, $5) AS my (dedup_key, message_id, ho
 const IS_OWN: &str = "row.message_id = my.message_id AND claimed_by = $1 AND status IN ('PUBLISHING', 'PUBLISHED') AND NOT onceward.is_doubtful(row)";
 const HAS_OTHER_TIME: &str = "my.not_before_ms <> coalesce(row.not_before_ms, created_at_ms)";
 
-/// A row with a reason goes straight to a running agent, where an operator sees it even if it is not due. The others become free.
+/// Passes on a leaving agent's PUBLISHING rows. Those without a reason become unclaimed. The others go straight to a running agent, where
+/// an operator sees them even if they are not due.
 const PASS_ON: [&str; 2] = [
     "UPDATE onceward.outbox SET status = 'PENDING', claimed_by = NULL, claimed_at_ms = NULL
       WHERE claimed_by = $1 AND status = 'PUBLISHING' AND reason IS NULL",
@@ -39,7 +40,8 @@ impl SharedOutbox for PostgresOutbox {
     }
 
     fn leave(&mut self) -> Result<(), DbError> {
-        // The others take over its share of the rates at once. It stays registered, because a failover needs its records.
+        // Backdate the heartbeat, so that the other agents get this one's share of the rate limits at once. The agent stays registered,
+        // because its records are needed after a failover.
         let expire = format!(
             "UPDATE onceward.agent SET seen_at = clock_timestamp() - interval '25 s' WHERE id = $1 AND {IS_KNOWN} AND onceward.all_known()"
         );
@@ -57,13 +59,13 @@ impl SharedOutbox for PostgresOutbox {
 }
 
 impl Comparing<'_> {
-    /// Applies the tombstones among the records.
+    /// Frees the rows of the messages that this agent has handed back, or holds them after a failover.
     pub(super) async fn hand_back(&self, client: &Client, is_same_server: bool) -> Result<(), Error> {
         let given_up: Vec<Record> = self.mine.iter().filter_map(hand_back::original).collect();
         if !is_same_server {
             return self.hold_after_failover(client, &given_up).await;
         }
-        // A trigger refuses to change the time of a claimed row. No reader sees the status in between.
+        // A trigger refuses to change a claimed row's time, so make the row PENDING within this transaction.
         self.update(client, &given_up, &format!("status = 'PENDING' {MINE} AND {IS_OWN}")).await?;
         let release = format!(
             "status = CASE WHEN hold IS NULL THEN 'PENDING' ELSE 'PUBLISHING' END, reason = hold, updated_at_ms = onceward.now_ms(),
@@ -74,7 +76,8 @@ impl Comparing<'_> {
         self.update(client, &given_up, &release).await
     }
 
-    /// The database may have lost this hand-back and whatever the next owner did. An agent that has finished the message overwrites this.
+    /// Holds handed-back rows as possibly sent, because the failover may have lost both the hand-back and what the next owner did. An agent
+    /// that has finished the message overwrites the hold.
     async fn hold_after_failover(&self, client: &Client, given_up: &[Record]) -> Result<(), Error> {
         for one in given_up {
             if matches!(self.find(client, one).await?, Found::Nothing) {
@@ -91,7 +94,7 @@ impl Comparing<'_> {
         self.update(client, given_up, &hold).await
     }
 
-    /// After a failover, another agent may get a row before this one can reclaim it. The hold then goes with the row.
+    /// Copies the reasons of HELD messages to their rows. After a failover, another agent may claim such a row first, and must hold it too.
     pub(super) async fn restore_holds(&self, client: &Client) -> Result<(), Error> {
         let held: Vec<Record> = self.mine.iter().filter(|one| one.status == Status::Held).cloned().collect();
         let restore = format!(
@@ -117,7 +120,7 @@ impl Comparing<'_> {
         found.iter().map(|row| row.try_get("id")).collect()
     }
 
-    /// `change` is the part of an UPDATE after SET.
+    /// `change` is the SQL after SET in an UPDATE of the records' rows.
     async fn update(&self, client: &Client, records: &[Record], change: &str) -> Result<(), Error> {
         if records.is_empty() {
             return Ok(());

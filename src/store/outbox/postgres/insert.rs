@@ -48,7 +48,7 @@ impl Server {
         }
         let drift = self.recent_drift()?;
         if drift.stops_sending() {
-            // ON CONFLICT would drop different content under a known key.
+            // Without the triggers, ON CONFLICT would silently drop a key conflict.
             return Err(self.error(format!(
                 "its schema has drifted: {drift}. Run `onceward migrate` on an agent's host"
             )));
@@ -79,7 +79,7 @@ fn refusal(error: &tokio_postgres::Error) -> Option<String> {
     let error = error.as_db_error()?;
     match error.code() {
         &SqlState::CHECK_VIOLATION => Some(error.message().trim_start_matches("onceward: ").to_owned()),
-        // Also the refusal of all writes before a transaction ID wraparound. The trigger limits every indexed value.
+        // Not the row's fault: this code also refuses all writes near a transaction ID wraparound, and our trigger limits indexed values.
         &SqlState::PROGRAM_LIMIT_EXCEEDED => None,
         // A value does not fit its column, or is nested too deeply.
         code if code.code().starts_with("22") || code.code().starts_with("54") => {

@@ -8,14 +8,14 @@ use crate::store::db::DbError;
 use crate::store::inbox::{MAY_BE_SENT, Record};
 use crate::store::outbox::shared::ImportCounts;
 
-/// The content of a wiped message is unknown and equals nothing, so a repeat of its event is HELD.
+/// Inserts the keys with their content hashes. A wiped message gets 'unknown', which matches no content, so a repeat of its event is HELD.
 const INSERT_KEYS: &str = "
     INSERT INTO onceward.outbox_key (dedup_key, content, deleted_ms)
     SELECT dedup_key, CASE WHEN payload IS NULL THEN 'unknown' ELSE onceward.content(kind, recipient, payload) END, onceward.now_ms()
       FROM unnest($1, $2, $3, $4) AS old (dedup_key, kind, recipient, payload)
         ON CONFLICT DO NOTHING";
 
-/// An agent puts a row that has a reason on hold.
+/// Gives the unclaimed rows with these keys a reason, which makes agents ingest them as HELD.
 const HOLD_REPEATS: &str = "UPDATE onceward.outbox SET reason = coalesce(reason, $2) WHERE dedup_key = ANY ($1) AND status = 'PENDING'";
 
 const COUNT_CLAIMED: &str = "

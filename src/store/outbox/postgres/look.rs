@@ -12,12 +12,12 @@ use crate::store::outbox::{Look, Permission};
 
 /// How long after a heartbeat an agent may start requests for the messages that it has claimed.
 ///
-/// The intervals in the SQL follow from this. A heartbeat is stored every 5 s. After 25 s without one, the agent loses its share of the
-/// rate limits and may start on another machine. 30 s after a failover, every live agent has noticed it. After 45 s plus the longest
-/// request timeout, the agent's messages can be reassigned.
+/// The intervals in the SQL follow from this one. A heartbeat is stored every 5 s. After 25 s without one, the agent loses its share of the
+/// rate limits and may start on another machine. After 45 s plus the longest request timeout, its messages can be reassigned. Every live
+/// agent notices a failover within 30 s.
 const LEASE: Duration = Duration::from_secs(20);
 
-/// All agents must roughly agree on send times and deadlines.
+/// The largest accepted difference from the database's clock. All agents must roughly agree on send times and deadlines.
 const CLOCK_SKEW_MAX_MS: i64 = 300_000;
 
 impl PostgresOutbox {
@@ -34,7 +34,7 @@ impl PostgresOutbox {
             clock::compared(self.clocks_agree); // a local database shares this clock
         }
         let is_known = row.get::<_, Option<bool>>("is_known").unwrap_or(false);
-        // Whenever the database may have lost commits, it no longer knows any agent.
+        // After the database may have lost commits, `is_known` is false for every agent.
         if !is_known || row.get("is_new") {
             self.opt_outs.enter_epoch(opt_outs::epoch(&mut self.server)?);
         }

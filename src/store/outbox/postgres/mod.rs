@@ -52,12 +52,13 @@ use crate::store::inbox::{Record, StatusChange};
 const POLL: Duration = Duration::from_millis(250);
 
 /// Begins a durable transaction, which the server aborts if the agent vanishes. The `search_path` excludes other users' functions and
-/// operators. JIT would take longer than any of our statements. Only a warning reveals that a commit did not wait for its standby.
+/// operators. JIT is off, because compiling takes longer than any of our statements. Warnings are on, because only a warning reveals that a
+/// commit did not wait for its standby.
 const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL synchronous_commit = on; SET LOCAL statement_timeout = '10s';
                      SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL search_path = pg_catalog, pg_temp;
                      SET LOCAL jit = off; SET LOCAL client_min_messages = warning";
 
-/// The agent is registered, `$2` is its latest run, and it has reconciled with this server.
+/// An SQL condition: the agent is registered, `$2` is its latest run, and it has reconciled with this server.
 const IS_KNOWN: &str = "seen_at IS NOT NULL AND run = $2 AND compared = (SELECT onceward.server_id())";
 
 /// One agent's connection to a shared outbox.
@@ -69,26 +70,26 @@ pub struct PostgresOutbox {
     last_server_id: Option<String>,
     /// The database's heartbeat counter for this agent. A decrease reveals a restore.
     beats: Option<i64>,
-    /// This agent's last heartbeat from another machine. If it advances, one of the two is a copy.
+    /// When an agent with this id was last seen on another machine. If that time advances, one of the two agents is a copy.
     seen_elsewhere_ms: Option<i64>,
     opt_outs: OptOutReplica,
     waker: Waker,
     key_retention: Duration,
     needs_reconcile: bool,
-    /// The registered agents, in case a failover loses one.
+    /// The ids of the registered agents, kept to register them again if a failover loses one.
     agents: Vec<String>,
     /// The last status change written back, and the changes deferred because an application has locked their rows.
     cursor: i64,
     deferred: Vec<StatusChange>,
     retention_cursor: i64,
-    /// If false, the agent claims nothing.
+    /// Whether this machine's clock agrees with the database's. If not, the agent claims nothing.
     clocks_agree: bool,
     request_table_exists: bool,
     next_unowned_requests: Instant,
 }
 
 impl PostgresOutbox {
-    /// Does not connect yet. `agent` is the [`name_there`], and `own` the path of `outbox.db`.
+    /// Does not connect yet. `agent` comes from [`name_there`], and `own` is the path of `outbox.db`.
     pub fn new(server: Server, agent: String, own: PathBuf, waker: Waker, key_retention: Duration) -> Self {
         Self {
             opt_outs: OptOutReplica::new(&server.settings.name, own),
@@ -202,7 +203,6 @@ fn patterns(routes: &[Route]) -> (Vec<String>, Vec<&str>) {
     routes.iter().map(|route| (like(&route.kind), route.destination.as_str())).unzip()
 }
 
-/// Converts a `*` pattern to a LIKE pattern.
 fn like(pattern: &str) -> String {
     pattern.replace('\\', "\\\\").replace('%', "\\%").replace('_', "\\_").replace('*', "%")
 }

@@ -43,7 +43,7 @@ impl Server {
     }
 }
 
-/// Changes whenever commits may have been lost. A restored disk snapshot keeps the server id, but changes `onceward.server`.
+/// A value that changes whenever commits may have been lost. Includes `onceward.server`, as a restored snapshot keeps the server id.
 pub(super) fn epoch(server: &mut Server) -> Result<String, DbError> {
     let sql = "SELECT concat_ws('/', onceward.server_id(), (SELECT id || '/' || extract(epoch FROM since) FROM onceward.server))";
     Ok(server.query(sql, &[])?[0].get(0))
@@ -58,7 +58,7 @@ pub(super) fn opt_outs_after(server: &mut Server, position: i64) -> Result<Vec<O
 
 pub(super) fn publish_opt_outs(server: &mut Server, rows: &[OptOutRow]) -> Result<bool, DbError> {
     server.run(async |client| {
-        // An application's uncommitted opt-out holds the lock that orders the log.
+        // Wait only briefly: an application's uncommitted opt-out may hold the lock that orders the log.
         client.batch_execute(&format!("{BEGIN}; SET LOCAL lock_timeout = '200ms'")).await?;
         match insert(client, rows).await {
             Err(error) if error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) => {
@@ -86,8 +86,8 @@ pub(super) async fn opt_out_recipient(
     insert(client, &found.iter().map(opt_out).collect::<Vec<_>>()).await
 }
 
-/// Leaves out rows that match nothing and that the table would refuse. A time that is in the future, or not in milliseconds, becomes
-/// the present, because removals are compared by time.
+/// Skips rows with a blank recipient or an unknown class. A time that is in the future or not in milliseconds becomes the current time,
+/// because removals are compared by time.
 async fn insert(client: &Client, rows: &[OptOutRow]) -> Result<(), Error> {
     let sql = "INSERT INTO onceward.suppress (recipient, destination, channel, class, note, at_ms)
                SELECT left(recipient, 200), destination, channel, class, note,

@@ -9,7 +9,7 @@ use crate::store::db::DbError;
 use crate::store::inbox::shared::pauses::PauseOrder;
 use crate::store::outbox::shared::PauseOrders;
 
-/// Revisions are committed in order, so that one number confirms all earlier ones.
+/// Makes revisions commit in order, so that confirming one confirms all earlier ones.
 const LOCK: &str = "SELECT pg_advisory_xact_lock('onceward.pause'::regclass::oid::bigint)";
 
 pub(super) fn order_pause(server: &mut Server, order: &PauseOrder) -> Result<Option<i64>, DbError> {

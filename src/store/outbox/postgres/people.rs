@@ -22,7 +22,7 @@ pub(super) const STATUS: &str = "CASE WHEN status NOT IN ('PUBLISHING', 'PUBLISH
 /// Unclaimed, or claimed by agent `$1` but not yet PUBLISHED. The redundant terms match the partial indexes.
 const FREE: &str = "(status = 'PENDING' AND NOT is_aside OR status = 'PENDING' AND is_aside OR status = 'PUBLISHING' AND claimed_by = $1)";
 
-/// The endings of recipients that are not four digits, with one index lookup for each distinct ending.
+/// Selects the recipients' last four characters where these are not four digits. Costs one index lookup for each distinct ending.
 const ODD_TAILS: &str = "WITH RECURSIVE known (tail) AS (
     SELECT min(right(recipient, 4)) FROM onceward.outbox WHERE recipient <> ''
     UNION ALL SELECT (SELECT min(right(recipient, 4)) FROM onceward.outbox WHERE recipient <> '' AND right(recipient, 4) > tail)
@@ -30,7 +30,7 @@ const ODD_TAILS: &str = "WITH RECURSIVE known (tail) AS (
   SELECT tail FROM known WHERE tail !~ '^[0-9]{4}$'";
 
 impl Server {
-    /// Counts unclaimed messages, up to `limit` of each kind.
+    /// Counts unclaimed messages, up to `limit` for each combination of kind, destination, class and priority.
     pub fn waiting(&mut self, limit: u32) -> Result<Load, DbError> {
         let rows = self.ask(
             "SELECT count(*) FILTER (WHERE due_ms <= now_ms) AS waiting, min(due_ms) FILTER (WHERE due_ms <= now_ms) AS oldest_ms,
@@ -55,7 +55,7 @@ impl Server {
         Ok(rows.first().map(load).unwrap_or_default())
     }
 
-    /// Some rows whose due time has too many digits for epoch milliseconds. No agent ever claims and validates them.
+    /// The ids of a few rows whose due time has too many digits for epoch milliseconds. They never become due, so no agent validates them.
     pub(crate) fn never_due(&mut self) -> Result<Vec<String>, DbError> {
         let sql = "SELECT row.id::text FROM onceward.waiting AS kind JOIN onceward.outbox AS row USING (kind, destination, class, priority)
                     WHERE row.status = 'PENDING' AND NOT row.is_aside AND coalesce(row.not_before_ms, 0) BETWEEN 19000000000000 AND 32471999999999 LIMIT 10";
@@ -104,7 +104,7 @@ impl Server {
         let SearchPage { among, before, limit } = page;
         let search = filter.recipient(self.region);
         let (tail, needle) = search.as_ref().map(|search| (search.tail(), search.needle())).unzip();
-        // SQL only narrows the recipients, so the limit applies afterwards.
+        // SQL only prefilters by recipient, so a recipient search applies the limit after the exact match below.
         let (may_match, sql_limit) =
             (may_match("recipient", "$3"), search.is_none().then_some(i64::from(limit)));
         let key = like(filter.key.as_deref().unwrap_or("*"));
@@ -152,7 +152,7 @@ impl Server {
         Ok(rows)
     }
 
-    /// Claims rows for `this` agent to ingest on hold, if it may claim now. Returns those of `ids` that it is ingesting.
+    /// Claims the messages `ids` for `this` agent to ingest as HELD, if it may claim now. Returns those of `ids` that it is ingesting.
     pub fn fetch(&mut self, ids: &[String], this: &str, reason: &str) -> Result<Vec<String>, DbError> {
         self.run(async |client| {
             client.batch_execute(&format!("{BEGIN}; SELECT FROM onceward.server FOR UPDATE")).await?;
@@ -237,7 +237,6 @@ impl Server {
     }
 }
 
-/// Reads the columns that `rows_with_ids` selects.
 fn shared_row(
     row: &tokio_postgres::Row,
     source: &str,

@@ -3,8 +3,8 @@
 use super::shape::{self, Expected};
 use crate::store::outbox::drift::{Drift, Kind, Object};
 
-/// Without both triggers, a sent row can be deleted and inserted again with no trace but its older key. Only the agent that sent the
-/// message would recognize it. This runs first, because the repair changes `xmin`.
+/// Holds waiting rows whose key was written by another transaction. While the insert and delete triggers were missing, a sent row could be
+/// deleted and inserted again, and only its sender would recognize it. Runs first, because the repair changes `xmin`.
 const HOLD_REINSERTED: &str = "\
 UPDATE onceward.outbox AS o SET reason = 'MAY_BE_SENT: its dedup_key may have been used before the schema drifted'
   FROM onceward.outbox_key AS k
@@ -33,7 +33,7 @@ pub(super) fn statements(drift: &Drift) -> String {
     if !drift.stops_sending() {
         return indexes;
     }
-    // Triggers would refuse the corrections, and they prevent changes of a column's type.
+    // Drop the triggers first: they would refuse the corrections, and prevent changes of a column's type.
     let mut script = String::from("SET LOCAL check_function_bodies = off;\n");
     for Expected { object: Object { table, name, .. }, .. } in of_kind(Kind::Trigger) {
         script += &format!("DROP TRIGGER IF EXISTS {name} ON onceward.{table};\n");

@@ -16,7 +16,7 @@ use crate::store::inbox::shared::report_exchange::{RETENTION_MS, ReportPage, Sha
 use crate::store::outbox::shared::ReportLog;
 use crate::store::outbox::shared::report_log::{LogEntry, new_opt_outs};
 
-/// Ids are committed in order, so that an agent reading by id misses no row.
+/// Makes ids commit in order, so that an agent reading by id misses no row.
 const LOCK: &str = "SELECT pg_advisory_xact_lock('onceward.report'::regclass::oid::bigint)";
 
 const DELETE_EXPIRED: &str = "
@@ -68,7 +68,7 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
             }
         }
         let added = inserted.len() as u64;
-        // Retention keeps pace even if no relay is ever idle.
+        // Delete expired rows here too, so that retention keeps pace even if no relay is ever idle.
         client
             .execute_typed(DELETE_EXPIRED, &[(&(2 * added as i64), Type::INT8), (&RETENTION_MS, Type::INT8)])
             .await?;
@@ -76,7 +76,7 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
     })
 }
 
-/// The `related` argument of [`new_opt_outs`]. Skips damaged rows, which the log's readers report.
+/// Loads the log entries that share a subject with an added entry that can cause an opt-out. Skips damaged rows.
 async fn related(client: &Client, added: &[&LogEntry]) -> Result<Vec<LogEntry>, Error> {
     let subjects: Vec<String> =
         added.iter().filter(|entry| entry.can_cause_opt_out()).map(|entry| hash(entry.subject())).collect();
@@ -103,7 +103,7 @@ pub(super) fn reports_about(server: &mut Server, ids: &[&str]) -> Result<Vec<Sha
     parse(server, &rows)
 }
 
-/// True if there may be more.
+/// Deletes some expired entries. True if there may be more.
 pub(super) fn delete_expired(server: &mut Server) -> Result<bool, DbError> {
     if !server.has_table("report")? {
         return Ok(false);
@@ -123,7 +123,7 @@ fn parse(server: &Server, rows: &[Row]) -> Result<Vec<SharedReport>, DbError> {
     rows.iter().filter_map(|row| entry(row).map(LogEntry::into_report).transpose()).collect()
 }
 
-/// A vendor's id may be too long for an index, or contain NUL.
+/// Hashes an id for storage, because a vendor's id may be too long for an index, or contain NUL.
 fn hash(text: &str) -> String {
     fingerprint::hex(&digest(&SHA256, text.as_bytes()).as_ref()[..16])
 }

@@ -1,5 +1,5 @@
-//! The table `onceward.outbox_request`. The agent that owns a message applies its requests. Any agent handles the others, with
-//! `onceward.handle_unowned_requests`.
+//! The table `onceward.outbox_request`. The agent that owns a message applies its requests. Any agent handles the requests for messages
+//! without an owner, through `onceward.handle_unowned_requests`.
 
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
@@ -19,7 +19,7 @@ const OWN: &str = "
     CROSS JOIN LATERAL (SELECT status, claimed_by, message_id FROM onceward.outbox WHERE dedup_key = request.dedup_key LIMIT 1) AS row
    WHERE claimed_by = $1";
 const AWAITS_INGESTION: &str = "(status = 'PUBLISHING' AND row.message_id = request.message_id)";
-/// The outbox row does not show such a cancellation, so each agent that ingests the message applies it again.
+/// Matches a cancellation answered TOO_LATE. The outbox row does not show it, so each agent that ingests the message applies it again.
 const IS_LATE_CANCEL: &str = "action = 'cancel' AND result = 'TOO_LATE'";
 
 impl RequestTable for PostgresOutbox {
@@ -64,7 +64,7 @@ impl RequestTable for PostgresOutbox {
 type Parameter<'a> = (&'a (dyn ToSql + Sync), Type);
 
 impl PostgresOutbox {
-    /// Caches only a positive result, because a request can follow the migration at once.
+    /// Whether the table exists. Only a positive result is cached, because a request can follow the migration at once.
     fn has_request_table(&mut self) -> Result<bool, DbError> {
         self.request_table_exists = self.request_table_exists || self.server.run(has_table)?;
         Ok(self.request_table_exists)
@@ -93,7 +93,7 @@ impl PostgresOutbox {
         )
     }
 
-    /// Leaves time between batches, because an agent claims no new messages while it ingests rows to cancel.
+    /// Handles requests for unowned messages. Pauses between batches, because ingesting rows to cancel delays new claims.
     fn handle_unowned(&mut self) -> Result<(), DbError> {
         if self.clocks_agree && self.next_unowned_requests <= clock::mono() {
             self.server.commit("SELECT onceward.handle_unowned_requests($1)", (&self.agent, Type::TEXT))?;
@@ -102,7 +102,7 @@ impl PostgresOutbox {
         Ok(())
     }
 
-    /// `condition` refers to `parameter` as `$2`.
+    /// The requests for this agent's messages that meet `condition`, in which `$2` is `parameter`.
     fn select_own(
         &mut self,
         condition: &str,
@@ -217,7 +217,7 @@ async fn revise(client: &Client, revisions: &[&Revision]) -> Result<(), Error> {
     let keys: Vec<_> = revisions.iter().map(|one| &one.dedup_key).collect();
     let times: Vec<_> = revisions.iter().map(|one| one.not_before_ms).collect();
     let reasons: Vec<_> = revisions.iter().map(|one| &one.cancel_reason).collect();
-    // In every format version, a trigger refuses to change the time of a claimed row. No reader sees the status in between.
+    // A trigger in every format refuses to change a claimed row's time, so make the row PENDING within this transaction.
     let unlock =
         "UPDATE onceward.outbox SET status = 'PENDING' WHERE dedup_key = ANY ($1) AND status = 'PUBLISHED'";
     client.execute_typed(unlock, &[(&keys, Type::TEXT_ARRAY)]).await?;

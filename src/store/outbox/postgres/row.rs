@@ -12,7 +12,7 @@ use crate::store::outbox::{Place, Row};
 pub(super) const MESSAGE: &str = "id, message_id, dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, \
                        expires_at_ms, traceparent, created_at_ms, reason, ordering_key";
 
-/// An invalid value parks its row. A column of another type is an error, since it concerns all rows.
+/// An invalid value parks the message. A column of the wrong type is an error, because it affects all rows.
 pub(super) fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
     let raw = RawRow {
         message_id: MessageId::new(row.try_get::<_, &str>("message_id")?),
@@ -39,7 +39,7 @@ pub(super) fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
         Some(reason) if Holds::parse(Some(&reason)).iter().any(|hold| hold.code.is_hold()) => {
             Some(InitialStatus::Hold(carry_over(&reason, damage.as_deref())))
         }
-        // It was PARKED at the agent that handed it back.
+        // Any other reason means that the message was PARKED at the agent that handed it back.
         reason => damage.or(reason).map(InitialStatus::Park),
     };
     Ok(Row { place: Place::Outbox(row.try_get("id")?), message, initial })

@@ -1,5 +1,5 @@
-//! The expected schema of a shared outbox, read from the migration files. An agent may lack the privileges to create a reference
-//! schema on the server. The functions that normalize definitions apply to both these files and the catalog.
+//! The expected schema of a shared outbox. It is parsed from the migration files, because an agent may lack the privileges to create a
+//! reference schema. The same functions normalize the definitions in these files and those in the server's catalog.
 
 use crate::store::db::migrate::{POSTGRES, POSTGRES_INITIAL};
 use crate::store::db::sql_text::{self, Token, source, tokens, words};
@@ -87,7 +87,7 @@ fn read_statement(sql: &str, statement: &[Token]) -> Vec<Expected> {
     }
 }
 
-/// A column, and its uniqueness. DEFAULT must be the last clause before any CHECK or UNIQUE.
+/// Parses a column definition into the column and its unique constraint, if any. DEFAULT must be the last clause before CHECK or UNIQUE.
 fn read_column(sql: &str, table: &str, item: &[Token]) -> Vec<Expected> {
     let mut all = words(item);
     all.truncate(all.iter().position(|word| matches!(*word, "check" | "constraint")).unwrap_or(all.len()));
@@ -135,7 +135,7 @@ fn read_column(sql: &str, table: &str, item: &[Token]) -> Vec<Expected> {
     objects
 }
 
-/// The server adds casts and parentheses to a default, so a computed one is described by the functions that it calls.
+/// Normalizes a column. A computed default is reduced to the functions that it calls, because the server adds casts and parentheses.
 pub(super) fn column(data_type: &str, is_required: bool, default: &str) -> String {
     let data_type = match data_type {
         "character varying" => "text",
@@ -157,12 +157,12 @@ pub(super) fn function(body: &str, is_security_definer: bool) -> String {
     format!("{is_security_definer} {}", sql_text::normalize(body))
 }
 
-/// The server rewrites a predicate, so only its presence is compared.
+/// Normalizes an index to whether it has a WHERE clause, because the server rewrites the clause itself.
 pub(super) fn index(sql: &str) -> String {
     words(&tokens(sql)).contains(&"where").to_string()
 }
 
-/// The server reorders the events, and adds casts and parentheses to a condition.
+/// Normalizes a trigger to its sorted words, because the server reorders the events and adds casts and parentheses.
 pub(super) fn trigger(sql: &str) -> String {
     let tokens = tokens(sql);
     let mut words = words(&tokens);

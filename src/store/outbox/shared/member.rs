@@ -14,10 +14,10 @@ pub struct Session<'a> {
 
 /// One agent's view of a shared outbox.
 pub trait SharedOutbox {
-    /// The connection, for everything but messages.
+    /// Borrows the connection, for work other than messages.
     fn session(&mut self) -> Session<'_>;
     /// Shortens the timeout, and makes the next look return the cursor that the database has committed.
     fn prepare_to_stop(&mut self, timeout: Duration);
-    /// After the last reconciliation: passes on the rows that this agent has claimed but not ingested, and ends its lease.
+    /// Passes on the rows that this agent has claimed but not ingested, and ends its lease. Call it after the last reconciliation.
     fn leave(&mut self) -> Result<(), DbError>;
 }

@@ -16,9 +16,9 @@ use crate::store::inbox::{self, Inbox};
 use crate::store::outbox::suppress::rows;
 use crate::store::outbox::suppress::search::Matches;
 
-/// Repeating an opt-out updates its time even if the insert is ignored, so that an earlier removal that arrives late does not lift it.
-/// A time too large for milliseconds is replaced too, because no removal could lift that row. The local clock may be wrong, so it is not
-/// used. Applications may write seconds, and may use a SQLite without `iif`.
+/// A trigger that updates an opt-out's time when it is inserted again, so that an earlier removal that arrives late does not lift it. It
+/// also replaces a time too large for milliseconds, which no removal could lift. It does not use the local clock, which may be wrong.
+/// Applications may write times in seconds, and their SQLite may lack `iif`.
 const RENEW_ON_INSERT: &str = "
     CREATE TRIGGER IF NOT EXISTS suppress_renew BEFORE INSERT ON suppress
     BEGIN
@@ -36,7 +36,7 @@ pub(crate) fn open_for_sharing(path: &Path) -> Result<Connection, DbError> {
     Ok(outbox)
 }
 
-/// This agent's copy of one log.
+/// Keeps this agent's `suppress` table up to date with one shared outbox's opt-out log.
 pub(crate) struct OptOutReplica {
     /// The key of the cursor in `outbox_meta`.
     cursor_key: String,
@@ -51,8 +51,8 @@ pub(crate) struct OptOutReplica {
     /// Hashes of the opt-outs that came from the log, so that they are not published again.
     received: HashSet<u64>,
     hasher: RandomState,
-    /// Opt-outs that are newer than a removal in the log, and therefore have to be published again. The stored cursor stays before
-    /// that removal until they are.
+    /// Local opt-outs that are newer than a removal in the log, and must therefore be published again. Until then, the stored cursor stays
+    /// before that removal.
     renewed: BTreeMap<Identity, OptOutRow>,
 }
 
@@ -95,7 +95,7 @@ impl OptOutReplica {
         self.received = HashSet::new();
     }
 
-    /// Returns false if another transaction blocks it.
+    /// Publishes the opt-outs in `renewed`. Returns false if another transaction blocks the write.
     pub(crate) fn publish_renewed(&mut self, store: &mut dyn SharedStore) -> Result<bool, DbError> {
         let rows: Vec<OptOutRow> = self.renewed.values().cloned().collect();
         if !rows.is_empty() && !store.publish_opt_outs(&rows)? {
@@ -134,7 +134,7 @@ impl OptOutReplica {
         Ok(cursor.and_then(in_this_epoch).unwrap_or(0))
     }
 
-    /// Uses one transaction, so that no request falls between a removal and the opt-out that follows it.
+    /// Applies `changes` in one transaction, so that no message is sent between a removal and the opt-out that follows it.
     fn apply(
         &mut self,
         outbox: &mut Connection,
@@ -173,8 +173,8 @@ impl OptOutReplica {
         let row = |text| OptOutRow::new(text, &change.scope, change.note.as_deref(), change.at_ms);
         let (verbatim, stored) =
             (row(&change.recipient), recipient::stored_form(&change.recipient, self.region));
-        // Keep the spelling of an application's own row, because its DELETE would miss a normalized copy. Also keep a blank recipient,
-        // which `check` reports; the table would refuse an empty one.
+        // If an application wrote the row, keep its spelling: the application's DELETE would miss a normalized copy. Also keep a blank
+        // recipient as it is, because the table refuses an empty one. `onceward check` reports such rows.
         let keeps_spelling = stored.is_empty() || rows::exists(outbox, &verbatim.identity)?;
         Ok(if keeps_spelling { verbatim } else { row(&stored) })
     }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::policy::consent::OptOut;
 use crate::store::inbox::shared::report_exchange::{SharedReport, VendorId};
 
-/// This is a stored format.
+/// A delivery report, or the vendor's id for a message. Stored as JSON, so the format must stay compatible.
 #[derive(PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub(crate) enum LogEntry {
@@ -23,7 +23,7 @@ impl LogEntry {
         }
     }
 
-    /// The id by which the log finds this entry.
+    /// The id that the log indexes: a report's message id if it has one, otherwise the vendor's id.
     pub(crate) fn subject(&self) -> &str {
         match self {
             Self::Report(report) => report.subject(),
@@ -50,12 +50,12 @@ impl LogEntry {
 pub(crate) struct MessageOptOut<'a> {
     pub(crate) message_id: &'a str,
     pub(crate) scope: OptOut,
-    /// The agent that appends is the message's sender. It also reads the report, and so has a second way to share the opt-out.
+    /// Whether the appending agent sent the message. That agent also reads the report, so it can publish the opt-out later.
     pub(crate) is_own: bool,
 }
 
-/// The opt-outs that the `added` entries complete. `related` has the log's entries with their subjects, the added ones included. A report
-/// that names only the vendor's id can enter the log before or after that id.
+/// The opt-outs that become known through the `added` entries. `related` has all entries with the same subjects, including `added`. An
+/// opt-out needs a report and its message id; if the report has only the vendor's id, a separate entry, earlier or later, links the two.
 pub(crate) fn new_opt_outs<'a>(added: &[&LogEntry], related: &'a [LogEntry]) -> Vec<MessageOptOut<'a>> {
     let opt_out = |entry: &'a LogEntry| {
         let LogEntry::Report(report) = entry else { return None };
@@ -71,7 +71,7 @@ pub(crate) fn new_opt_outs<'a>(added: &[&LogEntry], related: &'a [LogEntry]) -> 
     related.iter().filter_map(opt_out).collect()
 }
 
-/// `None` unless exactly one message has the report's vendor id. Also returns the entry that says so.
+/// The id of the only message with the report's vendor id, and the entry that links them. `None` if there are none or several.
 fn only_message<'a>(report: &SharedReport, entries: &'a [LogEntry]) -> Option<(&'a str, &'a LogEntry)> {
     let mut found = entries.iter().filter_map(|entry| match entry {
         LogEntry::VendorId(id) if id.account == report.account && id.vendor_ref == report.subject() => {

@@ -13,20 +13,20 @@ use crate::store::db::DbError;
 use crate::store::inbox::shared::report_exchange::{self, SharedReport};
 use crate::store::inbox::{ReportsTaken, Turn};
 
-/// A vendor's webhook request waits for the database.
+/// Short, because the vendor's webhook request stays open while the database is called.
 const TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The report logs of all shared outboxes. Without any, it does nothing.
 #[derive(Default)]
 pub(crate) struct ReportExchange {
     logs: Vec<Mutex<Log>>,
-    /// The same for all agents that use the same databases.
+    /// Identifies the set of shared databases. Agents that use the same databases have the same value.
     group: String,
 }
 
 struct Log {
     store: Box<dyn SharedStore>,
-    /// Callers that were waiting for the lock during a failure share its error, instead of each waiting for a timeout.
+    /// The time and text of the last error. Callers that were waiting for the lock then return it, instead of each timing out.
     failure: Option<(Instant, String)>,
 }
 
@@ -52,12 +52,11 @@ impl ReportExchange {
         &self.group
     }
 
-    /// Whether any outbox has a report log.
     pub(crate) fn is_available(&self) -> Result<bool, String> {
         Ok(!self.with_each(|_, _| Ok(()))?.is_empty())
     }
 
-    /// The write that stores these reports.
+    /// Returns a closure for the dispatcher that stores these reports in the inbox.
     pub(crate) fn storing(
         &self,
         reports: Vec<VendorReport>,
@@ -94,7 +93,7 @@ impl ReportExchange {
         Ok(found.ok_or("the agents are still reconciling after a database failover")?.concat())
     }
 
-    /// Skips the outboxes that need a migration.
+    /// Runs `call` on each outbox that has a report log, and collects the results. An unmigrated outbox has none.
     fn with_each<T>(
         &self,
         call: impl Fn(&mut dyn SharedStore, ReportLog) -> Result<T, DbError>,
@@ -105,7 +104,7 @@ impl ReportExchange {
             if let Some((_, why)) = failure.as_ref().filter(|(at, _)| *at > began) {
                 return Err(why.clone());
             }
-            // The server may have closed an idle connection.
+            // Try twice, because the server may have closed an idle connection.
             let state = store.report_log().or_else(|_| store.report_log());
             let result = state.and_then(|state| state.map(|state| call(store.as_mut(), state)).transpose());
             results.extend(

@@ -30,27 +30,23 @@ pub(crate) trait SharedStore: Send {
     fn with_patience(self: Box<Self>, timeout: Duration) -> Box<dyn SharedStore>;
     /// Sets the region in which searches read phone numbers.
     fn in_region(self: Box<Self>, region: Region) -> Box<dyn SharedStore>;
-    /// Converts it into the [`Outbox`] that this agent's relay uses.
     fn into_outbox(self: Box<Self>, agent: &str, settings: &Settings, waker: Waker) -> Box<dyn Outbox>;
 
     /// False after a failover or restore, until every agent has put back the keys that the database lost.
     fn has_all_keys(&mut self) -> Result<bool, DbError>;
-    /// The definitions of all batches, as JSON.
     fn batch_definitions(&mut self) -> Result<Vec<String>, DbError>;
-    /// Stores definitions by their keys. The first definition of a batch stays.
+    /// Stores batch definitions, given as (key, JSON). Never replaces an existing one.
     fn define_batches(&mut self, definitions: &[(String, String)]) -> Result<(), DbError>;
     /// Visits every key of a batch, including those whose rows were deleted.
     fn batch_members(&mut self, query: MemberQuery<'_>, visit: &mut dyn FnMut(Member))
     -> Result<(), DbError>;
-    /// Inserts the messages whose keys are new, and counts them. A known key never becomes a conflict.
+    /// Inserts the messages whose keys are new, and counts them. Skips the others, even if their content differs.
     fn insert_into_batch(&mut self, messages: &[Message]) -> Result<u32, DbError>;
 
-    /// The format versions of this kind of database.
     fn migrations(&self) -> &'static Migrations;
     /// The SQL that [`Self::migrate`], and optionally [`Self::refuse_old_agents`], would run.
     fn migration_script(&mut self, refuses_old_agents: bool) -> Result<String, DbError>;
 
-    /// How the schema differs from the expected one.
     fn drift(&mut self) -> Result<Drift, DbError>;
     /// Repairs drift and migrates to the latest version.
     fn migrate(&mut self, drift: &Drift) -> Result<(), DbError>;
@@ -59,13 +55,12 @@ pub(crate) trait SharedStore: Send {
     /// Tries a transaction, and returns warnings about durability.
     fn check(&mut self) -> Result<Vec<&'static str>, DbError>;
 
-    /// Counts unclaimed messages, up to `limit` of each kind.
+    /// Counts unclaimed messages, up to `limit` for each combination of kind, destination, class and priority.
     fn waiting(&mut self, limit: u32) -> Result<Load, DbError>;
-    /// Some rows whose due time is not in epoch milliseconds.
+    /// The ids of a few rows whose due time has too many digits for epoch milliseconds.
     fn never_due(&mut self) -> Result<Vec<String>, DbError>;
     /// The keys that this agent has claimed and may not have ingested yet.
     fn claimed_keys(&mut self, this: &str, limit: u32) -> Result<Vec<String>, DbError>;
-    /// The message with this id or key.
     fn find(&mut self, name: &str, this: &str) -> Result<Option<SharedRow>, DbError>;
     /// The unclaimed messages with these ids or keys.
     fn free(&mut self, names: &[String], this: &str) -> Result<Vec<SharedRow>, DbError>;
@@ -78,7 +73,7 @@ pub(crate) trait SharedStore: Send {
         limit: u32,
         among: Among,
     ) -> Result<Vec<SharedRow>, DbError>;
-    /// One page of such a search, with the id of each row.
+    /// One page of [`Self::search`], with the id of each row.
     fn search_page(
         &mut self,
         filter: &Filter,
@@ -86,18 +81,18 @@ pub(crate) trait SharedStore: Send {
         this: &str,
         page: SearchPage,
     ) -> Result<Vec<(i64, SharedRow)>, DbError>;
-    /// The next page of this agent's rows.
+    /// Up to `limit` of this agent's rows, with `id > after`.
     fn page(&mut self, this: &str, after: i64, limit: u32) -> Result<OutboxPage, DbError>;
 
-    /// Claims rows so that this agent ingests them on hold. Returns the ids that it has claimed.
+    /// Claims the messages `ids`, for this agent to ingest as HELD with `reason`. Returns the ids that it has claimed.
     fn fetch(&mut self, ids: &[String], this: &str, reason: &str) -> Result<Vec<String>, DbError>;
-    /// Inserts a request, and returns its row. `None` if the outbox needs a migration.
+    /// Inserts a reschedule request, and returns its row id. `None` if the outbox needs a migration.
     fn request_reschedule(&mut self, key: &str, not_before_ms: i64) -> Result<Option<i64>, DbError>;
     /// The answer to a request, once an agent has given one.
     fn decision(&mut self, request: i64) -> Result<Option<Decision>, DbError>;
-    /// The next cancellations after a row of `outbox_request`.
+    /// Up to `limit` cancel requests answered APPLIED or TOO_LATE, with `id > after`.
     fn answered_cancels(&mut self, after: i64, limit: u32) -> Result<Vec<AnsweredCancel>, DbError>;
-    /// Adds the keys of another source.
+    /// Adds the deduplication keys of another source's `records`, so that their events are not sent again.
     fn import_keys(&mut self, records: &[Record], counts: &mut ImportCounts) -> Result<(), DbError>;
 
     /// Publishes opt-outs, or with `opt_in` their removal. Returns the database's time.
@@ -108,12 +103,11 @@ pub(crate) trait SharedStore: Send {
         note: Option<&str>,
         opt_in: bool,
     ) -> Result<i64, DbError>;
-    /// Publishes existing opt-outs with their own times. Returns false, without waiting long, if another transaction blocks that.
+    /// Publishes existing opt-outs with their original times. Returns false after a short wait if another transaction blocks the write.
     fn publish_opt_outs(&mut self, rows: &[OptOutRow]) -> Result<bool, DbError>;
-    /// The next page of the log of opt-outs.
+    /// The next page of the opt-out log.
     fn opt_outs_after(&mut self, position: i64) -> Result<Vec<OptOutChange>, DbError>;
 
-    /// The agents that share the outbox.
     fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError>;
     /// The last change of `this` agent that the outbox has applied. `None` if the agent is not registered.
     fn last_applied_change(&mut self, this: &str) -> Result<Option<i64>, DbError>;
@@ -126,24 +120,23 @@ pub(crate) trait SharedStore: Send {
         longest: Duration,
     ) -> Result<Reassigned, DbError>;
 
-    /// Every row of one customer.
     fn rows_of_customer(&mut self, customer: &RecipientSearch, this: &str)
     -> Result<Vec<SharedRow>, DbError>;
-    /// Asks the owners of these keys to cancel their messages, copies and retries. Returns the row of each request by its key, or nothing
-    /// if the outbox needs a migration or has an agent that ignores requests.
+    /// Inserts a request to cancel the messages of each key, including copies and retries. Returns each key with its request's row id. Does
+    /// nothing if the outbox needs a migration, or if a registered agent is too old to read requests.
     fn request_cancels(&mut self, keys: &[&str]) -> Result<Vec<(String, i64)>, DbError>;
     /// Writes the final status of one of this agent's rows.
     fn finish_own(&mut self, record: &Record, this: &str) -> Result<(), DbError>;
     /// Cancels those of these rows that are unclaimed, and redacts the finished ones.
     fn wipe(&mut self, rows: &[SharedRow]) -> Result<(), DbError>;
 
-    /// Stores a pause or its end under a new revision, which it returns. `None` if the outbox needs a migration.
+    /// Stores a pause or resume order, and returns its new revision. `None` if the outbox needs a migration.
     fn order_pause(&mut self, order: &PauseOrder) -> Result<Option<i64>, DbError>;
-    /// The last order of each destination. `None` if the outbox needs a migration.
+    /// The latest pause or resume order for each destination. `None` if the outbox needs a migration.
     fn pause_orders(&mut self, this: &str) -> Result<Option<PauseOrders>, DbError>;
     /// Records that this agent has applied these orders, and restores those that the database has lost.
     fn confirm_pauses(&mut self, this: &str, orders: &[PauseOrder]) -> Result<(), DbError>;
-    /// The registered agents that have not applied this revision.
+    /// The registered agents that have not applied the pause or resume order with this revision.
     fn unconfirmed_agents(&mut self, revision: i64) -> Result<Vec<String>, DbError>;
 
     /// The state of the report log. `None` if the outbox needs a migration, in which case the next three calls fail.
@@ -152,6 +145,6 @@ pub(crate) trait SharedStore: Send {
     fn append_to_report_log(&mut self, entries: &[LogEntry]) -> Result<(), DbError>;
     /// The reports in the next page of the log.
     fn reports_after(&mut self, position: i64) -> Result<ReportPage, DbError>;
-    /// The reports that name one of these message ids, or only one of these vendor ids.
+    /// The reports about these ids. A report is found by its message id, or by the vendor's id if it has no message id.
     fn reports_about(&mut self, ids: &[&str]) -> Result<Vec<SharedReport>, DbError>;
 }

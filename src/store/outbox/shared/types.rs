@@ -9,7 +9,7 @@ use crate::store::inbox::shared::pauses::PauseOrder;
 /// A message as read from a shared outbox.
 #[derive(Clone, Debug)]
 pub struct SharedRow {
-    /// PENDING stands for any unfinished message that needs no attention.
+    /// The message. Its status is PENDING if it is unfinished and neither HELD nor PARKED.
     pub record: Record,
     /// The owning agent. `None` if the row is unclaimed.
     pub agent: Option<String>,
@@ -63,7 +63,7 @@ pub enum Reassigned {
         /// Certainly not sent; they are queued again.
         free: u64,
     },
-    /// The agent may be alive: the seconds since its last heartbeat, and the seconds required.
+    /// Refused, because the agent may be alive. Has the seconds since its last heartbeat, and the seconds that must pass.
     TooEarly(i64, i64),
 }
 
@@ -77,7 +77,6 @@ pub(crate) struct ImportCounts {
     pub(crate) claimed: u64,
 }
 
-/// An entry of the shared log of opt-outs.
 pub(crate) struct OptOutChange {
     pub(crate) position: i64,
     pub(crate) recipient: String,
@@ -89,7 +88,7 @@ pub(crate) struct OptOutChange {
 
 pub(crate) struct PauseOrders {
     pub(crate) orders: Vec<PauseOrder>,
-    /// Whether the agent that asks has not confirmed all of them.
+    /// Whether the calling agent has yet to confirm any of `orders`.
     pub(crate) need_confirmation: bool,
     /// How far this server's clock is ahead of the database's.
     pub(crate) clock_offset_ms: i64,

@@ -30,7 +30,6 @@ pub(crate) fn restore_token(path: &Path) -> Result<Option<String>, DbError> {
     meta(&OutboxFile::open(path, Use::Application)?, RESTORE_TOKEN).map_err(|error| DbError::new(path, error))
 }
 
-/// The rows after `id`, each with its state in the outbox.
 pub(crate) fn states_after(path: &Path, id: i64, limit: u32) -> Result<Vec<(Row, RowState)>, DbError> {
     let outbox = OutboxFile::open(path, Use::Application)?;
     let rows = || -> rusqlite::Result<_> {
@@ -68,7 +67,7 @@ pub(crate) fn send_times(path: &Path, after: i64, last: i64) -> Result<Vec<Revis
     times().map_err(|error| DbError::new(path, error))
 }
 
-/// The next cancellations after a row of `outbox_request`.
+/// Up to `limit` cancel requests answered APPLIED or TOO_LATE, with `id > after`.
 pub(crate) fn answered_cancels(path: &Path, after: i64, limit: u32) -> Result<Vec<AnsweredCancel>, DbError> {
     const SELECT: &str = "
         SELECT id, ifnull(request_id, '') AS request_id, dedup_key, message_id, answered_at_ms FROM outbox_request

@@ -42,7 +42,7 @@ pub(crate) fn members(
         .try_for_each(|member| member.map(&mut *visit))
 }
 
-/// Inserts the messages whose keys are new, in one transaction, and counts them. A known key never becomes a conflict.
+/// Inserts the messages whose keys are new, in one transaction, and counts them. Skips the others, even if their content differs.
 pub(crate) fn insert(outbox: &mut Connection, messages: &[Message]) -> rusqlite::Result<u32> {
     let transaction = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
     let mut inserted = 0;

@@ -1,5 +1,5 @@
-//! Selects the rows that the relay ingests next: by priority, then in insertion order. A row with an `ordering_key` takes the earlier
-//! rows of that key along, because the inbox sends them in the order in which it receives them.
+//! Selects the rows that the relay ingests next: by priority, then in insertion order. Before a row with an `ordering_key`, it selects the
+//! earlier rows of that key, because the inbox sends them in the order in which it receives them.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ pub(super) const PRIORITY_VERSION: u32 = 6;
 
 const BY_ID: &str =
     "SELECT id FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING' ORDER BY id LIMIT ?1";
-/// Together these cover every value: NULL means the default, and text sorts after all numbers.
+/// Queries for priorities below, at and above 5. They miss no row: NULL counts as 5, and text sorts after all numbers.
 const BY_PRIORITY: [&str; 3] = [
     "SELECT id, ordering_key IS NOT NULL AS is_ordered FROM outbox
       WHERE (status = 'PENDING' OR status = 'PUBLISHING') AND priority < 5 ORDER BY priority, id",

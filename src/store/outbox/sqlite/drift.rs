@@ -11,10 +11,10 @@ use crate::store::db::{DbError, RawText, Use};
 use crate::store::outbox::drift::{Difference, Drift, Kind};
 use crate::store::outbox::{Place, Row};
 
-/// Remembers the last comparison, because an application's file is reopened for every look.
+/// Detects drift, and caches the result: an application's file is reopened and checked for every poll.
 #[derive(Default)]
 pub(super) struct Detector {
-    /// The stored version and definitions that `tables` describes. `PRAGMA schema_version` can be equal in a replaced file.
+    /// The format version and schema SQL that `tables` was computed from. `PRAGMA schema_version` could miss a replaced file.
     compared: Option<(u32, RawText)>,
     tables: Drift,
 }
@@ -49,7 +49,8 @@ impl Detector {
     }
 }
 
-/// The inbox validates and deduplicates every row itself. The relay needs only the columns, their row ids and the metadata.
+/// Whether sending is safe despite this difference. The inbox validates and deduplicates every row itself, so the relay needs only the
+/// columns, the row ids and the metadata.
 fn is_tolerable(file: &OutboxFile, Difference { object, is_missing }: &Difference) -> bool {
     let has_messages =
         ["outbox", "outbox_conflict"].iter().any(|name| file.table().rename(name) == object.table);

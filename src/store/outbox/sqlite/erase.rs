@@ -1,4 +1,4 @@
-//! Finds and wipes one customer's rows. The relay would wipe only those that the inbox knows, and only some time later.
+//! Finds and wipes one customer's rows directly. The relay would wipe only the rows that the inbox knows, and only later.
 
 use rusqlite::{OptionalExtension, TransactionBehavior, params};
 
@@ -19,7 +19,7 @@ const IS_OPEN: &str = "status IN ('PENDING', 'PUBLISHING', 'PUBLISHED')";
 pub(crate) struct CustomerRow {
     pub place: Place,
     pub message: Message,
-    /// The outbox has no final status for it.
+    /// Whether the row has no final status yet.
     pub is_open: bool,
 }
 
@@ -31,7 +31,6 @@ impl Eraser {
         check_owner(&file, source, agent).map(|()| Self(file))
     }
 
-    /// Conflicts come last, as in a claim.
     pub(crate) fn find(&self, customer: &RecipientSearch) -> rusqlite::Result<Vec<CustomerRow>> {
         Ok([self.scan(Place::Outbox, customer)?, self.scan(Place::Conflict, customer)?].concat())
     }
@@ -62,7 +61,8 @@ impl Eraser {
         Ok(found)
     }
 
-    /// Skips an open row unless the inbox has its erased message. Conflicts are wiped in place, because the relay deletes them by id.
+    /// Wipes `rows`. `erased` has each row's erased inbox message, if any; an unfinished row without one is skipped. Conflict rows are
+    /// wiped instead of deleted, because the relay deletes them by id.
     pub(crate) fn wipe(&self, rows: &[CustomerRow], erased: &[Option<Record>]) -> rusqlite::Result<()> {
         let tx = self.0.transaction_with_behavior(TransactionBehavior::Immediate)?;
         for (row, record) in rows.iter().zip(erased) {
@@ -88,7 +88,7 @@ impl Eraser {
         tx.commit()
     }
 
-    /// The application may have edited or replaced the row since it was found.
+    /// Whether the row still has the key and content that it was found with. The application may have changed it since.
     fn is_unchanged(&self, found: &CustomerRow) -> rusqlite::Result<bool> {
         let sql = format!("{} WHERE id = ?1", select(found.place));
         let now = self.0.query_row(&sql, [found.place.id()], |row| read(row, found.place)).optional()?;

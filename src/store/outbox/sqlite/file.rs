@@ -18,7 +18,6 @@ pub(crate) struct OutboxFile {
     table: TableName,
 }
 
-/// Rolls back when dropped.
 pub(crate) struct OutboxTransaction<'a> {
     file: &'a OutboxFile,
     transaction: Transaction<'a>,
@@ -71,7 +70,7 @@ impl OutboxFile {
         &self.table
     }
 
-    /// For pragmas, and for SQL that has the real names already.
+    /// The raw connection, which substitutes no table names. For pragmas, and for SQL that already has the real names.
     pub(crate) fn connection(&self) -> &Connection {
         &self.connection
     }
@@ -111,7 +110,6 @@ impl OutboxFile {
         })
     }
 
-    /// A transaction for several reads that must agree.
     pub(crate) fn snapshot(&self) -> Result<OutboxTransaction<'_>> {
         self.transaction_with_behavior(TransactionBehavior::Deferred)
     }

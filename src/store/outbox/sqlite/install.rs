@@ -20,7 +20,8 @@ pub(crate) struct Installed {
     pub(crate) drift: Drift,
 }
 
-/// Without `table`, an existing outbox keeps its name and a new one is called `outbox`.
+/// Creates the tables if needed, and makes `agent` the owner of a new outbox. Without `table`, an existing outbox keeps its name and a new
+/// one is called `outbox`.
 pub(crate) fn install_as(
     path: &Path,
     source: &str,
@@ -67,7 +68,7 @@ fn create_and_bind(file: &OutboxFile, source: &str, agent: &str) -> Result<Insta
     }
     let drift = Detector::default().inspect(file)?;
     if is_new && drift.is_empty() {
-        // Tables from a schema dump come without this row.
+        // Record the format version, which tables created from a schema dump lack.
         file.execute(
             "INSERT OR IGNORE INTO outbox_meta (key, value) VALUES ('schema', ?1)",
             [drift.version],

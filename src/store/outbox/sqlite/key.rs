@@ -21,7 +21,7 @@ pub(super) fn original_bytes(key: &str) -> Option<Vec<u8>> {
     (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok()).collect()
 }
 
-/// Whether the outbox certainly spells this key as the inbox does.
+/// Whether this inbox key is certain to equal the outbox row's key: it is not encoded, and has no `#` suffix.
 pub(super) fn is_verbatim(key: &str) -> bool {
     !key.contains('#') && !key.starts_with(BINARY_KEY_PREFIX)
 }

@@ -14,7 +14,7 @@ use crate::store::db::{self, DbError, Use};
 use crate::store::outbox::OWN;
 use crate::store::outbox::drift::Drift;
 
-/// Otherwise, rebuilding a table would delete the application's rows that refer to it.
+/// With foreign keys on, rebuilding a table would delete the application's rows that refer to it.
 const NO_CASCADE: &str = "PRAGMA foreign_keys = OFF;\n";
 
 /// The migration to this version recreates `outbox_conflict` and `outbox_meta`.
@@ -117,7 +117,8 @@ impl Migration<'_> {
         ))
     }
 
-    /// Whether the file has lost its owner, and nothing suggests another agent. Otherwise only `adopt` may take it.
+    /// Whether the migration may make this agent the owner: the file has none, and the inbox knows every claimed key. Otherwise only
+    /// `adopt` may change the owner.
     fn may_claim(&self, file: &OutboxFile) -> Result<bool> {
         if file.has_columns("outbox_meta", &["key", "value"])? && meta(file, "served_by")?.is_some() {
             return Ok(false);
@@ -136,7 +137,7 @@ pub(super) fn claimed_keys(file: &OutboxFile) -> Result<Vec<String>> {
         .collect()
 }
 
-/// Leaves out the rest of the script, which SQLite's errors quote.
+/// Rewords a migration error for the operator, without the SQL that SQLite quotes in it.
 fn explain(error: rusqlite::Error) -> rusqlite::Error {
     let cause = match error {
         rusqlite::Error::SqlInputError { msg, .. } => msg,

@@ -51,18 +51,18 @@ pub struct SqliteOutbox {
     source: Source,
     agent: String,
     connection: Option<OutboxFile>,
-    /// Only for `outbox.db`: a sync of its WAL may have failed before it was opened. See [`db::wal`].
+    /// Whether the WAL must still be rewritten, because an earlier sync may have failed. Only for `outbox.db`; see [`db::wal`].
     wal_in_doubt: bool,
-    /// Only for `outbox.db`, which must not be replaced while the agent runs. An application may replace its own file.
+    /// Detects that `outbox.db` was replaced while the agent runs. `None` for an application's file, which may be replaced.
     place: Option<FilePlace>,
     watch: Watch,
     detector: drift::Detector,
-    /// As of the time when the file was opened.
+    /// The drift found when the file was last opened.
     drift: Drift,
     schema_cookie: i64,
     pace: Pace,
     retention_cursor: i64,
-    /// The ids of the last requests that this agent made durable.
+    /// The ids of the cancel and reschedule requests that were last synced to disk. Reading them again needs no sync.
     synced_requests: HashSet<String>,
 }
 
@@ -130,7 +130,7 @@ impl SqliteOutbox {
             done = connection.try_make_durable();
             self.wal_in_doubt = done.is_err();
         }
-        // No send depends on this file's durability, so a producer's lock postpones only the rewrite.
+        // If an application holds the lock, do the work now and rewrite the WAL later. No send depends on this file's durability.
         let done = match done {
             Err(error) if !db::is_busy(&error) => Err(error),
             _ => work(connection),
@@ -247,7 +247,7 @@ fn meta(connection: &OutboxFile, key: &str) -> rusqlite::Result<Option<String>> 
         .optional()
 }
 
-/// The relay writes most of the WAL, so it checkpoints early. Otherwise an application's commit would pay for the checkpoint.
+/// Makes the relay checkpoint early. It writes most of the WAL, and an application's commit would otherwise pay for the checkpoint.
 fn keep_wal_short(connection: &Connection) -> rusqlite::Result<()> {
     connection.query_row("PRAGMA wal_autocheckpoint = 500", [], |_| Ok(()))
 }

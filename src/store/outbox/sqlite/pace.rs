@@ -7,26 +7,26 @@ use std::time::{Duration, Instant};
 
 /// After its last commit, an application counts as active for this long.
 const ACTIVE_FOR: Duration = Duration::from_secs(2);
-/// Rows per transaction beside an active application.
+/// Rows per transaction while an application is active.
 const SMALL_BATCH: u32 = 16;
 /// If a commit takes longer than this, a smaller batch would hardly shorten the transaction.
 const SLOW_COMMIT: Duration = Duration::from_millis(3);
-/// Also leaves CPU time and disk bandwidth for the application's own sync.
+/// The shortest pause between transactions. It also leaves CPU time and disk bandwidth for the application's own sync.
 const PAUSE_MIN: Duration = Duration::from_millis(6);
-/// The longest sleep of SQLite's busy handler.
+/// The longest pause between transactions, equal to the longest sleep of SQLite's busy handler.
 const PAUSE_MAX: Duration = Duration::from_millis(100);
 
 #[derive(Default)]
 pub(super) struct Pace {
     data_version: Option<i64>,
     active_until: Option<Instant>,
-    /// The last two commits. One of them may have included a checkpoint.
+    /// The durations of the last two commits. The shorter counts, because the other may have included a checkpoint.
     commits: [Duration; 2],
     resume_at: Option<Instant>,
 }
 
 impl Pace {
-    /// An application's file is closed between bursts of work. What was written meanwhile is unknown, so the application counts as active.
+    /// Records that the file was reopened. Commits made while it was closed cannot be detected, so the application counts as active.
     pub(super) fn reconnected(&mut self, now: Instant) {
         if self.data_version.take().is_some() {
             self.active_until = Some(now + ACTIVE_FOR);
@@ -47,7 +47,6 @@ impl Pace {
         (self.has_active_writer(now) && self.usual_commit() < SLOW_COMMIT).then_some(SMALL_BATCH)
     }
 
-    /// How long to wait before the next transaction.
     pub(super) fn pause(&self, now: Instant) -> Duration {
         self.resume_at.map_or(Duration::ZERO, |at| at.saturating_duration_since(now))
     }

@@ -48,7 +48,7 @@ pub(crate) fn status(outbox: &Connection, key: &str) -> rusqlite::Result<Status>
 
 /// Makes the commit sync the write-ahead log, and with it any rows that a producer committed without a sync.
 ///
-/// SQLite syncs only if the transaction wrote a page. It skips an UPDATE that changes nothing, but always writes a header field.
+/// SQLite syncs only if the transaction wrote a page. It skips an UPDATE that changes nothing, but setting `user_version` always writes.
 pub(crate) fn force_sync_on_commit(tx: &Connection) -> rusqlite::Result<()> {
     let version: i32 = tx.pragma_query_value(None, "user_version", |row| row.get(0))?;
     tx.pragma_update(None, "user_version", version)

@@ -22,7 +22,7 @@ pub(super) fn statements(file: &OutboxFile) -> Result<String> {
     for version in 1..=latest {
         ours.extend(shape::of(&shape::reference(file.table(), version)?)?);
     }
-    // An untyped column of an earlier format behaves like a BLOB column, so it is not among the differences.
+    // Earlier formats have an untyped column in the meta table. It compares equal to BLOB, so `drift` does not list it.
     let meta = file.table().rename("outbox_meta");
     let is_meta_untyped = shape::columns(file, &meta)?.iter().any(|column| column.declared_type.is_empty());
     let needs_rebuild = |table: &str| {
@@ -36,7 +36,7 @@ pub(super) fn statements(file: &OutboxFile) -> Result<String> {
     let (old_tables, old_attached): (Vec<_>, Vec<_>) =
         shape::definitions(file)?.into_iter().partition(is_table);
 
-    // Triggers run in an order that depends on their creation, so all of them are created again.
+    // Recreate all of our triggers, because the order in which they run depends on the order of their creation.
     let mut script: Vec<String> = ours.keys().filter_map(drop_statement).collect();
     // The outbox table comes last, because its duplicates move to the conflict table.
     for table in tables.iter().rev().filter(|table| needs_rebuild(&table.object.name)) {
@@ -53,7 +53,7 @@ pub(super) fn statements(file: &OutboxFile) -> Result<String> {
     let theirs = old_attached
         .into_iter()
         .filter(|old| needs_rebuild(&old.object.table) && !ours.contains_key(&old.object));
-    // A stored definition can end with a comment, which would swallow the semicolon.
+    // Strip any trailing comment from a stored definition, because it would swallow the semicolon.
     script.extend(
         attached
             .into_iter()
@@ -96,7 +96,7 @@ fn rebuild(file: &OutboxFile, old: &Definition, new: &Definition, columns: &[Col
     if *table == file.table().to_string() {
         script.extend(separate_duplicates(table));
         if !has(&old_columns, "message_id") {
-            // The agent writes the id when it ingests a row, also a known one.
+            // The message ids are lost. Ingesting these rows again writes them back.
             script.push(format!("UPDATE {COPY} SET status = 'PUBLISHING' WHERE status = 'PUBLISHED'"));
         }
     }
@@ -108,7 +108,7 @@ fn rebuild(file: &OutboxFile, old: &Definition, new: &Definition, columns: &[Col
             "INSERT INTO {table} ({names}) SELECT {names} FROM {COPY} ORDER BY id IS NULL, rowid"
         ));
     } else {
-        // The meta table, in which the last value of a key counts.
+        // Only the meta table has no row id. If it has a key twice, the last value wins.
         script.push(format!(
             "INSERT OR REPLACE INTO {table} ({names}) SELECT {names} FROM {COPY} ORDER BY rowid"
         ));
@@ -117,7 +117,7 @@ fn rebuild(file: &OutboxFile, old: &Definition, new: &Definition, columns: &[Col
     Ok(script)
 }
 
-/// A required value that is missing becomes empty text, for which the agent parks the message.
+/// The SQL expression that copies a column. A missing required value gets the default, or else empty text, which parks the message.
 fn copied_value(column: &Column, exists: bool) -> String {
     let name = &column.name;
     let default = column.default.as_deref().unwrap_or(if column.is_required { "''" } else { "NULL" });
@@ -143,8 +143,8 @@ fn with_their_columns(new: &Definition, old: &Definition, columns: &[Column]) ->
     format!("{list}{theirs}{end}")
 }
 
-/// Among rows with the same key, the first claimed one keeps it. Unfinished duplicates move to the conflict table, so that the agent
-/// ignores a repeat and holds different content. Finished duplicates get a derived key.
+/// The SQL that makes the keys unique. The first claimed row, or else the first row, keeps its key. Finished duplicates get a suffix.
+/// Unfinished ones move to the conflict table, where the agent ignores a repeat and holds different content.
 fn separate_duplicates(table: &str) -> [String; 3] {
     let is_duplicate = format!(
         "rowid IN (SELECT at FROM (
@@ -162,7 +162,8 @@ fn separate_duplicates(table: &str) -> [String; 3] {
     ]
 }
 
-/// Corrects new rows that got a constant instead of a computed default. A vendor must never see one id for two messages.
+/// The SQL that corrects the status, creation time and message id of new rows inserted while the column defaults were wrong. A vendor must
+/// never see one id for two messages.
 fn restore_defaults(file: &OutboxFile, fresh: &OutboxFile) -> Result<[String; 4]> {
     let table = file.table().to_string();
     let default = |file, name: &str| -> Result<String> {
@@ -182,7 +183,7 @@ fn restore_defaults(file: &OutboxFile, fresh: &OutboxFile) -> Result<[String; 4]
             "UPDATE {table} SET created_at_ms = {now_ms}
   WHERE status = 'PENDING' AND (typeof(created_at_ms) <> 'integer' OR created_at_ms = 0)"
         ),
-        // The agent then links these requests to their rows again.
+        // Clearing `request_id` makes the agent link these requests to the new message ids.
         format!(
             "UPDATE {table}_request SET request_id = NULL
   WHERE result IS NULL AND (dedup_key, message_id) IN (SELECT dedup_key, message_id FROM {table} WHERE {needs_id})"

@@ -16,7 +16,7 @@ const SELECT: &str = "
              OR EXISTS (SELECT 1 FROM outbox_conflict WHERE dedup_key = outbox_request.dedup_key AND id <= last_conflict_id)) AS awaits_ingestion
       FROM outbox_request WHERE result IS NULL";
 
-/// Does the work of the trigger `outbox_request_id` where a migration tool has dropped it.
+/// Does the work of the trigger `outbox_request_id`, in case a migration tool has dropped it.
 const ASSIGN_IDS: &str = "
     UPDATE outbox_request SET request_id = lower(hex(randomblob(16))),
                               message_id = (SELECT message_id FROM outbox WHERE dedup_key = outbox_request.dedup_key)
@@ -28,7 +28,7 @@ impl RequestTable for SqliteOutbox {
         if requests.iter().all(|request| self.synced_requests.contains(&request.request_id)) {
             return Ok(requests);
         }
-        // As with a claim: no power cut may undo the application's transaction after the agent has acted on it.
+        // Sync first, so that a power cut cannot undo a request after the agent has acted on it.
         let requests = self.in_synced_transaction(|tx| {
             force_sync_on_commit(tx.connection())?;
             let requests = select(tx, selection)?;
@@ -87,7 +87,7 @@ impl SqliteOutbox {
     }
 }
 
-/// An unmigrated file may have an unrelated table of this name.
+/// Whether the file has our table `outbox_request`. An unmigrated file may have an unrelated table of this name.
 pub(super) fn has_table(file: &OutboxFile) -> rusqlite::Result<bool> {
     file.prepare_cached("SELECT 1 FROM pragma_table_info('outbox_request') WHERE name = 'answered_at_ms'")?
         .exists([])
@@ -138,7 +138,7 @@ fn revise(tx: &OutboxFile, revision: &Revision) -> rusqlite::Result<()> {
         .query_map(params![dedup_key, message_id, not_before_ms], |row| Ok((row.get("id")?, row.get("status")?)))?
         .collect::<rusqlite::Result<_>>()?;
     for (id, status) in outdated {
-        // In every format version, a trigger refuses to change the time of a claimed row. No reader sees the status in between.
+        // A trigger in every format refuses to change a claimed row's time, so make the row PENDING within this transaction.
         tx.prepare_cached("UPDATE outbox SET status = 'PENDING' WHERE id = ?1")?.execute([id])?;
         tx.prepare_cached(
             "UPDATE outbox SET status = ?2, not_before_ms = ?3, updated_at_ms = ?4 WHERE id = ?1",

@@ -11,7 +11,7 @@ fn triggers() -> impl Iterator<Item = (String, &'static str, &'static str)> {
     })
 }
 
-/// The file must have the latest format version.
+/// Creates the triggers that refuse changes. The file must have the latest format version.
 pub(crate) fn impose(outbox: &mut Connection) -> rusqlite::Result<()> {
     let tx = outbox.transaction_with_behavior(rusqlite::TransactionBehavior::Immediate)?;
     for (name, table, change) in triggers() {

@@ -8,7 +8,6 @@ use crate::store::db::migrate::{OUTBOX, OUTBOX_INITIAL};
 use crate::store::db::{Lossy, sql_text};
 use crate::store::outbox::drift::{Kind, Object, Shape};
 
-/// A table, index or trigger, and the statement that creates it.
 pub(super) struct Definition {
     pub(super) object: Object,
     pub(super) sql: String,
@@ -34,7 +33,7 @@ pub(super) fn reference(table: &TableName, version: u32) -> Result<OutboxFile> {
     Ok(file)
 }
 
-/// In the order of creation. Includes the application's tables whose names begin like ours.
+/// The outbox's tables, indexes and triggers, in creation order. Includes the application's tables whose names begin like ours.
 pub(super) fn definitions(file: &OutboxFile) -> Result<Vec<Definition>> {
     file.prepare(
         "SELECT type, lower(tbl_name) AS owner, lower(name) AS name, sql FROM sqlite_schema
@@ -52,7 +51,7 @@ pub(super) fn definitions(file: &OutboxFile) -> Result<Vec<Definition>> {
     .collect()
 }
 
-/// Without generated columns. Empty if the table does not exist.
+/// The table's columns, except generated ones. Empty if the table does not exist.
 pub(super) fn columns(file: &OutboxFile, table: &str) -> Result<Vec<Column>> {
     file.prepare_cached("SELECT * FROM pragma_table_info(?1)")?
         .query_map([table], |row| {
@@ -91,7 +90,7 @@ pub(super) fn of(file: &OutboxFile) -> Result<Shape> {
     Ok(shape)
 }
 
-/// Constraints and unique indexes are equivalent. One that ignores case would merge different keys.
+/// The columns of each UNIQUE constraint or index. Partial and non-BINARY ones do not count; NOCASE would merge distinct keys.
 fn unique_keys(file: &OutboxFile, table: &str) -> Result<Vec<String>> {
     file.prepare_cached(
         "SELECT group_concat(lower(ifnull(part.name, '?'))) FROM pragma_index_list(?1) AS list, pragma_index_xinfo(list.name) AS part
@@ -102,7 +101,7 @@ fn unique_keys(file: &OutboxFile, table: &str) -> Result<Vec<String>> {
 }
 
 impl Column {
-    /// Only this spelling makes SQLite assign the value.
+    /// Whether the column is an `INTEGER PRIMARY KEY`, the only declaration for which SQLite assigns the value.
     pub(super) fn is_rowid(&self) -> bool {
         self.is_primary_key && self.declared_type == "integer"
     }

@@ -4,7 +4,6 @@ use crate::store::inbox::{self, Arrival, Inbox, InitialStatus};
 
 const AGENT: &str = "agent-1";
 
-/// An outbox and an inbox, and one round of a relay between them.
 struct Files {
     outbox: SqliteOutbox,
     inbox: Inbox,

@@ -15,7 +15,7 @@ use crate::store::outbox::{Place, Row};
 /// How many rows at the front of the queue may be in the inbox without being marked PUBLISHED.
 const CLAIMED_MAX: u32 = 512;
 
-/// The number of waiting rows, and the oldest one's creation time in UTC milliseconds. `is_taken` tells if the inbox has a key.
+/// The number of waiting rows, and the oldest one's creation time in UTC milliseconds. Omits claimed rows whose key `is_taken`.
 pub fn count(
     path: &Path,
     is_taken: impl Fn(&str) -> rusqlite::Result<bool>,
@@ -45,7 +45,7 @@ pub fn count(
     })
 }
 
-/// Selects the ids of the oldest and of the most urgent rows. The plus sign keeps SQLite from walking the finished rows by id.
+/// SQL that selects the ids of the oldest and of the most urgent waiting rows. `+id` keeps SQLite from scanning finished rows.
 fn front_of_queue(version: u32) -> String {
     let first = |order| {
         format!(
@@ -84,7 +84,7 @@ fn matching(
         conditions.push_str(&format!(" AND created_at_ms >= ?{}", values.len()));
     }
     filter.prepare(outbox.connection(), region)?;
-    // The plus sign keeps the bound from changing the choice of index.
+    // The plus sign keeps SQLite from choosing its index by the condition on `id`.
     find(outbox, &format!("AND +id < ?2 {conditions} ORDER BY id DESC LIMIT ?1"), values)
 }
 

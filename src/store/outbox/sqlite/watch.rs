@@ -1,6 +1,7 @@
 //! Detects an application's commits without polling.
 //!
-//! In WAL mode, an inotify event (a *hint*) arrives shortly before the commit is visible, so the relay looks several times, with backoff.
+//! In WAL mode, an inotify event (a *hint*) arrives shortly before the commit is visible. So after a hint, the relay queries the outbox
+//! (*looks*) several times, with backoff.
 
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
@@ -14,10 +15,10 @@ use crate::store::outbox::waker::Waker;
 
 /// Bounds of the pause between a hint and the first look. Within them, the pause adapts to how long commits take to become visible.
 const FIRST_PAUSE: (Duration, Duration) = (Duration::from_micros(100), Duration::from_millis(1));
-/// The first pause after the relay's own commit, whose events may have hidden those of another program.
+/// The first pause after the relay's own commit. Discarding that commit's events may have discarded another program's too.
 const PAUSE_AFTER_COMMIT: Duration = Duration::from_millis(60);
 
-/// The pause that follows a look which found nothing. The looks cover more than a second, after which the regular poll takes over.
+/// The next, longer pause after a look that found nothing. `None` after more than a second in total, when regular polling takes over.
 fn next_pause(pause: Duration) -> Option<Duration> {
     let next = if pause < Duration::from_millis(8) { pause * 4 } else { pause * 3 / 2 };
     (next < Duration::from_millis(600)).then_some(next)
@@ -34,7 +35,7 @@ pub(super) struct Watch {
     /// After a hint: the pause before the next look.
     next_look: Option<Duration>,
     first_pause: Duration,
-    /// Whether the relay has looked only once since the last hint.
+    /// Whether the last wait ended with a hint, so that this look is the first after it.
     is_first_look: bool,
 }
 
@@ -59,7 +60,7 @@ impl Watch {
         std::mem::replace(&mut self.place, place) != place
     }
 
-    /// A write since the last look may not be visible yet, so it schedules another look.
+    /// Starts watching if necessary. If a hint has arrived, schedules one more look, because that write may not be visible yet.
     pub(super) fn before_look(&mut self) {
         if self.events.is_none() {
             self.events = self.watch_folder().ok();

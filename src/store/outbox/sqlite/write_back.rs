@@ -7,7 +7,8 @@ use crate::base::clock::wall_ms;
 use crate::store::inbox::StatusChange;
 use crate::store::outbox::{Place, Taken};
 
-/// Skips rows that are not ingested yet: after a restore of the application's file, they may be other events under a reused key.
+/// Writes statuses back, and advances the cursor. Skips rows that are not ingested yet: after a restore of the application's file, they may
+/// be other events under a reused key.
 pub(super) fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> rusqlite::Result<()> {
     let Some(last) = changes.last() else { return Ok(()) };
     let mut update =

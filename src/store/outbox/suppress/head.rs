@@ -1,4 +1,4 @@
-//! Detects changes of `suppress`. Runs before every request, so it is one short read on a connection that stays open.
+//! Detects changes of `suppress`. The check runs before every vendor request, so it is one short read on a connection that stays open.
 
 use std::hash::{BuildHasher, RandomState};
 use std::path::Path;
@@ -14,7 +14,7 @@ use crate::store::db::{DbError, Use};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Head {
     pub position: LogPosition,
-    /// If false, the position is valid only in this process.
+    /// Whether `position` comes from `suppress_log`. Otherwise it is valid only in this process.
     pub has_log: bool,
 }
 

@@ -1,7 +1,7 @@
 //! `suppress_log`: every change of `suppress`, written by triggers in the same transaction.
 //!
-//! Each entry has a random token. If the log contains the index's cursor, all later entries are newer than the index. If not, one of
-//! the files was restored, and the log's removals are not trusted.
+//! The inbox's opt-out index has a cursor: the number and random token of the last entry that it applied. If the log has that entry, all
+//! later ones are newer than the index. If not, one of the two files was restored, and the log's removals are not trusted.
 
 use rusqlite::{Connection, OptionalExtension};
 
@@ -13,7 +13,7 @@ use crate::store::inbox::opt_outs::{Change, Entry, OptOutRow};
 
 pub(crate) struct Batch {
     pub changes: Vec<Change>,
-    /// The last entry. `None` if the log is incomplete, and the two lists have to be merged.
+    /// The position of the last entry read. `None` if the log has a gap, so that `suppress` and the index must be merged.
     pub cursor: Option<LogPosition>,
     pub has_more: bool,
 }
@@ -58,7 +58,7 @@ pub(crate) fn read(outbox: &Connection, cursor: LogPosition, regions: &[Region])
     Ok(batch)
 }
 
-/// Marks the last `count` removals, which this transaction has made, as recorded in the audit log by a command.
+/// Marks the last `count` removals as already in the audit log. Call it in the transaction that made them.
 pub(crate) fn mark_audited(outbox: &Connection, count: usize) -> rusqlite::Result<()> {
     let sql = "UPDATE suppress_log SET action = 'REMOVE' WHERE action = 'DELETE' AND seq > (SELECT max(seq) FROM suppress_log) - ?1";
     if is_installed(outbox)? {
@@ -67,7 +67,7 @@ pub(crate) fn mark_audited(outbox: &Connection, count: usize) -> rusqlite::Resul
     Ok(())
 }
 
-/// Deletes a bounded number of entries that the index contains. Of the cursor's entry only the position is kept.
+/// Deletes a limited number of entries before `cursor`, which the index has applied. Clears the cursor's own entry, but keeps its position.
 pub(crate) fn trim(outbox: &Connection, cursor: LogPosition) -> rusqlite::Result<()> {
     let limit = 25 * BATCH;
     outbox.execute(

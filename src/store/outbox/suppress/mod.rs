@@ -38,7 +38,7 @@ impl Listed {
     }
 }
 
-/// The rows with an id below `before`, newest first: all, or those of one recipient.
+/// Up to `limit` opt-outs with an id below `before`, newest first, optionally of one recipient.
 pub fn list(
     outbox: &Connection,
     recipient: Option<&str>,

@@ -22,8 +22,8 @@ pub(crate) fn exists(outbox: &Connection, identity: &Identity) -> rusqlite::Resu
     outbox.prepare_cached(sql)?.exists(identity.params(&[]))
 }
 
-/// Deletes a row unless it is newer than `until_ms`. A program may have written either time in seconds. The row then stays if it can be
-/// the newer one by a fraction of a second.
+/// Deletes a row unless it is newer than `until_ms`, and returns whether it did. Either time may be in seconds. If the lost fraction of a
+/// second leaves the order open, the row stays.
 pub(crate) fn delete(outbox: &Connection, identity: &Identity, until_ms: i64) -> rusqlite::Result<bool> {
     const SECONDS_BELOW: i64 = 100_000_000_000;
     let (until_seconds, until_ms) = match until_ms {
@@ -78,7 +78,7 @@ pub(crate) fn merge(outbox: &Connection, rows: &[OptOutRow]) -> rusqlite::Result
         match insert(outbox, row) {
             Ok(true) => added += 1,
             Ok(false) => set_time(outbox, &row.identity, row.at_ms)?,
-            // A row that once bypassed the constraints must not keep the others out.
+            // Skip a row that violates the constraints, so that the other rows are still merged.
             Err(error) if error.sqlite_error_code() == Some(rusqlite::ErrorCode::ConstraintViolation) => {}
             Err(error) => return Err(error),
         }

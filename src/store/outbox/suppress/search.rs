@@ -1,5 +1,5 @@
-//! Finds the opt-outs of given recipients without writing anything: in the index, and among the changes that it does not have yet.
-//! Works while the agent is stopped. For files that are unmigrated or restored, it scans `suppress`.
+//! Finds the opt-outs of given recipients in the inbox's index, and in the log entries that the index lacks. A search writes nothing, so it
+//! works while the agent is stopped. If a file is unmigrated or restored, it scans `suppress` instead.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -13,7 +13,7 @@ use crate::store::inbox::opt_outs as index;
 use crate::store::inbox::opt_outs::alias::Salts;
 use crate::store::inbox::opt_outs::{Change, Entry, Identity, OptOutRow};
 
-/// The opt-outs that have one of the wanted keys.
+/// The opt-outs that match the searched keys. A key is a normalized form of a recipient; see [`recipient::keys`].
 pub(crate) struct Matches {
     by_key: HashMap<String, BTreeMap<Identity, Entry>>,
     salts: Salts,
@@ -21,7 +21,7 @@ pub(crate) struct Matches {
     regions: Vec<Region>,
 }
 
-/// The regions in which rows are read: the current one first, then all that either file has been used with.
+/// The regions in which to interpret stored phone numbers: `current` first, then all that either file has been used with.
 pub(crate) fn regions(
     outbox: &Connection,
     inbox: Option<&Connection>,
@@ -75,7 +75,7 @@ impl Matches {
         Ok(matches)
     }
 
-    /// Returns false if the log does not continue from the index.
+    /// Collects the matches from the index and from the later log entries. Returns false if the log does not continue from the index.
     fn read_index(&mut self, outbox: &Connection, inbox: &Connection) -> rusqlite::Result<bool> {
         // The inbox's snapshot is taken first, so that its cursor is never ahead of the log.
         let (inbox, outbox) = (inbox.unchecked_transaction()?, outbox.unchecked_transaction()?);
@@ -102,7 +102,7 @@ impl Matches {
         Ok(false)
     }
 
-    /// Includes a row if it has a wanted key.
+    /// Adds `row` if it has one of the searched keys.
     pub(crate) fn add(&mut self, row: OptOutRow) {
         self.insert(&Entry::new(row, &self.regions));
     }
@@ -134,7 +134,6 @@ impl Matches {
             .collect()
     }
 
-    /// Every match, once.
     pub(crate) fn rows(&self) -> impl Iterator<Item = &OptOutRow> {
         self.by_key.values().flatten().collect::<BTreeMap<_, _>>().into_values().map(|entry| &entry.row)
     }

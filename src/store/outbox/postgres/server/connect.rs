@@ -64,7 +64,7 @@ impl From<tokio_postgres::Error> for Failure {
 }
 
 impl Connector<'_> {
-    /// Leaves at least half of the time to the last alternative.
+    /// How long each of `alternatives` attempts runs before the next starts. The last one gets at least half of the timeout.
     fn head_start(&self, alternatives: usize) -> Duration {
         HEAD_START.min(self.timeout / 2 / alternatives.max(1) as u32)
     }
@@ -194,8 +194,8 @@ fn driver_config(url: &PostgresUrl) -> Config {
     config
 }
 
-/// Runs a connection. When its wait for a synchronous standby is cancelled, PostgreSQL only warns and reports the commit as successful.
-/// Closing the connection at that warning makes the commit an error.
+/// Runs a connection. If a commit's wait for a synchronous standby is cancelled, PostgreSQL only warns, and reports success. This function
+/// closes the connection at that warning, so that the commit fails.
 async fn drive<T: AsyncRead + AsyncWrite + Unpin>(mut connection: Connection<Socket, T>) {
     while let Some(Ok(message)) = poll_fn(|context| connection.poll_message(context)).await {
         if matches!(message, AsyncMessage::Notice(notice) if notice.routine() == Some("SyncRepWaitForLSN")) {

@@ -14,7 +14,7 @@ pub(super) fn no_response(timeout: Duration) -> String {
     format!("did not respond within {} s", timeout.as_secs())
 }
 
-/// Omits the error's details, which may quote a row.
+/// Describes an error without the server's DETAIL field, which may quote a row.
 pub(super) fn describe(error: &Error) -> String {
     if let Some(error) = error.as_db_error() {
         return server_error(error).into();

@@ -24,7 +24,6 @@ use crate::net::client::date::is_own_address;
 use crate::store::db::DbError;
 use crate::store::db::migrate::POSTGRES;
 
-/// Default timeout of a call, including connecting.
 const TIMEOUT: Duration = Duration::from_secs(15);
 
 const VERSION_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -33,7 +32,7 @@ const VERSION_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 pub struct Server {
     pub(super) settings: SourceSettings,
     pub(super) timeout: Duration,
-    /// For searches by recipient.
+    /// The region in which searches read phone numbers.
     pub(super) region: Region,
     runtime: Option<Runtime>,
     session: Option<Session>,
@@ -125,7 +124,7 @@ impl Server {
         };
         let done = runtime.block_on(self.run_in_session(work));
         self.runtime = Some(runtime);
-        // Drift may be the cause of an error.
+        // After an error, forget the cached schema comparison, because drift may be the cause.
         self.last_comparison.take_if(|_| done.is_err());
         done.map_err(|what| self.error(what))
     }
@@ -161,7 +160,7 @@ impl Server {
         self.has_own_clock =
             is_another_machine(session.peer, row.get("address"), is_own_address) || clock::is_set_by_a_test();
         let stored: String = if row.get("has_version") {
-            // Version 2 added the table. If it is empty, that is reported as drift.
+            // Format version 2 added this table, so an empty one counts as 2. The drift check reports the missing row.
             let sql = "SELECT coalesce(pg_catalog.max(version), 2)::text FROM onceward.schema_version";
             statement(&session.client, sql, &[]).await.map_err(|error| describe(&error))?[0].get(0)
         } else {
@@ -183,8 +182,8 @@ impl Server {
     }
 }
 
-/// Runs one statement at READ COMMITTED, whatever the database's default. A pooler would not keep a session setting, so the statement
-/// gets a transaction, which is pipelined: the driver sends requests in the order in which they are first polled.
+/// Runs one statement at READ COMMITTED, whatever the database's default. It uses a transaction, because a pooler would not keep a session
+/// setting. BEGIN, the statement and COMMIT are pipelined: the driver sends them in the order in which they are first polled.
 pub(super) async fn statement(
     client: &Client,
     sql: &str,
@@ -198,8 +197,8 @@ pub(super) async fn statement(
     committed.map(|()| rows)
 }
 
-/// `peer` is where the agent connected, and `server` is where PostgreSQL accepted the connection. A pooler may be between them.
-/// A local peer may lead to a container, which reads this machine's clock.
+/// Whether the database runs on another machine. `peer` is the address that the agent connected to, which may be a pooler's. `server` is
+/// where PostgreSQL accepted the connection. A local peer counts as this machine, because even a container shares its clock.
 fn is_another_machine(peer: Option<IpAddr>, server: Option<IpAddr>, is_own: fn(IpAddr) -> bool) -> bool {
     let leads_back_here = server.is_some_and(|address| !address.is_loopback() && is_own(address));
     peer.is_some_and(|address| !is_own(address)) && !leads_back_here

@@ -35,7 +35,7 @@ pub(super) fn config(options: &TlsOptions) -> Result<ClientConfig, String> {
     Ok(config)
 }
 
-/// rustls's own loader refuses X.509 version 1, which `openssl x509 -req` issues before OpenSSL 3.2.
+/// Loads the client certificate and key by hand: rustls refuses X.509 version 1, which `openssl x509 -req` issues before OpenSSL 3.2.
 fn identity(files: &ClientCertificate) -> Result<CertifiedKey, String> {
     let about_chain = |problem: String| format!("`sslcert` {} {problem}", files.chain.display());
     let about_key = |problem: String| format!("`sslkey` {} {problem}", files.key.display());

@@ -26,7 +26,7 @@ pub(super) struct Verifier {
 enum NameCheck {
     Skip,
     AltName,
-    /// The certificates in PostgreSQL's manual have only a common name.
+    /// Also accepts the common name, because certificates made as in PostgreSQL's manual have no alternative name.
     AltNameOrCommonName,
 }
 
@@ -104,7 +104,7 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-/// Also reads X.509 version 1, unlike rustls.
+/// Unlike rustls, this also reads X.509 version 1 certificates.
 pub(super) fn public_key(
     certificate: &CertificateDer<'_>,
 ) -> Result<SubjectPublicKeyInfoDer<'static>, Error> {
