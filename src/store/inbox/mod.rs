@@ -98,7 +98,7 @@ pub struct Inbox {
 const FILE_REPLACED: &str =
     "the database was replaced while the agent was running. Restart the agent to use the new file";
 
-/// The `day` of the tally rows that hold all-time totals, which never decrease.
+/// The value of `tally.day` in the rows that hold all-time totals. These totals never decrease.
 pub const EVER: &str = "";
 
 const ADD_TO_TALLY: &str = "INSERT INTO tally (day, destination, status, count) VALUES (?1, ?2, ?3, ?4)

@@ -67,12 +67,12 @@ impl Record {
         self.message.dedup_key.ends_with(COPY_SUFFIX) && is_copy_id(&self.message.message_id)
     }
 
-    /// True also if the application uses one value for both key and id.
+    /// Whether `name`, which selected this message, is its key rather than its id. A name that is both counts as the key.
     pub(crate) fn is_named_by_key(&self, name: &str) -> bool {
         self.message.dedup_key == name || self.message.message_id.as_str() != name
     }
 
-    /// A key conflict that awaits review. It may be an intended correction.
+    /// Whether this is a key conflict that awaits review. It may be an intended correction.
     pub(crate) fn is_held_conflict(&self) -> bool {
         self.holds().has(ReasonCode::OtherContent)
     }
@@ -135,7 +135,7 @@ pub(crate) fn is_superseded(inbox: &Connection, record: &Record) -> rusqlite::Re
     Ok(false)
 }
 
-/// A message and its `resend` ancestors. They have the same text, so the customer must get only one.
+/// A message and those that `resend` copied it from. All have the same text, so the customer must get only one.
 pub(crate) struct Lineage {
     /// The oldest comes first, and the message itself last.
     records: Vec<Record>,

@@ -117,7 +117,7 @@ impl Turn<'_> {
             .map(|original| delivered_after_all(&original.message.message_id)))
     }
 
-    /// Cancels the waiting copies of a message that was delivered. One that is in flight is checked again if it needs a retry.
+    /// Cancels the waiting copies of a delivered message. A copy in flight is checked again if it needs a retry.
     pub(in crate::store::inbox) fn cancel_copies(&self, original: &MessageId) -> rusqlite::Result<()> {
         let mut select = self.prepare_cached("SELECT id, status FROM inbox WHERE message_id = ?1")?;
         let mut copy = copy_id(original);
@@ -133,7 +133,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// After a key conflict is released: a waiting copy of an earlier version would deliver the old text after the correction.
+    /// Cancels the copies that a released key conflict supersedes. They would deliver the old text after the correction.
     pub(super) fn cancel_superseded_copies(&self, released: &Record, by: &By) -> rusqlite::Result<()> {
         let key = event_group::event_key(&released.message.dedup_key);
         let reason = ReasonCode::Cancel.with(format_args!("superseded by {}", released.message.message_id));

@@ -22,7 +22,7 @@ pub struct NewTrouble {
     pub count: u32,
 }
 
-/// The problems since the change `after`, except those an operator caused, and the change number to continue from.
+/// Returns the problems after change number `after`, and the number to continue from. Omits problems that an operator caused.
 pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewTrouble>, i64)> {
     const IN_TROUBLE: &str = "(status = 'ERROR' OR status = 'HELD' OR status = 'PARKED' OR status = 'FAILED' OR status = 'EXPIRED' OR delivery = 'UNDELIVERED')";
     let last: Option<i64> = inbox

@@ -21,7 +21,7 @@ pub(crate) struct Member {
     pub(crate) is_undelivered: bool,
     /// Always false in a member read from an outbox.
     pub(crate) is_delivered: bool,
-    /// It was cancelled after a restore or failover, and may have been sent before.
+    /// The message was cancelled after a restore or failover, and may have been sent before.
     pub(crate) is_in_doubt: bool,
 }
 
@@ -52,7 +52,7 @@ pub(crate) fn definitions(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
         .collect()
 }
 
-/// Searches all sources, including removed ones.
+/// Visits the messages of a batch in all sources, including removed ones.
 pub(crate) fn members(
     inbox: &Connection,
     query: MemberQuery<'_>,

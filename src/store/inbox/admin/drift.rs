@@ -1,4 +1,4 @@
-//! Suspends a source whose schema has drifted. The mark is stored, so that it outlasts a restart and a repair by hand.
+//! Suspends a source whose schema has drifted. The suspension is stored, so that it outlasts a restart and a manual repair.
 
 use rusqlite::{Connection, OptionalExtension, Result};
 use serde::Deserialize;
@@ -35,7 +35,7 @@ pub(crate) struct Options {
     pub(crate) destination: String,
 }
 
-/// The values that the agent has replaced by rescheduling, rerouting or failover.
+/// A message's earlier send times and destinations, which the agent replaced by rescheduling, rerouting or failover.
 pub(crate) fn former_options(inbox: &Connection, id: i64) -> Result<Vec<Options>> {
     let stored: Option<Option<String>> = inbox
         .prepare_cached("SELECT former_options FROM inbox WHERE id = ?1")?
@@ -93,7 +93,7 @@ impl Turn<'_> {
         )
     }
 
-    /// For `source remove`: no relay will compare the messages of a suspended source, so an operator has to.
+    /// Holds a suspended source's queued messages at `source remove`, because no relay will compare them with their rows.
     pub(crate) fn hold_if_suspended(&self, source: &str) -> Result<bool> {
         let is_suspended = is_suspended(self, source)?;
         if is_suspended {

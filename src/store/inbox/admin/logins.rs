@@ -35,7 +35,6 @@ pub struct StoredLogin {
 }
 
 impl StoredLogin {
-    /// Also reads a file that has not been migrated.
     fn read(row: &Row<'_>) -> rusqlite::Result<Self> {
         let is_migrated = row.as_ref().column_index("id").is_ok();
         let id: Option<String> = if is_migrated { row.get("id")? } else { None };
@@ -109,7 +108,7 @@ pub(crate) fn list(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<Stor
         .collect()
 }
 
-/// For a backup, whose restore must not revive a login that has been revoked since.
+/// Deletes all logins from a backup, so that restoring it cannot revive a revoked login.
 pub(crate) fn remove_all(inbox: &Connection) -> rusqlite::Result<()> {
     inbox.execute("DELETE FROM page_login", []).map(drop)
 }

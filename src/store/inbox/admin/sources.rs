@@ -14,7 +14,7 @@ pub(crate) enum SourceKind {
 }
 
 impl SourceKind {
-    /// `source.path` stores a URL or a canonical path, and a canonical path has no double slash.
+    /// Tells a URL from a file path in `source.path`. File paths are canonical, so they never contain `://`.
     pub(crate) fn of(stored_path: &str) -> Self {
         if stored_path.contains("://") { Self::Shared } else { Self::File }
     }

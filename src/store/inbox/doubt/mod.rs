@@ -24,16 +24,16 @@ pub(crate) const OVERRULE: &str = "OVERRULE";
 pub(super) const WAS_OVERRULED: &str = "EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id
                                                    AND (did = 'OVERRULE' OR before = 'ERROR' AND after = 'PENDING'))";
 
-/// The statuses from which a message can still be sent, and in which its history may therefore be incomplete.
+/// SQL: whether a message is *open*, which means that it can still be sent. Only then may its history be incomplete.
 const IS_OPEN: &str = "status IN ('PENDING', 'SENDING', 'HELD', 'PARKED', 'ERROR')";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Cause {
     /// A request to a receiver that deduplicates had an unknown outcome. See [`retries`].
     Retry,
-    /// The last restore or copy may have lost a send. An outbox row with a result, or a planned move, ends this doubt.
+    /// The latest restore or copy of the inbox may have lost a send. An outbox row with a result, or a planned move, ends this doubt.
     Restore,
-    /// An earlier restore, or another agent, may have sent it.
+    /// The message may have been sent before an earlier restore, or by another agent.
     Unrecorded,
 }
 
@@ -70,7 +70,7 @@ pub(super) fn cause_sql(inbox: &Connection) -> rusqlite::Result<String> {
 
 /// Puts all open messages in doubt, when the inbox turns out to be a copy.
 pub(crate) fn doubt_all(inbox: &Connection) -> rusqlite::Result<()> {
-    // The migration does the same for a copy of an earlier format.
+    // An inbox in an older format gets this doubt when it is migrated.
     if INBOX.version(inbox)? < 11 {
         return Ok(());
     }
@@ -88,7 +88,7 @@ impl Record {
 }
 
 impl Turn<'_> {
-    /// Does nothing if the message is in doubt already, or has a result.
+    /// Puts an open message in doubt. An existing doubt keeps its cause, unless that is [`Cause::Restore`].
     pub(crate) fn add_doubt(&self, id: i64, cause: Cause) -> rusqlite::Result<()> {
         self.prepare_cached(&format!(
             "INSERT INTO doubt (message, scope, until_ms, cause) SELECT id, 0, 0, ?2 FROM inbox
@@ -99,7 +99,7 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// For a message that becomes open between a restore and `adopt`.
+    /// Puts a message in doubt if the inbox awaits `adopt`. Call this when a message becomes open.
     pub(crate) fn doubt_if_restored(&self, id: i64) -> rusqlite::Result<()> {
         needs_adopt(self)?.map_or(Ok(()), |_| self.add_doubt(id, Cause::Restore))
     }
@@ -135,9 +135,9 @@ impl Turn<'_> {
             .map(drop)
     }
 
-    /// After an operator requeues a message in doubt: it counts as unsent, but never fails over and is never resent.
+    /// Ends the doubt about a message that an operator has requeued. The audit entry prevents any later failover or resend.
     pub(super) fn overrule_doubt(&self, id: i64, message_id: &MessageId, by: &By) -> rusqlite::Result<()> {
-        // Before `adopt`, the outboxes have not been read, and nothing is sent anyway.
+        // The doubt stays until `adopt` has read the outboxes. Nothing is sent before then anyway.
         if !self.has_incomplete_history(id)? || needs_adopt(self)?.is_some() {
             return Ok(());
         }

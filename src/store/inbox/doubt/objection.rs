@@ -1,4 +1,4 @@
-//! The single decision whether a message may be sent, given that a vendor may have it or another message of its event.
+//! The one place that decides whether a message may be sent although a vendor may have it, or another message of its event.
 //!
 //! It reads only what is stored. A caller that can ask the vendor does so first, and stores the answer as a report.
 
@@ -19,7 +19,7 @@ use crate::store::inbox::{Record, records};
 pub(crate) enum Grounds {
     /// No request for it has reached a vendor. Failover and hand-back need this.
     NeverRequested,
-    /// A lookup found "never received". This proves nothing about a fallback vendor.
+    /// A lookup found that the vendor never received the message. This proves nothing about a fallback vendor.
     Lookup { can_fail_over: bool },
     /// An operator says so, with `release` or `settle --not-sent`.
     Person,
@@ -32,15 +32,15 @@ pub(crate) enum Grounds {
 pub(crate) enum Objection {
     Deleted,
     Delivered,
-    /// A report shows that the vendor received it. Holds the current status.
+    /// A report shows that the vendor received the message. The field is its current status.
     Reported(Status),
     /// A copy of it exists, here or at the vendor.
     Copied,
-    /// A later key conflict was released, so this version may have been cancelled in the lost history.
+    /// A later key conflict was released, so this message may have been cancelled in history that the inbox has lost.
     Superseded,
     Cancelled,
     CancelledInDoubt,
-    /// The recorded requests do not support the grounds.
+    /// The request history does not prove the caller's [`Grounds`].
     Unproven(Status),
     /// Requests may be missing from the record.
     IncompleteHistory,
@@ -53,7 +53,7 @@ struct History {
     outcomes: Option<String>,
     was_in_error: bool,
     was_overruled: bool,
-    /// A lookup has already requeued it once, or an operator has stopped its retries.
+    /// A lookup has already requeued the message once, or an operator has stopped its retries.
     needs_a_person: bool,
     has_other_account: bool,
 }
@@ -90,7 +90,7 @@ pub(crate) fn objection(
     }))
 }
 
-/// Whether no vendor can have this message.
+/// Whether it is certain that no vendor has this message.
 pub(crate) fn was_never_requested(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
     let is_certain = records(inbox, &[id])?.iter().any(|record| record.doubt.is_none());
     Ok(is_certain && History::read(inbox, id)?.has_no_request())
@@ -122,7 +122,7 @@ impl History {
         self.outcomes.is_none() && !(self.has_report || self.was_in_error || self.was_overruled)
     }
 
-    /// One request at most can have reached the vendor, and the vendor has refused it or reported its failure on every channel.
+    /// Whether at most one request reached the vendor, and the vendor refused it or reported its failure on every channel.
     fn proves_failure(&self, record: &Record) -> bool {
         let was_refused = record.status == Status::Failed
             && !self.has_report

@@ -8,7 +8,7 @@ use crate::model::reason::ReasonCode;
 use crate::policy::idempotency::{Doubt, Moment, NoRetry};
 use crate::store::inbox::Turn;
 
-/// The reason of a message whose retries have ended.
+/// The `reason` to store when a message's retries stop.
 pub(in crate::store::inbox) fn reason(cause: Option<&str>) -> String {
     let cause = cause.map(|cause| format!(" ({cause})")).unwrap_or_default();
     ReasonCode::InDoubt
@@ -61,7 +61,7 @@ impl Turn<'_> {
         self.stop_retries_where(condition, [scopes], &NoRetry::OtherScope.to_string())
     }
 
-    /// Before reconciling with a shared outbox, which takes PENDING to mean "not sent" and may give such a message to another agent.
+    /// Stops a source's retries before reconciling. A shared outbox takes PENDING to mean "not sent", and may reassign the message.
     pub(crate) fn stop_retries_from(&self, source: &str) -> rusqlite::Result<()> {
         self.stop_retries_where("source = ?1", [source], "the agent had to reconcile with its shared outbox")
     }

@@ -1,4 +1,5 @@
-//! Whether a lookup can find a message in doubt. An event that is inserted again gets a new id, and accounts and routes can change.
+//! Tracks whether a lookup can find a message in doubt, which is then *traceable*. A lookup can miss the message if its event was inserted
+//! again under a new id, or if an account or route has changed.
 
 use rusqlite::Connection;
 
@@ -8,7 +9,7 @@ use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
 use crate::store::inbox::{By, Turn, is_retained, meta, needs_adopt, set_meta};
 
-/// A key in `meta`, from a restore until `adopt`: the last row of the backup's `outbox.db`. Rows up to it have kept their ids.
+/// Key in `meta` from a restore until `adopt`: the last row of the backup's `outbox.db`. Rows up to it have kept their message ids.
 const BACKUP_ROWS: &str = "backup rows";
 
 /// A key in `meta` until `adopt`: an account or a route differs from the backup's.
@@ -17,7 +18,7 @@ const SETTINGS_CHANGED: &str = "settings changed";
 /// A key in `meta`: the routes of the last start. A restore keeps those of the backup.
 const ROUTES: &str = "routes";
 
-/// False if "not found" proves nothing about this message.
+/// False if a lookup could answer "not found" although the message was sent.
 pub(crate) fn is_traceable(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
     Ok(INBOX.version(inbox)? < 11
         || !inbox
@@ -41,7 +42,7 @@ pub(crate) fn former_ids(inbox: &Connection, id: &MessageId) -> rusqlite::Result
         .collect()
 }
 
-/// When an outbox made this id. `None` if the application chose it.
+/// The time encoded in a message id that an outbox generated. `None` if the application chose the id.
 pub(crate) fn generated_at_ms(id: &MessageId) -> Option<i64> {
     let digits = id.as_str().strip_prefix("ow-").filter(|digits| digits.len() == 27)?;
     i64::from_str_radix(digits.get(..11)?, 16).ok()
@@ -52,13 +53,13 @@ impl Turn<'_> {
         self.prepare_cached("UPDATE doubt SET is_traceable = 0 WHERE message = ?1")?.execute([id]).map(drop)
     }
 
-    /// For when a vendor account can no longer be asked. Also covers the messages that `adopt` has yet to find.
+    /// Marks messages in doubt as untraceable after an account or route has changed, including those that `adopt` finds later.
     pub(crate) fn lose_all_traces(&self) -> rusqlite::Result<()> {
         self.execute("UPDATE doubt SET is_traceable = 0 WHERE cause <> 'RETRY' AND is_traceable", [])?;
         needs_adopt(self)?.map_or(Ok(()), |_| set_meta(self, SETTINGS_CHANGED, ""))
     }
 
-    /// At startup: if the routes have changed, a lookup may ask the wrong vendor about a message in doubt.
+    /// Stores the routes at startup. If they have changed, lookups may ask the wrong vendor, so messages in doubt become untraceable.
     pub(crate) fn note_routes(&self, settings: &Settings) -> rusqlite::Result<()> {
         let describe = |one: &Route| {
             let fallback = settings.fallbacks.iter().find(|fallback| fallback.route == *one);
@@ -73,7 +74,7 @@ impl Turn<'_> {
         set_meta(self, ROUTES, &routes)
     }
 
-    /// The last step of `adopt`, once the inbox is no longer marked as a copy.
+    /// Applies and clears the tracing keys in `meta`. This is the last step of `adopt`, after the inbox's copy mark is removed.
     pub(crate) fn finish_tracing(&self) -> rusqlite::Result<()> {
         if meta(self, SETTINGS_CHANGED)?.is_some() {
             self.lose_all_traces()?;

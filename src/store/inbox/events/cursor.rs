@@ -1,6 +1,6 @@
 //! Cursors, and whether a reader can continue from one without missing an event.
 //!
-//! A cursor names the agent, whose id changes when a copy is adopted, and the last event read, with that event's random token. The token
+//! A cursor has the agent's id, which changes when a copy is adopted, and the number and random token of the last event read. The token
 //! exposes a rollback that the agent cannot detect itself, such as a reverted snapshot of the whole machine.
 
 use std::fmt;
@@ -11,7 +11,7 @@ use rusqlite::{Connection, OptionalExtension, Row};
 use crate::store::db::Lossy;
 use crate::store::inbox::agent_id;
 
-/// A row of `event`. The default is the row with which every feed begins.
+/// Identifies a row of `event`. The default is the placeholder row with which every feed begins.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Position {
     pub(crate) seq: i64,
@@ -20,7 +20,7 @@ pub(crate) struct Position {
 
 impl Position {
     pub(super) fn read(row: &Row<'_>) -> rusqlite::Result<Self> {
-        // The time is mixed in because a snapshot that includes memory repeats SQLite's random numbers.
+        // The time is mixed in because a machine restored from a memory snapshot repeats SQLite's random numbers.
         let token = row.lossy::<i64>("token")? ^ row.lossy::<i64>("at_ms")?;
         Ok(Self { seq: row.get("seq")?, token: token.cast_unsigned() })
     }
@@ -37,7 +37,7 @@ pub(crate) struct Cursor {
 }
 
 impl Cursor {
-    /// Accepts only the exact text of a cursor, so that a truncated one is not mistaken for a restore.
+    /// Accepts only text that `Display` produces. A truncated cursor could otherwise look like one that a restore invalidated.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split('-');
         let agent = u32::from_str_radix(parts.next()?, 16).ok()?;

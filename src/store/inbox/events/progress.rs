@@ -39,7 +39,7 @@ impl Gap {
 }
 
 impl Progress {
-    /// `None` until an agent has started with a webhook. A damaged record replays all events rather than skip any.
+    /// `None` until an agent has started with a webhook. A damaged record reads as no progress, so that no event is skipped.
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
         Ok(meta(inbox, KEY)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
     }

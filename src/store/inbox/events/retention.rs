@@ -20,7 +20,7 @@ pub(crate) struct EventRetention {
 impl EventRetention {
     pub(crate) fn new(settings: &Settings) -> Self {
         Self {
-            // Events contain keys.
+            // Events contain deduplication keys, so they must not outlive the keys' retention.
             keep: settings.events.keep.min(settings.retention.keys),
             has_webhook: settings.events.webhook.is_some(),
         }
@@ -28,7 +28,7 @@ impl EventRetention {
 }
 
 impl Turn<'_> {
-    /// Deletes one batch of expired events. Returns false if there were none.
+    /// Deletes up to [`DELETE_BATCH`] expired events. Returns false if there were none.
     pub(crate) fn expire_events(&self, retention: EventRetention) -> rusqlite::Result<bool> {
         let Some(seq) = self.last_expired_event(retention)? else { return Ok(false) };
         self.execute("DELETE FROM event WHERE seq < ?1", [seq])?;
@@ -61,7 +61,7 @@ impl Turn<'_> {
         Ok(last)
     }
 
-    /// Unlike the event's age, this does not depend on the clock.
+    /// Whether the event's message is still in the inbox. Unlike the event's age, this does not depend on the clock.
     fn has_message_of(&self, seq: i64) -> rusqlite::Result<bool> {
         self.prepare_cached("SELECT 1 FROM event JOIN inbox USING (message_id) WHERE seq = ?1")?.exists([seq])
     }

@@ -38,7 +38,6 @@ fn every_move_has_an_event_except_a_retry_and_a_handover() -> rusqlite::Result<(
     Ok(())
 }
 
-/// The program's source below `directory`, without tests.
 fn source(directory: &Path) -> String {
     let text = |path: &Path| match path.to_string_lossy() {
         _ if path.is_dir() => source(path),

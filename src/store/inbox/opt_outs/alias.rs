@@ -1,5 +1,5 @@
 //! An alias stands for an erased recipient in `suppress`: `erased:SALT:HASH`. It is stored and replicated like any other recipient, and
-//! includes its salt, so that every agent can match it. It has no digits, which could be read as a phone number.
+//! includes its salt, so that every agent can match it. It avoids digits, because they could be read as a phone number.
 
 use ring::hmac;
 use rusqlite::{Connection, OptionalExtension};
@@ -29,7 +29,7 @@ pub(crate) fn is_alias(text: &str) -> bool {
         .is_some_and(|(salt, hash)| salt.len() == 32 && hash.len() == 32)
 }
 
-/// The salts of the aliases in a list: at most one per agent, and usually none.
+/// The distinct salts of the aliases among the opt-outs: at most one per agent, and usually none.
 pub(crate) struct Salts(Vec<String>);
 
 impl Salts {
@@ -47,7 +47,7 @@ impl Salts {
         )
     }
 
-    /// Seeks once per salt: `;` sorts right after `:`.
+    /// Reads the salts with one index seek each. Seeking to `SALT;` skips that salt's aliases, because `;` sorts right after `:`.
     fn read(database: &Connection, sql: &str) -> rusqlite::Result<Self> {
         let mut next = database.prepare_cached(sql)?;
         let (mut salts, mut after) = (Vec::new(), PREFIX.to_owned());

@@ -1,4 +1,4 @@
-//! Finds opt-outs that can match nothing. Rows are grouped by shape, so the cost does not depend on the length of the list.
+//! Finds opt-outs that can never match a message. Rows are checked by [`Shape`], so the cost does not grow with their number.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,7 +13,7 @@ use crate::policy::opt_out_validity::{Defect, RecipientKind, defect};
 use crate::store::inbox::admin::names::Names;
 
 const IDS_MAX: usize = 20;
-/// A list has more shapes only if it was imported into the wrong columns.
+/// The most shapes to check. There are more only if opt-outs were imported into the wrong columns.
 const SHAPES_MAX: usize = 1_000;
 
 /// Everything about a row that its validity depends on.
@@ -24,7 +24,7 @@ pub(super) struct Shape {
 }
 
 impl Shape {
-    /// `None` if the row is valid under any settings.
+    /// The value for `opt_out.shape`. `None` if the row is valid under any settings.
     pub(super) fn stored(&self) -> Option<String> {
         let is_general = self.scope.destination.is_empty() && channel::is_built_in(&self.scope.channel);
         (self.kind != RecipientKind::Phone || !is_general).then(|| serde_json::json!(self).to_string())

@@ -20,7 +20,7 @@ use crate::policy::consent::{self, OptOut};
 use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
 
-/// Key in `meta`: the highest `entry` that was deleted. SQLite would reuse it, and the cursors of `published.rs` would miss the new row.
+/// Key in `meta`: the highest `opt_out.entry` ever deleted. If that number were reused, `published.rs` would miss the new row.
 const LAST_DELETED_ENTRY: &str = "last deleted opt-out entry";
 
 pub(crate) enum Change {
@@ -123,7 +123,6 @@ impl Turn<'_> {
     }
 }
 
-/// False in a file that has not been migrated yet.
 pub(crate) fn has_index(inbox: &Connection) -> rusqlite::Result<bool> {
     Ok(INBOX.version(inbox)? >= 3)
 }

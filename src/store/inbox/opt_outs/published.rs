@@ -1,10 +1,10 @@
-//! How much of the opt-out index each shared outbox has. The cursor is an `entry`, which is never reused.
+//! Tracks how much of the opt-out index was published to each shared outbox. The cursor is an `opt_out.entry`, which is never reused.
 
 use rusqlite::Connection;
 
 use crate::store::inbox::{Turn, meta, set_meta};
 
-/// The last entry that the outbox has. Returns 0 in a new `epoch`, in which it may have lost any entry.
+/// The last entry published to the outbox. Returns 0 if the outbox's `epoch` has changed, because it may have lost any entry.
 pub(crate) fn cursor(inbox: &Connection, source: &str, epoch: &str) -> rusqlite::Result<i64> {
     let in_this_epoch = |cursor: String| cursor.strip_prefix(epoch)?.strip_prefix(' ')?.parse().ok();
     Ok(meta(inbox, &key(source))?.and_then(in_this_epoch).unwrap_or(0))

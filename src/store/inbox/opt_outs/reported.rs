@@ -61,7 +61,7 @@ impl Turn<'_> {
             .try_for_each(|one| self.add_reported(from, &one.recipient, one.scope.into(), &one.entry, region))
     }
 
-    /// Adds the recipient of a message that the vendor has blocked.
+    /// Adds an opt-out for the recipient of a message that the vendor has blocked.
     pub(crate) fn opt_out_recipient(&self, id: i64, scope: OptOut, region: Region) -> rusqlite::Result<()> {
         let message = self.outgoing(id)?;
         if message.recipient.is_empty() && self.add_wiped_opt_out(&message, &scope, region)? {
@@ -115,14 +115,14 @@ impl Turn<'_> {
         if is_indexed { Ok(()) } else { self.add_opt_out(&Entry::new(row, &[region])) }
     }
 
-    /// Deletes the opt-outs' data from `vendor_opt_out`, keeping only their hashes.
+    /// Records that these opt-outs are now in `suppress`. Only their hashes stay in `vendor_opt_out`.
     pub(crate) fn mark_opt_outs_copied(&self, done: &[ReportedOptOut]) -> rusqlite::Result<()> {
         let mut update =
             self.prepare("UPDATE vendor_opt_out SET is_copied = 1, pending = NULL WHERE digest = ?1")?;
         done.iter().try_for_each(|one| update.execute([&one.digest]).map(drop))
     }
 
-    /// Deletes the hashes of entries that no vendor has repeated within the retention period of keys.
+    /// Deletes the hashes of opt-outs that no vendor has reported again for as long as deduplication keys are retained.
     pub(in crate::store::inbox) fn forget_reported_opt_outs(&self, limit: u32) -> rusqlite::Result<()> {
         self.prepare_cached(
             "DELETE FROM vendor_opt_out WHERE digest IN (

@@ -9,7 +9,7 @@ use crate::policy::consent::OptOut;
 use crate::policy::opt_out_validity::RecipientKind;
 use crate::store::db::{Lossy, RawText};
 
-/// What identifies an opt-out in every copy of either database. Row ids do not: a restored file reuses them.
+/// The columns that identify an opt-out in both `suppress` and the index. A row id cannot, because a restored file reuses ids.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Identity {
     pub recipient: RawText,
@@ -58,7 +58,6 @@ impl OptOutRow {
         Self { id: 0, identity: Identity::new(recipient, scope), note: note.map(str::to_owned), at_ms }
     }
 
-    /// Accepts any value in any column.
     pub(crate) fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<Self> {
         let identity = Identity {
             recipient: row.get("recipient")?,
@@ -80,7 +79,7 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
-    /// A row does not say under which `region` setting it was written, so it is read in each of `regions`, the current one first.
+    /// Normalises the recipient for each of `regions`, the current one first, because a row does not record its `region` setting.
     pub(crate) fn new(row: OptOutRow, regions: &[Region]) -> Self {
         let text = row.identity.recipient.lossy();
         let mut keys = Vec::new();

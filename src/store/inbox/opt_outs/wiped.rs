@@ -11,7 +11,8 @@ use crate::store::db::Lossy;
 use crate::store::inbox::Turn;
 
 const HASH_KEY: &str = "wiped recipients key";
-/// How long after a message a report is expected. Numbers can be guessed from their hashes, so these are not kept as long as keys.
+/// How long after a message's last change a report may still come. Recipient hashes are kept only this long, because a phone number can be
+/// guessed from its hash.
 const REPORT_PERIOD_MS: i64 = 30 * 86_400_000;
 
 impl Turn<'_> {
@@ -30,14 +31,14 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Returns whether more expired hashes may remain.
+    /// Deletes up to `limit` expired hashes. Returns whether more may remain.
     pub(in crate::store::inbox) fn forget_recipient_hashes(&self, limit: u32) -> rusqlite::Result<bool> {
         self.prepare_cached("DELETE FROM wiped_recipient WHERE message_id IN (SELECT message_id FROM wiped_recipient WHERE at_ms < ?1 LIMIT ?2)")?
             .execute(params![self.now_ms - REPORT_PERIOD_MS, limit])
             .map(|deleted| deleted > 0)
     }
 
-    /// False if no hash of the message's recipient is left.
+    /// Adds an opt-out for a wiped message's recipient. Returns false if no hash of the recipient is left.
     pub(super) fn add_wiped_opt_out(
         &self,
         message: &Message,

@@ -12,7 +12,7 @@ use crate::store::inbox::{
     Arrival, By, InitialStatus, Record, Turn, has_key, meta, named, records, set_meta,
 };
 
-/// A key in `meta`. It stops retention from deleting an erased message's dedup_key ahead of schedule.
+/// The `meta` key that marks a message as wiped by `erase`. The mark stops retention from deleting its dedup_key ahead of schedule.
 pub(in crate::store::inbox) fn early_mark(id: i64) -> String {
     format!("erased early {id}")
 }
@@ -21,7 +21,7 @@ pub(crate) fn cancel_reason() -> String {
     ReasonCode::Cancel.with("the customer's data was erased")
 }
 
-/// Whether an inbox or outbox row has this customer's data. Retention leaves `ordering_key`, which is often the phone number.
+/// Whether an inbox or outbox row has this customer's data. A wiped row still has its `ordering_key`, often the phone number.
 pub(crate) fn is_customers(row: &rusqlite::Row<'_>, customer: &RecipientSearch) -> rusqlite::Result<bool> {
     let text = |column: &str| row.lossy::<Option<String>>(column).map(Option::unwrap_or_default);
     Ok(match text("recipient")?.as_str() {
@@ -30,7 +30,7 @@ pub(crate) fn is_customers(row: &rusqlite::Row<'_>, customer: &RecipientSearch) 
     })
 }
 
-/// The rows that [`is_customers`] has to examine.
+/// SQL condition for the rows that may still have customer data, and that [`is_customers`] must therefore examine.
 pub(crate) const NOT_ERASED: &str =
     "(recipient <> '' OR ordering_key IS NOT NULL AND length(payload) IN (0, 34) AND payload NOT GLOB '{*')";
 
@@ -44,7 +44,7 @@ pub(crate) fn find(inbox: &Connection, customer: &RecipientSearch) -> rusqlite::
 }
 
 impl Turn<'_> {
-    /// Cancels a message if it waits, and wipes it. A message in flight is left until its outcome is recorded.
+    /// Wipes a message, cancelling it first if it is waiting. A message in flight is left until its outcome is recorded.
     pub(crate) fn erase(&self, id: i64, by: &By) -> rusqlite::Result<Option<Record>> {
         let status = self
             .prepare_cached("SELECT status FROM inbox WHERE id = ?1")?
@@ -80,7 +80,7 @@ impl Turn<'_> {
         by: &By,
     ) -> rusqlite::Result<Option<Record>> {
         let mut message = message.clone();
-        // The key belongs to its first row, which may be another customer's and may not have arrived yet.
+        // A key conflict must not take the plain key. That belongs to the original row, which may be another customer's.
         if is_conflict && !has_key(self, source, &message.dedup_key)? {
             message.dedup_key = format!("{}#{}", message.dedup_key, fingerprint::of(&message));
         }
@@ -98,7 +98,7 @@ impl Turn<'_> {
         Ok(meta(self, &early_mark(id))?.is_some())
     }
 
-    /// Retention's wipe. An erased message gets the same change number that wiping it now would give it.
+    /// Wipes a message for retention. If `erase` wiped it earlier, it still gets a new change number, so its key is kept as long as others.
     pub(super) fn wipe_on_schedule(&self, id: i64) -> rusqlite::Result<bool> {
         let is_new = self.wipe(id)?;
         if !is_new && self.remove_meta(&early_mark(id))? {

@@ -1,10 +1,9 @@
-//! Tracks across restarts whether the database files may still contain deleted text. [`crate::service::maintenance`] erases it.
+//! Tracks across restarts whether the database files may still contain deleted text. [`crate::service::maintenance`] rebuilds such files.
 
 use rusqlite::Connection;
 
 use crate::store::inbox::{Turn, meta, set_meta};
 
-/// Keys in `meta`.
 const INHERITED: &str = "erase at start";
 const WIPING: &str = "erase after wiping";
 const WIPED: &str = "erase wiped";
@@ -15,7 +14,7 @@ const REBUILT: &str = "erase rebuilt";
 pub(crate) struct Erasure {
     /// The files come from release 0.1.0, which did not overwrite deleted text.
     pub(crate) is_inherited: bool,
-    /// The change at which retention last finished wiping.
+    /// The change number at which retention last finished wiping.
     pub(crate) wiped: i64,
     /// The value of `wiped` when the files were last rebuilt.
     rebuilt: i64,
@@ -37,7 +36,7 @@ impl Erasure {
 }
 
 impl Turn<'_> {
-    /// After each step of retention. A rebuild becomes due only after the last step, so that it happens once a day.
+    /// Records a step of retention. A rebuild becomes due only after the last step, so that it happens once a day.
     pub(super) fn track_wipes(&self, wiped: usize, has_more: bool) -> rusqlite::Result<()> {
         if wiped > 0 {
             set_meta(self, WIPING, "1")?;

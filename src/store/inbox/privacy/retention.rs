@@ -18,7 +18,6 @@ use crate::store::db::Lossy;
 use crate::store::inbox::queries::filter::SOURCES;
 use crate::store::inbox::{Turn, meta, set_meta};
 
-/// The limits of one step: rows per query, and time.
 const ROWS: u32 = 50;
 const STEP: Duration = Duration::from_millis(2);
 const DAY_MS: i64 = 86_400_000;
@@ -34,7 +33,7 @@ pub struct Aged {
     pub more: bool,
 }
 
-/// Retention has deleted the messages that finished before this time. Derived from `day`, not from the clock.
+/// The time before which retention has deleted finished messages. It is derived from the table `day`, not from the clock.
 pub fn forgotten_before_ms(inbox: &Connection, wiped_after: Duration) -> rusqlite::Result<i64> {
     let first_day_ms: Option<i64> =
         inbox.prepare_cached("SELECT min(began_ms) FROM day")?.query_row([], |row| row.lossy(0))?;
@@ -53,7 +52,7 @@ impl Turn<'_> {
         let bodies = self.change_before(self.now_ms - ms(settings.bodies))?;
         let (wiped, more_to_wipe) = self.walk("wiped", bodies, Self::wipe_on_schedule)?;
         self.track_wipes(wiped, more_to_wipe)?;
-        // Wiping is a message's last change, so its key's remaining retention starts there.
+        // Wiping is a message's last change, so the rest of its key's retention is counted from there.
         let rest_ms = ms(settings.keys.saturating_sub(settings.bodies));
         let keys = if at_once {
             self.change_before(self.now_ms - rest_ms)?
@@ -72,7 +71,7 @@ impl Turn<'_> {
         Ok(Aged { wiped, forgotten, more: more_to_wipe || more_to_forget || more_hashes })
     }
 
-    /// The change number at the start of the last day that began by `ms`.
+    /// The change number at the start of the last day that began at or before `ms`.
     fn change_before(&self, ms: i64) -> rusqlite::Result<i64> {
         self.prepare_cached("SELECT coalesce(max(change), 0) FROM day WHERE began_ms <= ?1")?
             .query_row([ms], |row| row.lossy(0))
@@ -98,7 +97,7 @@ impl Turn<'_> {
             let from = meta(self, &mark)?.and_then(|change| change.parse().ok()).unwrap_or(0);
             let mut reached = from;
             for (id, change, status) in self.next_changed(&source, from, up_to)? {
-                // Always advance by one row, even on a slow machine: callers take no progress to mean done.
+                // Process at least one row, even on a slow machine, because callers stop when no cursor advances.
                 if reached > from && clock::mono().saturating_duration_since(began) > STEP {
                     break;
                 }
@@ -201,7 +200,6 @@ mod tests {
         keys: Duration::from_secs(400 * 86_400),
     };
 
-    /// Runs `work` on that day, and retention until it is done.
     fn on_day(inbox: &mut Inbox, day: i64, at_once: bool, work: impl FnOnce(&Turn<'_>)) -> Aged {
         let (mut work, mut all) = (Some(work), Aged::default());
         loop {

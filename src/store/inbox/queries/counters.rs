@@ -8,9 +8,9 @@ use rusqlite::{Connection, params};
 use crate::model::lifecycle::Status;
 use crate::store::inbox::{EVER, Turn, meta, set_meta};
 
-/// Key in `meta`: the number of messages ever inserted. Release 0.1.0 did not write it; there the highest id is the count.
+/// Key in `meta`: the number of messages ever inserted. Release 0.1.0 did not write it, so the highest id stands in for it.
 const ENQUEUED: &str = "counter enqueued";
-/// Key in `meta`: the destinations that have their own series, separated by spaces. The list only grows.
+/// Key in `meta`: the destinations that have their own Prometheus series, separated by spaces. The list only grows.
 const LABELS: &str = "counter labels";
 /// The label of destinations that are not configured. Their names come from applications, and could be anything.
 pub(crate) const OTHER: &str = "OTHER";
@@ -50,7 +50,7 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// In an agent's first turn, before retention: stores the enqueued count, and gives each new destination its own series.
+    /// Stores the enqueued count, and gives each new destination its own series. Call this in the first turn, before retention runs.
     pub(crate) fn start_counters<'a>(
         &self,
         destinations: impl Iterator<Item = &'a str>,
@@ -66,7 +66,7 @@ impl Turn<'_> {
         set_meta(self, LABELS, &Vec::from_iter(labels).join(" "))
     }
 
-    /// Messages that finished before their destination was configured have been reported as `OTHER`, and must stay there.
+    /// Moves a newly configured destination's totals to `OTHER`. They were reported under that label, which must not decrease.
     fn keep_under_other(&self, destination: &str) -> rusqlite::Result<()> {
         self.execute(
             "INSERT INTO tally (day, destination, status, count)

@@ -56,7 +56,7 @@ pub struct Filter {
 pub struct Matches {
     /// Values of `inbox.id`, newest first.
     pub ids: Vec<i64>,
-    /// The `before` for the next page. A scan that times out sets it even if `ids` is empty.
+    /// The `before` for the next page. It is also set when a scan times out, even if `ids` is empty.
     pub next: Option<i64>,
 }
 
@@ -83,17 +83,17 @@ pub(in crate::store::inbox) const SOURCES: &str = "WITH RECURSIVE known (name) A
   SELECT name FROM known WHERE name IS NOT NULL";
 
 impl Filter {
-    /// Whether it can match a message that is still in an outbox.
+    /// Whether the filter can match a message that has not been ingested yet.
     pub(crate) fn can_match_waiting(&self) -> bool {
         self.states().is_none_or(|states| states.contains(&Status::Pending)) && !self.undelivered
     }
 
-    /// Whether it names a customer or an event. Only such a search includes other agents' messages.
+    /// Whether the filter names a recipient or a key. Only then does a search include other agents' messages.
     pub(crate) fn is_specific(&self) -> bool {
         self.to.is_some() || self.key.is_some()
     }
 
-    /// The statuses that it allows. `None` means all.
+    /// The statuses that the filter allows. `None` means all.
     pub fn states(&self) -> Option<Vec<Status>> {
         let wanted = |status: &Status| {
             (self.states.is_empty() || self.states.contains(status))
@@ -195,7 +195,7 @@ impl Filter {
         Ok(found)
     }
 
-    /// The SQL for at most ?3 matching ids in ?1..?2, and the size of the id range to scan at a time.
+    /// Returns SQL that selects at most ?3 matching ids in the range ?1..?2, and the number of ids to scan per query.
     fn build_query(
         &self,
         inbox: &Connection,
@@ -242,7 +242,6 @@ impl Filter {
         })
     }
 
-    /// An index and a condition for each allowed status.
     fn groups(&self) -> Vec<(&'static str, String)> {
         let recent = || (UNDELIVERED, undelivered_since(wall_ms()));
         if self.undelivered {
@@ -313,7 +312,7 @@ fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusq
     Ok(low)
 }
 
-/// The rows with this message id, or else with this key, which several sources may have.
+/// The `inbox.id` of the message whose message id is `name`, or else of each message whose key is `name` (one per source).
 pub fn named(inbox: &Connection, name: &str, source: Option<&str>) -> rusqlite::Result<Vec<i64>> {
     let by_id = inbox
         .prepare_cached("SELECT id FROM inbox WHERE message_id = ?1")?

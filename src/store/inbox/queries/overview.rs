@@ -85,7 +85,7 @@ pub struct SourceState {
 pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, Load)>> {
     let mut loads: Vec<(String, Load)> = inbox
         .prepare_cached(
-            // The lowest id is nearly always the oldest message. A retry moves `due_ms`, so use its `not_before_ms`.
+            // A retry moves `due_ms`, so the wait also counts from `not_before_ms` of the lowest id, nearly always the oldest message.
             "SELECT destination, waiting, later, next,
                     max(0, min(due, coalesce((SELECT not_before_ms FROM inbox WHERE id = first), due))) AS oldest
                FROM (SELECT destination, sum(due_ms <= ?1) AS waiting, sum(due_ms > ?1) AS later,
@@ -191,7 +191,6 @@ pub fn destinations(inbox: &Connection) -> rusqlite::Result<Vec<DestinationRow>>
 }
 
 impl SourceState {
-    /// A source that no relay has reported on.
     pub(crate) fn new(name: &str, path: &str) -> Self {
         let state = SourceCondition::Ok.as_str().into();
         Self { name: name.into(), path: path.into(), state, reason: None, reason_code: None, since_ms: None }

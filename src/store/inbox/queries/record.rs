@@ -27,7 +27,7 @@ pub struct Record {
     pub status: Status,
     /// An earlier message of its `ordering_key` is not finished.
     pub behind: bool,
-    /// The next attempt, UTC milliseconds.
+    /// When the next attempt is due, UTC milliseconds.
     pub due_ms: i64,
     /// The time of ingest, UTC milliseconds.
     pub taken_at_ms: i64,
@@ -47,7 +47,7 @@ pub struct Record {
     pub delivery: Option<String>,
     /// The recipient and payload were redacted.
     pub wiped: bool,
-    /// Why the customer may have it, although its status does not say so.
+    /// Why the customer may have the message, although its status does not say so.
     pub(crate) doubt: Option<Cause>,
 }
 

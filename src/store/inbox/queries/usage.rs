@@ -27,7 +27,7 @@ pub(crate) struct Used {
     pub delivery: Option<Delivery>,
 }
 
-/// SQL for the start of the last request of the current `inbox` row that may have reached the vendor; NULL if none is recorded.
+/// SQL for the start time of the current `inbox` row's last request that may have reached the vendor. NULL if none is recorded.
 pub(in crate::store::inbox) fn requested_ms(inbox: &Connection) -> rusqlite::Result<String> {
     let attempt =
         "SELECT max(started_at_ms) AS ms FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT'";
@@ -39,7 +39,8 @@ pub(in crate::store::inbox) fn requested_ms(inbox: &Connection) -> rusqlite::Res
     })
 }
 
-/// Visits the messages that were requested in the period. It reads only rows that arrived before its end and changed after its start.
+/// Visits the messages whose request was made in `period`. Reads only rows that were created before the period's end and changed after its
+/// start.
 pub(crate) fn visit(
     inbox: &Connection,
     period: Range<i64>,
@@ -82,7 +83,7 @@ fn change_bound(inbox: &Connection, start_ms: i64) -> rusqlite::Result<i64> {
     inbox.query_row(sql, [start_ms], |row| row.lossy(0))
 }
 
-/// An id above all messages that existed at `end_ms`. One row with a wrong time could mislead a binary search.
+/// An id above all messages that existed at `end_ms`. It samples backwards, because one wrong time could mislead a binary search.
 fn id_bound(inbox: &Connection, end_ms: i64) -> rusqlite::Result<i64> {
     let mut sample = inbox.prepare("SELECT id, min(created_at_ms, taken_at_ms) AS at_ms FROM inbox WHERE id <= ?1 ORDER BY id DESC LIMIT 1")?;
     let mut bound = i64::MAX;
@@ -113,7 +114,6 @@ pub(crate) fn sent_on(inbox: &Connection, day: &str) -> rusqlite::Result<u32> {
 }
 
 impl Turn<'_> {
-    /// Updates [`DELETED_UNTIL`] before retention deletes a message.
     pub(in crate::store::inbox) fn note_deletion(&self, id: i64) -> rusqlite::Result<()> {
         self.prepare_cached(
             "INSERT INTO meta (key, value) SELECT ?1, updated_at_ms FROM inbox WHERE id = ?2 AND fingerprint IS NOT NULL

@@ -1,5 +1,5 @@
-//! Status changes to write back. Each has a sequence number, and the relay reads those after its outbox's cursor, so none is
-//! lost and a restored outbox catches up.
+//! Status changes to write back. Each has a *change number*, and an outbox stores the last one it has applied as its cursor. The relay
+//! reads the changes after the cursor, so none is lost and a restored outbox catches up.
 
 use rusqlite::{Connection, Row, params};
 
@@ -63,8 +63,8 @@ pub fn changes_after(
         .collect()
 }
 
-/// The latest change, up to `change`, of each message just ingested. A duplicate's new outbox row needs it, although the
-/// cursor has passed it.
+/// The latest change of each of these just ingested messages, if its number is at most `change`. The new outbox row of a duplicate needs
+/// that status, although the outbox's cursor has already passed it.
 pub fn last_changes_of(
     inbox: &Connection,
     change: i64,

@@ -11,7 +11,7 @@ use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
 use crate::store::inbox::Turn;
 
-/// Listing every urgency lets SQLite walk an index in order, without sorting.
+/// All values of `inbox.urgency`, for an SQL `IN`. Listing them lets SQLite walk an index in order, without sorting.
 pub(in crate::store::inbox) const URGENCIES: &str =
     "0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19";
 
@@ -56,7 +56,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Fails if a schema change would prevent recording outcomes. Otherwise each restart would make requests before failing.
+    /// Fails if a schema change would prevent recording outcomes. Without this check, each restart would send messages and then fail.
     pub(crate) fn check_can_record(&self) -> rusqlite::Result<()> {
         INBOX.version(self)?;
         [FINISH, INSERT_ATTEMPT, crate::store::inbox::ADD_TO_TALLY]
@@ -84,7 +84,7 @@ impl Turn<'_> {
             Some((status, reason)) => (status, Some(reason)),
             None => (next.status, columns.reason.map(str::to_owned)),
         };
-        // This outcome does not resolve an earlier request's unknown outcome.
+        // If an earlier request had an unknown outcome, the message can end only as SENT or ERROR.
         if status != Status::Pending && self.remove_retry_doubt(id)? && status != Status::Sent {
             (status, reason) =
                 (Status::Error, Some(crate::store::inbox::doubt::retries::reason(columns.reason)));

@@ -41,7 +41,8 @@ impl Turn<'_> {
         self.move_on(id, Status::Pending, Status::Parked, Some(&ReasonCode::Damaged.with(damage))).map(drop)
     }
 
-    /// Parks rows blocked by an ordering key or shared outbox that they do not have. Stuck rows reach the queue's head, so only it is read.
+    /// Parks rows whose `behind` waits for an ordering key or a shared outbox that they do not have. Reads only the head of the queue,
+    /// where stuck rows end up.
     fn park_wrongly_blocked(&self, destination: &DestinationName) -> rusqlite::Result<()> {
         let ids: Vec<i64> = self
             .prepare_cached(&format!(

@@ -1,5 +1,5 @@
-//! Finds due messages, by urgency and then by time. These queries run in every turn, so they seek from one urgency to the next:
-//! a list of all urgencies would make SQLite build a temporary table.
+//! Finds due messages, ordered by *urgency* (derived from priority and class, lowest first) and then by time. These queries run in every
+//! turn, so they seek from one urgency to the next: a list of all urgencies would make SQLite build a temporary table.
 
 use std::ops::RangeInclusive;
 
@@ -23,7 +23,7 @@ pub struct Waiting {
     pub attempts: u32,
     /// The rendered message.
     pub message: Message,
-    /// `None` if it has not been rendered yet.
+    /// `None` if the message has not been rendered yet.
     pub(crate) message_type: Option<MessageType>,
     /// The source's name.
     pub source: String,
@@ -82,7 +82,6 @@ impl Turn<'_> {
         Ok(found)
     }
 
-    /// `values` are the parameters of `condition`, from `?5` on.
     fn due_where(
         &self,
         destination: &DestinationName,

@@ -10,7 +10,7 @@ pub(crate) fn last_row(inbox: &rusqlite::Connection) -> rusqlite::Result<i64> {
 }
 
 impl Inbox {
-    /// `None` after a read error too, as if no epoch were stored.
+    /// The stored clock epoch. `None` if there is none, or it cannot be read.
     pub(crate) fn clock_epoch(&self) -> Option<String> {
         meta(&self.connection, KEY).ok().flatten()
     }

@@ -93,7 +93,7 @@ impl Turn<'_> {
         urgency: i64,
         after: QueuePosition,
     ) -> rusqlite::Result<Option<(QueuePosition, Waiting)>> {
-        // Two seeks: with a single range, each call would walk all the messages that were scheduled for the same time.
+        // The query has two parts, because a single range would walk all messages with the same due time on each call.
         let queue = format!(
             "SELECT {}, due_ms FROM inbox INDEXED BY inbox_due WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency = ?2",
             waiting_columns()
@@ -132,12 +132,12 @@ impl Turn<'_> {
         Ok(ahead as usize >= count)
     }
 
-    /// Whether no vendor can have this message. False if it was ever in doubt, even after a release.
+    /// Whether it is certain that no vendor has this message. False if it was ever in doubt, even after a release.
     pub(crate) fn was_never_received(&self, id: i64) -> rusqlite::Result<bool> {
         Ok(objection(self, id, Grounds::NeverRequested)?.is_none())
     }
 
-    /// Requires [`Self::was_never_received`]. The message keeps its id and queue position.
+    /// Moves a message to `to`, keeping its id and queue position. The caller must have checked [`Self::was_never_received`].
     pub(crate) fn fail_over(
         &self,
         waiting: &Waiting,

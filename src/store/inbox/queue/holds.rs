@@ -12,7 +12,7 @@ impl Record {
         Holds::parse(self.reason.as_deref().filter(|_| matches!(self.status, Status::Held | Status::Parked)))
     }
 
-    /// The holds that an ERROR had at its previous agent. They apply again if it is settled as not sent.
+    /// The holds that a message in ERROR had at the agent that owned it before. They apply again if it is settled as not sent.
     pub(crate) fn dormant_holds(&self) -> Holds<'_> {
         let reasons = Holds::parse(self.reason.as_deref().filter(|_| self.status == Status::Error));
         let is_reassigned = reasons.has(ReasonCode::Reassigned);
@@ -35,7 +35,7 @@ pub fn on_hold(inbox: &Connection) -> rusqlite::Result<u32> {
     inbox.query_row("SELECT count(*) FROM inbox WHERE status = 'HELD'", [], |row| row.get(0))
 }
 
-/// Reads the next page of HELD messages and returns those with this hold. Advances `after`. `None` at the end.
+/// Reads the HELD messages on the page after `after`, which it advances, and returns those with this hold. `None` at the end.
 pub(crate) fn held_for(
     inbox: &Connection,
     code: ReasonCode,

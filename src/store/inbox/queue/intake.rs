@@ -57,7 +57,6 @@ impl InitialStatus {
     }
 }
 
-/// The message that already has a dedup_key.
 pub(crate) struct Known {
     pub id: i64,
     pub message_id: MessageId,

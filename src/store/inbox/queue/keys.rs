@@ -33,7 +33,7 @@ impl Turn<'_> {
         self.execute("DELETE FROM meta WHERE key = 'lost keys ' || ?1", [source]).map(drop)
     }
 
-    /// Gives a message whose key was lost its real key, and has its status written back.
+    /// Restores a non-UTF-8 key that release 0.1.0 replaced with the message id. The message's status is then written back.
     pub(crate) fn restore_key(
         &self,
         source: &str,

@@ -1,5 +1,5 @@
-//! The rendered form of a message, which is sent. `payload` and `class` stay as the application wrote them, because fingerprints
-//! and shared outboxes compare them, and a release renders them again.
+//! The rendered form of a message, which is what the vendor gets. `payload` and `class` stay as the application wrote them, because
+//! fingerprints and shared outboxes compare them, and a release renders them again.
 
 use rusqlite::{Connection, params};
 

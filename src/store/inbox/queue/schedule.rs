@@ -8,7 +8,7 @@ use crate::model::reason::ReasonCode;
 use crate::store::inbox::actions::requests::RESCHEDULE;
 use crate::store::inbox::{By, Move, Turn};
 
-/// An earlier `not_before_ms` only reflects the application's clock, and means "at once".
+/// SQL: whether a message is scheduled. Otherwise `not_before_ms` only reflects the application's clock, and means "at once".
 const IS_SCHEDULED: &str = "not_before_ms > created_at_ms";
 
 /// SQL that clears the agent's delays. `unscheduled` is the SQL for an unscheduled message's due time.
@@ -17,7 +17,7 @@ fn reset_due(unscheduled: &str) -> String {
 }
 
 impl Turn<'_> {
-    /// Clears the agent's delays, after a clock change or a restart. Those still needed are set again when the message is due.
+    /// Clears the agent's delays after a clock change or a restart. A delay that is still needed is set again when the message is due.
     pub fn forget_waits(&self) -> Result<usize> {
         self.execute(
             &format!(
@@ -56,8 +56,8 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Applies a reschedule, where a past time means at once. Advertising expires the day after its send time, so a past time becomes
-    /// now, or the time of ingest if the clock is untrusted and may be far ahead.
+    /// Sets the send time that a reschedule requests. A past time means at once, but could make advertising expire, which it does the day
+    /// after its send time. So advertising gets the current time instead, or the time of ingest if the clock is untrusted.
     pub(in crate::store::inbox) fn set_requested_time(&self, id: i64, requested_ms: i64) -> Result<()> {
         let not_before_ms = self
             .prepare_cached(
@@ -67,7 +67,7 @@ impl Turn<'_> {
         self.set_send_time(id, not_before_ms)
     }
 
-    /// Also corrects a future creation time from an application's fast clock, which would hide the schedule.
+    /// Sets the send time. Also moves a future `created_at_ms` back to now, because the message could otherwise look unscheduled.
     pub(in crate::store::inbox) fn set_send_time(&self, id: i64, not_before_ms: i64) -> Result<()> {
         self.prepare_cached(
             "UPDATE inbox SET not_before_ms = ?2, due_ms = max(?2, ?3), created_at_ms = min(created_at_ms, ?3) WHERE id = ?1",

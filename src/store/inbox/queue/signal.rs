@@ -1,4 +1,4 @@
-//! Notifications from a write to the dispatcher, which handles them in the same turn.
+//! Signals that a database write leaves for the dispatcher to handle in the same turn.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ pub(crate) enum Signal {
         requested_ms: i64,
         reason: String,
     },
-    /// The vendor had this message, although no response said so.
+    /// A report or lookup showed that the vendor had the message, although no response said so.
     Settled {
         id: i64,
         kind: String,

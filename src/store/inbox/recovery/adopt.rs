@@ -25,7 +25,7 @@ pub(crate) struct AdoptedRow {
 
 pub(crate) enum RowState {
     Ended(Status, Option<String>),
-    /// `holds` includes the row's invalid column, if it has one.
+    /// The row has no result. `holds` lists its holds, and names its invalid column if it has one.
     Open {
         is_ingested: bool,
         holds: String,
@@ -35,9 +35,9 @@ pub(crate) enum RowState {
 /// How far the inbox is trusted about the rows of one outbox.
 #[derive(Clone, Copy)]
 pub(crate) struct Knowledge {
-    /// The inbox's state of known messages is up to date, unless they are in doubt.
+    /// The inbox has the latest state of each message that it contains, except those in doubt.
     pub(crate) is_current: bool,
-    /// A new row that was created after this time, and that the inbox lacks, was never sent.
+    /// A row created after this time was never sent if it is neither marked as ingested nor in the inbox.
     pub(crate) complete_after_ms: Option<i64>,
 }
 
@@ -86,7 +86,7 @@ impl Turn<'_> {
                     && !is_ingested;
                 self.add_holds(id, &Holds::parse(Some(holds)))?;
                 self.hold_for_restore(id, !is_new)?;
-                // It may repeat a lost insert that was sent under another id.
+                // The row may repeat an insert that the restore lost, and that was sent under another id.
                 let has_new_id = !(*is_ingested || row.is_from_backup)
                     && trace::generated_at_ms(&row.message.message_id).is_some();
                 if has_new_id && id > last_known { self.lose_trace(id) } else { Ok(()) }
@@ -100,7 +100,7 @@ impl Turn<'_> {
         }
     }
 
-    /// A wiped row may stand for an erasure, which has also stopped the other messages of its event to that customer.
+    /// If the outbox row is wiped, repeats a possible `erase`: erases the event's messages to the same recipient.
     fn adopt_erasure(&self, id: i64, row: &Message, by: &By) -> rusqlite::Result<()> {
         if fingerprint::of_wiped(&row.recipient, &row.payload).is_none() {
             return Ok(());
@@ -114,7 +114,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Puts a waiting message on hold. With `adds_doubt`, it is in doubt even if the restore had left none.
+    /// Adds the restore's hold to a waiting message. With `adds_doubt`, also puts the message in doubt.
     pub(crate) fn hold_for_restore(&self, id: i64, adds_doubt: bool) -> rusqlite::Result<()> {
         let reason = if adds_doubt || self.doubt(id)?.is_some() { MAY_BE_SENT } else { NOT_SENT };
         self.add_holds(id, &Holds::parse(Some(reason)))?;

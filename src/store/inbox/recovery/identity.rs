@@ -48,7 +48,7 @@ impl Witness {
         Ok(Self { file: open().map_err(named)? })
     }
 
-    /// For commands that run as root, which must not create the file.
+    /// Opens the file read-only, for commands that run as root and must not create it.
     pub(crate) fn open_to_read(state_dir: &Path) -> io::Result<Self> {
         Ok(Self { file: File::open(witness_dir(state_dir).join("witness"))? })
     }
@@ -106,7 +106,7 @@ pub fn new_agent_id(state_dir: &Path) -> String {
     format!("{host}:{}:{}", state_dir.display(), random::<8>()).replace('\n', " ")
 }
 
-/// This agent's id. Its outboxes carry it, so that no other agent serves them.
+/// This agent's id. Its outboxes store the id, so that no other agent serves them.
 pub fn agent_id(inbox: &Connection) -> rusqlite::Result<String> {
     inbox.prepare_cached("SELECT value FROM meta WHERE key = 'agent'")?.query_row([], |row| row.get(0))
 }
@@ -116,7 +116,7 @@ pub fn set_agent_id(inbox: &Connection, id: &str) -> rusqlite::Result<()> {
     set_meta(inbox, "agent", id)
 }
 
-/// Identifies the boot and the inbox file. The state directory's lock allows only one agent at a time with the same value.
+/// A string that identifies this boot and this inbox file. Because of the state directory's lock, no two running agents share it.
 fn running_place(inbox: &Connection) -> String {
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
     let (device, inode) = inbox.path().and_then(|path| db::place(Path::new(path))).unwrap_or_default();
@@ -128,14 +128,14 @@ pub fn needs_adopt(inbox: &Connection) -> rusqlite::Result<Option<String>> {
     meta(inbox, "held")
 }
 
-/// Whether a row existed at the last `adopt` that followed a loss of history. A failover or a resend of it may then be missing.
+/// Whether a message existed at the last `adopt` that followed a loss of history. If so, a failover or resend of it may be unrecorded.
 pub(crate) fn predates_adoption(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
     inbox
         .prepare_cached("SELECT 1 FROM meta WHERE key = 'adopted up to' AND ?1 <= CAST(value AS INTEGER)")?
         .exists([id])
 }
 
-/// Puts open messages in doubt, and suspends ingest and sending until `adopt`. If already marked, keeps the reason and returns false.
+/// Puts open messages in doubt, and suspends ingest and sending until `adopt`. Returns false, changing nothing, if already suspended.
 pub fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bool> {
     if needs_adopt(inbox)?.is_some() {
         return Ok(false);
@@ -145,7 +145,7 @@ pub fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bool> {
     set_meta(inbox, "held", why).map(|()| true)
 }
 
-/// A key in `meta` until `adopt`, and in `outbox_meta`. The two files of one restore have the same value.
+/// Key of a random token that pairs the two files of one restore. It is in `meta` until `adopt`, and in `outbox_meta`.
 pub(crate) const RESTORE_TOKEN: &str = "restore";
 
 pub(crate) fn restore_token(inbox: &Connection) -> rusqlite::Result<Option<String>> {
@@ -164,7 +164,7 @@ pub(crate) struct Witnessed {
     pub(crate) turn: i64,
     /// The replaced inbox had every ingested message that was created after this time.
     pub(crate) complete_after_ms: i64,
-    /// The backup was an earlier state of that inbox, so no history is missing.
+    /// The backup was an earlier state of the replaced inbox, so no history is missing.
     pub(crate) continues_backup: bool,
 }
 
@@ -179,7 +179,7 @@ impl Witnessed {
         set_meta(inbox, Self::KEY, &serde_json::json!(self).to_string())
     }
 
-    /// For a copy of a restored inbox, to which the witness's confirmation does not apply.
+    /// Drops the confirmation and puts open messages in doubt. Needed when the restored inbox has itself been copied.
     pub(crate) fn revoke(inbox: &Connection) -> rusqlite::Result<()> {
         if meta(inbox, Self::KEY)?.is_some() {
             doubt::doubt_all(inbox)?;
@@ -212,7 +212,8 @@ impl Inbox {
 }
 
 impl Turn<'_> {
-    /// Adds an id for this run, and returns the recent ones. A shared outbox stores the last id it saw, which a copy of the agent lacks.
+    /// Stores a new id for this run of the agent, and returns the recent ids. A shared outbox remembers the last id it saw, and so detects
+    /// a copy of the agent, which lacks that id.
     pub fn begin_run(&self) -> rusqlite::Result<Vec<String>> {
         const KEPT: usize = 100; // a database failover can revert to an older id
         let before = meta(self, "runs")?;

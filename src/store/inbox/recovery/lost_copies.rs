@@ -1,6 +1,6 @@
 //! Rebuilds the `resend` copies that a restore has lost and that a vendor has reported. A copy proves that its parent had failed.
 //!
-//! A copy's id is a hash of its parent's, so the parent has to be searched among all messages in doubt. One turn examines one page.
+//! A copy's id is a hash of its parent's, so finding the parent means trying every message in doubt. Each turn tries one page of them.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,14 +10,13 @@ use crate::store::inbox::actions::event_group::{Lineage, copy_id};
 use crate::store::inbox::actions::resend::possibly_repeated;
 use crate::store::inbox::{By, Turn, is_retained, meta, named, records, set_meta};
 
-/// A key in `meta` during a search.
 const KEY: &str = "copy search";
 const PAGE: usize = 64;
 
 #[derive(Default, Serialize, Deserialize)]
 struct Search {
     after: i64,
-    /// Another report has arrived since the search began.
+    /// The search must run again, because another report has arrived since it began.
     repeats: bool,
 }
 

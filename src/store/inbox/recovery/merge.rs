@@ -1,7 +1,7 @@
 //! Merges the messages of a replaced inbox (`theirs`, attached as `replaced`) into a restored one (`ours`). Either can be stale,
 //! so the more advanced state wins: a result, a cancellation or an erasure beats waiting.
 //!
-//! The merge leaves the table `replaced.merged`, which maps the rows and ids of one file to the other for the tables that refer to them.
+//! The merge creates the table `replaced.merged`, which maps old row and message ids to new ones, for merging the other tables.
 
 use std::path::Path;
 
@@ -20,13 +20,13 @@ use crate::store::inbox::{Inbox, Turn, known_key, new_message_id, set_meta};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Trust {
-    /// It is intact, and the witness confirms that it is the last one that was written here.
+    /// The replaced inbox is intact, and the witness confirms that it is the last one written on this machine.
     pub(crate) is_confirmed: bool,
     /// Both files belong to one agent, so one is an earlier state of the other.
     pub(crate) is_same_agent: bool,
-    /// It is confirmed, and the backup is an earlier state of it.
+    /// The replaced inbox is confirmed, and is a later state of the backup.
     pub(crate) continues_backup: bool,
-    /// It was restored from the same final backup, and still waits for `adopt`.
+    /// The replaced inbox was restored from the same final backup, and still waits for `adopt`.
     pub(crate) is_same_move: bool,
 }
 
@@ -87,13 +87,12 @@ impl Stored {
 }
 
 impl Inbox {
-    /// `outbox` is the backup's `outbox.db`.
     pub(crate) fn attach_for_merge(&self, replaced: &Path, outbox: &Path) -> rusqlite::Result<()> {
         self.connection.execute("ATTACH ?1 AS replaced", [replaced.to_string_lossy()])?;
         self.connection.execute("ATTACH ?1 AS backup", [outbox.to_string_lossy()]).map(drop)
     }
 
-    /// Whether the backup has history that the replaced file lacks. The witness cannot detect this if it was reverted with that file.
+    /// Whether the backup has history that the replaced inbox lacks. The witness misses this if it was reverted along with that inbox.
     pub(crate) fn has_forked(&self) -> rusqlite::Result<bool> {
         self.connection.query_row(
             "SELECT EXISTS (SELECT 1 FROM main.inbox AS ours JOIN replaced.inbox AS theirs USING (id)
@@ -110,7 +109,7 @@ impl Inbox {
 }
 
 impl Turn<'_> {
-    /// Returns how many messages were added or changed.
+    /// Merges all messages of the replaced inbox. Returns how many were added or changed.
     pub(crate) fn merge_messages(&self, trust: Trust, own_source: &str) -> rusqlite::Result<usize> {
         self.execute_batch(
             "CREATE TABLE replaced.merged (old_id INTEGER PRIMARY KEY, old_message_id TEXT UNIQUE, new_id INTEGER, new_message_id TEXT)",
@@ -122,7 +121,7 @@ impl Turn<'_> {
             after = theirs.id;
             changed += usize::from(merger.merge(&theirs)?);
         }
-        // Each file had its own first message of an ordering key. A shared outbox keeps that order itself.
+        // Recompute which message of each ordering key goes first, because the files may disagree. A shared outbox orders its own.
         self.execute_batch(&format!(
             "UPDATE main.inbox SET behind = id > (
                  SELECT min(id) FROM main.inbox AS first WHERE first.source = inbox.source AND first.ordering_key = inbox.ordering_key
@@ -158,7 +157,6 @@ struct Merger<'a> {
 }
 
 impl Merger<'_> {
-    /// Returns whether the restored inbox has changed.
     fn merge(&self, theirs: &Stored) -> rusqlite::Result<bool> {
         let mut key = theirs.dedup_key.clone();
         let mut ours = self.find(&theirs.source, &key)?;
@@ -199,8 +197,8 @@ impl Merger<'_> {
         self.turn.prepare_cached(&sql)?.query_row([source, key], Stored::read).optional()
     }
 
-    /// The backup's outbox row with this key, which was not yet ingested and may have been sent in the lost history. Returns its
-    /// message id, and whether its content matches.
+    /// Finds a row with the key of `theirs` in the backup's outbox, and returns its message id and whether its content matches. The backup
+    /// had not ingested that row, but it may have been sent in the lost history.
     fn row_in_backup(&self, theirs: &Stored) -> rusqlite::Result<Option<(MessageId, bool)>> {
         if self.trust.continues_backup || theirs.source != self.own_source {
             return Ok(None);
@@ -214,7 +212,7 @@ impl Merger<'_> {
             .optional()
     }
 
-    /// The fingerprint of their message, if the two files have different content under its key.
+    /// The fingerprint of `theirs`, if the two files have different content under its key.
     fn other_content(&self, ours: Option<&Stored>, theirs: &Stored) -> rusqlite::Result<Option<String>> {
         if ours.is_none_or(|ours| ours.message_id == theirs.message_id) {
             return Ok(None);
@@ -232,7 +230,6 @@ impl Merger<'_> {
             .then_some(content))
     }
 
-    /// Adds a message that only the replaced file has.
     fn add(&self, theirs: &Stored, message_id: &MessageId, key: &str) -> rusqlite::Result<i64> {
         let id = self.turn.last_row()? + 1;
         self.copy(theirs, id, message_id, key)?;
@@ -247,7 +244,7 @@ impl Merger<'_> {
         Ok(id)
     }
 
-    /// Merges a message that both files have. It keeps the id that the restored outbox knows.
+    /// Merges a message that both files have, keeping the id that the restored outbox knows. Returns whether their states differed.
     fn combine(&self, ours: &Stored, theirs: &Stored) -> rusqlite::Result<bool> {
         let is_current = self.trust.continues_backup && ours.message_id == theirs.message_id;
         let has_changed = !ours.has_state_of(theirs);
@@ -257,7 +254,7 @@ impl Merger<'_> {
             self.copy(theirs, ours.id, &ours.message_id, &ours.dedup_key)?;
         }
         let has_result = matches!(winner.status, Status::Sent | Status::Failed);
-        // Another agent's cancellation does not show that this one had not sent it.
+        // A cancellation by another agent does not prove that this agent never sent the message.
         let ended_unsent =
             self.trust.is_same_agent && winner.status.is_finished() && winner.status != Status::Error;
         if (is_current || takes_theirs && (has_result || ended_unsent)) && ours.doubt.is_some() {
@@ -291,7 +288,8 @@ impl Merger<'_> {
         Ok(())
     }
 
-    /// RESTORE means the latest restore, so an earlier one's doubt becomes UNRECORDED.
+    /// Copies doubt from the replaced inbox. RESTORE means the latest restore only, so it becomes UNRECORDED unless the same move is being
+    /// repeated.
     fn copy_doubt(&self, theirs: &Stored, id: i64) -> rusqlite::Result<()> {
         if theirs.doubt.is_none() {
             return Ok(());
@@ -319,7 +317,6 @@ impl Merger<'_> {
         Ok(())
     }
 
-    /// Wipes the merged message as far as `wiped` was.
     fn wipe(&self, id: i64, wiped: &Stored) -> rusqlite::Result<()> {
         if !wiped.has_ordering_key {
             self.turn

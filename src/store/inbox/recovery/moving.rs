@@ -43,7 +43,7 @@ pub(crate) struct FinalMark {
     pub(crate) last_change: i64,
     /// The outbox files that belonged to the agent.
     pub(crate) sources: Vec<String>,
-    /// The old machine's id. `batch_witnesses` comes from its witness directory.
+    /// The id of the old machine, whose witness directory supplied `batch_witnesses`.
     pub(crate) machine: String,
     pub(crate) batch_witnesses: BTreeMap<String, String>,
 }
@@ -75,7 +75,7 @@ impl Turn<'_> {
         Ok(retirement)
     }
 
-    /// The agent continues as the one that was retired. Holds and earlier doubts stay as they were.
+    /// Ends a planned move: this agent continues as the retired one. Holds, and doubt from before the move, stay.
     pub(crate) fn complete_move(&self) -> rusqlite::Result<()> {
         self.remove_restore_doubt(None)?;
         // Any remaining doubt came from the files that the restore replaced.

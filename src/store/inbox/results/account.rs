@@ -19,7 +19,7 @@ pub(crate) struct AccountState {
     pub trouble: Option<String>,
     /// The vendor accepts messages, and shows the trouble only in their reports.
     pub is_reported: bool,
-    /// Reports of earlier requests neither stop nor resume sending.
+    /// Reports about requests made before this time neither stop nor resume sending.
     pub reports_from_ms: i64,
 }
 

@@ -1,4 +1,4 @@
-//! Messages that a vendor's downloaded list can settle.
+//! Settles messages from a send history that an operator has downloaded from the vendor.
 
 use rusqlite::{Connection, OptionalExtension, params};
 
@@ -49,7 +49,8 @@ pub(crate) fn owners(inbox: &Connection, id: &str) -> rusqlite::Result<u32> {
 }
 
 impl Turn<'_> {
-    /// Records that the vendor lists a message, which prevents sending it again, and moves it to `to`. Returns the resulting status.
+    /// Records that the vendor lists a message, so that it is never sent again, and changes its status to `to`. Returns the resulting
+    /// status.
     pub(crate) fn settle_listed(
         &self,
         message: &Unsettled,

@@ -1,7 +1,7 @@
 //! The first half of a hand-back: a stopping agent durably gives up the messages that it has not started.
 //!
-//! Each becomes a tombstone: a CANCELLED row under another key and id, so that the message is new if it comes here again. A tombstone is
-//! a numbered change, which the next reconciliation applies together with the outbox's cursor, and therefore exactly once.
+//! Each becomes a *tombstone*: a CANCELLED row under another key and id, so that the message counts as new if it is ingested again. A
+//! tombstone has a change number. The next reconciliation applies it together with the outbox's cursor, and therefore exactly once.
 //! `tests/model/hand_back.rs` checks the protocol.
 
 use rusqlite::{Connection, params};
@@ -17,12 +17,12 @@ use crate::store::inbox::{Record, Turn, could_be_sent, needs_adopt, records};
 /// A condition on `inbox` that leaves tombstones out.
 pub(in crate::store::inbox) const IS_NO_TOMBSTONE: &str =
     "(status <> 'CANCELLED' OR dedup_key NOT GLOB '#handed-back:*')";
-/// Followed by the row id, a colon and the original key.
+/// Begins a tombstone's key. The row id, a colon and the original key follow.
 const KEY_PREFIX: &str = "#handed-back:";
-/// A stored format. The reason of a HELD or PARKED message follows it.
+/// Begins a tombstone's reason. The reason of a HELD or PARKED message follows. It is stored, so it must not change.
 const REASON_PREFIX: &str = "GIVEN_AWAY: handed back. ";
 
-/// Skips a message whose state its outbox row cannot represent.
+/// SQL that turns a message into a tombstone, unless its outbox row cannot represent its state.
 fn give_up_sql() -> String {
     format!("
     UPDATE inbox SET status = 'CANCELLED', reason = ?3 || iif(status = 'PENDING', '', reason), change = ?5, updated_at_ms = ?6,
@@ -46,7 +46,7 @@ impl Turn<'_> {
         let mut give_up = self.prepare(&give_up_sql())?;
         let ids = could_be_sent(self, source)?.into_iter();
         ids.map(|id| {
-            // The outbox row does not show a cancellation that came during an attempt.
+            // Apply a cancellation that came during an attempt now, because the outbox row does not show it.
             if self.apply_late_cancel(id)? || !self.outbox_can_carry_history(id)? {
                 return Ok(0);
             }
@@ -62,8 +62,8 @@ impl Turn<'_> {
         .sum()
     }
 
-    /// An outbox row can say that a held message may have been sent, but not that an outcome was unknown once, which rules out failover
-    /// and resend.
+    /// Whether the outbox row can tell the next agent enough about earlier requests. A row can say that a held message may have been sent.
+    /// It cannot say that an outcome was once unknown, a fact that must prevent failover and resend.
     fn outbox_can_carry_history(&self, id: i64) -> rusqlite::Result<bool> {
         Ok(match objection(self, id, Grounds::NeverRequested)? {
             None => true,
@@ -75,7 +75,7 @@ impl Turn<'_> {
     }
 }
 
-/// Counts the hand-backs after `cursor`, the last change that the outbox has applied.
+/// Counts the hand-backs that the outbox has not applied. `cursor` is the last change that it has applied.
 pub(crate) fn count_incomplete(inbox: &Connection, source: &str, cursor: i64) -> rusqlite::Result<u32> {
     let sql = format!(
         "SELECT count(*) FROM inbox WHERE source = ?1 AND change > ?2 AND NOT {IS_NO_TOMBSTONE} AND recipient <> ''"
@@ -83,8 +83,8 @@ pub(crate) fn count_incomplete(inbox: &Connection, source: &str, cursor: i64) ->
     inbox.query_row(&sql, params![source, cursor], |row| row.get(0))
 }
 
-/// The message that a tombstone replaced: PENDING, or HELD with its reason. `None` for any other record, and after wiping, which
-/// gives the tombstone a new change number.
+/// Reconstructs the message that a tombstone replaced, as PENDING or as HELD with its reason. Returns `None` for any other record. A wiped
+/// tombstone gives `None` too, because its new change number would repeat the hand-back.
 pub(crate) fn original(tombstone: &Record) -> Option<Record> {
     let (_, key) = tombstone.message.dedup_key.strip_prefix(KEY_PREFIX)?.split_once(':')?;
     let (id, _) = tombstone.message.message_id.as_str().rsplit_once('#')?;

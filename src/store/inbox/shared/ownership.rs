@@ -15,7 +15,8 @@ use crate::store::inbox::{Arrival, InitialStatus, Turn};
 /// Begins the reason of a message that is HELD because another agent may have sent it.
 pub const MAY_BE_SENT: &str = "MAY_BE_SENT:";
 
-/// The destinations that need no prefetch: paused, or with half of their prefetch size due, so that fetches come in batches.
+/// The destinations for which no more rows should be claimed yet: those that are paused, or have at least half their prefetch size in due
+/// messages. Waiting for half makes the relay claim many rows at a time.
 pub fn busy(inbox: &Connection, sizes: &[(String, u32)], now_ms: i64) -> rusqlite::Result<Vec<String>> {
     let mut count = inbox.prepare_cached(&format!(
         "SELECT (SELECT count(*) FROM (
@@ -32,7 +33,7 @@ pub fn busy(inbox: &Connection, sizes: &[(String, u32)], now_ms: i64) -> rusqlit
             .query_row(params![name, now_ms, size], |row| {
                 Ok((row.get("waiting")?, row.get("is_paused")?, row.get("is_closed")?))
             })?;
-        // A CLOSED destination needs one message, as a probe.
+        // A destination that is not OPEN needs only one message, as a probe.
         if is_paused || waiting >= if is_closed { 1 } else { size.div_ceil(2) } {
             busy.push(name.clone());
         }
@@ -121,7 +122,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Makes messages due that were delayed only because their outbox was unreachable.
+    /// Ends the delay of messages that waited only because their outbox was unreachable.
     pub fn outbox_answers(&self, source: &str) -> rusqlite::Result<usize> {
         self.prepare_cached(
             "UPDATE inbox SET due_ms = ?2 WHERE status = 'PENDING' AND source = ?1 AND due_ms > ?2 AND reason GLOB 'OUTBOX:*'",
@@ -129,8 +130,8 @@ impl Turn<'_> {
         .execute(params![source, self.now_ms])
     }
 
-    /// At startup: registers the configured shared outboxes by name and URL. A removed one stays while it has messages that could
-    /// be sent. Returns all names, including the removed.
+    /// At startup: registers the configured shared outboxes by name and URL. An outbox that is no longer configured stays registered while
+    /// it has messages that could be sent. Returns the names of both kinds, including those just unregistered.
     pub fn list_shared(&self, settings: &[(&str, &str)]) -> rusqlite::Result<Vec<String>> {
         for (name, url) in settings {
             self.add_source(name, url)?;

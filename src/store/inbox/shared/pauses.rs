@@ -1,4 +1,5 @@
-//! `--all-servers` pauses. An agent applies each order once, as an ordinary pause or resume, and stores the last per destination.
+//! `pause --all-servers` and `resume --all-servers`. An agent applies each such *order* once, as an ordinary pause or resume, and stores
+//! the last order for each destination.
 
 use rusqlite::{Connection, params};
 use serde::{Deserialize, Serialize};
@@ -92,7 +93,7 @@ impl Turn<'_> {
         set_meta(self, &last_pause_key(destination), &serde_json::json!(pause).to_string())
     }
 
-    /// By the database's clock. A resume order that arrives late must not end a later pause.
+    /// When the destination was last paused, by the shared database's clock. A resume order from before then must not end the pause.
     fn last_pause_ms(&self, destination: &str, clock_offset_ms: i64) -> rusqlite::Result<i64> {
         let noted =
             meta(self, &last_pause_key(destination))?.and_then(|json| serde_json::from_str(&json).ok());

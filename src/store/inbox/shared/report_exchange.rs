@@ -1,5 +1,5 @@
-//! Exchanges delivery reports between agents that use one vendor account. An agent publishes every report unless its own request
-//! for that message was accepted, and imports those that can concern its messages.
+//! Exchanges delivery reports between agents that use one vendor account. An agent publishes each report to the shared outbox, unless the
+//! vendor accepted that message from this agent. It imports the reports that may concern its own messages.
 
 use rusqlite::{Connection, OptionalExtension, Row, params};
 use serde::{Deserialize, Serialize};
@@ -70,7 +70,7 @@ pub(crate) struct ReportPage {
 pub(crate) struct ReportCursor {
     pub(crate) epoch: String,
     pub(crate) read_to: i64,
-    /// Rows of `report` before this one may be missing from the log.
+    /// Rows of `report` with a lower id must be published again, because the log may lack them.
     pub(crate) republish_before: Option<i64>,
 }
 
@@ -110,7 +110,7 @@ pub(crate) fn foreign_before(inbox: &Connection, before: i64, now_ms: i64) -> ru
     Ok(page)
 }
 
-/// The vendor ids of one destination's messages from this source, whose last change is after `after` and at most `until`.
+/// The vendor ids of this source's messages to `destination` whose change number is above `after` and at most `until`.
 pub(crate) fn vendor_ids(
     inbox: &Connection,
     source: &str,
@@ -178,8 +178,8 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// `None` if the report is about another account or another agent's message. One with only the vendor's id is always kept, because
-    /// this agent may learn that id later.
+    /// The destination to store a shared report under. `None` if the report is about another account or another agent's message. A report
+    /// with only the vendor's id is kept if the account matches, because this agent may learn that id later.
     fn destination_of(&self, report: &SharedReport) -> rusqlite::Result<Option<DestinationName>> {
         self.prepare_cached(
             "SELECT own.destination FROM vendor_account AS own LEFT JOIN inbox ON message_id = ?2

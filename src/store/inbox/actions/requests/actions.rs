@@ -10,13 +10,13 @@ use crate::store::inbox::{By, Record, Turn};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Cancellation {
     Stops,
-    /// It becomes CANCELLED, but may have been sent before a restore or by another agent.
+    /// The message becomes CANCELLED, but may have been sent before a restore or by another agent.
     StopsInDoubt,
-    /// It was waiting for a retry after an unknown outcome, and becomes ERROR.
+    /// The message was waiting for a retry after an unknown outcome, and becomes ERROR.
     StopsRetries,
-    /// It was or may have been passed to the vendor. It is never retried or resent.
+    /// The message was or may have been passed to the vendor. It is never retried or resent.
     TooLate,
-    /// It has ended without a request.
+    /// The message is already CANCELLED, EXPIRED or SKIPPED, and not in doubt.
     Needless,
 }
 
@@ -33,14 +33,15 @@ impl Cancellation {
 }
 
 impl Turn<'_> {
-    /// The messages that a row of `outbox_request` covers. PostgreSQL marks its conflicts with `#0:`, and gives each a request of its own.
+    /// The messages that a row of `outbox_request` covers. Omits the key conflicts that PostgreSQL marked with `#0:`, because each gets a
+    /// request of its own.
     pub(super) fn messages_of_key(&self, source: &str, key: &str) -> rusqlite::Result<Vec<Record>> {
         let mut messages = event_group::members(self, source, key)?;
         messages.retain(|record| !record.message.dedup_key[key.len()..].starts_with("#0:"));
         Ok(messages)
     }
 
-    /// `record` must have been read in this turn. Only an operator gives a `reason`.
+    /// Cancels a message as far as its status allows. `record` must have been read in this turn. Only an operator gives a `reason`.
     pub(crate) fn cancel(
         &self,
         record: &Record,
@@ -65,7 +66,7 @@ impl Turn<'_> {
         Ok(effect)
     }
 
-    /// An application's cancellation. The result is TOO_LATE if any message may have been sent.
+    /// Cancels `messages` for an application. The result is TOO_LATE if any of them may have been sent.
     pub(super) fn cancel_all(&self, messages: &[Record], by: &By) -> rusqlite::Result<Decision> {
         for record in messages {
             self.cancel(record, None, by)?;
@@ -73,7 +74,8 @@ impl Turn<'_> {
         Ok(messages.iter().find_map(why_too_late).map_or(Decision::Applied, Decision::TooLate))
     }
 
-    /// Reschedules an event's waiting messages; the named one comes first. Held key conflicts move too, but do not affect the result.
+    /// Reschedules an event's waiting messages. `messages` begins with the one that the request names. Held key conflicts are rescheduled
+    /// too, but do not affect the result.
     pub(crate) fn reschedule(
         &self,
         messages: &[Record],
@@ -121,7 +123,7 @@ impl Turn<'_> {
     }
 }
 
-/// `None` if the message has certainly not reached the vendor.
+/// Why it is too late to cancel or reschedule the message. `None` if it has certainly not reached the vendor.
 fn why_too_late(record: &Record) -> Option<String> {
     let detail = match record.status {
         Status::Sending => "its request is in flight",

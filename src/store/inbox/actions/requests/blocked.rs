@@ -1,5 +1,5 @@
-//! Due messages that wait until their source's requests have been read. [`Requests`] hides them from claims and keeps their order.
-//! Clearing it is always safe, because each claim checks again.
+//! Blocks due messages until the relay has read their source's `outbox_request`. The [`Requests`] bit hides a message from claims without
+//! changing its place in the queue. Clearing the bit is always safe, because each claim checks again.
 
 use rusqlite::Connection;
 
@@ -16,7 +16,7 @@ impl Turn<'_> {
         self.prepare_cached("SELECT due_ms FROM inbox WHERE id = ?1")?.query_row([id], |row| row.lossy(0))
     }
 
-    /// False if the message's source was removed, so that no relay will read its requests.
+    /// Blocks a message. Returns false instead if its source was removed, because no relay would read the requests.
     pub(crate) fn block_for_requests(&self, id: i64) -> rusqlite::Result<bool> {
         let sql = format!(
             "UPDATE inbox SET behind = {Requests} WHERE id = ?1 AND source IN (SELECT name FROM source)"

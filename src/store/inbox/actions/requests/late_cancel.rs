@@ -1,4 +1,4 @@
-//! A cancellation that is too late to stop a request still prevents retries and resends. It is recorded in `audit`.
+//! A cancellation that is too late to stop a send still prevents retries and resends. It is recorded in `audit`.
 
 use rusqlite::{Connection, OptionalExtension};
 
@@ -34,7 +34,7 @@ impl Turn<'_> {
         self.audit(&By { did: LATE_CANCEL, ..by.clone() }, record.message.message_id.as_str(), None, None)
     }
 
-    /// Ends a PENDING message that was cancelled before it returned to the queue. Returns whether it was cancelled.
+    /// Cancels a PENDING message if a cancellation came before it returned to the queue. Returns whether one did.
     pub(crate) fn apply_late_cancel(&self, id: i64) -> rusqlite::Result<bool> {
         let Some(who) = canceller(self, id)? else { return Ok(false) };
         let reason = match who.starts_with(APPLICATION) {

@@ -34,7 +34,7 @@ pub struct OutboxRequest {
     pub(crate) action: Option<RequestedAction>,
     /// The outbox has a row for this request that is not PUBLISHED yet.
     pub(crate) awaits_ingestion: bool,
-    /// The last row of `outbox_conflict` that had this key when the request was made.
+    /// The id of the newest `outbox_conflict` row that had this key when the request was made.
     pub(crate) last_conflict_id: Option<i64>,
 }
 
@@ -101,7 +101,7 @@ pub struct Answer {
 }
 
 impl Turn<'_> {
-    /// Applies requests in order. One whose message is still in the outbox gets no answer yet.
+    /// Applies requests in order. A request whose message has not been ingested gets no answer yet.
     pub(crate) fn apply_requests(
         &self,
         source: &str,
@@ -118,8 +118,8 @@ impl Turn<'_> {
         Ok(answers)
     }
 
-    /// Runs `ingest` and applies the requests for its rows, so that no claim comes between the two. For each ingested row,
-    /// `conflict_ids` has its id in `outbox_conflict`, if it came from there.
+    /// Runs `ingest` and applies the requests for its rows, so that no claim comes between the two. `conflict_ids` has one entry per
+    /// ingested row: the row's id in `outbox_conflict`, or `None` if it came from `outbox`.
     pub(crate) fn with_requests(
         &self,
         source: &str,
@@ -135,7 +135,7 @@ impl Turn<'_> {
         let last_old_row = self.last_row()?;
         let ingested = ingest()?;
         for request in requests.iter().filter(|request| request.awaits_ingestion) {
-            // A key conflict inserted after the cancellation is a replacement that needed a new key. It stays HELD for review.
+            // A key conflict inserted after the cancellation is probably a replacement, so it stays HELD for review.
             let came_later = |message_id: &MessageId| {
                 ingested
                     .iter()
@@ -149,7 +149,7 @@ impl Turn<'_> {
             if self.stored_decision(source, &request.request_id)?.is_none() {
                 self.decide(source, request, &messages)?;
             } else if request.action == Some(RequestedAction::Cancel) {
-                // A conflict can arrive in a later batch than the first row of its key.
+                // The cancellation also covers key conflicts that are ingested after it was answered.
                 messages.retain(|record| record.id > last_old_row);
                 self.cancel_all(&messages, &by_application(source, "CANCEL"))?;
             }

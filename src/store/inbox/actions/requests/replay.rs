@@ -17,7 +17,7 @@ pub(crate) struct AnsweredCancel {
 }
 
 impl AnsweredCancel {
-    /// False for a later message that reuses the key.
+    /// Whether this cancellation applied to `record`, rather than to an earlier message with the same key.
     fn covers(&self, record: &Record) -> bool {
         self.message_id.as_deref() == Some(record.message.message_id.as_str())
             || record.taken_at_ms <= self.answered_at_ms
@@ -28,13 +28,14 @@ fn replayed_key(source: &str) -> String {
     format!("cancels replayed {source}")
 }
 
-/// Whether the cancellations of a shared outbox have not been read since `adopt`, which gives a restored agent a new id.
+/// Whether a shared outbox's cancellations still have to be replayed after `adopt`. A replay is recorded under the agent's id, which
+/// `adopt` changes.
 pub(crate) fn needs_replay(inbox: &Connection, source: &str) -> rusqlite::Result<bool> {
     Ok(predates_adoption(inbox, 1)? && meta(inbox, &replayed_key(source))? != Some(agent_id(inbox)?))
 }
 
 impl Turn<'_> {
-    /// Idempotent. The results in `outbox_request` do not change.
+    /// Applies the cancellations that the inbox has no record of. Idempotent. The results in `outbox_request` do not change.
     pub(crate) fn replay_cancels(&self, source: &str, cancels: &[AnsweredCancel]) -> rusqlite::Result<()> {
         for cancel in cancels {
             if self.stored_decision(source, &cancel.request_id)?.is_some() {

@@ -6,7 +6,7 @@ use super::RESCHEDULE;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::Turn;
 
-/// How a message differs from the row that was ingested.
+/// A message's cancellation or new send time, as copied to its outbox row.
 #[derive(Clone, Debug)]
 pub struct Revision {
     pub(crate) dedup_key: String,
@@ -32,7 +32,7 @@ pub(crate) fn revision(inbox: &Connection, source: &str, key: &str) -> rusqlite:
 }
 
 impl Turn<'_> {
-    /// Gives an adopted message the time in its outbox row, unless it was rescheduled here after that row was written.
+    /// Gives an adopted message the send time in its outbox row, unless the inbox has a reschedule that is newer than the row.
     pub(crate) fn adopt_send_time(&self, source: &str, row: &Revision) -> rusqlite::Result<()> {
         let Some(not_before_ms) = row.not_before_ms else { return Ok(()) };
         let outdated = self

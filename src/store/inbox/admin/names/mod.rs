@@ -31,12 +31,12 @@ pub(crate) struct Names {
     former: BTreeMap<String, Former>,
 }
 
-/// A destination's former name, which another may have now.
+/// What became of a former name. Another destination may be using the name now.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
 struct Former {
-    /// Set if the rename is certain, and nothing has used the name since.
+    /// The current name, if the rename is certain and no destination has used the former name since.
     renamed_to: Option<String>,
-    /// The destinations that have, or may have, had this name. Its opt-outs cover all of them.
+    /// The destinations that have, or may have, had this name. Opt-outs scoped to the name cover all of them.
     heirs: BTreeSet<String>,
     /// False if `heirs` is a guess, which is dropped if the original destination returns.
     is_certain: bool,
@@ -45,7 +45,8 @@ struct Former {
 struct Configured {
     name: String,
     account: String,
-    /// A hash of the non-secret settings, such as the sender. It only tells apart one account's destinations, so its format may change.
+    /// A hash of the non-secret settings, such as the sender. Its format may change, because it only distinguishes destinations that share
+    /// an account.
     profile: String,
 }
 
@@ -57,7 +58,6 @@ type IsSame<'a> = &'a dyn Fn(&String, &Configured) -> bool;
 /// How the settings differ from those of the last start.
 #[derive(Default)]
 struct Changes {
-    /// Old name to new name.
     renames: BTreeMap<String, String>,
     /// The possible successors of each name that vanished without a certain rename.
     candidates: BTreeMap<String, BTreeSet<String>>,
@@ -66,7 +66,6 @@ struct Changes {
 }
 
 impl Names {
-    /// As of the last start.
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
         // An empty record in place of a damaged one would lift opt-outs.
         meta(inbox, KEY)?.map_or(Ok(Self::default()), |json| {
@@ -89,7 +88,7 @@ impl Names {
         message.destination = DestinationName::new(self.current(message.destination.as_str()));
     }
 
-    /// The earlier names that [`Self::current`] turns into this one.
+    /// The former names that [`Self::current`] maps to `name`.
     pub(crate) fn aliases<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a String> {
         self.former.keys().filter(move |old| *old != name && self.current(old) == name)
     }

@@ -11,7 +11,7 @@ use crate::store::inbox::{Turn, meta, set_meta};
 const RELABEL: &[&str] = &[
     "UPDATE inbox SET destination = ?2 WHERE destination = ?1",
     "UPDATE awaited_report SET destination = ?2 WHERE destination = ?1",
-    // The same report under both names stays twice, because either copy may be the one that names its message.
+    // A report stored under both names keeps both rows, because only one of them may have the message id.
     "UPDATE report SET destination = ?2,
             item = iif(EXISTS (SELECT 1 FROM report AS same WHERE (same.destination, same.item) = (?2, report.item)), item || '#' || id, item)
       WHERE destination = ?1",
@@ -25,7 +25,7 @@ const RELABEL: &[&str] = &[
     "DELETE FROM destination WHERE name = ?1 AND ?1 <> ?2",
     "UPDATE OR REPLACE meta SET key = 'last pause of ' || ?2 WHERE key = 'last pause of ' || ?1",
     "UPDATE OR REPLACE meta SET key = 'account since ' || ?2 WHERE key = 'account since ' || ?1",
-    // Messages that had ?2 before may have gone to another account. An empty value makes the next start treat the account as new.
+    // Messages already under ?2 may have gone to another account. If so, an empty value makes the account count as new.
     "UPDATE OR REPLACE meta SET key = 'account of ' || ?2, value = iif(EXISTS (SELECT 1 FROM meta WHERE key = 'account of ' || ?2), '', value)
       WHERE key = 'account of ' || ?1",
 ];
@@ -36,7 +36,7 @@ const COPY_PAUSE: &str = "
     ON CONFLICT (name) DO UPDATE SET paused_at_ms = excluded.paused_at_ms, paused_note = excluded.paused_note WHERE paused_at_ms IS NULL";
 
 impl Turn<'_> {
-    /// At startup, before anything else uses a destination's name.
+    /// Detects and applies renames. Call this at startup, before anything else uses a destination's name.
     pub(crate) fn follow_renames(&self, settings: &Settings) -> rusqlite::Result<()> {
         let (before, stored, configured) = (Names::read(self)?, stored(self)?, Configured::all(settings));
         let changes = before.changes(&stored, &configured);
@@ -71,7 +71,8 @@ impl Turn<'_> {
                 log::warn!(
                     "{name} may be the former destination {old}, so the opt-outs of {old} cover it too"
                 );
-                // Replacing a paused vendor, or removing one of an account's destinations, must not stop the others.
+                // Only a new name on the same account inherits the pause, so that a replacement vendor or an existing destination keeps
+                // sending.
                 if !stored.contains_key(name) && stored[old].as_ref().is_none_or(|one| *one == new.account) {
                     self.execute(COPY_PAUSE, [old, name])?;
                 }
@@ -99,7 +100,8 @@ impl Turn<'_> {
         RELABEL.iter().try_for_each(|sql| self.execute(sql, [from, to]).map(drop))
     }
 
-    /// If a route keeps a name that now has another account, the operator has switched vendors, and unsent messages switch too.
+    /// The unsent messages that a route still directs to `name`. They keep that name in a rename, because the operator has given it to
+    /// another account in order to switch vendors.
     fn still_routed_to(&self, name: &str, settings: &Settings) -> rusqlite::Result<Vec<i64>> {
         let mut select =
             self.prepare("SELECT id, kind FROM inbox WHERE status = 'PENDING' AND destination = ?1")?;

@@ -1,7 +1,7 @@
 //! `[limits]`: counts each message once, in the turn that first claims it, and holds those that exceed a limit.
 //!
-//! A counted message is an *admission*. Admissions are numbered, overall and per recipient. A quota of N is used up if the Nth
-//! latest one is within the window, so each limit costs one index lookup.
+//! A counted message is an *admission*. Admissions are numbered, overall and per recipient. A quota of N is used up if the Nth latest
+//! admission is within the quota's window, so each limit costs one index lookup.
 
 mod recent;
 mod repeats;
@@ -28,9 +28,9 @@ use crate::store::inbox::{Turn, Waiting, meta, set_meta};
 
 const CLOCK_KEY: &str = "limits clock";
 const HASH_KEY: &str = "limits key";
-/// Values of `inbox.limit_state`. A message that was HELD and is PENDING again has been released by an operator.
+/// Values of `inbox.limit_state`. A PENDING message with the state HELD was released by an operator, and bypasses the limits.
 const HELD: &str = "HELD";
-/// Held messages are not counted, so a quota can hold many with the same text. Their release leaves `same_text` in force.
+/// A quota held the message. `same_text` still applies after its release, because a quota can hold many with the same text.
 const HELD_BY_QUOTA: &str = "HELD_BY_QUOTA";
 const COUNTED: &str = "COUNTED";
 /// Caps the `same_text` window of scheduled messages, so that daily reminders are not repeats.
@@ -89,7 +89,7 @@ impl<'a> Limiter<'a> {
 
     /// Counts a message that is about to be claimed, or holds it and returns false.
     pub(crate) fn admit(&self, waiting: &Waiting, region: Region) -> rusqlite::Result<bool> {
-        // A message that was first tried before the limits were set may be in doubt, and cannot be held.
+        // A message with an attempt from before the limits were set is treated as counted: it may be in doubt, so it cannot be held.
         let state: Option<String> = self
             .turn
             .prepare_cached("SELECT ifnull(limit_state, (SELECT ?2 FROM attempt WHERE message = ?1)) FROM inbox WHERE id = ?1")?
@@ -165,7 +165,8 @@ impl<'a> Limiter<'a> {
         Ok(None)
     }
 
-    /// Compares scheduled times, so that reminders for different days are not repeats when an outage makes them due together.
+    /// Whether `same_text` is violated. Compares scheduled times, so that reminders for different days are not repeats when an outage makes
+    /// them due together.
     fn is_repeat(&self, admission: &Admission, window: Duration) -> rusqlite::Result<bool> {
         let window = if admission.scheduled_ms.is_some() { window.min(SCHEDULED_WINDOW_MAX) } else { window };
         let found = repeats::find(self.turn, admission.content, admission.due_ms(), window)?;
@@ -205,7 +206,7 @@ impl<'a> Limiter<'a> {
 }
 
 impl Turn<'_> {
-    /// For a startup without limits, after which nothing would expire the admissions.
+    /// Deletes all admissions. Call this at a startup without limits, because nothing would expire them.
     pub(crate) fn forget_admissions(&self) -> rusqlite::Result<()> {
         self.execute("DELETE FROM admission WHERE seq > 0", []).map(drop)
     }
@@ -220,7 +221,7 @@ pub(crate) fn admitted_since(inbox: &Connection, wall_ms: i64) -> rusqlite::Resu
         .query_row("SELECT count(*) FROM admission WHERE at_ms > ?1", [wall_ms + offset_ms], |row| row.get(0))
 }
 
-/// Steady time minus the current wall clock, trusted or not.
+/// The time of the [`SteadyClock`] minus the wall clock, whether or not the wall clock is trusted.
 fn wall_offset_ms(inbox: &Connection) -> rusqlite::Result<i64> {
     let wall = Now::sure(clock::wall_ms());
     let reading = Reading::at(wall, clock::mono());

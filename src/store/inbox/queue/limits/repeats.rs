@@ -1,4 +1,4 @@
-//! Finds the admission that a message repeats for `same_text`. Skips messages that were counted but ended without reaching a vendor.
+//! Finds out whether a message repeats an admission, for `same_text`. Ignores messages that ended without reaching a vendor.
 
 use std::time::Duration;
 
@@ -8,14 +8,14 @@ use crate::base::clock::ms;
 use crate::store::db::Lossy;
 use crate::store::inbox::{Turn, doubt};
 
-/// A message that was given to another agent has another id here, so it is not found and still counts.
+/// Selects a message that ended unsent. One given to another agent is not found, because its id has changed, so it still counts.
 const ENDED_UNSENT: &str =
     "SELECT id FROM inbox WHERE message_id = ?1 AND status IN ('CANCELLED', 'EXPIRED', 'SKIPPED')";
 
 #[derive(Default)]
 pub(super) struct Found {
     pub(super) is_repeat: bool,
-    /// The `seq` of each skipped admission.
+    /// `admission.seq` of the matches that were ignored because their message ended unsent.
     pub(super) unsent: Vec<i64>,
 }
 
@@ -37,7 +37,7 @@ pub(super) fn find(inbox: &Connection, content: i64, due_ms: i64, window: Durati
     Ok(found)
 }
 
-/// Keeps later searches from examining these admissions again. They stay, because the quotas rely on consecutive numbers.
+/// Hides these admissions from later searches. The rows are not deleted, because the quotas rely on consecutive numbers.
 pub(super) fn forget(turn: &Turn<'_>, admissions: &[i64]) -> Result<()> {
     admissions.iter().try_for_each(|seq| {
         turn.prepare_cached("UPDATE admission SET content = 0 WHERE seq = ?1")?.execute([seq]).map(drop)

@@ -1,5 +1,5 @@
-//! The clock of the limits. It follows the machine's uptime, so setting the wall clock neither resets nor prolongs a limit. The wall
-//! clock, once it is trusted, only tells how long the machine was off between two boots.
+//! *Steady time*, the clock of the limits. It follows the machine's uptime, so setting the wall clock neither resets nor prolongs a limit.
+//! The wall clock, once it is trusted, only tells how long the machine was off between two boots.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +18,7 @@ impl Reading<'static> {
     }
 }
 
-/// Relates steady time to the system's clocks. It changes only at a boot or a jump.
+/// The offsets of steady time from the system's clocks. They change only at a boot, or when the wall clock jumps.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct SteadyClock {
     boot_id: String,

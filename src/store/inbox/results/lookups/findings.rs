@@ -63,7 +63,7 @@ impl Turn<'_> {
                   WHERE (SELECT status FROM inbox WHERE id = ?1) = 'ERROR'",
             )?
             .query_row([id], |row| row.get(0))?;
-        // Without a record, the request was made before a restore or by another agent.
+        // If no request is recorded, it was made before a restore or by another agent.
         let (earliest_ms, latest_ms) = match started_ms {
             Some(ms) => (ms, self.now_ms.clamp(ms, ms + REQUEST_MAX_MS)),
             None => (message.created_at_ms.min(self.now_ms), self.now_ms),
@@ -71,7 +71,7 @@ impl Turn<'_> {
         Ok(LookupQuery { message, related_ids: Vec::new(), earliest_ms, latest_ms })
     }
 
-    /// Stores vendor records that resemble the message, with those found earlier. Omits any that belong to a known message.
+    /// Adds vendor records that resemble the message to those found earlier. Omits records that belong to a known message.
     pub(crate) fn store_resemblances(&self, id: i64, found: &[Resemblance]) -> rusqlite::Result<()> {
         let known = LookupFindings::read(self, id)?.resemblances;
         let mut is_ours = self.prepare_cached("SELECT 1 FROM inbox WHERE vendor_ref = ?1")?;

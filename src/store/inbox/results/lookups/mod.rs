@@ -13,7 +13,7 @@ use crate::store::db::Lossy;
 use crate::store::inbox::doubt::{Grounds, objection};
 use crate::store::inbox::{By, Move, Signal, Turn, meta, set_meta};
 
-/// Minimum and maximum delay between lookups. Within these, it is half the time since the message became ERROR.
+/// Minimum and maximum delay between lookups. Within these bounds, the delay is half the time since the message became ERROR.
 const BACKOFF_MS: (i64, i64) = (10_000, 6 * 3_600_000);
 
 impl Turn<'_> {
@@ -41,7 +41,8 @@ impl Turn<'_> {
         Ok(later == 1)
     }
 
-    /// Settles an ERROR; false if its status has changed. A message never received is requeued, but only once and if it has no report.
+    /// Settles a message in ERROR from a lookup. Returns false if it has left ERROR meanwhile. A message that the vendor never received is
+    /// requeued, but only once, and only if it has no report.
     pub fn settle_by_lookup(
         &self,
         id: i64,
@@ -70,7 +71,7 @@ impl Turn<'_> {
             destination: None,
         };
         let by = By { who: "lookup".into(), did: "LOOKUP", note: Some(format!("code {code}")) };
-        // Set these first, because the status change copies them into its event.
+        // Set the vendor's code and reference first, because the status change copies them into its result event.
         self.prepare_cached(
             "UPDATE inbox SET vendor_code = ?2, vendor_ref = coalesce(?3, vendor_ref) WHERE id = ?1 AND status = 'ERROR'",
         )?
@@ -84,8 +85,8 @@ impl Turn<'_> {
         Ok(is_changed)
     }
 
-    /// If the vendor had the message, stores that as a report, which counts even if an operator has requeued it meanwhile.
-    /// `asked_for` is the id of the message, or of another message of its event.
+    /// If the lookup found the message, stores the finding as a report, which counts even if an operator has requeued the message
+    /// meanwhile. `asked_for` is the id that was looked up: the message's own, or that of another message of its event.
     pub(crate) fn keep_lookup_verdict(
         &self,
         id: i64,

@@ -12,7 +12,7 @@ use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::doubt::WAS_OVERRULED;
 use crate::store::inbox::{Signal, Turn};
 
-/// A fallback without a result after this time counts as undelivered. It is not proven to have failed.
+/// A vendor's fallback message counts as undelivered, but not as a proven failure, if it has no result after this time.
 const FALLBACK_TIMEOUT_MS: i64 = 86_400_000;
 
 struct Subject {
@@ -35,9 +35,9 @@ struct StoredReport {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Failure {
-    /// Another channel may still deliver it.
+    /// Another channel may still deliver the message.
     FallbackOpen,
-    /// Nothing more is expected, but the reports do not prove that the customer has no copy.
+    /// No more reports are expected, but those stored do not prove that the customer lacks the message.
     Unproven,
     Final,
 }
@@ -78,7 +78,7 @@ impl Turn<'_> {
         self.move_on(id, subject.status, next, Some(&ReasonCode::Report.with(&decisive.text)))
     }
 
-    /// For a request that has ended without an acceptance: the status and reason that earlier reports require instead.
+    /// The status and reason that stored reports impose in place of `status`, when a request ends without being accepted.
     pub(in crate::store::inbox) fn overruled_by_reports(
         &self,
         id: i64,
@@ -108,7 +108,7 @@ impl Turn<'_> {
         ids.into_iter().try_for_each(|id| self.apply_reports(id).map(drop))
     }
 
-    /// Marks messages as undelivered whose fallback has never reported, for example because the account has no fallbacks.
+    /// Marks a message as undelivered if no report of its fallback came in time, for example because the account has no fallbacks.
     pub(crate) fn expire_fallbacks(&self, limit: u32) -> rusqlite::Result<()> {
         let ids: Vec<i64> = self
             .prepare_cached(
@@ -159,7 +159,7 @@ impl Turn<'_> {
         Ok(if self.was_retried_after_error(id)? { Failure::Unproven } else { Failure::Final })
     }
 
-    /// The vendor may have such a message twice, and the failure of one copy says nothing about the other.
+    /// Whether the message was sent again although a vendor may have had it. A reported failure may then concern only one request.
     fn was_retried_after_error(&self, id: i64) -> rusqlite::Result<bool> {
         self.prepare_cached(&format!(
             "SELECT 1 FROM inbox WHERE id = ?1 AND attempts > 0 AND {WAS_OVERRULED}"
@@ -191,7 +191,7 @@ impl Turn<'_> {
         self.stop_awaiting_report(subject.id)
     }
 
-    /// The signals are idempotent.
+    /// Signals the opt-outs, delivery or account trouble that the reports show. Repeating these signals is harmless.
     fn signal_causes(&self, subject: &Subject, reports: &[StoredReport], delivery: Option<Delivery>) {
         let signal = |signal| self.signal(&subject.destination, signal);
         for scope in reports.iter().filter_map(|report| serde_json::from_str(report.opt_out.as_ref()?).ok()) {

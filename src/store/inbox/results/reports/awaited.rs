@@ -10,12 +10,12 @@ use crate::model::message::DestinationName;
 use crate::model::reports::AwaitedReport;
 use crate::store::inbox::Turn;
 
-/// Carriers give up within 80 hours.
+/// How long to keep asking for a report. Mobile carriers stop trying to deliver within 80 hours.
 const GIVE_UP_MS: i64 = 4 * 86_400_000;
 const INTERVAL_MAX_MS: i64 = 6 * 3_600_000;
 
 impl Turn<'_> {
-    /// Schedules the first request, if the message is SENT and has no final report.
+    /// Schedules the first request for a report, if the message is SENT and has no final report.
     pub(crate) fn await_report(&self, id: i64, after: Duration) -> rusqlite::Result<()> {
         self.prepare_cached(
             "INSERT OR IGNORE INTO awaited_report (message, destination, since_ms, due_ms)
@@ -30,7 +30,8 @@ impl Turn<'_> {
         self.prepare_cached("DELETE FROM awaited_report WHERE message = ?1")?.execute([id]).map(drop)
     }
 
-    /// The next batch that is due. Reschedules it at once, so that an id which the vendor refuses cannot block the others.
+    /// Returns up to `rule.batch` messages whose report is due to be requested. Reschedules them at once, so that an id which the vendor
+    /// refuses cannot block the others.
     pub(crate) fn take_awaited(
         &self,
         destination: &DestinationName,

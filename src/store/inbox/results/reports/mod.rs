@@ -10,7 +10,7 @@ use crate::model::reports::{Progress, VendorReport};
 use crate::policy::consent::OptOut;
 use crate::store::inbox::Turn;
 
-/// In `failed_channel`: the vendor says that no channel is left.
+/// The value of `report.failed_channel` when the vendor says that every channel has failed.
 const ALL_CHANNELS: &str = "all";
 
 pub(in crate::store::inbox) const KEEP_REPORT: &str =
@@ -19,7 +19,7 @@ pub(in crate::store::inbox) const KEEP_REPORT: &str =
      VALUES (?1, ?2, ?3, coalesce(?4, ''), ?5, ?6, ?7, ?8, ?9, ?10, ?11)
      ON CONFLICT (destination, item) DO UPDATE SET message_id = ?4 WHERE message_id = '' AND ?4 IS NOT NULL";
 
-/// A vendor's ids are unique only within its account, which several destinations may share. ?1 is one of them.
+/// SQL: whether a row's destination uses the same account as destination ?1. A vendor's ids are unique only within an account.
 macro_rules! same_account {
     () => {
         "(+destination = ?1 OR +destination IN (
@@ -27,7 +27,7 @@ macro_rules! same_account {
     };
 }
 
-/// Counts for a batch of reports.
+/// What came of storing a set of reports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct ReportsTaken {
     /// Reports that were not duplicates.
@@ -112,7 +112,7 @@ impl Turn<'_> {
             .exists([id])
     }
 
-    /// Applies the reports that named only the vendor's id, and arrived before we knew it.
+    /// Applies the reports that named only `vendor_ref`, and arrived before the agent knew which message has it.
     pub(crate) fn match_early_reports(
         &self,
         destination: &DestinationName,
@@ -147,13 +147,12 @@ impl Turn<'_> {
         Ok(self.prepare_cached(sql)?.execute(params![destination, id, vendor_ref])? > 0)
     }
 
-    /// False if the message already has a `vendor_ref`.
     fn learn_vendor_ref(&self, id: i64, vendor_ref: &str) -> rusqlite::Result<bool> {
         let sql = "UPDATE inbox SET vendor_ref = ?2 WHERE id = ?1 AND vendor_ref IS NULL";
         Ok(self.prepare_cached(sql)?.execute(params![id, vendor_ref])? == 1)
     }
 
-    /// None unless exactly one message has this id at the vendor.
+    /// The message that has this `vendor_ref` on the destination's account. `None` unless there is exactly one.
     pub(in crate::store::inbox) fn message_with_ref(
         &self,
         destination: &DestinationName,
@@ -170,7 +169,7 @@ impl Turn<'_> {
         Ok(found.pop().filter(|_| found.is_empty()))
     }
 
-    /// False if the report is a repeat, unless it names its message for the first time.
+    /// Stores a report. Returns false for a duplicate, unless it supplies a message id that the stored report lacked.
     fn keep_report(
         &self,
         destination: &DestinationName,

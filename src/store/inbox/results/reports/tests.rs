@@ -15,7 +15,6 @@ enum Step {
     Report(u8, Option<Delivery>),
 }
 
-/// The final status and delivery of a claimed message after these steps.
 fn end(turn: &Turn<'_>, id: &str, steps: &[Step]) -> rusqlite::Result<String> {
     let destination = DestinationName::new("d");
     turn.take_over("outbox", &Arrival { message: Message::for_tests(id), initial: InitialStatus::Wait })?;
