@@ -42,8 +42,12 @@ pub fn start(default: &str) {
 /// Log targets are module paths. This repeats each directive for a path of release 0.2.0 with the path that the module has now.
 fn with_moved_modules(filter: &str) -> String {
     let (directives, pattern) = filter.split_at(filter.find('/').unwrap_or(filter.len()));
+    let is_valid = |one: &&str| {
+        one.split_once('=').is_none_or(|(_, level)| level.trim().parse::<log::LevelFilter>().is_ok())
+    };
     let mut all = directives.to_owned();
-    for rest in directives.split(',').filter_map(|one| one.trim().strip_prefix("onceward::")) {
+    for rest in directives.split(',').filter(is_valid).filter_map(|one| one.trim().strip_prefix("onceward::"))
+    {
         let parents =
             ["base", "model", "store", "engine", "service"].map(|parent| format!("{parent}::{rest}"));
         let renamed =

@@ -65,6 +65,7 @@ pub use self::sources::{AddSource, ListSources, RemoveSource};
 use crate::base::health::Health;
 use crate::config::{DEFAULT_PATH, Settings};
 use crate::engine::dispatcher::{ToDispatcher, WriteError};
+use crate::store::db::DbError;
 use crate::store::db::migrate::INBOX;
 use crate::store::db::pool::{Pool, Reader};
 pub use crate::store::inbox::Filter;
@@ -165,7 +166,13 @@ impl Operator {
 
     /// A reader of `inbox.db`.
     pub fn read(&self) -> Result<Reader<'_>, Refusal> {
-        let reader = self.inbox.get()?;
+        // A running agent keeps its replaced file open, and `status` must be able to report that.
+        let reader = match self.inbox.get() {
+            Err(error @ DbError::Unusable { .. }) if self.dispatcher.is_some() => {
+                self.inbox.idle().ok_or(error)?
+            }
+            reader => reader?,
+        };
         INBOX.check(&reader, &inbox::path(&self.settings.agent.state_dir))?;
         Ok(reader)
     }

@@ -394,3 +394,29 @@ fn a_backup_is_made_while_the_agent_runs_and_sends_nothing_once_restored() {
     world.ends(&later, "SENT", 1);
     agent.stop();
 }
+
+/// Closing a connection to the replacement would release the agent's locks on `-shm`, and the next outside reader would truncate that file.
+#[test]
+fn an_inbox_that_is_replaced_and_put_back_leaves_the_agent_its_locks() {
+    use std::os::unix::fs::MetadataExt;
+    let world = World::with("[alert]\ncommand = ['/bin/true']");
+    let agent = world.start();
+    world.exits(0, &["status"]);
+    let (inbox, aside) = (world.database("inbox"), world.path("aside.db"));
+    let shm = std::fs::metadata(format!("{}-shm", inbox.display())).unwrap().ino();
+    std::fs::rename(&inbox, &aside).unwrap();
+    std::fs::write(&inbox, std::fs::read(&aside).unwrap()).unwrap();
+    wait("status reports it", || world.command(&["status"]).text().contains("was replaced"));
+    wait("the alerts have noticed", || agent.log().contains("alert: inbox.db cannot be read"));
+    std::fs::rename(&aside, &inbox).unwrap();
+    wait("it recovers", || agent.log().contains("writable again"));
+    world.exits(0, &["status"]);
+    let locks = std::fs::read_to_string("/proc/locks").unwrap();
+    assert!(
+        locks
+            .lines()
+            .any(|line| line.contains(&format!(" {} ", agent.pid())) && line.contains(&format!(":{shm} "))),
+        "{locks}"
+    );
+    world.ends(&world.insert("K:1"), "SENT", 1);
+}

@@ -15,6 +15,7 @@ use crate::base::{clock, kill, systemd};
 use crate::model::message::{LogPosition, Message};
 use crate::model::recipient::Region;
 use crate::policy::consent::OptOut;
+use crate::store::db::FilePlace;
 use crate::store::db::migrate::{OUTBOX, SUPPRESS_LOG};
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::opt_outs::{Change, Entry, Update};
@@ -40,6 +41,7 @@ pub(crate) struct OptOutSync {
     pub(crate) region: Region,
     list: Arc<OptOutList>,
     inbox_path: PathBuf,
+    inbox_place: FilePlace,
     state: Mutex<State>,
 }
 
@@ -81,7 +83,13 @@ impl ToDispatcher {
 impl OptOutSync {
     /// Runs the first sync, before the dispatcher takes over `inbox`. After a failure, the next sync retries.
     pub(super) fn start(list: Arc<OptOutList>, inbox: &mut Inbox, region: Region) -> Self {
-        let sync = Self { region, list, inbox_path: inbox.path().to_owned(), state: Mutex::default() };
+        let sync = Self {
+            region,
+            list,
+            inbox_path: inbox.path().to_owned(),
+            inbox_place: FilePlace::of(inbox.path()),
+            state: Mutex::default(),
+        };
         let mut commit = |update| {
             let turn = inbox.begin(clock::wall_ms(), "");
             let committed = turn.and_then(|turn| turn.update_opt_outs(&update).and_then(|()| turn.commit()));
@@ -128,7 +136,7 @@ impl OptOutSync {
             Some(readers) => readers,
             None => Readers {
                 outbox: OUTBOX.open(self.path(), Use::Reading)?,
-                inbox: Inbox::open_reader(&self.inbox_path)?,
+                inbox: Inbox::reopen_reader(&self.inbox_path, &self.inbox_place)?,
             },
         };
         Ok(state.readers.insert(readers))

@@ -16,6 +16,7 @@ use crate::engine::dispatcher::ToDispatcher;
 use crate::engine::relay::{Relay, RelayContext};
 use crate::model::condition::SourceCondition;
 use crate::model::reason::ReasonCode;
+use crate::store::db::FilePlace;
 use crate::store::inbox::{self, Inbox, SourceKind};
 use crate::store::outbox::sqlite::SqliteOutbox;
 use crate::store::outbox::waker::{Waker, Wakers};
@@ -25,6 +26,7 @@ const POLL_EVERY: Duration = Duration::from_secs(1);
 
 pub(super) struct Relays {
     state_dir: PathBuf,
+    inbox_place: FilePlace,
     inbox: Connection,
     settings: Settings,
     context: Arc<RelayContext>,
@@ -47,7 +49,15 @@ impl Relays {
         let state_dir = settings.agent.state_dir.clone();
         let inbox = Inbox::open_reader(&inbox::path(&state_dir))?;
         let (settings, context) = (settings.clone(), Arc::new(context));
-        Ok(Self { state_dir, inbox, settings, context, wakers, running: Vec::new() })
+        Ok(Self {
+            inbox_place: FilePlace::of(&inbox::path(&state_dir)),
+            state_dir,
+            inbox,
+            settings,
+            context,
+            wakers,
+            running: Vec::new(),
+        })
     }
 
     /// Runs until the sender of `stop` is dropped. Each relay then writes back its last changes.
@@ -127,7 +137,7 @@ impl Relays {
     fn start(&self, source: Source, agent: &str) -> Result<Running, StartError> {
         let waker = self.wakers.add()?;
         let outbox = self.open(&source, agent, &waker)?;
-        let inbox = Inbox::open_reader(&inbox::path(&self.state_dir))?;
+        let inbox = Inbox::reopen_reader(&inbox::path(&self.state_dir), &self.inbox_place)?;
         let relay = Relay::new(source.clone(), outbox, waker.clone(), inbox, self.context.clone());
         let (dispatcher, name) = (self.context.dispatcher.clone(), source.name.clone());
         let thread = spawn("relay", move || {

@@ -26,7 +26,8 @@ use crate::config::Settings;
 use crate::engine::dispatcher::ToDispatcher;
 use crate::model::lifecycle::Status;
 use crate::store::db::DbError;
-use crate::store::inbox::{self, Inbox, NewTrouble};
+use crate::store::db::pool::Pool;
+use crate::store::inbox::{self, NewTrouble};
 
 const POLL_EVERY: Duration = Duration::from_secs(5);
 const UNREADABLE: &str = "inbox.db cannot be read";
@@ -43,12 +44,14 @@ impl Alerts {
     pub fn start(settings: &Settings, dispatcher: &ToDispatcher) -> Result<Self, String> {
         let settings = Arc::new(settings.clone());
         let (stop, stopped) = bounded(0);
+        let inbox = Arc::new(Pool::new(&inbox::path(&settings.agent.state_dir)));
         let mut notifiers = Vec::new();
         for hook in Hook::all(&settings)? {
             notifiers.push(Notifier {
                 settings: settings.clone(),
                 dispatcher: dispatcher.clone(),
                 stop: stopped.clone(),
+                inbox: inbox.clone(),
                 memory: Memory::default(),
                 stored: None,
                 problems: Vec::new(),
@@ -60,7 +63,7 @@ impl Alerts {
         }
         // Load all histories before any thread starts, or a new hook would skip what the log has just reported. After a failure, the thread
         // loads its own.
-        if let Ok(inbox) = Inbox::open_reader(&inbox::path(&settings.agent.state_dir)) {
+        if let Ok(inbox) = inbox.get() {
             notifiers.iter_mut().for_each(|notifier| drop(notifier.load_memory(&inbox)));
         }
         let mut threads = Vec::new();
@@ -89,6 +92,7 @@ struct Notifier {
     dispatcher: ToDispatcher,
     stop: Receiver<()>,
     hook: Hook,
+    inbox: Arc<Pool>,
     memory: Memory,
     /// `memory` as stored in `inbox.db`. `None` until it is loaded.
     stored: Option<String>,
@@ -141,7 +145,8 @@ impl Notifier {
 
     fn find_problems(&mut self) -> Result<(), DbError> {
         let path = inbox::path(&self.settings.agent.state_dir);
-        let inbox = Inbox::open_reader(&path)?;
+        let pool = self.inbox.clone();
+        let inbox = pool.get()?;
         let mut find_problems = || {
             if self.stored.is_none() {
                 self.load_memory(&inbox)?;

@@ -81,6 +81,12 @@ impl Pool {
         }
         Ok(Reader(readers, slot))
     }
+
+    /// An idle connection, which still reads the original file after a replacement.
+    pub(crate) fn idle(&self) -> Option<Reader<'_>> {
+        let (_, readers) = self.opened.get()?;
+        readers.try_get().filter(|slot| slot.is_some()).map(|slot| Reader(readers, slot))
+    }
 }
 
 impl Drop for Pool {

@@ -180,6 +180,12 @@ impl Inbox {
         INBOX.open(path, Use::Reading)
     }
 
+    /// For a running agent. Closing a connection to a replaced file would release the agent's locks on the shared `-shm`.
+    pub(crate) fn reopen_reader(path: &Path, place: &FilePlace) -> Result<Connection, DbError> {
+        place.check().map_err(|why| DbError::unusable(path, why))?;
+        Self::open_reader(path)
+    }
+
     /// Begins a turn. `day` is the local date under which results are tallied.
     pub fn begin(&mut self, now_ms: i64, day: &str) -> rusqlite::Result<Turn<'_>> {
         let changes_before = self.connection.total_changes();
