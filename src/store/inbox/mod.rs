@@ -136,7 +136,7 @@ impl Inbox {
         Ok(connection)
     }
 
-    /// Call this after the WAL is rewritten, which can recover one more committed turn.
+    /// Reads the last turn from `connection`. Call this after the WAL is rewritten, because that can recover one more committed turn.
     fn new(path: &Path, connection: Connection) -> Result<Self, DbError> {
         let last = connection
             .query_row("SELECT number, change FROM turn", [], |row| {
@@ -153,7 +153,7 @@ impl Inbox {
         })
     }
 
-    /// Call this after a failed write that may have left a hole in the WAL.
+    /// Makes the next reconnect verify and rewrite the WAL. Call this after a failed write that may have left a hole in it.
     pub(crate) fn distrust_wal(&mut self) {
         self.wal_in_doubt = true;
     }
@@ -180,7 +180,8 @@ impl Inbox {
         INBOX.open(path, Use::Reading)
     }
 
-    /// For a running agent. Closing a connection to a replaced file would release the agent's locks on the shared `-shm`.
+    /// Opens a reader inside a running agent. Fails if the file has been replaced, because closing a connection to the new file would
+    /// release the agent's locks on the `-shm` file, which the old and new files share.
     pub(crate) fn reopen_reader(path: &Path, place: &FilePlace) -> Result<Connection, DbError> {
         place.check().map_err(|why| DbError::unusable(path, why))?;
         Self::open_reader(path)

@@ -7,7 +7,7 @@
 //! | Key conflict | `KEY#FINGERPRINT` | a hash of the original's id and the fingerprint |
 //! | Copy | its parent's, then `#resend` | a hash of its parent's id |
 //!
-//! A message that is recreated after a restore therefore gets the id that the vendor knows.
+//! Because ids are derived, a conflict or copy that is recreated after a restore gets the id that the vendor already knows.
 
 use rusqlite::Connection;
 
@@ -22,7 +22,7 @@ use crate::store::inbox::{Record, records};
 pub(crate) const COPY_SUFFIX: &str = "#resend";
 const COPY_ID_PREFIX: &str = "ow-r";
 
-/// How many generations of lost copies to search for, in stored reports and at the vendor.
+/// How many generations of copies (a copy, its copy, and so on) to search for after a restore: in stored reports, and at the vendor.
 const LOST_COPIES_IN_REPORTS: usize = 16;
 const LOST_COPIES_AT_VENDOR: usize = 3;
 
@@ -112,7 +112,7 @@ pub(crate) fn named_by(
     Ok(found)
 }
 
-/// The event's key conflicts that are newer than this message's version.
+/// The event's key conflicts that are newer than this message or, if it is a copy, newer than the message that it was first copied from.
 pub(crate) fn later_versions(inbox: &Connection, record: &Record) -> rusqlite::Result<Vec<Record>> {
     let key = &record.message.dedup_key;
     let versions =
@@ -120,12 +120,12 @@ pub(crate) fn later_versions(inbox: &Connection, record: &Record) -> rusqlite::R
     Ok(versions.skip_while(|version| version.message.dedup_key != version_key(key)).skip(1).collect())
 }
 
-/// Whether an operator has released a later version of this message's event.
+/// Whether a later key conflict of this message's event was released by an operator, or is SENT or ERROR.
 pub(crate) fn is_superseded(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
     let mut was_released = inbox
         .prepare_cached("SELECT 1 FROM audit WHERE target = ?1 AND did = 'RELEASE' AND after = 'PENDING'")?;
     for later in later_versions(inbox, record)? {
-        // A result that came from an outbox or a report has no entry in the audit log.
+        // Check the status too, because a result that came from an outbox or a report has no entry in the audit log.
         if matches!(later.status, Status::Sent | Status::Error)
             || was_released.exists([&later.message.message_id])?
         {
@@ -139,7 +139,7 @@ pub(crate) fn is_superseded(inbox: &Connection, record: &Record) -> rusqlite::Re
 pub(crate) struct Lineage {
     /// The oldest comes first, and the message itself last.
     records: Vec<Record>,
-    /// Their other ids from before a restore.
+    /// The other message ids that these messages had before a restore.
     former_ids: Vec<MessageId>,
 }
 
@@ -193,7 +193,7 @@ impl Lineage {
             .collect()
     }
 
-    /// How many generations of copies the reports prove.
+    /// How many generations of copies of this message are known to exist, because a stored report names their id.
     pub(in crate::store::inbox) fn reported_copies(&self, inbox: &Connection) -> rusqlite::Result<usize> {
         let mut is_reported = inbox.prepare_cached("SELECT 1 FROM report WHERE message_id = ?1")?;
         let mut proven = 0;

@@ -17,7 +17,7 @@ pub struct Move {
     pub message_id: MessageId,
     /// The expected status. Nothing changes if the message has another.
     pub from: Status,
-    /// The new status. PENDING to PENDING skips the current delay.
+    /// The new status. A move from PENDING to PENDING ends the message's current delay.
     pub to: Status,
     /// The new reason.
     pub reason: Option<String>,
@@ -44,7 +44,7 @@ impl Turn<'_> {
         let Move { id, from, to, .. } = change;
         let before = records(self, &[*id])?.pop();
         if *to == Status::Pending {
-            // Stored evidence overrides the operator's belief that it was not sent.
+            // Refuse if a stored report or the history contradicts the caller's belief that the message was not sent.
             if self.apply_reports(*id)? || objection(self, *id, Grounds::Person)?.is_some() {
                 return Ok(false);
             }

@@ -95,7 +95,7 @@ impl Turn<'_> {
             message.destination = DestinationName::new(name);
         }
         let copy = self.take_over(&parent.source, &Arrival { message, initial })?;
-        // The opt-outs of every destination that the original has passed through apply to the copy too.
+        // Copy the original's FAILOVER audit entries, so that the opt-outs of its former destination apply to the copy too.
         self.prepare_cached(
             "INSERT INTO audit (at_ms, who, did, target, before, after)
              SELECT at_ms, who, did, ?2, before, after FROM audit WHERE target = ?1 AND did = 'FAILOVER'",

@@ -12,11 +12,11 @@ use crate::store::inbox::{Turn, meta, set_meta};
 /// A group of messages with the same problem.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NewTrouble {
-    /// Their status. SENT means undelivered.
+    /// The status of these messages. SENT here means that the vendor accepted them, but reported them as undelivered.
     pub status: Status,
     /// Their destination.
     pub destination: String,
-    /// The part of the reason that they share.
+    /// The label that alerts show for these messages' reason, from `Reason::alert_label`. Empty if they have no reason.
     pub cause: String,
     /// The number of messages.
     pub count: u32,

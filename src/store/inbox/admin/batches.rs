@@ -13,9 +13,9 @@ pub(crate) const PREFIX: &str = "batch:";
 /// A message of a batch, from the inbox or an outbox.
 pub(crate) struct Member {
     pub(crate) key: String,
-    /// `None` if only the key is left.
+    /// `None` if only the message's deduplication key is still known.
     pub(crate) status: Option<Status>,
-    /// `None` if it was wiped or not asked for.
+    /// `None` if the message was wiped, or if the query did not ask for payloads.
     pub(crate) payload: Option<String>,
     pub(crate) not_before_ms: Option<i64>,
     pub(crate) is_undelivered: bool,

@@ -12,7 +12,7 @@ pub struct DestinationState {
     pub state: &'static str,
     /// The reason for the state.
     pub reason: Option<String>,
-    /// The next attempt, UTC milliseconds.
+    /// When the agent will next try the destination, UTC milliseconds.
     pub until_ms: Option<i64>,
     /// Why its reports cannot be fetched.
     pub reports: Option<String>,

@@ -44,13 +44,13 @@ pub(crate) fn former_options(inbox: &Connection, id: i64) -> Result<Vec<Options>
     Ok(stored.flatten().and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
 }
 
-/// A source's table name at `source add`, for a repair after all its tables were dropped.
+/// The name that a source's outbox table had at `source add`. A repair needs it if all of the source's tables were dropped.
 pub(crate) fn table_of(inbox: &Connection, source: &str) -> Result<Option<String>> {
     meta(inbox, &format!("table {source}"))
 }
 
 impl Inbox {
-    /// Call this before the dispatcher starts. `has_drifted` gets each source's path.
+    /// Suspends each source for whose path `has_drifted` returns true. Call this before the dispatcher starts.
     pub(crate) fn suspend_drifted(&self, has_drifted: impl Fn(&str) -> bool) -> Result<()> {
         for source in crate::store::inbox::sources(&self.connection)? {
             if has_drifted(&source.path) {

@@ -20,7 +20,7 @@ const ID_LENGTH: usize = 8;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StoredLogin {
-    /// Stays the same when the link becomes a session.
+    /// The login's id, which stays the same when the link becomes a session.
     pub id: String,
     /// The name in the audit log.
     pub who: String,
@@ -30,7 +30,7 @@ pub struct StoredLogin {
     pub may_act: bool,
     /// Whether the login may send to a list.
     pub may_send_lists: bool,
-    /// UTC milliseconds.
+    /// When the link or session expires, UTC milliseconds.
     pub expires_at_ms: i64,
 }
 

@@ -17,21 +17,23 @@ use crate::store::db::migrate::INBOX;
 pub(crate) const CANCELLED_IN_DOUBT: &str =
     "it is cancelled, but may have been sent before. Check the vendor's history";
 
-/// The audit action for requeueing a message in doubt.
+/// The action that the audit log records when an operator requeues a message in doubt.
 pub(crate) const OVERRULE: &str = "OVERRULE";
 
 /// SQL: whether the current row of `inbox` was queued again although a vendor may have had it.
 pub(super) const WAS_OVERRULED: &str = "EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id
                                                    AND (did = 'OVERRULE' OR before = 'ERROR' AND after = 'PENDING'))";
 
-/// SQL: whether a message is *open*, which means that it can still be sent. Only then may its history be incomplete.
+/// SQL: whether a message is *open*: it is in flight, or could still be sent. Only an open message can have a send
+/// that the inbox does not know about.
 const IS_OPEN: &str = "status IN ('PENDING', 'SENDING', 'HELD', 'PARKED', 'ERROR')";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Cause {
-    /// A request to a receiver that deduplicates had an unknown outcome. See [`retries`].
+    /// A request had an unknown outcome, and is retried because the vendor supports idempotency keys. See [`retries`].
     Retry,
-    /// The latest restore or copy of the inbox may have lost a send. An outbox row with a result, or a planned move, ends this doubt.
+    /// The message may have been sent in the history that the latest restore or copy of the inbox lost. This doubt ends if the outbox row
+    /// has a result, or if the restore completes a planned move.
     Restore,
     /// The message may have been sent before an earlier restore, or by another agent.
     Unrecorded,

@@ -1,4 +1,4 @@
-//! The one place that decides whether a message may be sent although a vendor may have it, or another message of its event.
+//! The one place that decides whether a message may be sent when a vendor may already have it, or have another message of its event.
 //!
 //! It reads only what is stored. A caller that can ask the vendor does so first, and stores the answer as a report.
 
@@ -36,13 +36,13 @@ pub(crate) enum Objection {
     Reported(Status),
     /// A copy of it exists, here or at the vendor.
     Copied,
-    /// A later key conflict was released, so this message may have been cancelled in history that the inbox has lost.
+    /// A later key conflict was released. This message may then have been cancelled, and the inbox may have lost the record of that.
     Superseded,
     Cancelled,
     CancelledInDoubt,
     /// The request history does not prove the caller's [`Grounds`].
     Unproven(Status),
-    /// Requests may be missing from the record.
+    /// The message may have been sent without a record in this inbox: before a restore, or by another agent.
     IncompleteHistory,
 }
 

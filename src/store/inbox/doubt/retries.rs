@@ -53,8 +53,8 @@ impl Turn<'_> {
         self.stop_retries_where(condition, params![uptime_ms, limit], &NoRetry::WindowOver.to_string())
     }
 
-    /// At startup: stops retrying messages whose idempotency scope is not in `scopes`. A command without the secrets passes `None`,
-    /// which stops only messages migrated without a scope.
+    /// At startup: stops retrying messages whose idempotency scope (a hash of the destination's settings and the boot id) is not in
+    /// `scopes`. A command that lacks the secrets passes `None`, which stops only the messages that a migration left without a scope.
     pub(crate) fn stop_retries_outside(&self, scopes: Option<&[i64]>) -> rusqlite::Result<()> {
         let scopes = scopes.map(|scopes| serde_json::Value::from(scopes).to_string());
         let condition = "(scope = 0 OR ?1 IS NOT NULL AND scope NOT IN (SELECT value FROM json_each(?1)))";

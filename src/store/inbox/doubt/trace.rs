@@ -9,13 +9,14 @@ use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
 use crate::store::inbox::{By, Turn, is_retained, meta, needs_adopt, set_meta};
 
-/// Key in `meta` from a restore until `adopt`: the last row of the backup's `outbox.db`. Rows up to it have kept their message ids.
+/// A key in `meta`, kept from a restore until `adopt`. Its value is the last row id in the backup's `outbox.db`. Outbox rows up to that id
+/// still have the message ids that they had before the restore.
 const BACKUP_ROWS: &str = "backup rows";
 
-/// A key in `meta` until `adopt`: an account or a route differs from the backup's.
+/// A key in `meta`, kept until `adopt`. It is present if a vendor account or a route differs from the backup's.
 const SETTINGS_CHANGED: &str = "settings changed";
 
-/// A key in `meta`: the routes of the last start. A restore keeps those of the backup.
+/// A key in `meta`: the routes that were configured when the agent last started. A restore keeps the backup's value.
 const ROUTES: &str = "routes";
 
 /// False if a lookup could answer "not found" although the message was sent.
@@ -53,13 +54,15 @@ impl Turn<'_> {
         self.prepare_cached("UPDATE doubt SET is_traceable = 0 WHERE message = ?1")?.execute([id]).map(drop)
     }
 
-    /// Marks messages in doubt as untraceable after an account or route has changed, including those that `adopt` finds later.
+    /// Marks messages in doubt as untraceable after an account or route has changed, including those that `adopt` finds later. Messages
+    /// that only wait for a retry with an idempotency key are exempt.
     pub(crate) fn lose_all_traces(&self) -> rusqlite::Result<()> {
         self.execute("UPDATE doubt SET is_traceable = 0 WHERE cause <> 'RETRY' AND is_traceable", [])?;
         needs_adopt(self)?.map_or(Ok(()), |_| set_meta(self, SETTINGS_CHANGED, ""))
     }
 
-    /// Stores the routes at startup. If they have changed, lookups may ask the wrong vendor, so messages in doubt become untraceable.
+    /// Stores the routes at startup. If they have changed, lookups may ask the wrong vendor, so messages in doubt become untraceable,
+    /// except those that only wait for a retry with an idempotency key.
     pub(crate) fn note_routes(&self, settings: &Settings) -> rusqlite::Result<()> {
         let describe = |one: &Route| {
             let fallback = settings.fallbacks.iter().find(|fallback| fallback.route == *one);
@@ -74,7 +77,8 @@ impl Turn<'_> {
         set_meta(self, ROUTES, &routes)
     }
 
-    /// Applies and clears the tracing keys in `meta`. This is the last step of `adopt`, after the inbox's copy mark is removed.
+    /// The last step of `adopt`, after the suspension is lifted: marks messages in doubt as untraceable if the settings have changed, and
+    /// deletes this module's temporary keys from `meta`.
     pub(crate) fn finish_tracing(&self) -> rusqlite::Result<()> {
         if meta(self, SETTINGS_CHANGED)?.is_some() {
             self.lose_all_traces()?;
@@ -100,7 +104,7 @@ impl Turn<'_> {
         })
     }
 
-    /// Before retention deletes a message.
+    /// Deletes the links from a message's former ids to `kept`. Retention calls this when it deletes the message.
     pub(crate) fn unlink_ids(&self, kept: &MessageId) -> rusqlite::Result<()> {
         for former in former_ids(self, kept)? {
             self.execute("DELETE FROM meta WHERE key = ?1", [current_id_key(&former)])?;

@@ -1,4 +1,4 @@
-//! Cursors, and whether a reader can continue from one without missing an event.
+//! Cursors into the event feed, and the check that a reader can continue from a cursor without missing an event.
 //!
 //! A cursor has the agent's id, which changes when a copy is adopted, and the number and random token of the last event read. The token
 //! exposes a rollback that the agent cannot detect itself, such as a reverted snapshot of the whole machine.
@@ -61,7 +61,7 @@ pub(crate) enum InvalidCursor {
     Expired,
 }
 
-/// The extent of the feed. Read it in the same transaction as the events.
+/// The first and last positions of the event feed. Read them in the same transaction as the events.
 pub(crate) struct Feed {
     agent: u32,
     /// The position before the oldest retained event.

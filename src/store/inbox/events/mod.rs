@@ -23,7 +23,7 @@ pub(crate) struct ResultEvent {
     pub(crate) id: String,
     #[serde(rename = "type")]
     pub(crate) event_type: EventType,
-    /// RFC 3339, in UTC.
+    /// When the change happened, in RFC 3339 format and UTC.
     pub(crate) timestamp: String,
     pub(crate) data: Snapshot,
 }

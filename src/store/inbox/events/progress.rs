@@ -46,7 +46,7 @@ impl Progress {
 }
 
 impl Turn<'_> {
-    /// Lets a new webhook begin with the next event.
+    /// Makes a newly configured webhook begin with the next event. A webhook with stored progress keeps it.
     pub(crate) fn subscribe_webhook(&self) -> rusqlite::Result<()> {
         if Progress::read(self)?.is_some() {
             return Ok(());

@@ -41,8 +41,8 @@ impl Turn<'_> {
     }
 
     fn last_expired_event(&self, retention: EventRetention) -> rusqlite::Result<Option<i64>> {
-        // Rounded to hours, to avoid a commit for each event. An event dated far in the future expires too, because it would block
-        // all later ones.
+        // The cutoff is rounded to hours, to avoid a commit for each event. An event dated far in the future expires too, because it would
+        // otherwise block the deletion of all later events.
         let retained = self.now_ms / HOUR_MS * HOUR_MS - ms(retention.keep)..self.now_ms + ms(retention.keep);
         let progress = if retention.has_webhook { Progress::read(self)? } else { None };
         let acknowledged = progress.map_or(i64::MAX, |progress| progress.acknowledged);

@@ -9,7 +9,7 @@ use crate::store::db::Lossy;
 
 const PREFIX: &str = "erased:";
 
-/// The alias of a recipient's key. This is a stored format.
+/// The alias for `key`, a normalised recipient. Aliases are stored, so this format must not change.
 pub(super) fn alias(salt: &str, key: &str) -> String {
     let hash = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, salt.as_bytes()), key.as_bytes());
     format!("{PREFIX}{salt}:{}", letters(hash))
@@ -69,7 +69,7 @@ impl Salts {
         self.0.iter().map(|salt| alias(salt, key)).collect()
     }
 
-    /// These keys, followed by the keys of their aliases.
+    /// Returns `keys` (normalised recipients), followed by the normalised form of each one's alias under every salt.
     pub(crate) fn expand(&self, mut keys: Vec<String>) -> Vec<String> {
         let aliases: Vec<String> = keys.iter().flat_map(|key| self.aliases(key)).collect();
         keys.extend(aliases.iter().flat_map(|alias| recipient::keys(alias, Region::KOREA)));

@@ -1,4 +1,4 @@
-//! Finds opt-outs that can never match a message. Rows are checked by [`Shape`], so the cost does not grow with their number.
+//! Finds opt-outs that can never match a message. Each distinct [`Shape`] is checked once, so more rows do not make this slower.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,7 +16,7 @@ const IDS_MAX: usize = 20;
 /// The most shapes to check. There are more only if opt-outs were imported into the wrong columns.
 const SHAPES_MAX: usize = 1_000;
 
-/// Everything about a row that its validity depends on.
+/// The parts of an opt-out that decide whether it is valid: the kind of recipient, and the scope.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Shape {
     pub kind: RecipientKind,
@@ -38,7 +38,7 @@ pub(crate) struct DefectiveRows {
 }
 
 impl DefectiveRows {
-    /// Identifies the alert, so it stays the same while the defect lasts.
+    /// The alert's headline. It also identifies the alert, so it must stay the same while the defect lasts.
     pub(crate) fn headline(&self) -> String {
         let problem = match self.defect {
             Defect::Unreadable => "an unreadable recipient",

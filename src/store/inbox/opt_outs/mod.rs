@@ -77,7 +77,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// An existing opt-out keeps its `keys`, so it still blocks the same recipients.
+    /// Adds an opt-out to the index. One that is already there keeps its `keys`, so it still blocks the same recipients.
     fn add_opt_out(&self, Entry { row, keys, shape }: &Entry) -> rusqlite::Result<()> {
         let inserted = self
             .prepare_cached(
@@ -164,7 +164,7 @@ pub(crate) fn of_recipient(
         return Ok(scopes);
     }
     Names::read(inbox)?.extend_opt_outs(&mut scopes);
-    // A failover must not evade the opt-outs of the message's own destination.
+    // A message that has failed over is still covered by the opt-outs of its original destination.
     if let Some(origin) = super::queue::failover::origin(inbox, &message.message_id)? {
         for scope in scopes.iter_mut().filter(|scope| scope.covers_destination(origin.as_str())) {
             scope.destination.clear();

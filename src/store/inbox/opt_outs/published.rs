@@ -4,7 +4,7 @@ use rusqlite::Connection;
 
 use crate::store::inbox::{Turn, meta, set_meta};
 
-/// The last entry published to the outbox. Returns 0 if the outbox's `epoch` has changed, because it may have lost any entry.
+/// The last entry published to the outbox. Returns 0 if `epoch` has changed, which happens when the outbox may have lost commits.
 pub(crate) fn cursor(inbox: &Connection, source: &str, epoch: &str) -> rusqlite::Result<i64> {
     let in_this_epoch = |cursor: String| cursor.strip_prefix(epoch)?.strip_prefix(' ')?.parse().ok();
     Ok(meta(inbox, &key(source))?.and_then(in_this_epoch).unwrap_or(0))

@@ -13,7 +13,7 @@ use crate::policy::consent::OptOut;
 use crate::store::db;
 use crate::store::inbox::Turn;
 
-/// Minimum interval between updates of `seen_at_ms`, so that rereading a list writes nothing.
+/// Minimum interval between updates of `seen_at_ms`, so that polling a vendor's unchanged opt-out list rarely causes a write.
 const SEEN_EVERY_MS: i64 = 86_400_000;
 
 /// An opt-out that is not yet copied to `suppress`.

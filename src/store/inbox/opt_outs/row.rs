@@ -79,7 +79,8 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
-    /// Normalises the recipient for each of `regions`, the current one first, because a row does not record its `region` setting.
+    /// Normalises the recipient for each of `regions`, the current one first. All are needed, because a row does not record which `region`
+    /// setting applied when it was written.
     pub(crate) fn new(row: OptOutRow, regions: &[Region]) -> Self {
         let text = row.identity.recipient.lossy();
         let mut keys = Vec::new();

@@ -34,7 +34,7 @@ pub(crate) fn is_customers(row: &rusqlite::Row<'_>, customer: &RecipientSearch) 
 pub(crate) const NOT_ERASED: &str =
     "(recipient <> '' OR ordering_key IS NOT NULL AND length(payload) IN (0, 34) AND payload NOT GLOB '{*')";
 
-/// Reads every row, because no index covers every phone number format.
+/// The ids of the customer's messages. This reads every row, because no index covers every phone number format.
 pub(crate) fn find(inbox: &Connection, customer: &RecipientSearch) -> rusqlite::Result<Vec<i64>> {
     let mut statement = inbox
         .prepare(&format!("SELECT id, recipient, payload, ordering_key FROM inbox WHERE {NOT_ERASED}"))?;
@@ -88,7 +88,7 @@ impl Turn<'_> {
         named(self, message_id.as_str(), None)?.first().map_or(Ok(None), |id| self.erase(*id, by))
     }
 
-    /// Makes the next `purge` or round of maintenance rebuild the files.
+    /// Makes the next `purge` or round of maintenance rebuild the database files, which removes the remains of deleted text.
     pub(crate) fn request_rebuild(&self) -> rusqlite::Result<()> {
         self.next_change();
         self.track_wipes(1, false)
@@ -98,7 +98,8 @@ impl Turn<'_> {
         Ok(meta(self, &early_mark(id))?.is_some())
     }
 
-    /// Wipes a message for retention. If `erase` wiped it earlier, it still gets a new change number, so its key is kept as long as others.
+    /// Wipes a message for retention. If `erase` wiped it earlier, it still gets a new change number, so that its
+    /// deduplication key is kept for the usual period.
     pub(super) fn wipe_on_schedule(&self, id: i64) -> rusqlite::Result<bool> {
         let is_new = self.wipe(id)?;
         if !is_new && self.remove_meta(&early_mark(id))? {

@@ -9,7 +9,7 @@ const WIPING: &str = "erase after wiping";
 const WIPED: &str = "erase wiped";
 const REBUILT: &str = "erase rebuilt";
 
-/// The progress of erasure, in change numbers.
+/// How far wiping and the rebuilding of the database files have progressed, in change numbers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Erasure {
     /// The files come from release 0.1.0, which did not overwrite deleted text.

@@ -1,8 +1,8 @@
 //! Retention. A finished message is first *wiped* (its recipient and payload are redacted), and later *forgotten* (deleted with its
 //! key). Messages that need attention are kept.
 //!
-//! The table `day` has the change number at the start of each day. Deletion counts these rows instead of reading the clock, so a
-//! wrong clock deletes at most one day of keys per day. Only an operator can ask for more.
+//! The table `day` has the change number at the start of each day. Deletion counts these rows instead of reading the clock, so a wrong
+//! clock deletes at most one day of keys per day. Only an operator can make deletion follow the clock.
 
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ pub struct Aged {
     pub wiped: usize,
     /// Messages that were deleted.
     pub forgotten: usize,
-    /// There may be more to do.
+    /// Another step may have more messages to wipe or delete.
     pub more: bool,
 }
 
@@ -77,7 +77,7 @@ impl Turn<'_> {
             .query_row([ms], |row| row.lossy(0))
     }
 
-    /// Applies `work` to the next finished messages in change order, keeping a cursor per source in `meta`. Returns how many
+    /// Applies `work` to the next finished messages, in order of change number, and keeps a cursor per source in `meta`. Returns how many
     /// messages `work` changed, and whether a cursor advanced.
     fn walk(
         &self,
@@ -101,7 +101,7 @@ impl Turn<'_> {
                 if reached > from && clock::mono().saturating_duration_since(began) > STEP {
                     break;
                 }
-                // A skipped message gets a new change number when it finishes.
+                // The cursor can pass the other messages, because each gets a new change number when it finishes or is settled.
                 if status.is_finished() && !status.needs_a_person() {
                     done += usize::from(work(self, id)?);
                 }
@@ -132,7 +132,7 @@ impl Turn<'_> {
             .query_row([id], |row| {
                 let text = |column: &str| row.lossy::<String>(column);
                 let payload = text("payload")?;
-                // Rows of earlier releases have no stored type, and it cannot be derived later.
+                // Rows from earlier releases have no `message_type`. Derive it now, because that is impossible without the payload.
                 let message_type = Native::parse(&payload).message_type();
                 Ok((fingerprint::of_parts(&text("kind")?, &text("recipient")?, &payload), message_type))
             })

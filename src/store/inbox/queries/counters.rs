@@ -8,7 +8,7 @@ use rusqlite::{Connection, params};
 use crate::model::lifecycle::Status;
 use crate::store::inbox::{EVER, Turn, meta, set_meta};
 
-/// Key in `meta`: the number of messages ever inserted. Release 0.1.0 did not write it, so the highest id stands in for it.
+/// Key in `meta`: the number of messages ever ingested. Release 0.1.0 did not write it, so the highest row id is used if that is larger.
 const ENQUEUED: &str = "counter enqueued";
 /// Key in `meta`: the destinations that have their own Prometheus series, separated by spaces. The list only grows.
 const LABELS: &str = "counter labels";
@@ -66,7 +66,7 @@ impl Turn<'_> {
         set_meta(self, LABELS, &Vec::from_iter(labels).join(" "))
     }
 
-    /// Moves a newly configured destination's totals to `OTHER`. They were reported under that label, which must not decrease.
+    /// Moves a newly configured destination's totals to `OTHER`. They were reported under that label, whose counter must not decrease.
     fn keep_under_other(&self, destination: &str) -> rusqlite::Result<()> {
         self.execute(
             "INSERT INTO tally (day, destination, status, count)

@@ -36,17 +36,17 @@ pub struct Filter {
     /// Only to this destination.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub destination: Option<String>,
-    /// Only messages unchanged since this change number, so that an action covers just what the operator confirmed. New PENDING
+    /// Only messages whose last change number is at most this one, so that an action covers just what the operator confirmed. New PENDING
     /// messages have no change number, and always match.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub as_of: Option<i64>,
-    /// Only messages ingested since this time, UTC milliseconds.
+    /// Only messages ingested at or after this time, UTC milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since_ms: Option<i64>,
     /// Only messages reported as undelivered.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub undelivered: bool,
-    /// Only ERROR, HELD and PARKED. Without `states`, also messages undelivered in the last week.
+    /// Only ERROR, HELD and PARKED messages. If `states` is empty, also those reported as undelivered in the last week.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub trouble: bool,
 }
@@ -56,7 +56,7 @@ pub struct Filter {
 pub struct Matches {
     /// Values of `inbox.id`, newest first.
     pub ids: Vec<i64>,
-    /// The `before` for the next page. It is also set when a scan times out, even if `ids` is empty.
+    /// The value to pass as `before` to get the next page. It is also set when a scan times out, even if `ids` is empty.
     pub next: Option<i64>,
 }
 
@@ -72,7 +72,7 @@ const UNDELIVERED: &str = "INDEXED BY inbox_undelivered";
 /// Matches the key `?` and its conflicts and copies, such as `ORDER:7#3:90ab...#resend`.
 const OF_EVENT: &str = "(replace(substr(dedup_key, length(?) + 1), '#resend', '') = ''
     OR length(replace(substr(dedup_key, length(?) + 1), '#resend', '')) = 35 AND substr(dedup_key, length(?) + 1) GLOB '#[0-9]:*')";
-/// The 2,000-id blocks of the index `inbox_to` between the ids ?1 and ?2.
+/// SQL that limits a search of the index `inbox_to` to the ids from ?1 to ?2. That index groups rows into blocks of 2,000 ids.
 const BLOCKS: &str = "recipient <> '' AND id / 2000 IN (WITH RECURSIVE block (number) AS (
     SELECT ?1 / 2000 UNION ALL SELECT number + 1 FROM block WHERE number < (?2 - 1) / 2000) SELECT number FROM block)";
 
@@ -295,7 +295,7 @@ fn first_unwiped(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
         .optional()
 }
 
-/// The first id ingested since `since_ms`, by binary search: ids are in order of ingest.
+/// The first id ingested at or after `since_ms`. A binary search finds it, because ids are in order of ingest.
 fn first_since(inbox: &Connection, since_ms: i64, first: i64, last: i64) -> rusqlite::Result<i64> {
     let mut at =
         inbox.prepare_cached("SELECT id, taken_at_ms FROM inbox WHERE id >= ?1 ORDER BY id LIMIT 1")?;

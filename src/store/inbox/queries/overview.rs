@@ -15,7 +15,7 @@ use crate::store::inbox::SourceKind;
 pub struct Load {
     /// Messages that are due.
     pub waiting: u32,
-    /// Since when the oldest due message has waited, UTC milliseconds.
+    /// When the oldest due message began to wait, UTC milliseconds.
     pub oldest_ms: Option<i64>,
     /// Messages that are due later.
     pub later: u32,
@@ -58,7 +58,7 @@ pub struct DestinationRow {
     pub reason: Option<String>,
     /// When the state began, UTC milliseconds.
     pub since_ms: Option<i64>,
-    /// The next attempt, UTC milliseconds.
+    /// When the agent will next try the destination, UTC milliseconds.
     pub until_ms: Option<i64>,
     /// Why the vendor's reports cannot be fetched.
     pub reports: Option<String>,
@@ -85,7 +85,8 @@ pub struct SourceState {
 pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, Load)>> {
     let mut loads: Vec<(String, Load)> = inbox
         .prepare_cached(
-            // A retry moves `due_ms`, so the wait also counts from `not_before_ms` of the lowest id, nearly always the oldest message.
+            // A retry moves `due_ms` forward, which would hide how long a message has waited. So `oldest` also considers `not_before_ms` of
+            // the due message with the lowest id, which is nearly always the oldest.
             "SELECT destination, waiting, later, next,
                     max(0, min(due, coalesce((SELECT not_before_ms FROM inbox WHERE id = first), due))) AS oldest
                FROM (SELECT destination, sum(due_ms <= ?1) AS waiting, sum(due_ms > ?1) AS later,
@@ -122,14 +123,14 @@ pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, L
     Ok(loads)
 }
 
-/// Must match the condition of the index `inbox_undelivered`.
+/// SQL: whether a SENT message was reported as undelivered. It must match the condition of the index `inbox_undelivered`.
 pub(super) const NOT_ARRIVED: &str = "delivery = 'UNDELIVERED' AND status = 'SENT'";
 
 /// Whether `resend` made a copy that has not failed or ended unsent.
 const HAS_LIVE_COPY: &str = "EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.dedup_key = inbox.dedup_key || '#resend'
                                         AND copy.status NOT IN ('CANCELLED', 'SKIPPED', 'EXPIRED', 'FAILED'))";
 
-/// SQL for the undelivered messages of the last week. They age out of listings because no action dismisses them.
+/// SQL for the last week's undelivered messages, except those with a live copy. The time limit exists because no action dismisses them.
 pub(super) fn undelivered_since(now_ms: i64) -> String {
     let since_ms = (now_ms / 86_400_000 - 7) * 86_400_000; // rounded, so the cached statement lasts a day
     format!("{NOT_ARRIVED} AND updated_at_ms > {since_ms} AND NOT {HAS_LIVE_COPY}")

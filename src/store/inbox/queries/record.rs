@@ -33,7 +33,7 @@ pub struct Record {
     pub taken_at_ms: i64,
     /// The last status change, UTC milliseconds.
     pub updated_at_ms: i64,
-    /// When the last request for it began, UTC milliseconds.
+    /// When the last request to send this message began, UTC milliseconds.
     pub asked_at_ms: Option<i64>,
     /// Attempts so far.
     pub attempts: u32,
@@ -41,7 +41,7 @@ pub struct Record {
     pub reason: Option<String>,
     /// The vendor's last code.
     pub vendor_code: Option<String>,
-    /// The vendor's own id.
+    /// The vendor's own id for the message.
     pub vendor_ref: Option<String>,
     /// DELIVERED or UNDELIVERED, from reports.
     pub delivery: Option<String>,
@@ -120,7 +120,7 @@ pub struct Attempt {
     pub code: Option<String>,
     /// The reason for the outcome.
     pub reason: Option<String>,
-    /// The code of the reason, for programs.
+    /// Onceward's reason code for this request, parsed from `reason`. `code` is the vendor's own.
     pub reason_code: Option<ReasonCode>,
     /// Time for DNS, TCP and TLS, microseconds; 0 on a reused connection.
     pub connect_us: i64,
@@ -134,20 +134,20 @@ pub struct Attempt {
 pub struct KeptReport {
     /// When it arrived, UTC milliseconds.
     pub at_ms: i64,
-    /// DELIVERED or UNDELIVERED, if it says so.
+    /// DELIVERED or UNDELIVERED, if the report states a result.
     pub delivery: Option<String>,
     /// The vendor's code.
     pub code: Option<String>,
-    /// The description of the code.
+    /// The description of the vendor's code.
     pub text: Option<String>,
-    /// The code of the reason, for programs.
+    /// Onceward's reason code for this report, parsed from its stored text. `code` is the vendor's own.
     pub reason_code: Option<ReasonCode>,
 }
 
 /// An entry in the audit log.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct AuditEntry {
-    /// UTC milliseconds.
+    /// When the action was taken, UTC milliseconds.
     pub at_ms: i64,
     /// The actor's name.
     pub who: String,

@@ -76,14 +76,15 @@ fn used(row: &NamedRow<'_>) -> rusqlite::Result<Used> {
     from_row!(row => Used { at_ms, kind, destination, message_type: message_type, status, delivery })
 }
 
-/// A change number below all changes since `start_ms`, even if the clock was set back later.
+/// A change number lower than that of every change made at or after `start_ms`, even if the clock was set back later.
 fn change_bound(inbox: &Connection, start_ms: i64) -> rusqlite::Result<i64> {
     let sql = "SELECT coalesce(max(change), 0) FROM day
                 WHERE change < coalesce((SELECT min(change) FROM day WHERE began_ms >= ?1), change + 1)";
     inbox.query_row(sql, [start_ms], |row| row.lossy(0))
 }
 
-/// An id above all messages that existed at `end_ms`. It samples backwards, because one wrong time could mislead a binary search.
+/// An id higher than that of every message that existed at `end_ms`. Samples rows backwards from the newest, because one wrong timestamp
+/// could mislead a binary search.
 fn id_bound(inbox: &Connection, end_ms: i64) -> rusqlite::Result<i64> {
     let mut sample = inbox.prepare("SELECT id, min(created_at_ms, taken_at_ms) AS at_ms FROM inbox WHERE id <= ?1 ORDER BY id DESC LIMIT 1")?;
     let mut bound = i64::MAX;
@@ -102,7 +103,7 @@ pub(crate) fn deleted_until_ms(inbox: &Connection, wiped_after: Duration) -> rus
     if let Some(ms) = meta(inbox, DELETED_UNTIL)? {
         return Ok(ms.parse().ok());
     }
-    // Release 0.1.0 stored only retention's cursor.
+    // Release 0.1.0 did not store this time, so estimate it if retention has left a cursor.
     let has_run = inbox.prepare("SELECT 1 FROM meta WHERE key GLOB 'forgotten *'")?.exists([])?;
     has_run.then(|| forgotten_before_ms(inbox, wiped_after)).transpose()
 }

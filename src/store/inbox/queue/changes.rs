@@ -39,7 +39,7 @@ pub struct StatusChange {
     pub reason: Option<String>,
     /// The time of the change, UTC milliseconds.
     pub at_ms: i64,
-    /// Replaces the recipient and payload once they are wiped.
+    /// Once the message is wiped: the fingerprint that replaces its recipient and payload.
     pub fingerprint: Option<String>,
 }
 
@@ -63,8 +63,8 @@ pub fn changes_after(
         .collect()
 }
 
-/// The latest change of each of these just ingested messages, if its number is at most `change`. The new outbox row of a duplicate needs
-/// that status, although the outbox's cursor has already passed it.
+/// The latest change of each message in `ids`, if its number is at most `change`. The relay needs this after ingesting a duplicate: the new
+/// outbox row must get the existing message's status, although the outbox's cursor has already passed that change.
 pub fn last_changes_of(
     inbox: &Connection,
     change: i64,

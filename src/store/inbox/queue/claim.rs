@@ -28,7 +28,7 @@ const INSERT_ATTEMPT: &str =
 pub struct NextStatus {
     /// The new status.
     pub status: Status,
-    /// The time of the retry (PENDING) or lookup (ERROR), UTC milliseconds. `None` keeps its place in the queue.
+    /// The time of the retry (PENDING) or lookup (ERROR), UTC milliseconds. With `None`, the message keeps its place in the queue.
     pub due_ms: Option<i64>,
     /// Whether the request counts as an attempt. False if the destination was at fault.
     pub counts: bool,

@@ -41,8 +41,8 @@ impl Turn<'_> {
         self.move_on(id, Status::Pending, Status::Parked, Some(&ReasonCode::Damaged.with(damage))).map(drop)
     }
 
-    /// Parks rows whose `behind` waits for an ordering key or a shared outbox that they do not have. Reads only the head of the queue,
-    /// where stuck rows end up.
+    /// Parks rows with a damaged `behind` column: they wait for an earlier message but have no ordering key, or for a shared outbox's
+    /// confirmation although their source is not shared. Reads only the head of the queue, where stuck rows end up.
     fn park_wrongly_blocked(&self, destination: &DestinationName) -> rusqlite::Result<()> {
         let ids: Vec<i64> = self
             .prepare_cached(&format!(

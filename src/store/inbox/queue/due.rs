@@ -65,7 +65,7 @@ impl Turn<'_> {
         self.due_where(destination, limit, "", &[])
     }
 
-    /// The next due message whose kind is not in `kinds`, or else one of the first listed kind that has any.
+    /// The next due message whose kind is not in `kinds`. If there is none, tries each of `kinds` in order until one has a due message.
     pub fn due_of_another_kind(
         &self,
         destination: &DestinationName,

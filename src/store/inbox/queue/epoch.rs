@@ -10,7 +10,7 @@ pub(crate) fn last_row(inbox: &rusqlite::Connection) -> rusqlite::Result<i64> {
 }
 
 impl Inbox {
-    /// The stored clock epoch. `None` if there is none, or it cannot be read.
+    /// The stored clock epoch, which is a period in which the wall clock has not jumped. `None` if it is missing or cannot be read.
     pub(crate) fn clock_epoch(&self) -> Option<String> {
         meta(&self.connection, KEY).ok().flatten()
     }

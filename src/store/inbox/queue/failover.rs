@@ -22,7 +22,7 @@ pub(crate) struct ActiveFailover {
 }
 
 impl ActiveFailover {
-    /// Out of date while the agent is stopped.
+    /// The failovers that the agent last recorded as active. They may be out of date while the agent is stopped.
     pub(crate) fn read_all(inbox: &Connection) -> rusqlite::Result<BTreeSet<Self>> {
         Ok(meta(inbox, META_KEY)?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
     }
@@ -32,7 +32,7 @@ impl ActiveFailover {
     }
 }
 
-/// A cursor into a destination's queue of one urgency.
+/// A position among a destination's queued messages that have the same urgency.
 #[derive(Clone, Copy)]
 pub(crate) struct QueuePosition {
     pub(crate) due_ms: i64,
@@ -108,7 +108,7 @@ impl Turn<'_> {
         .optional()
     }
 
-    /// Whether at least `count` messages of a destination precede this urgency and due time.
+    /// Whether at least `count` unblocked messages of `destination` would be claimed before a message with this `urgency` and due time.
     pub(crate) fn has_messages_ahead(
         &self,
         destination: &DestinationName,

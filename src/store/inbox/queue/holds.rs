@@ -12,7 +12,8 @@ impl Record {
         Holds::parse(self.reason.as_deref().filter(|_| matches!(self.status, Status::Held | Status::Parked)))
     }
 
-    /// The holds that a message in ERROR had at the agent that owned it before. They apply again if it is settled as not sent.
+    /// For a message in ERROR that was reassigned from another agent: the holds that it had there. They apply
+    /// again if the message is settled as not sent.
     pub(crate) fn dormant_holds(&self) -> Holds<'_> {
         let reasons = Holds::parse(self.reason.as_deref().filter(|_| self.status == Status::Error));
         let is_reassigned = reasons.has(ReasonCode::Reassigned);
@@ -35,7 +36,8 @@ pub fn on_hold(inbox: &Connection) -> rusqlite::Result<u32> {
     inbox.query_row("SELECT count(*) FROM inbox WHERE status = 'HELD'", [], |row| row.get(0))
 }
 
-/// Reads the HELD messages on the page after `after`, which it advances, and returns those with this hold. `None` at the end.
+/// Reads the next page of HELD messages with ids above `after`, and advances `after`. Returns those whose holds
+/// include `code`, or `None` when no page is left.
 pub(crate) fn held_for(
     inbox: &Connection,
     code: ReasonCode,

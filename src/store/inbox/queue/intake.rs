@@ -33,7 +33,7 @@ pub enum InitialStatus {
     Skip(String),
     /// HELD for an operator's review.
     Hold(String),
-    /// The outbox row already has a result, as in `adopt` or from another agent.
+    /// The outbox row already has a result, for example one that `adopt` found or that another agent wrote.
     Ended(Status, Option<String>),
 }
 
@@ -128,7 +128,7 @@ impl Turn<'_> {
         Ok(known.message_id)
     }
 
-    /// False if the dedup_key or message id exists.
+    /// Inserts the message. Returns false if its deduplication key or message id already exists.
     fn insert(
         &self,
         source: &str,

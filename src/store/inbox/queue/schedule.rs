@@ -56,8 +56,8 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Sets the send time that a reschedule requests. A past time means at once, but could make advertising expire, which it does the day
-    /// after its send time. So advertising gets the current time instead, or the time of ingest if the clock is untrusted.
+    /// Sets the send time that a reschedule requests. A past time means "send at once", but advertising expires on the day after its send
+    /// time. So for advertising, a past time is raised to the current time, or to the time of ingest if the clock is untrusted.
     pub(in crate::store::inbox) fn set_requested_time(&self, id: i64, requested_ms: i64) -> Result<()> {
         let not_before_ms = self
             .prepare_cached(

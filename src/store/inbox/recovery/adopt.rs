@@ -10,16 +10,16 @@ use crate::store::inbox::actions::event_group;
 use crate::store::inbox::doubt::{Cause, trace};
 use crate::store::inbox::{Arrival, By, InitialStatus, Turn, named, records};
 
-/// The restore's hold on a message in doubt.
+/// The reason of the hold that `adopt` puts on a message in doubt.
 pub const MAY_BE_SENT: &str = "ADOPTED: another agent, or this one before a restore, may have sent it";
-/// The restore's hold on a message whose whole history is known.
+/// The reason of the hold that `adopt` puts on a message that is known not to have been sent.
 pub(crate) const NOT_SENT: &str =
     "ADOPTED: it was waiting when the databases were restored, and has not been sent";
 
 pub(crate) struct AdoptedRow {
     pub(crate) message: Message,
     pub(crate) state: RowState,
-    /// The row is from the backup, so any send since then used the same message id.
+    /// The row is from the backup, so any send after the backup was made used the same message id.
     pub(crate) is_from_backup: bool,
 }
 
@@ -32,7 +32,7 @@ pub(crate) enum RowState {
     },
 }
 
-/// How far the inbox is trusted about the rows of one outbox.
+/// How much `adopt` can rely on the inbox's record of the rows of one outbox.
 #[derive(Clone, Copy)]
 pub(crate) struct Knowledge {
     /// The inbox has the latest state of each message that it contains, except those in doubt.
@@ -100,7 +100,7 @@ impl Turn<'_> {
         }
     }
 
-    /// If the outbox row is wiped, repeats a possible `erase`: erases the event's messages to the same recipient.
+    /// A wiped outbox row may mean that the restore lost an `erase`. So for such a row, erases the event's messages to that recipient.
     fn adopt_erasure(&self, id: i64, row: &Message, by: &By) -> rusqlite::Result<()> {
         if fingerprint::of_wiped(&row.recipient, &row.payload).is_none() {
             return Ok(());
@@ -134,7 +134,7 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Applies the result in an outbox row, if the transition is allowed. A message in flight gets its own outcome instead.
+    /// Applies the result that an outbox row shows, if the transition is allowed. A message in flight is left to its request's outcome.
     pub(in crate::store::inbox) fn apply_outbox_result(
         &self,
         id: i64,

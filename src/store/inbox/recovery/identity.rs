@@ -28,7 +28,7 @@ pub fn path(state_dir: &Path) -> PathBuf {
 
 /// The directory of the witness file.
 pub fn witness_dir(state_dir: &Path) -> PathBuf {
-    // A trailing slash must not put it inside the state directory.
+    // Strip any trailing slash first, or the witness directory would end up inside the state directory.
     db::beside(&state_dir.components().collect::<PathBuf>(), "-witness")
 }
 
@@ -95,7 +95,7 @@ impl Witness {
     }
 }
 
-/// The machine id, which differs on a properly prepared clone.
+/// The contents of `/etc/machine-id`. A cloned machine has a different id only if the clone was prepared properly.
 pub(crate) fn machine() -> String {
     std::fs::read_to_string("/etc/machine-id").unwrap_or_default().trim().to_owned()
 }
@@ -140,7 +140,7 @@ pub fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bool> {
     if needs_adopt(inbox)?.is_some() {
         return Ok(false);
     }
-    // The doubt comes first, because the caller may have no transaction.
+    // Record the doubt first: the caller may have no transaction, and a crash must not leave the suspension without the doubt.
     doubt::doubt_all(inbox)?;
     set_meta(inbox, "held", why).map(|()| true)
 }
@@ -157,7 +157,7 @@ pub(crate) fn set_restore_token(inbox: &Connection) -> rusqlite::Result<String> 
     set_meta(inbox, RESTORE_TOKEN, &token).map(|()| token)
 }
 
-/// What the witness has confirmed about the inbox that a restore replaced and merged. It is stored until `adopt`.
+/// What the witness confirmed about the previous inbox, which a restore replaced and merged into this one. It is stored until `adopt`.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Witnessed {
     pub(crate) agent: String,
@@ -212,8 +212,8 @@ impl Inbox {
 }
 
 impl Turn<'_> {
-    /// Stores a new id for this run of the agent, and returns the recent ids. A shared outbox remembers the last id it saw, and so detects
-    /// a copy of the agent, which lacks that id.
+    /// Stores a new id for this run of the agent, and returns the ids of recent runs. A shared outbox remembers the last run id that it
+    /// saw. It can therefore detect a copy of the agent, whose list lacks that id.
     pub fn begin_run(&self) -> rusqlite::Result<Vec<String>> {
         const KEPT: usize = 100; // a database failover can revert to an older id
         let before = meta(self, "runs")?;

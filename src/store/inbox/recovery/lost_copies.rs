@@ -21,7 +21,7 @@ struct Search {
 }
 
 impl Turn<'_> {
-    /// Called for a report about a copy that the inbox does not have.
+    /// Starts the search, or makes a running one repeat. Call this when a report names a copy that the inbox does not have.
     pub(in crate::store::inbox) fn start_copy_search(&self) -> rusqlite::Result<()> {
         match self.copy_search()? {
             Some(search) => self.store_copy_search(&Search { repeats: true, ..search }),

@@ -92,7 +92,8 @@ impl Inbox {
         self.connection.execute("ATTACH ?1 AS backup", [outbox.to_string_lossy()]).map(drop)
     }
 
-    /// Whether the backup has history that the replaced inbox lacks. The witness misses this if it was reverted along with that inbox.
+    /// Whether the backup has history that the replaced inbox lacks. The witness cannot show this if both it and
+    /// that inbox were rolled back.
     pub(crate) fn has_forked(&self) -> rusqlite::Result<bool> {
         self.connection.query_row(
             "SELECT EXISTS (SELECT 1 FROM main.inbox AS ours JOIN replaced.inbox AS theirs USING (id)
@@ -121,7 +122,7 @@ impl Turn<'_> {
             after = theirs.id;
             changed += usize::from(merger.merge(&theirs)?);
         }
-        // Recompute which message of each ordering key goes first, because the files may disagree. A shared outbox orders its own.
+        // Recompute which message of each ordering key goes first, because the files may disagree. A shared outbox does its own ordering.
         self.execute_batch(&format!(
             "UPDATE main.inbox SET behind = id > (
                  SELECT min(id) FROM main.inbox AS first WHERE first.source = inbox.source AND first.ordering_key = inbox.ordering_key
@@ -288,8 +289,8 @@ impl Merger<'_> {
         Ok(())
     }
 
-    /// Copies doubt from the replaced inbox. RESTORE means the latest restore only, so it becomes UNRECORDED unless the same move is being
-    /// repeated.
+    /// Copies doubt from the replaced inbox. The cause RESTORE refers only to the latest restore, so it becomes UNRECORDED, unless this
+    /// restore repeats the same planned move.
     fn copy_doubt(&self, theirs: &Stored, id: i64) -> rusqlite::Result<()> {
         if theirs.doubt.is_none() {
             return Ok(());

@@ -1,5 +1,5 @@
-//! The two marks of a planned move. The old inbox is retired first, and only then does its backup become final, so that at most one of
-//! the two can send without a review.
+//! The two marks of a planned move to another server: `Retirement` on the old inbox, and `FinalMark` on its backup. The inbox is retired
+//! before the backup becomes final, so that at most one of the two can send without an operator's review.
 
 use std::collections::BTreeMap;
 
@@ -75,7 +75,8 @@ impl Turn<'_> {
         Ok(retirement)
     }
 
-    /// Ends a planned move: this agent continues as the retired one. Holds, and doubt from before the move, stay.
+    /// Ends a planned move: this agent takes the retired agent's place and resumes sending. Removes only the doubt that this restore added;
+    /// messages keep their holds and any earlier doubt.
     pub(crate) fn complete_move(&self) -> rusqlite::Result<()> {
         self.remove_restore_doubt(None)?;
         // Any remaining doubt came from the files that the restore replaced.

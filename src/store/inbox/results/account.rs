@@ -70,7 +70,7 @@ pub(crate) struct AccountFacts {
 
 impl AccountFacts {
     pub(crate) fn read(inbox: &Connection, destination: &DestinationSettings) -> rusqlite::Result<Self> {
-        // Read-only commands do not migrate.
+        // The table may be missing, because read-only commands do not migrate the inbox.
         if !inbox.table_exists(None, "vendor_account")? {
             return Ok(Self::default());
         }
@@ -187,7 +187,7 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// Causes no commit if the value is unchanged.
+    /// Sets one column of `vendor_account`. Writes nothing if the value is unchanged, which avoids a commit.
     fn set_account_column(
         &self,
         destination: &DestinationName,

@@ -49,8 +49,8 @@ pub(crate) fn owners(inbox: &Connection, id: &str) -> rusqlite::Result<u32> {
 }
 
 impl Turn<'_> {
-    /// Records that the vendor lists a message, so that it is never sent again, and changes its status to `to`. Returns the resulting
-    /// status.
+    /// Records that the vendor's send history lists a message, so that it is never sent again. Changes its status to `to` if the message is
+    /// still unsettled. Returns the resulting status.
     pub(crate) fn settle_listed(
         &self,
         message: &Unsettled,

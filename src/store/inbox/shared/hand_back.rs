@@ -17,9 +17,9 @@ use crate::store::inbox::{Record, Turn, could_be_sent, needs_adopt, records};
 /// A condition on `inbox` that leaves tombstones out.
 pub(in crate::store::inbox) const IS_NO_TOMBSTONE: &str =
     "(status <> 'CANCELLED' OR dedup_key NOT GLOB '#handed-back:*')";
-/// Begins a tombstone's key. The row id, a colon and the original key follow.
+/// The prefix of a tombstone's key. The row id, a colon and the original key follow.
 const KEY_PREFIX: &str = "#handed-back:";
-/// Begins a tombstone's reason. The reason of a HELD or PARKED message follows. It is stored, so it must not change.
+/// The prefix of a tombstone's reason. The reason of a HELD or PARKED message follows. The prefix is stored, so it must not change.
 const REASON_PREFIX: &str = "GIVEN_AWAY: handed back. ";
 
 /// SQL that turns a message into a tombstone, unless its outbox row cannot represent its state.
@@ -46,7 +46,7 @@ impl Turn<'_> {
         let mut give_up = self.prepare(&give_up_sql())?;
         let ids = could_be_sent(self, source)?.into_iter();
         ids.map(|id| {
-            // Apply a cancellation that came during an attempt now, because the outbox row does not show it.
+            // A cancellation that arrived during a request must be applied now, because the outbox row does not show it to the next agent.
             if self.apply_late_cancel(id)? || !self.outbox_can_carry_history(id)? {
                 return Ok(0);
             }

@@ -12,11 +12,11 @@ use crate::store::inbox::queue::behind::Behind::{Confirmation, EarlierMessage};
 use crate::store::inbox::queue::claim::URGENCIES;
 use crate::store::inbox::{Arrival, InitialStatus, Turn};
 
-/// Begins the reason of a message that is HELD because another agent may have sent it.
+/// The prefix of the reason of a message that is HELD because another agent may have sent it.
 pub const MAY_BE_SENT: &str = "MAY_BE_SENT:";
 
-/// The destinations for which no more rows should be claimed yet: those that are paused, or have at least half their prefetch size in due
-/// messages. Waiting for half makes the relay claim many rows at a time.
+/// The destinations for which the relay should not claim more outbox rows yet: those that are paused, or whose due messages fill at least
+/// half of their prefetch size in `sizes`. Waiting until fewer than half remain lets the relay claim many rows at a time.
 pub fn busy(inbox: &Connection, sizes: &[(String, u32)], now_ms: i64) -> rusqlite::Result<Vec<String>> {
     let mut count = inbox.prepare_cached(&format!(
         "SELECT (SELECT count(*) FROM (
@@ -131,7 +131,7 @@ impl Turn<'_> {
     }
 
     /// At startup: registers the configured shared outboxes by name and URL. An outbox that is no longer configured stays registered while
-    /// it has messages that could be sent. Returns the names of both kinds, including those just unregistered.
+    /// it has messages that could be sent. Returns the names of all shared outboxes, including those just unregistered.
     pub fn list_shared(&self, settings: &[(&str, &str)]) -> rusqlite::Result<Vec<String>> {
         for (name, url) in settings {
             self.add_source(name, url)?;

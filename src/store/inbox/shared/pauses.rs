@@ -11,7 +11,7 @@ use crate::store::inbox::{By, Turn, meta, set_meta};
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct PauseOrder {
     pub(crate) destination: String,
-    /// The database's time in milliseconds. A later order has a higher one.
+    /// When the order was given, in milliseconds by the shared database's clock. A later order has a higher value.
     pub(crate) revision: i64,
     pub(crate) is_paused: bool,
     pub(crate) who: String,
@@ -26,9 +26,9 @@ impl PauseOrder {
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(in crate::store::inbox) enum LastPause {
-    /// On this server alone, at this time by its own clock.
+    /// Paused on this server alone, at this time by the server's clock.
     Local(i64),
-    /// At this time by the database's clock.
+    /// Paused on all servers, at this time by the shared database's clock.
     Shared(i64),
 }
 

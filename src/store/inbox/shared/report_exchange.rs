@@ -84,7 +84,7 @@ fn cursor_key(source: &str) -> String {
     format!("reports of {source}")
 }
 
-/// The stored form of those `reports` that another agent may need.
+/// Those of `reports` that another agent may need, in the form in which a shared outbox stores them.
 pub(crate) fn foreign(
     inbox: &Connection,
     destination: &DestinationName,

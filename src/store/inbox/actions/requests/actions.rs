@@ -33,8 +33,8 @@ impl Cancellation {
 }
 
 impl Turn<'_> {
-    /// The messages that a row of `outbox_request` covers. Omits the key conflicts that PostgreSQL marked with `#0:`, because each gets a
-    /// request of its own.
+    /// The messages that a row of `outbox_request` covers. Omits the key conflicts that PostgreSQL created (their keys have the suffix
+    /// `#0:...`), because each of those gets a request of its own.
     pub(super) fn messages_of_key(&self, source: &str, key: &str) -> rusqlite::Result<Vec<Record>> {
         let mut messages = event_group::members(self, source, key)?;
         messages.retain(|record| !record.message.dedup_key[key.len()..].starts_with("#0:"));

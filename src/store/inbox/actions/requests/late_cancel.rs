@@ -8,7 +8,7 @@ use crate::store::db::Lossy;
 use crate::store::inbox::{By, Record, Turn};
 
 const LATE_CANCEL: &str = "LATE_CANCEL";
-/// The prefix of `audit.who` for a row of `outbox_request`.
+/// How `audit.who` begins when an application asked for the action through `outbox_request`.
 pub(super) const APPLICATION: &str = "application (";
 
 /// Who cancelled the message, in time or too late.
@@ -34,7 +34,7 @@ impl Turn<'_> {
         self.audit(&By { did: LATE_CANCEL, ..by.clone() }, record.message.message_id.as_str(), None, None)
     }
 
-    /// Cancels a PENDING message if a cancellation came before it returned to the queue. Returns whether one did.
+    /// Cancels a PENDING message if someone tried to cancel it before it returned to the queue. Returns whether anyone had tried.
     pub(crate) fn apply_late_cancel(&self, id: i64) -> rusqlite::Result<bool> {
         let Some(who) = canceller(self, id)? else { return Ok(false) };
         let reason = match who.starts_with(APPLICATION) {

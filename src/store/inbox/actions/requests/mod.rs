@@ -130,7 +130,7 @@ impl Turn<'_> {
         if requests.is_empty() {
             return ingest();
         }
-        // A request that was made before its key was inserted must not reach the new message.
+        // Apply requests before ingest too, so that one made before its key was inserted does not affect the new message.
         self.apply_requests(source, requests)?;
         let last_old_row = self.last_row()?;
         let ingested = ingest()?;

@@ -1,5 +1,5 @@
-//! Reapplies the cancellations that a restored inbox has lost. The outbox row shows neither a late cancellation nor the effect on
-//! conflicts and copies.
+//! Reapplies the cancellations that a restored inbox has lost, from `outbox_request`. A message's own outbox row is not enough: it shows
+//! neither a cancellation that came too late nor the cancellation of key conflicts and copies.
 
 use rusqlite::Connection;
 

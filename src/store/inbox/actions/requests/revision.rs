@@ -1,4 +1,4 @@
-//! Cancellations and new times are copied to the outbox row, from which `adopt` recovers them after the inbox was restored.
+//! Cancellations and new send times are copied to the outbox row, so that `adopt` can recover them after a restore of the inbox.
 
 use rusqlite::{Connection, OptionalExtension, params};
 

@@ -26,7 +26,7 @@ const KEY: &str = "destination names";
 /// The current and former names of destinations.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
 pub(crate) struct Names {
-    /// The destinations of the last start, each with its [`Configured::profile`].
+    /// The destinations that were configured when the agent last started, each with its [`Configured::profile`].
     configured: BTreeMap<String, String>,
     former: BTreeMap<String, Former>,
 }
@@ -34,11 +34,11 @@ pub(crate) struct Names {
 /// What became of a former name. Another destination may be using the name now.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
 struct Former {
-    /// The current name, if the rename is certain and no destination has used the former name since.
+    /// The current name, if the rename is certain and no destination has used the former name after that rename.
     renamed_to: Option<String>,
     /// The destinations that have, or may have, had this name. Opt-outs scoped to the name cover all of them.
     heirs: BTreeSet<String>,
-    /// False if `heirs` is a guess, which is dropped if the original destination returns.
+    /// False if `heirs` is a guess. A guess is dropped if the original destination is configured again.
     is_certain: bool,
 }
 
@@ -59,7 +59,7 @@ type IsSame<'a> = &'a dyn Fn(&String, &Configured) -> bool;
 #[derive(Default)]
 struct Changes {
     renames: BTreeMap<String, String>,
-    /// The possible successors of each name that vanished without a certain rename.
+    /// For each name that lost its destination without a certain rename: the destinations that may be the same one.
     candidates: BTreeMap<String, BTreeSet<String>>,
     /// Destinations that have kept both name and account.
     unchanged: BTreeSet<String>,
@@ -67,7 +67,7 @@ struct Changes {
 
 impl Names {
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
-        // An empty record in place of a damaged one would lift opt-outs.
+        // Fail if the record is damaged. Treating it as empty would lift the opt-outs that are scoped to former names.
         meta(inbox, KEY)?.map_or(Ok(Self::default()), |json| {
             serde_json::from_str(&json).map_err(|_| db::other(format!("the row {KEY:?} of meta is damaged")))
         })
@@ -83,7 +83,7 @@ impl Names {
         self.former.get(name).and_then(|former| former.renamed_to.as_deref()).unwrap_or(name)
     }
 
-    /// Replaces a former name in a message from an outbox.
+    /// If a message from an outbox names its destination by a former name, replaces that with the current name.
     pub(crate) fn update(&self, message: &mut Message) {
         message.destination = DestinationName::new(self.current(message.destination.as_str()));
     }
@@ -148,7 +148,7 @@ impl Names {
                 // A restore has brought back rows from before the rename.
                 changes.renames.insert(old.clone(), self.current(old).to_owned());
             } else if self.configured.is_empty() || self.configured.contains_key(old) {
-                // The new name may have been added at an earlier start, or together with another account.
+                // The successor may have been added at an earlier start, or may have changed its account along with its name.
                 if on_account.iter().any(is_new) {
                     on_account.retain(is_new);
                 } else {
@@ -206,7 +206,7 @@ fn stored(inbox: &Connection) -> rusqlite::Result<Stored> {
         .prepare("SELECT name FROM destination WHERE name <> ?1")?
         .query_map([Scope::All.as_str()], |row| Ok((row.lossy("name")?, None)))?
         .collect::<rusqlite::Result<Stored>>()?;
-    // Read-only commands do not migrate.
+    // The table may be missing, because read-only commands do not migrate the inbox.
     if inbox.table_exists(None, "vendor_account")? {
         let mut select = inbox.prepare("SELECT destination, account FROM vendor_account")?;
         for row in select.query_map([], |row| Ok((row.lossy("destination")?, row.lossy("account")?)))? {

@@ -25,7 +25,8 @@ const RELABEL: &[&str] = &[
     "DELETE FROM destination WHERE name = ?1 AND ?1 <> ?2",
     "UPDATE OR REPLACE meta SET key = 'last pause of ' || ?2 WHERE key = 'last pause of ' || ?1",
     "UPDATE OR REPLACE meta SET key = 'account since ' || ?2 WHERE key = 'account since ' || ?1",
-    // Messages already under ?2 may have gone to another account. If so, an empty value makes the account count as new.
+    // Messages that already have the name ?2 may have gone to another account. If ?2 has an account on record, store an empty value, so
+    // that `note_account` records a change of account.
     "UPDATE OR REPLACE meta SET key = 'account of ' || ?2, value = iif(EXISTS (SELECT 1 FROM meta WHERE key = 'account of ' || ?2), '', value)
       WHERE key = 'account of ' || ?1",
 ];
@@ -49,7 +50,7 @@ impl Turn<'_> {
             self.lose_all_traces()?;
         }
         let mut staying = Vec::new();
-        // Two steps, because names may be swapped. No destination's name has a `~`.
+        // Rename through the temporary name `~OLD`, because two names may be swapped. No real destination has a `~` in its name.
         for old in changes.renames.keys() {
             staying.push(self.still_routed_to(old, settings)?);
             self.relabel(old, &format!("~{old}"))?;
@@ -100,8 +101,8 @@ impl Turn<'_> {
         RELABEL.iter().try_for_each(|sql| self.execute(sql, [from, to]).map(drop))
     }
 
-    /// The unsent messages that a route still directs to `name`. They keep that name in a rename, because the operator has given it to
-    /// another account in order to switch vendors.
+    /// The unsent messages that a route still directs to `name`. They do not follow the renamed destination, because the operator has given
+    /// `name` to another account in order to switch vendors.
     fn still_routed_to(&self, name: &str, settings: &Settings) -> rusqlite::Result<Vec<i64>> {
         let mut select =
             self.prepare("SELECT id, kind FROM inbox WHERE status = 'PENDING' AND destination = ?1")?;

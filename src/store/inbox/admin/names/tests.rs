@@ -1,6 +1,6 @@
 use super::*;
 
-/// Starts with each of these settings in turn. `a=Xs` is the destination `a` with the account `X` and the sender `s`.
+/// Simulates one start of the agent per entry. `a=Xs` is the destination `a` with the account `X` and the sender `s`.
 fn after_starts(starts: &[&str]) -> Names {
     let (mut names, mut stored) = (Names::default(), Stored::new());
     for settings in starts {

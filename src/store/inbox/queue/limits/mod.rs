@@ -28,9 +28,9 @@ use crate::store::inbox::{Turn, Waiting, meta, set_meta};
 
 const CLOCK_KEY: &str = "limits clock";
 const HASH_KEY: &str = "limits key";
-/// Values of `inbox.limit_state`. A PENDING message with the state HELD was released by an operator, and bypasses the limits.
+/// A value of `inbox.limit_state`: `same_text` held the message. Once an operator releases it, the message bypasses all limits.
 const HELD: &str = "HELD";
-/// A quota held the message. `same_text` still applies after its release, because a quota can hold many with the same text.
+/// A quota held the message. `same_text` still applies after its release, because a quota can hold many messages with the same text.
 const HELD_BY_QUOTA: &str = "HELD_BY_QUOTA";
 const COUNTED: &str = "COUNTED";
 /// Caps the `same_text` window of scheduled messages, so that daily reminders are not repeats.

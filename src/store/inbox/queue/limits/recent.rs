@@ -1,4 +1,4 @@
-//! Predicts `same_text` for a preview, without counting anything.
+//! For a preview: tells whether the `same_text` limit would hold a message as a repeat. Records nothing against the limit.
 
 use std::time::Duration;
 

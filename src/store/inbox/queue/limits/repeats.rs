@@ -1,4 +1,5 @@
-//! Finds out whether a message repeats an admission, for `same_text`. Ignores messages that ended without reaching a vendor.
+//! Finds out whether a message has the same content as one that `same_text` has already counted. Ignores earlier messages that ended
+//! without reaching a vendor.
 
 use std::time::Duration;
 

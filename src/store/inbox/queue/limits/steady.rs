@@ -24,9 +24,9 @@ pub(super) struct SteadyClock {
     boot_id: String,
     /// Steady time minus uptime.
     uptime_offset_ms: i64,
-    /// Steady time minus the wall clock, when that was last trusted.
+    /// Steady time minus wall-clock time, as measured when the wall clock was last trusted. `None` if it has never been trusted.
     wall_offset_ms: Option<i64>,
-    /// The downtime before this boot has not been added yet.
+    /// The time for which the machine was off before this boot has not been added to steady time yet.
     owes_downtime: bool,
 }
 

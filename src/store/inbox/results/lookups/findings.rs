@@ -9,7 +9,7 @@ use crate::model::reports::{LookupQuery, Resemblance};
 use crate::store::inbox::actions::event_group::Lineage;
 use crate::store::inbox::{Signal, Turn, records};
 
-/// The upper limit of the setting `timeout`.
+/// The longest that a request can take, which is the upper limit of the setting `timeout`.
 const REQUEST_MAX_MS: i64 = 300_000;
 const RESEMBLANCES_MAX: usize = 10;
 
@@ -21,7 +21,7 @@ pub(crate) struct LookupFindings {
 
 impl LookupFindings {
     pub(crate) fn read(inbox: &Connection, id: i64) -> rusqlite::Result<Self> {
-        // Read-only commands do not migrate.
+        // The table may be missing, because read-only commands do not migrate the inbox.
         if !inbox.table_exists(None, "lookup")? {
             return Ok(Self::default());
         }

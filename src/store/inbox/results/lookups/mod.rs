@@ -23,7 +23,7 @@ impl Turn<'_> {
         in_flight: &[i64],
     ) -> rusqlite::Result<Option<(i64, MessageId)>> {
         let in_flight = serde_json::Value::from(in_flight).to_string();
-        // A due time beyond the maximum backoff was set by a wrong clock.
+        // A due time beyond the maximum backoff was set by a wrong clock, so such a lookup counts as due now.
         self.prepare_cached(
             "SELECT id, message_id FROM inbox WHERE status = 'ERROR' AND destination = ?1 AND due_ms NOT BETWEEN ?2 + 1 AND ?2 + ?3
                 AND id NOT IN (SELECT value FROM json_each(?4)) ORDER BY due_ms LIMIT 1",

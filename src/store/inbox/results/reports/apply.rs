@@ -12,7 +12,7 @@ use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::doubt::WAS_OVERRULED;
 use crate::store::inbox::{Signal, Turn};
 
-/// A vendor's fallback message counts as undelivered, but not as a proven failure, if it has no result after this time.
+/// How long to wait for the result of a vendor's fallback message. The message then counts as undelivered, but not as a proven failure.
 const FALLBACK_TIMEOUT_MS: i64 = 86_400_000;
 
 struct Subject {
@@ -48,7 +48,7 @@ impl Turn<'_> {
         let subject = self.subject(id)?;
         let mut reports = self.stored_reports(&subject.message_id)?;
         for report in reports.iter_mut().filter(|report| report.destination != subject.destination) {
-            // A failure at the first vendor proves nothing about the fallback's request, or about its account.
+            // After a failover, a failure at the first vendor proves nothing about the request to the second vendor, or about that account.
             if self.has_left_account(id, &report.destination)? {
                 (report.failed_channel, report.account_trouble) = (None, false);
             }
@@ -78,7 +78,7 @@ impl Turn<'_> {
         self.move_on(id, subject.status, next, Some(&ReasonCode::Report.with(&decisive.text)))
     }
 
-    /// The status and reason that stored reports impose in place of `status`, when a request ends without being accepted.
+    /// For a request that ended without being accepted: the status and reason to use instead of `status`, if stored reports require it.
     pub(in crate::store::inbox) fn overruled_by_reports(
         &self,
         id: i64,
@@ -99,7 +99,7 @@ impl Turn<'_> {
         Ok(decisive.map(|report| (next, ReasonCode::Report.with(&report.text))))
     }
 
-    /// At startup, because release 0.1.0 left a message queued unless its report said "delivered".
+    /// At startup: applies stored reports to PENDING messages. Release 0.1.0 left a message queued unless its report said "delivered".
     pub(in crate::store::inbox) fn settle_reported_backlog(&self) -> rusqlite::Result<()> {
         let ids: Vec<i64> = self
             .prepare("SELECT id FROM inbox WHERE status = 'PENDING' AND EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id)")?
@@ -175,7 +175,7 @@ impl Turn<'_> {
         .map(drop)
     }
 
-    /// DELIVERED is final, whatever other reports say.
+    /// Stores the message's delivery result. DELIVERED is final, whatever other reports say.
     fn store_delivery(&self, subject: &Subject, delivery: Delivery) -> rusqlite::Result<()> {
         // Alerts and the write-back of UNDELIVERED both need a change number.
         let change = (subject.status == Status::Sent).then(|| self.next_change());

@@ -1,4 +1,4 @@
-//! Accepted messages whose report has to be requested by the vendor's id.
+//! Tracks accepted messages whose vendor provides a report only when the agent asks for it by the vendor's message id.
 
 use std::time::Duration;
 

@@ -27,7 +27,7 @@ macro_rules! same_account {
     };
 }
 
-/// What came of storing a set of reports.
+/// Counts of what happened when a set of reports was stored.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct ReportsTaken {
     /// Reports that were not duplicates.
