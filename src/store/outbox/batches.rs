@@ -15,10 +15,10 @@ use crate::store::inbox::admin::batches::PREFIX;
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Definition {
     pub(crate) name: String,
-    /// The secret that the digests in the keys are made with. Without it, the keys in events and exports reveal no phone number.
+    /// The secret from which the digests in the keys are computed. Nobody can derive a phone number from a key without it.
     pub(crate) secret: String,
     pub(crate) source: String,
-    /// The server of the first upload.
+    /// The name of the host on which the first upload ran.
     pub(crate) host: String,
     pub(crate) region: String,
     pub(crate) key_column: Option<String>,
@@ -50,8 +50,8 @@ impl Definition {
     }
 }
 
-/// The batch definitions to store in a shared outbox: that source's (it may have lost them), and this server's local ones (so that no other
-/// server starts them again).
+/// The batch definitions to store in the shared outbox `source`: those of its own batches, which it may have lost, and those of the batches
+/// in this agent's `outbox.db`, so that no other agent starts the same batch again.
 pub(crate) fn to_share(
     inbox: &Connection,
     state_dir: &Path,

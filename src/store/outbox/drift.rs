@@ -10,7 +10,7 @@ use crate::model::reason::ReasonCode;
 
 const MAX_LISTED: usize = 5;
 
-/// Listed in the order in which objects must be created.
+/// The kinds of schema object, in the order in which they must be created.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Kind {
     Table,
@@ -75,8 +75,8 @@ impl Drift {
         Self { version, differences, was_repaired: false, is_tolerated: false }
     }
 
-    /// Compares `actual` with each of `versions`, and returns the smallest drift; the earliest version wins a tie. The version must be
-    /// guessed because a schema dump omits the row that stores it.
+    /// Compares `actual` with each of `versions`, and returns the smallest drift. Of equally close versions, it chooses the earliest. The
+    /// version must be guessed because a schema dump omits the row that stores it.
     pub(crate) fn from_closest<E>(
         versions: RangeInclusive<u32>,
         actual: &Shape,

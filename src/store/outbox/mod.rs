@@ -24,9 +24,9 @@ use crate::store::inbox::{InitialStatus, Record, SourceKind, StatusChange};
 pub struct Look {
     /// The number of the last status change written back. If it decreases, the outbox was restored.
     pub last_change: i64,
-    /// The number of rows to ingest, up to about 1,000. A shared outbox counts only this agent's claims in full, not unclaimed rows.
+    /// The number of rows to ingest, up to about 1,000. A shared outbox counts all of this agent's claims, but at most two other new rows.
     pub waiting: u32,
-    /// Set only by a shared outbox.
+    /// The agent's lease. `None` unless the outbox is shared.
     pub permission: Option<Permission>,
 }
 
@@ -61,7 +61,8 @@ pub struct Compared {
 pub struct Wanted<'a> {
     /// Maximum number of rows.
     pub most: u32,
-    /// Shared outboxes only: destinations with a full prefetch buffer, whose rows are left to other agents.
+    /// Shared outboxes only: destinations for which this agent needs no more messages now. It leaves their rows to other agents, except for
+    /// rows that have expired.
     pub busy: &'a [String],
     /// Shared outboxes only: the routes that map a row's kind to its destination.
     pub routes: &'a [Route],
@@ -119,10 +120,10 @@ pub trait Outbox: Send {
         changes: &[StatusChange],
         wanted: &Wanted<'_>,
     ) -> Result<Vec<Row>, DbError>;
-    /// Reconciles a shared outbox with one batch of inbox records, restoring the rows that it has lost. `told` is the last status change
-    /// in the batch. `last` marks the final batch, which has every message that could still be sent.
+    /// Reconciles a shared outbox with one batch of inbox records, and restores the rows that the outbox has lost. `told` is the batch's
+    /// last change number. `last` marks the final batch, which has every message that could still be sent.
     ///
-    /// `runs` are the ids of this agent's starts, the current one last. Returns `None` if the outbox detects a copy of this agent.
+    /// `runs` has one id for each start of this agent, the current one last. Returns `None` if the outbox detects a copy of this agent.
     fn compare(
         &mut self,
         _runs: &[String],
@@ -138,7 +139,8 @@ pub trait Outbox: Send {
     }
     /// Deletes some rows that finished before `before_ms`. True if there may be more.
     fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError>;
-    /// Like [`Self::delete_old`], but keeps a row if `is_retained` accepts its message id. The row's time may come from a wrong clock.
+    /// Like [`Self::delete_old`], but keeps a row if `is_retained` returns true for its message id. This protects rows that only look old
+    /// because a wrong clock set their time.
     fn delete_old_except(
         &mut self,
         before_ms: i64,
@@ -171,7 +173,7 @@ pub trait Outbox: Send {
     fn acknowledge_repair(&mut self) -> Result<(), DbError> {
         Ok(())
     }
-    /// Closes an application's file, and blocks until an application commits, the waker fires or `longest` has passed.
+    /// Closes the file if it is an application's. Then blocks until an application commits, the waker fires or `longest` has passed.
     fn wait(&mut self, longest: Duration);
 }
 

@@ -38,7 +38,7 @@ impl OptOutList {
         checked.map_err(|why| DbError::unusable(&self.path, why))
     }
 
-    /// The state of the list, read from the file on every call.
+    /// Reads the list's current [`Head`], which differs after every change of the list. The result is never cached.
     pub(crate) fn head(&self) -> Result<Head, DbError> {
         if self.place.get().is_none() {
             db::check_file(&self.path)?;

@@ -1,4 +1,5 @@
-//! The relay's view of the table `outbox_request`. An unmigrated outbox lacks the table, but [`Revision`]s are still written to its rows.
+//! The relay's view of the table `outbox_request`. An unmigrated outbox lacks this table, but the relay still writes cancellations and new
+//! send times ([`Revision`]s) to the rows of `outbox`.
 
 use crate::store::db::DbError;
 use crate::store::inbox::actions::requests::{Answer, OutboxRequest, Revision};

@@ -1,4 +1,4 @@
-//! Wakes a relay from poll(2), to write statuses back or to stop.
+//! Wakes a relay that is blocked in poll(2), so that it writes statuses back or stops.
 
 use std::os::fd::OwnedFd;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,4 @@
-//! The agents of a shared outbox, and the reassignment of a lost one's messages.
+//! Lists the agents of a shared outbox, and reassigns the messages of an agent that is permanently lost.
 
 use std::time::Duration;
 
@@ -67,7 +67,7 @@ impl Server {
             }
             let reason = ReasonCode::Reassigned.with(format_args!("it may have been sent by the agent {from}, which was last seen at {last_seen}"));
             let forgotten = ReasonCode::MayBeSent.with(format_args!("it may have been sent by the agent {from}, which has not been seen since the database failed over"));
-            // If the lost agent has not reconciled since a failover, it may have sent any row that looks unclaimed.
+            // If the lost agent has not reconciled with the server that a failover promoted, it may have sent any row that looks unclaimed.
             let held = client
                 .execute_typed(
                     "UPDATE onceward.outbox SET status = 'PUBLISHING', reason = coalesce(reason, $3), claimed_by = $2,

@@ -1,5 +1,5 @@
-//! Batches in a shared outbox. Definitions are rows of `outbox_key` without `deleted_ms`, which retention leaves alone and
-//! applications cannot read.
+//! Batches in a shared outbox. Each definition is a row of `outbox_key`, a table that applications cannot read. The row has no
+//! `deleted_ms`, so it never expires.
 
 use serde_json::{Value, json};
 use tokio_postgres::types::Type;

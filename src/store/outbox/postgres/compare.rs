@@ -11,8 +11,8 @@ use crate::model::reason::{self, ReasonCode};
 use crate::store::inbox::{Record, reason_in_outbox};
 use crate::store::outbox::Compared;
 
-/// Restarts the wait before claims. If an agent has records older than a new schema, that schema replaces a lost one, and needs the full
-/// wait of a failover.
+/// Restarts the 30 s during which no agent may claim rows. A new schema normally waits only 3 s. But if an agent remembers an earlier
+/// database, the new schema replaces a lost one, and must wait as long as after a failover.
 const RESTART_FIRST_WAIT: &str =
     "UPDATE onceward.server SET since = clock_timestamp() WHERE since > clock_timestamp() - interval '57 s'";
 
@@ -33,7 +33,7 @@ fn outbox_reason(mine: &Record) -> Option<&str> {
 
 pub(super) enum Joined {
     Compared(Compared),
-    /// The database knows a run of this agent that is not in `runs`, so one of the two is a copy.
+    /// The database records a start of this agent that is not in `runs`. Two agents therefore have this id, and one is a copy.
     IsCopy,
     /// The agent was seen on another machine at this time (UTC milliseconds), recently enough to hold a lease.
     SeenElsewhere(i64),
@@ -43,7 +43,8 @@ pub(super) enum Joined {
 pub(super) struct Comparing<'a> {
     pub(super) agent: &'a String,
     pub(super) runs: &'a [String],
-    /// The server id at the last heartbeat. The relay has published its opt-outs only to that server.
+    /// The database's `onceward.server_id()` at the last heartbeat. The relay has published its opt-outs only to that server, so the final
+    /// batch is rolled back if the id has changed.
     pub(super) last_server_id: Option<&'a str>,
     pub(super) known_agents: &'a Vec<String>,
     pub(super) mine: &'a [Record],
@@ -72,7 +73,8 @@ impl Comparing<'_> {
                 "UPDATE onceward.server SET id = onceward.server_id(), since = clock_timestamp() WHERE id <> onceward.server_id()",
             )
             .await?;
-        // A recent heartbeat from this state directory is no sign of a copy: that run has ended, since this one holds the lock.
+        // A recent heartbeat from this same state directory does not indicate a copy. The process that sent it has ended, because this
+        // process holds the directory's lock.
         let before = client
             .query_typed_opt(
                 "SELECT seen_at IS NULL AS was_given_up, compared IS NOT DISTINCT FROM onceward.server_id() AS is_same_server,
@@ -95,7 +97,8 @@ impl Comparing<'_> {
             client.batch_execute(RESTART_FIRST_WAIT).await?;
         }
         if !was_reassigned && !is_same_server {
-            // Register the agents that the failover has forgotten, so that all wait for them. They may have sent rows that look new.
+            // Register the agents whose registration the failover lost, so that every agent waits for them to reconcile. They may have sent
+            // rows that now look new.
             for sql in [
                 "INSERT INTO onceward.agent (id, version, seen_at, told) SELECT id, '', clock_timestamp(), 0 FROM unnest($1) AS id
                  ON CONFLICT (id) DO NOTHING",
@@ -150,8 +153,9 @@ impl Comparing<'_> {
             .map(drop)
     }
 
-    /// Writes this agent's records back. If the agent is `registered` (not reassigned), its results override other agents' claims. An
-    /// unfinished message reclaims an unclaimed row only once `all_known`, because another agent may have sent it.
+    /// Writes this agent's inbox records to the outbox. If the agent is `registered` (not reassigned), it writes a final status even to an
+    /// unfinished row that another agent has claimed. It claims an unclaimed row for an unfinished message only after every agent has
+    /// reconciled (`all_known`), because another agent may have sent the message.
     async fn put_back(&self, client: &Client, registered: bool, all_known: bool) -> Result<Compared, Error> {
         let keys: Vec<&str> = self.mine.iter().map(|one| one.message.dedup_key.as_str()).collect();
         let ids: Vec<&str> = self.mine.iter().map(|one| one.message.message_id.as_str()).collect();
@@ -181,7 +185,8 @@ impl Comparing<'_> {
             )
             .await?;
         if self.is_last {
-            // This agent owns these rows but has no record of them: it gave them away in commits that were lost. Ingest them as ERROR.
+            // The outbox says that this agent owns these rows, but the inbox has no record of them. The agent gave them away in commits
+            // that the database has lost, so it ingests them as ERROR.
             let reason = ReasonCode::Reassigned.with("the agent that owned it has no record of it");
             client
                 .execute_typed(
@@ -202,7 +207,7 @@ impl Comparing<'_> {
             let is_doubted = one.holds().has(ReasonCode::MayBeSent);
             match self.find(client, one).await? {
                 Found::OwnedByOther => compared.lost.push(one.id),
-                // Only finished rows are deleted, so the next owner has finished the message.
+                // The message was reassigned. Only finished rows are deleted, so its new owner has finished it.
                 Found::KeyOnly if !registered => compared.lost.push(one.id),
                 // Do not restore a wiped message that is unfinished. Restore a finished one, because its event may be inserted again.
                 _ if one.wiped && waits => {}
@@ -240,8 +245,8 @@ impl Comparing<'_> {
         // Blocks while the application is inserting the same key again.
         let insert_key = "INSERT INTO onceward.outbox_key (dedup_key) VALUES ($1) ON CONFLICT DO NOTHING";
         client.execute_typed(insert_key, &[(key, Type::TEXT)]).await?;
-        // Delete a reinserted row with the same content. A row with other content gets a conflict key below and is held, or is deleted here
-        // if that key exists.
+        // The application may have inserted the key again. Delete that row if it has the same content. If its content differs, the next
+        // statement renames it to KEY#FINGERPRINT and holds it, unless that key exists already, in which case it is deleted here too.
         client
             .execute_typed(
                 "DELETE FROM onceward.outbox WHERE dedup_key = $1 AND status = 'PENDING'

@@ -11,10 +11,11 @@ use crate::store::db::migrate::POSTGRES;
 use crate::store::outbox::Row;
 use crate::store::outbox::drift::{Drift, Kind, Object, Shape};
 
-/// Interval of the full comparison while the triggers are unchanged.
+/// How often the whole schema is compared, as long as the triggers do not change.
 const COMPARE_EVERY: Duration = Duration::from_secs(10);
 
-/// Selects a value that changes whenever an outbox trigger or its function does. Read before every claim, as deduplication needs them.
+/// Selects a value that changes whenever an outbox trigger or its function changes. The agent reads it before every claim, because
+/// deduplication depends on the triggers.
 const TRIGGER_STAMP: &str = "
     SELECT string_agg(xmin || '/' || (SELECT p.xmin FROM pg_catalog.pg_proc AS p WHERE p.oid = tgfoid), ',' ORDER BY tgname)
       FROM pg_catalog.pg_trigger WHERE tgrelid = pg_catalog.to_regclass('onceward.outbox')";
@@ -72,7 +73,8 @@ impl Server {
             }
         }
         let expected = |version| shape::of(shape::objects(version));
-        // Migrations cannot be repeated. So if the version number is lost, assume the latest version that has an object in the schema.
+        // A migration must not run twice. So if the version number is lost, assume the latest version whose migration added an object that
+        // the schema still has.
         let has_left_object = |next: &u32| {
             let before = expected(next - 1);
             expected(*next).keys().any(|object| actual.contains_key(object) && !before.contains_key(object))

@@ -58,7 +58,7 @@ impl Server {
         })
     }
 
-    /// Needed while the agent is stopped, when no relay writes the final status back.
+    /// Writes the final status of one of `this` agent's rows. It is needed while the agent is stopped, because no relay runs then.
     pub(crate) fn finish_own(&mut self, record: &Record, this: &str) -> Result<(), DbError> {
         let reason = reason_in_outbox(record.status, record.delivery.as_deref(), record.reason.as_deref());
         self.run(async |client| {

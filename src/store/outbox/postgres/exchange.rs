@@ -119,7 +119,7 @@ async fn write_changes(
         )
         .await?;
     let locked: Vec<MessageId> = locked.iter().map(|row| MessageId::new(row.get::<_, String>(0))).collect();
-    // The stored cursor stays before the first skipped change, so that a restart repeats it.
+    // Keep the stored cursor before the first skipped change, so that the agent writes that change again after a restart.
     let first_locked =
         changes.iter().filter(|one| locked.contains(&one.message_id)).map(|one| one.change).min();
     client

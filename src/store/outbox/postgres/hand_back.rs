@@ -65,7 +65,7 @@ impl Comparing<'_> {
         if !is_same_server {
             return self.hold_after_failover(client, &given_up).await;
         }
-        // A trigger refuses to change a claimed row's time, so make the row PENDING within this transaction.
+        // A trigger refuses to change a claimed row's send time, so make the row PENDING within this transaction.
         self.update(client, &given_up, &format!("status = 'PENDING' {MINE} AND {IS_OWN}")).await?;
         let release = format!(
             "status = CASE WHEN hold IS NULL THEN 'PENDING' ELSE 'PUBLISHING' END, reason = hold, updated_at_ms = onceward.now_ms(),
@@ -103,7 +103,8 @@ impl Comparing<'_> {
         self.update(client, &held, &restore).await
     }
 
-    /// The inbox rows of queued messages that another agent has since handed back with a hold or a later time. The outbox row wins.
+    /// The inbox ids of messages that are still PENDING here, although another agent has handed them back with a hold or a later send time.
+    /// The caller gives up these inbox rows, so the outbox's version applies.
     pub(super) async fn outdated(&self, client: &Client) -> Result<Vec<i64>, Error> {
         let queued = || self.mine.iter().filter(|one| one.status == Status::Pending);
         let rows: Vec<_> = queued().map(|one| one.id).collect();
@@ -120,7 +121,7 @@ impl Comparing<'_> {
         found.iter().map(|row| row.try_get("id")).collect()
     }
 
-    /// `change` is the SQL after SET in an UPDATE of the records' rows.
+    /// Updates the outbox rows of `records`. `change` is the part of the UPDATE statement that follows SET.
     async fn update(&self, client: &Client, records: &[Record], change: &str) -> Result<(), Error> {
         if records.is_empty() {
             return Ok(());

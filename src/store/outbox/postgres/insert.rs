@@ -79,7 +79,8 @@ fn refusal(error: &tokio_postgres::Error) -> Option<String> {
     let error = error.as_db_error()?;
     match error.code() {
         &SqlState::CHECK_VIOLATION => Some(error.message().trim_start_matches("onceward: ").to_owned()),
-        // Not the row's fault: this code also refuses all writes near a transaction ID wraparound, and our trigger limits indexed values.
+        // This error is not the row's fault, because our trigger already limits the size of indexed values. PostgreSQL also returns this
+        // code when it refuses all writes to prevent a transaction ID wraparound.
         &SqlState::PROGRAM_LIMIT_EXCEEDED => None,
         // A value does not fit its column, or is nested too deeply.
         code if code.code().starts_with("22") || code.code().starts_with("54") => {

@@ -31,10 +31,10 @@ impl PostgresOutbox {
         self.last_server_id = row.get("this_server");
         self.clocks_agree = (clock::wall_ms() - row.get::<_, i64>("now_ms")).abs() < CLOCK_SKEW_MAX_MS;
         if self.server.has_own_clock || !self.clocks_agree {
-            clock::compared(self.clocks_agree); // a local database shares this clock
+            clock::compared(self.clocks_agree); // a database on this machine shares its clock, so agreement proves nothing
         }
         let is_known = row.get::<_, Option<bool>>("is_known").unwrap_or(false);
-        // After the database may have lost commits, `is_known` is false for every agent.
+        // Whenever the database may have lost commits, `is_known` is false for every agent. The opt-out log may then need to be read again.
         if !is_known || row.get("is_new") {
             self.opt_outs.enter_epoch(opt_outs::epoch(&mut self.server)?);
         }

@@ -41,7 +41,7 @@ pub(crate) fn script(drift: &Drift) -> String {
     }
 }
 
-/// Makes the outbox refuse agents that are older than this one. Fails while one is registered.
+/// Makes the outbox refuse agents of an earlier release than this one. Fails while such an agent is registered.
 pub(crate) const REFUSE_OLD_AGENTS: &str =
     concat!("SELECT onceward.require_agents('", env!("CARGO_PKG_VERSION"), "');\n");
 

@@ -58,7 +58,7 @@ const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL synchronous
                      SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL search_path = pg_catalog, pg_temp;
                      SET LOCAL jit = off; SET LOCAL client_min_messages = warning";
 
-/// An SQL condition: the agent is registered, `$2` is its latest run, and it has reconciled with this server.
+/// An SQL condition: the agent is registered, `$2` is the id of its latest start, and it has reconciled with this PostgreSQL server.
 const IS_KNOWN: &str = "seen_at IS NOT NULL AND run = $2 AND compared = (SELECT onceward.server_id())";
 
 /// One agent's connection to a shared outbox.
@@ -146,7 +146,7 @@ impl Outbox for PostgresOutbox {
         let joined = self.server.run(async |client| comparing.run(client).await)?;
         self.run = runs.last().cloned().unwrap_or_default();
         self.needs_reconcile &= !last;
-        self.request_table_exists = false; // a restored database may be from before the migration
+        self.request_table_exists = false; // a restored database may predate the migration that added the table
         match joined {
             Joined::Compared(compared) => Ok(Some(compared)),
             Joined::IsCopy => Ok(None),

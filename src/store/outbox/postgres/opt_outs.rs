@@ -43,7 +43,8 @@ impl Server {
     }
 }
 
-/// A value that changes whenever commits may have been lost. Includes `onceward.server`, as a restored snapshot keeps the server id.
+/// A value that changes whenever the database may have lost commits. It includes the row in `onceward.server`, because restoring a disk
+/// snapshot does not change `onceward.server_id()`.
 pub(super) fn epoch(server: &mut Server) -> Result<String, DbError> {
     let sql = "SELECT concat_ws('/', onceward.server_id(), (SELECT id || '/' || extract(epoch FROM since) FROM onceward.server))";
     Ok(server.query(sql, &[])?[0].get(0))
@@ -70,7 +71,7 @@ pub(super) fn publish_opt_outs(server: &mut Server, rows: &[OptOutRow]) -> Resul
     })
 }
 
-/// Adds an opt-out for the recipient of a message, unless the row is gone or redacted.
+/// Adds an opt-out for the recipient of a message, unless the message's row was deleted or wiped.
 pub(super) async fn opt_out_recipient(
     client: &Client,
     message_id: &str,

@@ -9,7 +9,7 @@ use crate::store::db::DbError;
 use crate::store::inbox::shared::pauses::PauseOrder;
 use crate::store::outbox::shared::PauseOrders;
 
-/// Makes revisions commit in order, so that confirming one confirms all earlier ones.
+/// Makes pause and resume orders commit in the order of their revision numbers, so that confirming one confirms all earlier ones.
 const LOCK: &str = "SELECT pg_advisory_xact_lock('onceward.pause'::regclass::oid::bigint)";
 
 pub(super) fn order_pause(server: &mut Server, order: &PauseOrder) -> Result<Option<i64>, DbError> {
@@ -36,7 +36,8 @@ pub(super) fn pause_orders(server: &mut Server, this: &str) -> Result<Option<Pau
     let before_ms = clock::wall_ms();
     let rows = server.query(sql, &[(&this, Type::TEXT)])?;
     let after_ms = clock::wall_ms();
-    // The smallest offset consistent with both readings, so that a slow query does not look like a wrong clock.
+    // The database read its clock between `before_ms` and `after_ms`. Use the smallest clock offset that is consistent with that, so that a
+    // slow query does not look like a wrong clock.
     let offset = |database_ms: i64| (before_ms - database_ms).max(0) + (after_ms - database_ms).min(0);
     let clock_offset_ms = rows.first().map_or(0, |row| offset(row.get("now_ms")));
     let orders =

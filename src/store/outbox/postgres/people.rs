@@ -19,10 +19,11 @@ pub(super) const STATUS: &str = "CASE WHEN status NOT IN ('PUBLISHING', 'PUBLISH
                            WHEN status = 'PUBLISHING' OR reason IS NULL THEN 'PENDING'
                            WHEN reason ~ '^(HOLD|LIMIT_[A-Z_]+|ROW_CHANGED|OTHER_CONTENT|ADOPTED|MAY_BE_SENT):' THEN 'HELD' ELSE 'PARKED' END";
 
-/// Unclaimed, or claimed by agent `$1` but not yet PUBLISHED. The redundant terms match the partial indexes.
+/// An SQL condition: the row is unclaimed, or agent `$1` has claimed it but not yet marked it PUBLISHED. The redundant terms let PostgreSQL
+/// use the partial indexes.
 const FREE: &str = "(status = 'PENDING' AND NOT is_aside OR status = 'PENDING' AND is_aside OR status = 'PUBLISHING' AND claimed_by = $1)";
 
-/// Selects the recipients' last four characters where these are not four digits. Costs one index lookup for each distinct ending.
+/// Selects each distinct four-character ending of a recipient, except endings of four digits. Costs one index lookup per ending.
 const ODD_TAILS: &str = "WITH RECURSIVE known (tail) AS (
     SELECT min(right(recipient, 4)) FROM onceward.outbox WHERE recipient <> ''
     UNION ALL SELECT (SELECT min(right(recipient, 4)) FROM onceward.outbox WHERE recipient <> '' AND right(recipient, 4) > tail)
@@ -152,7 +153,8 @@ impl Server {
         Ok(rows)
     }
 
-    /// Claims the messages `ids` for `this` agent to ingest as HELD, if it may claim now. Returns those of `ids` that it is ingesting.
+    /// Claims the messages `ids` for `this` agent to ingest as HELD, unless the agent is not allowed to claim now. Returns those of `ids`
+    /// that the agent has claimed, now or earlier, and has not yet marked PUBLISHED.
     pub fn fetch(&mut self, ids: &[String], this: &str, reason: &str) -> Result<Vec<String>, DbError> {
         self.run(async |client| {
             client.batch_execute(&format!("{BEGIN}; SELECT FROM onceward.server FOR UPDATE")).await?;
@@ -215,7 +217,7 @@ impl Server {
         rows.iter().map(read).collect()
     }
 
-    /// Tests a transaction, and returns warnings about settings that can lose commits.
+    /// Runs a trial transaction, and returns warnings about PostgreSQL settings that can lose commits.
     pub fn check(&mut self) -> Result<Vec<&'static str>, DbError> {
         self.run(async |client| {
             client.batch_execute(BEGIN).await?;

@@ -3,8 +3,9 @@
 use super::shape::{self, Expected};
 use crate::store::outbox::drift::{Drift, Kind, Object};
 
-/// Holds waiting rows whose key was written by another transaction. While the insert and delete triggers were missing, a sent row could be
-/// deleted and inserted again, and only its sender would recognize it. Runs first, because the repair changes `xmin`.
+/// Puts a hold on each waiting row whose `outbox_key` entry was written by a different transaction. While the insert and delete triggers
+/// were missing, a sent row could be deleted and inserted again, and only the agent that sent it would recognize the duplicate. This
+/// statement runs first, because the repair changes `xmin`.
 const HOLD_REINSERTED: &str = "\
 UPDATE onceward.outbox AS o SET reason = 'MAY_BE_SENT: its dedup_key may have been used before the schema drifted'
   FROM onceward.outbox_key AS k

@@ -48,7 +48,7 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
                   ON CONFLICT DO NOTHING RETURNING digest";
     let region = server.region;
     server.run(async |client| {
-        // An application's uncommitted opt-out must not keep the other agents' reports waiting.
+        // Limit the wait for locks, so that an application's uncommitted opt-out does not block the other agents' reports.
         client.batch_execute(&format!("{BEGIN}; {LOCK}; SET LOCAL lock_timeout = '200ms'")).await?;
         let columns = [&digests, &subjects, &bodies].map(|column| (column as _, Type::TEXT_ARRAY));
         let inserted = client.query_typed(insert, &columns).await?;
@@ -76,7 +76,7 @@ pub(super) fn append(server: &mut Server, entries: &[LogEntry]) -> Result<(), Db
     })
 }
 
-/// Loads the log entries that share a subject with an added entry that can cause an opt-out. Skips damaged rows.
+/// Loads the log entries that have the same [`LogEntry::subject`] as any `added` entry that can cause an opt-out. Skips damaged rows.
 async fn related(client: &Client, added: &[&LogEntry]) -> Result<Vec<LogEntry>, Error> {
     let subjects: Vec<String> =
         added.iter().filter(|entry| entry.can_cause_opt_out()).map(|entry| hash(entry.subject())).collect();

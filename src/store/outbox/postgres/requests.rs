@@ -64,7 +64,7 @@ impl RequestTable for PostgresOutbox {
 type Parameter<'a> = (&'a (dyn ToSql + Sync), Type);
 
 impl PostgresOutbox {
-    /// Whether the table exists. Only a positive result is cached, because a request can follow the migration at once.
+    /// Whether `outbox_request` exists. A missing table is not cached, because a migration can add it and a request can follow at once.
     fn has_request_table(&mut self) -> Result<bool, DbError> {
         self.request_table_exists = self.request_table_exists || self.server.run(has_table)?;
         Ok(self.request_table_exists)
@@ -93,7 +93,8 @@ impl PostgresOutbox {
         )
     }
 
-    /// Handles requests for unowned messages. Pauses between batches, because ingesting rows to cancel delays new claims.
+    /// Handles requests for messages that no agent owns. It runs at most once per `POLL`, because a row must be ingested to be cancelled,
+    /// and that delays new claims.
     fn handle_unowned(&mut self) -> Result<(), DbError> {
         if self.clocks_agree && self.next_unowned_requests <= clock::mono() {
             self.server.commit("SELECT onceward.handle_unowned_requests($1)", (&self.agent, Type::TEXT))?;
@@ -177,8 +178,8 @@ impl Server {
     }
 }
 
-/// Reopens the requests of waiting messages whose rows are unclaimed or lost, before this agent reclaims them. Another agent may have
-/// answered them from the database alone, so they must be applied to this inbox too.
+/// Marks requests as unanswered again if their message is unfinished in this inbox, but its outbox row is unclaimed or lost. Another agent
+/// may have answered them without seeing this inbox, so this agent must apply them too. Runs before this agent reclaims the rows.
 pub(super) async fn reopen(client: &Client, mine: &[Record]) -> Result<(), Error> {
     let keys: Vec<&String> =
         mine.iter().filter(|one| !one.status.is_finished()).map(|one| &one.message.dedup_key).collect();
@@ -217,7 +218,7 @@ async fn revise(client: &Client, revisions: &[&Revision]) -> Result<(), Error> {
     let keys: Vec<_> = revisions.iter().map(|one| &one.dedup_key).collect();
     let times: Vec<_> = revisions.iter().map(|one| one.not_before_ms).collect();
     let reasons: Vec<_> = revisions.iter().map(|one| &one.cancel_reason).collect();
-    // A trigger in every format refuses to change a claimed row's time, so make the row PENDING within this transaction.
+    // In every format version, a trigger refuses to change a claimed row's send time. So make the row PENDING within this transaction.
     let unlock =
         "UPDATE onceward.outbox SET status = 'PENDING' WHERE dedup_key = ANY ($1) AND status = 'PUBLISHED'";
     client.execute_typed(unlock, &[(&keys, Type::TEXT_ARRAY)]).await?;

@@ -15,7 +15,8 @@ impl PostgresOutbox {
         let (after, keys_ms) = (self.retention_cursor, clock::ms(self.key_retention));
         let (next, keys) = self.server.run(async |client| {
             client.batch_execute(BEGIN).await?;
-            // `claimed_at_ms` comes from the database's clock, which protects the rows of an agent whose clock is wrong.
+            // A row's age also depends on `claimed_at_ms`, which the database's clock sets. An agent with a wrong clock therefore cannot
+            // make a recently claimed row look old.
             let page = client
                 .query_typed_one(
                     "WITH page AS MATERIALIZED (SELECT id, message_id, status, updated_at_ms, claimed_at_ms FROM onceward.outbox

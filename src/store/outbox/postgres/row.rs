@@ -12,7 +12,7 @@ use crate::store::outbox::{Place, Row};
 pub(super) const MESSAGE: &str = "id, message_id, dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, \
                        expires_at_ms, traceparent, created_at_ms, reason, ordering_key";
 
-/// An invalid value parks the message. A column of the wrong type is an error, because it affects all rows.
+/// Reads a row. An invalid value makes the message PARKED. A column of the wrong type is an error, because it affects all rows.
 pub(super) fn read(row: &SqlRow) -> Result<Row, tokio_postgres::Error> {
     let raw = RawRow {
         message_id: MessageId::new(row.try_get::<_, &str>("message_id")?),

@@ -157,7 +157,7 @@ pub(super) fn function(body: &str, is_security_definer: bool) -> String {
     format!("{is_security_definer} {}", sql_text::normalize(body))
 }
 
-/// Normalizes an index to whether it has a WHERE clause, because the server rewrites the clause itself.
+/// Normalizes an index definition. The result says only whether it has a WHERE clause, because the server rewrites the clause's text.
 pub(super) fn index(sql: &str) -> String {
     words(&tokens(sql)).contains(&"where").to_string()
 }
@@ -175,7 +175,7 @@ pub(super) fn trigger(sql: &str) -> String {
 mod tests {
     use super::*;
 
-    /// Also fails for a migration whose statements `read_statement` does not understand yet.
+    /// This test also fails if a migration has a statement that `read_statement` cannot parse.
     #[test]
     fn the_migrations_describe_the_current_schema() {
         let sql = include_str!("../../../../schema.postgres.sql");

@@ -14,7 +14,7 @@ pub struct Session<'a> {
 
 /// One agent's view of a shared outbox.
 pub trait SharedOutbox {
-    /// Borrows the connection, for work other than messages.
+    /// Borrows the database connection, for work outside an exchange, such as sharing opt-outs, reports and pauses.
     fn session(&mut self) -> Session<'_>;
     /// Shortens the timeout, and makes the next look return the cursor that the database has committed.
     fn prepare_to_stop(&mut self, timeout: Duration);

@@ -17,8 +17,9 @@ use crate::store::outbox::suppress::rows;
 use crate::store::outbox::suppress::search::Matches;
 
 /// A trigger that updates an opt-out's time when it is inserted again, so that an earlier removal that arrives late does not lift it. It
-/// also replaces a time too large for milliseconds, which no removal could lift. It does not use the local clock, which may be wrong.
-/// Applications may write times in seconds, and their SQLite may lack `iif`.
+/// also replaces a stored time that is too large to be in milliseconds, because no removal could lift that opt-out. It does not use the
+/// local clock, which may be wrong. It accepts times in seconds, which applications may write, and avoids `iif`, which their SQLite may
+/// lack.
 const RENEW_ON_INSERT: &str = "
     CREATE TRIGGER IF NOT EXISTS suppress_renew BEFORE INSERT ON suppress
     BEGIN
@@ -29,7 +30,7 @@ const RENEW_ON_INSERT: &str = "
                                < CASE WHEN NEW.at_ms < 1e11 THEN NEW.at_ms * 1000 ELSE NEW.at_ms END);
     END";
 
-/// Opens this agent's `outbox.db`, and makes it record repeated opt-outs.
+/// Opens this agent's `outbox.db`, and installs [`RENEW_ON_INSERT`], so that inserting an existing opt-out again updates its time.
 pub(crate) fn open_for_sharing(path: &Path) -> Result<Connection, DbError> {
     let outbox = OUTBOX.open(path, Use::Own)?;
     outbox.execute_batch(RENEW_ON_INSERT).map_err(|error| DbError::new(path, error))?;
@@ -41,12 +42,12 @@ pub(crate) struct OptOutReplica {
     /// The key of the cursor in `outbox_meta`.
     cursor_key: String,
     outbox: PathBuf,
-    /// `inbox.db`, whose index finds the rows that a removal lifts.
+    /// The path of `inbox.db`. Its opt-out index is used to find the rows of `suppress` that a removal deletes.
     inbox: Option<PathBuf>,
     region: Region,
     /// Changes whenever the database may have lost commits. The log is then read from its beginning.
     epoch: String,
-    /// The last applied position in this epoch, once it is known.
+    /// The position of the last log entry applied in the current `epoch`. `None` until it is known.
     position: Option<i64>,
     /// Hashes of the opt-outs that came from the log, so that they are not published again.
     received: HashSet<u64>,

@@ -1,5 +1,5 @@
-//! The entries of a shared outbox's report log, and the opt-outs that follow from them. Whoever appends an entry also publishes its
-//! opt-out, because the agent that sent the message may be gone.
+//! The entries of a shared outbox's report log, and the opt-outs that follow from them. The agent that appends an entry also publishes any
+//! resulting opt-out, because the agent that sent the message may be gone.
 
 use serde::{Deserialize, Serialize};
 
@@ -15,7 +15,7 @@ pub(crate) enum LogEntry {
 }
 
 impl LogEntry {
-    /// The log keeps one entry for each identity.
+    /// The text by which duplicate entries are recognized. The log keeps one entry for each value.
     pub(crate) fn identity(&self) -> String {
         match self {
             Self::Report(report) => [&report.account, &report.item, report.subject()].join("\n"),
@@ -38,7 +38,7 @@ impl LogEntry {
         }
     }
 
-    /// Whether [`new_opt_outs`] has to see the entries with this one's subject.
+    /// Whether this entry can lead to an opt-out. If so, [`new_opt_outs`] needs all entries with the same [`Self::subject`].
     pub(crate) fn can_cause_opt_out(&self) -> bool {
         match self {
             Self::Report(report) => report.opt_out().is_some(),
@@ -65,7 +65,7 @@ pub(crate) fn new_opt_outs<'a>(added: &[&LogEntry], related: &'a [LogEntry]) -> 
             None => only_message(report, related)?,
         };
         let (is_new_report, is_new_id) = (added.contains(&entry), added.contains(&named_by));
-        // Only a message's sender appends its vendor id.
+        // Only the agent that sent a message appends its vendor id. So if the report is not new, this agent is the sender.
         (is_new_report || is_new_id).then_some(MessageOptOut { message_id, scope, is_own: !is_new_report })
     };
     related.iter().filter_map(opt_out).collect()

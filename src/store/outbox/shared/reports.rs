@@ -16,7 +16,7 @@ use crate::store::inbox::{ReportsTaken, Turn};
 /// Short, because the vendor's webhook request stays open while the database is called.
 const TIMEOUT: Duration = Duration::from_secs(4);
 
-/// The report logs of all shared outboxes. Without any, it does nothing.
+/// The report logs of all shared outboxes. If no outbox is shared, no report is passed on.
 #[derive(Default)]
 pub(crate) struct ReportExchange {
     logs: Vec<Mutex<Log>>,

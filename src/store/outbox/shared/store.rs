@@ -28,7 +28,7 @@ use crate::store::outbox::waker::Waker;
 pub(crate) trait SharedStore: Send {
     /// Sets the timeout of each call.
     fn with_patience(self: Box<Self>, timeout: Duration) -> Box<dyn SharedStore>;
-    /// Sets the region in which searches read phone numbers.
+    /// Sets the region that searches assume for phone numbers without a country code.
     fn in_region(self: Box<Self>, region: Region) -> Box<dyn SharedStore>;
     fn into_outbox(self: Box<Self>, agent: &str, settings: &Settings, waker: Waker) -> Box<dyn Outbox>;
 
@@ -50,7 +50,7 @@ pub(crate) trait SharedStore: Send {
     fn drift(&mut self) -> Result<Drift, DbError>;
     /// Repairs drift and migrates to the latest version.
     fn migrate(&mut self, drift: &Drift) -> Result<(), DbError>;
-    /// Refuses agents older than this one from now on. Fails while one is registered.
+    /// Makes the outbox refuse agents of an earlier release than this one. Fails while such an agent is registered.
     fn refuse_old_agents(&mut self) -> Result<(), DbError>;
     /// Tries a transaction, and returns warnings about durability.
     fn check(&mut self) -> Result<Vec<&'static str>, DbError>;
@@ -64,7 +64,7 @@ pub(crate) trait SharedStore: Send {
     fn find(&mut self, name: &str, this: &str) -> Result<Option<SharedRow>, DbError>;
     /// The unclaimed messages with these ids or keys.
     fn free(&mut self, names: &[String], this: &str) -> Result<Vec<SharedRow>, DbError>;
-    /// The matching messages that this agent does not have.
+    /// Up to `limit` matching messages that `this` agent does not own, or is still ingesting.
     fn search(
         &mut self,
         filter: &Filter,
@@ -109,7 +109,7 @@ pub(crate) trait SharedStore: Send {
     fn opt_outs_after(&mut self, position: i64) -> Result<Vec<OptOutChange>, DbError>;
 
     fn agents(&mut self, this: &str) -> Result<Vec<SharingAgent>, DbError>;
-    /// The last change of `this` agent that the outbox has applied. `None` if the agent is not registered.
+    /// The number of the last status change that `this` agent has written back. `None` if the agent is not registered.
     fn last_applied_change(&mut self, this: &str) -> Result<Option<i64>, DbError>;
     /// Gives the messages of a lost agent to another one. `longest` is the longest request timeout of any destination.
     fn reassign(
@@ -127,10 +127,10 @@ pub(crate) trait SharedStore: Send {
     fn request_cancels(&mut self, keys: &[&str]) -> Result<Vec<(String, i64)>, DbError>;
     /// Writes the final status of one of this agent's rows.
     fn finish_own(&mut self, record: &Record, this: &str) -> Result<(), DbError>;
-    /// Cancels those of these rows that are unclaimed, and redacts the finished ones.
+    /// Cancels those of `rows` that are unclaimed, and wipes the finished ones.
     fn wipe(&mut self, rows: &[SharedRow]) -> Result<(), DbError>;
 
-    /// Stores a pause or resume order, and returns its new revision. `None` if the outbox needs a migration.
+    /// Stores an order to pause or resume a destination, and returns the order's revision number. `None` if the outbox needs a migration.
     fn order_pause(&mut self, order: &PauseOrder) -> Result<Option<i64>, DbError>;
     /// The latest pause or resume order for each destination. `None` if the outbox needs a migration.
     fn pause_orders(&mut self, this: &str) -> Result<Option<PauseOrders>, DbError>;

@@ -63,7 +63,7 @@ pub enum Reassigned {
         /// Certainly not sent; they are queued again.
         free: u64,
     },
-    /// Refused, because the agent may be alive. Has the seconds since its last heartbeat, and the seconds that must pass.
+    /// Refused, because the agent may be alive. The fields are the seconds since its last heartbeat, and the minimum required.
     TooEarly(i64, i64),
 }
 
@@ -90,7 +90,7 @@ pub(crate) struct PauseOrders {
     pub(crate) orders: Vec<PauseOrder>,
     /// Whether the calling agent has yet to confirm any of `orders`.
     pub(crate) need_confirmation: bool,
-    /// How far this server's clock is ahead of the database's.
+    /// How far this machine's clock is ahead of the database's.
     pub(crate) clock_offset_ms: i64,
 }
 

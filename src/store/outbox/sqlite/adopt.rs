@@ -53,7 +53,7 @@ pub(crate) fn states_after(path: &Path, id: i64, limit: u32) -> Result<Vec<(Row,
     rows().map_err(|error| DbError::new(path, error))
 }
 
-/// The send times of the ingested, unfinished rows in a range of ids. They may have been rescheduled since the inbox was backed up.
+/// The send times of the ingested, unfinished rows in a range of ids. A row may have been rescheduled after the inbox was backed up.
 pub(crate) fn send_times(path: &Path, after: i64, last: i64) -> Result<Vec<Revision>, DbError> {
     let outbox = OutboxFile::open(path, Use::Application)?;
     let times = || -> rusqlite::Result<_> {

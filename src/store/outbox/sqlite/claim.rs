@@ -13,7 +13,7 @@ pub(super) const PRIORITY_VERSION: u32 = 6;
 
 const BY_ID: &str =
     "SELECT id FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING' ORDER BY id LIMIT ?1";
-/// Queries for priorities below, at and above 5. They miss no row: NULL counts as 5, and text sorts after all numbers.
+/// Queries for priorities below, at and above 5. Together they cover every row: NULL counts as 5, and text sorts after all numbers.
 const BY_PRIORITY: [&str; 3] = [
     "SELECT id, ordering_key IS NOT NULL AS is_ordered FROM outbox
       WHERE (status = 'PENDING' OR status = 'PUBLISHING') AND priority < 5 ORDER BY priority, id",
@@ -41,7 +41,7 @@ pub(super) fn claim(tx: &OutboxFile, version: u32, limit: u32) -> rusqlite::Resu
         mark.execute([id])?;
         rows.extend(select.query_row([id], |row| read(row, Place::Outbox(id))).optional()?);
     }
-    // Conflicts follow only when no other row is left, so the first row of their key is always ingested before them.
+    // Rows of `outbox_conflict` are claimed only when no other row is left, so a key's original is always ingested before its conflicts.
     let left = limit - ids.len() as u32;
     let mut conflicts = tx.prepare_cached(&format!(
         "SELECT id, NULL AS message_id, {MESSAGE} FROM outbox_conflict ORDER BY id LIMIT ?1"

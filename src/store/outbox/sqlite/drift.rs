@@ -14,7 +14,8 @@ use crate::store::outbox::{Place, Row};
 /// Detects drift, and caches the result: an application's file is reopened and checked for every poll.
 #[derive(Default)]
 pub(super) struct Detector {
-    /// The format version and schema SQL that `tables` was computed from. `PRAGMA schema_version` could miss a replaced file.
+    /// The format version and schema SQL from which `tables` was computed. The SQL itself is compared, because a replaced file can have the
+    /// same `PRAGMA schema_version`.
     compared: Option<(u32, RawText)>,
     tables: Drift,
 }

@@ -61,8 +61,8 @@ impl Eraser {
         Ok(found)
     }
 
-    /// Wipes `rows`. `erased` has each row's erased inbox message, if any; an unfinished row without one is skipped. Conflict rows are
-    /// wiped instead of deleted, because the relay deletes them by id.
+    /// Wipes `rows`. `erased` has each row's erased inbox message, if any; an unfinished row without one is skipped. Rows of
+    /// `outbox_conflict` are wiped instead of deleted, because the relay deletes them by id and SQLite could reuse a freed id.
     pub(crate) fn wipe(&self, rows: &[CustomerRow], erased: &[Option<Record>]) -> rusqlite::Result<()> {
         let tx = self.0.transaction_with_behavior(TransactionBehavior::Immediate)?;
         for (row, record) in rows.iter().zip(erased) {

@@ -45,7 +45,7 @@ impl OutboxFile {
     pub(crate) fn version(&self) -> Result<u32> {
         OUTBOX.version_of(&self.connection, &self.table).or_else(|error| {
             if !db::is_about_the_file(&error) && !self.has_columns("outbox_meta", &["key", "value"])? {
-                return Ok(1); // reported as drift
+                return Ok(1); // the drift check reports the missing table or columns
             }
             db::skip_checkpoint_on_close(&self.connection);
             Err(error)

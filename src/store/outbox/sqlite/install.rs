@@ -20,8 +20,8 @@ pub(crate) struct Installed {
     pub(crate) drift: Drift,
 }
 
-/// Creates the tables if needed, and makes `agent` the owner of a new outbox. Without `table`, an existing outbox keeps its name and a new
-/// one is called `outbox`.
+/// Creates the tables if needed, and makes `agent` the owner of a new outbox. If `table` is `None`, an existing outbox keeps its name and a
+/// new one is called `outbox`.
 pub(crate) fn install_as(
     path: &Path,
     source: &str,

@@ -1,5 +1,5 @@
-//! Keys that are not UTF-8 text, such as CP949 bytes from an old application. The inbox stores them in a reversible text form, so that
-//! the same bytes are always the same event, and the row can be found again for its status.
+//! Handles keys that are not UTF-8 text, such as CP949 bytes from an old application. The inbox stores them in a reversible text form, so
+//! that the same bytes always identify the same event, and the relay can find the outbox row to write its status back.
 
 use rusqlite::types::{ToSqlOutput, ValueRef};
 

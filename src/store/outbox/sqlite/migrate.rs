@@ -31,7 +31,7 @@ pub(crate) struct Migration<'a> {
 }
 
 impl Migration<'_> {
-    /// Empty if there is nothing to do.
+    /// The SQL that migrates or repairs the file. Empty if there is nothing to do.
     pub(crate) fn script(&self) -> Result<String, DbError> {
         let (_, statements) = self.with_file(|file| self.plan(&*file.snapshot()?))?;
         Ok(if statements.is_empty() {

@@ -1,7 +1,7 @@
 //! An outbox in SQLite: `outbox.db`, or the same tables in an application's own file.
 //!
-//! An application's file keeps its journal mode, and is open only while the relay works in it: an idle connection would corrupt a
-//! backup that is copied over the file.
+//! The agent never changes the journal mode of an application's file, and keeps the file open only while the relay works in it. If a backup
+//! were copied over the file, a connection that had stayed open would corrupt the restored data.
 
 pub mod adopt;
 pub(crate) mod batches;
@@ -247,7 +247,8 @@ fn meta(connection: &OutboxFile, key: &str) -> rusqlite::Result<Option<String>> 
         .optional()
 }
 
-/// Makes the relay checkpoint early. It writes most of the WAL, and an application's commit would otherwise pay for the checkpoint.
+/// Makes the relay's connection checkpoint the WAL early. The relay writes most of the WAL, and otherwise an application's commit would
+/// have to run the checkpoint.
 fn keep_wal_short(connection: &Connection) -> rusqlite::Result<()> {
     connection.query_row("PRAGMA wal_autocheckpoint = 500", [], |_| Ok(()))
 }

@@ -20,7 +20,7 @@ const PAUSE_MAX: Duration = Duration::from_millis(100);
 pub(super) struct Pace {
     data_version: Option<i64>,
     active_until: Option<Instant>,
-    /// The durations of the last two commits. The shorter counts, because the other may have included a checkpoint.
+    /// The durations of the last two commits. Only the shorter one is used, because the other may have included a checkpoint.
     commits: [Duration; 2],
     resume_at: Option<Instant>,
 }

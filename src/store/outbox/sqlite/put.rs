@@ -10,7 +10,7 @@ use crate::model::message::Message;
 /// The result of inserting a message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Inserted {
-    /// Inserted with this id.
+    /// The message was inserted with this id.
     New(String),
     /// A duplicate of the message with this id.
     Same(String),
@@ -38,7 +38,7 @@ pub(crate) fn preview(outbox: &mut Connection, messages: &[Message]) -> rusqlite
     messages.iter().map(|message| put_one(&tx, message)).collect()
 }
 
-/// The status of a known key. A message that has not ended counts as PENDING.
+/// The status of the message with this key, which must exist. An unfinished message is reported as PENDING.
 pub(crate) fn status(outbox: &Connection, key: &str) -> rusqlite::Result<Status> {
     let status: String = outbox
         .prepare_cached("SELECT status FROM outbox WHERE dedup_key = ?1")?

@@ -1,7 +1,8 @@
 //! Writes the SQL that turns a drifted SQLite outbox into the current schema.
 //!
-//! SQLite cannot alter a column or a constraint, so such a table is copied, dropped and created again. It is never renamed, because
-//! the application's views and foreign keys would follow. The application's own columns, indexes and triggers are kept.
+//! SQLite cannot alter a column or a constraint, so a table that needs such a change is copied, dropped and created again. It is never
+//! renamed, because SQLite would point the application's views and foreign keys at the new name. The application's own columns, indexes and
+//! triggers are kept.
 
 use rusqlite::Result;
 
@@ -11,7 +12,7 @@ use crate::store::db::migrate::OUTBOX;
 use crate::store::db::sql_text::{self, quote_identifier};
 use crate::store::outbox::drift::{Drift, Kind, Object, Shape};
 
-/// Holds the rows of a table while it is rebuilt.
+/// The name of the table that stores another table's rows while that table is rebuilt.
 const COPY: &str = "onceward_repair";
 
 pub(super) fn statements(file: &OutboxFile) -> Result<String> {
@@ -38,7 +39,7 @@ pub(super) fn statements(file: &OutboxFile) -> Result<String> {
 
     // Recreate all of our triggers, because the order in which they run depends on the order of their creation.
     let mut script: Vec<String> = ours.keys().filter_map(drop_statement).collect();
-    // The outbox table comes last, because its duplicates move to the conflict table.
+    // Rebuild the outbox table last, because that moves its duplicate rows to the conflict table, which must be ready by then.
     for table in tables.iter().rev().filter(|table| needs_rebuild(&table.object.name)) {
         match old_tables.iter().find(|old| old.object == table.object) {
             Some(old) => {
@@ -96,7 +97,7 @@ fn rebuild(file: &OutboxFile, old: &Definition, new: &Definition, columns: &[Col
     if *table == file.table().to_string() {
         script.extend(separate_duplicates(table));
         if !has(&old_columns, "message_id") {
-            // The message ids are lost. Ingesting these rows again writes them back.
+            // The column `message_id` was lost. Make the relay ingest these rows again, which writes their ids back.
             script.push(format!("UPDATE {COPY} SET status = 'PUBLISHING' WHERE status = 'PUBLISHED'"));
         }
     }
@@ -108,7 +109,7 @@ fn rebuild(file: &OutboxFile, old: &Definition, new: &Definition, columns: &[Col
             "INSERT INTO {table} ({names}) SELECT {names} FROM {COPY} ORDER BY id IS NULL, rowid"
         ));
     } else {
-        // Only the meta table has no row id. If it has a key twice, the last value wins.
+        // Only the meta table has no `id` column. If a key occurs twice in it, the value in the later row is kept.
         script.push(format!(
             "INSERT OR REPLACE INTO {table} ({names}) SELECT {names} FROM {COPY} ORDER BY rowid"
         ));
@@ -143,8 +144,8 @@ fn with_their_columns(new: &Definition, old: &Definition, columns: &[Column]) ->
     format!("{list}{theirs}{end}")
 }
 
-/// The SQL that makes the keys unique. The first claimed row, or else the first row, keeps its key. Finished duplicates get a suffix.
-/// Unfinished ones move to the conflict table, where the agent ignores a repeat and holds different content.
+/// The SQL that makes the keys unique. The first claimed row, or else the first row, keeps its key. Finished duplicates get a key suffix.
+/// Unfinished ones move to the conflict table. The agent then ignores them if their content is the same, and otherwise makes them HELD.
 fn separate_duplicates(table: &str) -> [String; 3] {
     let is_duplicate = format!(
         "rowid IN (SELECT at FROM (

@@ -111,7 +111,7 @@ fn select(file: &OutboxFile, selection: Selection<'_>) -> rusqlite::Result<Vec<O
             ("SELECT value FROM json_each(?1)", serde_json::Value::from(keys).to_string().into())
         }
     };
-    // The plus sign keeps SQLite from walking the whole backlog in the order of its ids.
+    // `+id` keeps SQLite from scanning the whole table in id order to avoid a sort.
     file.prepare_cached(&format!("{SELECT} AND dedup_key IN ({keys}) ORDER BY +id"))?
         .query_map([value], read)?
         .collect()
@@ -138,7 +138,7 @@ fn revise(tx: &OutboxFile, revision: &Revision) -> rusqlite::Result<()> {
         .query_map(params![dedup_key, message_id, not_before_ms], |row| Ok((row.get("id")?, row.get("status")?)))?
         .collect::<rusqlite::Result<_>>()?;
     for (id, status) in outdated {
-        // A trigger in every format refuses to change a claimed row's time, so make the row PENDING within this transaction.
+        // In every format version, a trigger refuses to change a claimed row's send time. So make the row PENDING within this transaction.
         tx.prepare_cached("UPDATE outbox SET status = 'PENDING' WHERE id = ?1")?.execute([id])?;
         tx.prepare_cached(
             "UPDATE outbox SET status = ?2, not_before_ms = ?3, updated_at_ms = ?4 WHERE id = ?1",

@@ -90,7 +90,8 @@ pub(super) fn of(file: &OutboxFile) -> Result<Shape> {
     Ok(shape)
 }
 
-/// The columns of each UNIQUE constraint or index. Partial and non-BINARY ones do not count; NOCASE would merge distinct keys.
+/// The columns of each UNIQUE constraint or index. Omits partial indexes, and those with a collation other than BINARY: NOCASE, for
+/// example, would treat distinct keys as equal.
 fn unique_keys(file: &OutboxFile, table: &str) -> Result<Vec<String>> {
     file.prepare_cached(
         "SELECT group_concat(lower(ifnull(part.name, '?'))) FROM pragma_index_list(?1) AS list, pragma_index_xinfo(list.name) AS part
@@ -117,7 +118,7 @@ impl Column {
         format!("{} {} {default}", self.affinity(), self.is_required || self.is_primary_key)
     }
 
-    /// INTEGER and NUMERIC affinity store values in the same way.
+    /// The column's type affinity. INTEGER and NUMERIC count as one affinity, because they store values in the same way.
     fn affinity(&self) -> &'static str {
         let has = |parts: &[&str]| parts.iter().any(|part| self.declared_type.contains(part));
         if has(&["char", "clob", "text"]) {

@@ -15,7 +15,8 @@ use crate::store::outbox::{Place, Row};
 /// How many rows at the front of the queue may be in the inbox without being marked PUBLISHED.
 const CLAIMED_MAX: u32 = 512;
 
-/// The number of waiting rows, and the oldest one's creation time in UTC milliseconds. Omits claimed rows whose key `is_taken`.
+/// The number of rows that wait to be ingested, and the creation time of the oldest one in UTC milliseconds. A claimed row is left out if
+/// `is_taken` returns true for its key, which means that the inbox already has the message.
 pub fn count(
     path: &Path,
     is_taken: impl Fn(&str) -> rusqlite::Result<bool>,

@@ -15,7 +15,8 @@ use crate::store::outbox::waker::Waker;
 
 /// Bounds of the pause between a hint and the first look. Within them, the pause adapts to how long commits take to become visible.
 const FIRST_PAUSE: (Duration, Duration) = (Duration::from_micros(100), Duration::from_millis(1));
-/// The first pause after the relay's own commit. Discarding that commit's events may have discarded another program's too.
+/// The pause between the relay's own commit and its next look. That look is needed because the relay discards the inotify events of its
+/// commit, and may have discarded another program's events with them.
 const PAUSE_AFTER_COMMIT: Duration = Duration::from_millis(60);
 
 /// The next, longer pause after a look that found nothing. `None` after more than a second in total, when regular polling takes over.
@@ -75,7 +76,7 @@ impl Watch {
         self.has_hint();
         self.next_look = Some(PAUSE_AFTER_COMMIT);
         if found_rows {
-            // Converges on a pause after which about four in five first looks succeed.
+            // Adjust the pause so that, over time, about four in five first looks after a hint find the new rows.
             let factor = if self.is_first_look { 0.97 } else { 1.12 };
             self.first_pause = self.first_pause.mul_f32(factor).clamp(FIRST_PAUSE.0, FIRST_PAUSE.1);
         }
@@ -83,7 +84,7 @@ impl Watch {
 
     fn watch_folder(&self) -> rustix::io::Result<OwnedFd> {
         let events = inotify::init(inotify::CreateFlags::CLOEXEC | inotify::CreateFlags::NONBLOCK)?;
-        // A commit writes to the -wal, or it writes to the database and then deletes the -journal.
+        // A commit either writes to the `-wal` file, or writes to the database and then deletes the `-journal` file.
         let kinds = inotify::WatchFlags::MODIFY | inotify::WatchFlags::DELETE | inotify::WatchFlags::MOVED_TO;
         inotify::add_watch(&events, self.path.parent().unwrap_or(Path::new(".")), kinds)?;
         Ok(events)

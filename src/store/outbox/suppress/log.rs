@@ -18,7 +18,7 @@ pub(crate) struct Batch {
     pub has_more: bool,
 }
 
-/// False before the migration, and after a program has recreated `suppress` without its triggers.
+/// Whether the log and its triggers exist. False in an unmigrated file, and after a program has recreated `suppress` without them.
 pub(crate) fn is_installed(outbox: &Connection) -> rusqlite::Result<bool> {
     outbox
         .prepare_cached(
@@ -67,7 +67,8 @@ pub(crate) fn mark_audited(outbox: &Connection, count: usize) -> rusqlite::Resul
     Ok(())
 }
 
-/// Deletes a limited number of entries before `cursor`, which the index has applied. Clears the cursor's own entry, but keeps its position.
+/// Deletes a limited number of the entries before `cursor`; the inbox's index has already applied them. The entry at `cursor` loses its
+/// action, recipient and note, but keeps its number and token, so that the index can still continue from it.
 pub(crate) fn trim(outbox: &Connection, cursor: LogPosition) -> rusqlite::Result<()> {
     let limit = 25 * BATCH;
     outbox.execute(

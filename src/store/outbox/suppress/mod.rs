@@ -13,7 +13,7 @@ use crate::model::recipient::Region;
 use crate::policy::consent::OptOut;
 use crate::store::inbox::opt_outs::OptOutRow;
 
-/// Rows per page, and per write to the index.
+/// The number of rows that are read at a time, and written to the inbox's opt-out index at a time.
 pub(crate) const BATCH: u32 = 2_000;
 
 /// A row of the list.

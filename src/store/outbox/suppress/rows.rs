@@ -8,7 +8,7 @@ use crate::store::db::Lossy;
 use crate::store::inbox::opt_outs as index;
 use crate::store::inbox::opt_outs::{Identity, OptOutRow};
 
-/// Returns false if the row already exists.
+/// Inserts an opt-out. Returns false if it already exists.
 pub(crate) fn insert(outbox: &Connection, row: &OptOutRow) -> rusqlite::Result<bool> {
     let mut insert = outbox.prepare_cached(
         "INSERT INTO suppress (recipient, destination, channel, class, note, at_ms) VALUES (?1, ?2, ?3, ?4, ?5, ?6)
@@ -22,8 +22,8 @@ pub(crate) fn exists(outbox: &Connection, identity: &Identity) -> rusqlite::Resu
     outbox.prepare_cached(sql)?.exists(identity.params(&[]))
 }
 
-/// Deletes a row unless it is newer than `until_ms`, and returns whether it did. Either time may be in seconds. If the lost fraction of a
-/// second leaves the order open, the row stays.
+/// Deletes a row unless it is newer than `until_ms`, and returns whether it did. Either time may be in whole seconds. If that is too coarse
+/// to tell which time is later, the row is kept.
 pub(crate) fn delete(outbox: &Connection, identity: &Identity, until_ms: i64) -> rusqlite::Result<bool> {
     const SECONDS_BELOW: i64 = 100_000_000_000;
     let (until_seconds, until_ms) = match until_ms {
@@ -38,7 +38,7 @@ pub(crate) fn delete(outbox: &Connection, identity: &Identity, until_ms: i64) ->
     Ok(delete.execute(identity.params(times))? > 0)
 }
 
-/// Sets the time of a row. A replicated removal lifts only opt-outs that are not newer than itself.
+/// Sets the time of an opt-out. A removal that arrives from a shared outbox does not lift an opt-out whose time is later than its own.
 pub(crate) fn set_time(outbox: &Connection, identity: &Identity, at_ms: i64) -> rusqlite::Result<()> {
     let sql =
         "UPDATE suppress SET at_ms = ?5 WHERE (recipient, destination, channel, class) = (?1, ?2, ?3, ?4)";

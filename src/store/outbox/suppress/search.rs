@@ -154,7 +154,8 @@ impl Matches {
         candidates.into_values().filter(is_exact).map(|entry| entry.row.clone()).collect()
     }
 
-    /// Deletes the [`Self::exact`] matches of a recipient and its aliases that are not newer than `until_ms`, and returns them.
+    /// Deletes the [`Self::exact`] matches of a recipient that are not newer than `until_ms`, and returns them. This includes opt-outs that
+    /// are stored under an alias, the salted hash that replaces an erased recipient.
     pub(crate) fn delete(
         &mut self,
         outbox: &Connection,

@@ -64,7 +64,7 @@ impl From<tokio_postgres::Error> for Failure {
 }
 
 impl Connector<'_> {
-    /// How long each of `alternatives` attempts runs before the next starts. The last one gets at least half of the timeout.
+    /// How long each of `alternatives` connection attempts runs before the next starts. At least half the timeout remains for the last one.
     fn head_start(&self, alternatives: usize) -> Duration {
         HEAD_START.min(self.timeout / 2 / alternatives.max(1) as u32)
     }

@@ -27,7 +27,8 @@ pub(super) fn describe(error: &Error) -> String {
     }
 }
 
-/// Whether connecting again with TLS switched on or off could help. A rejected password is never repeated without encryption.
+/// Whether connecting again with TLS switched on or off could help. False for a rejected password, so that the password is never sent again
+/// without encryption.
 pub(super) fn may_depend_on_tls(error: &Error) -> bool {
     match error.code() {
         // PgBouncer reports every refusal as a protocol violation.

@@ -32,7 +32,7 @@ const VERSION_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 pub struct Server {
     pub(super) settings: SourceSettings,
     pub(super) timeout: Duration,
-    /// The region in which searches read phone numbers.
+    /// The region that searches assume for phone numbers without a country code.
     pub(super) region: Region,
     runtime: Option<Runtime>,
     session: Option<Session>,
@@ -160,7 +160,7 @@ impl Server {
         self.has_own_clock =
             is_another_machine(session.peer, row.get("address"), is_own_address) || clock::is_set_by_a_test();
         let stored: String = if row.get("has_version") {
-            // Format version 2 added this table, so an empty one counts as 2. The drift check reports the missing row.
+            // Format version 2 added this table, so an empty table means version 2. The drift check reports the missing row.
             let sql = "SELECT coalesce(pg_catalog.max(version), 2)::text FROM onceward.schema_version";
             statement(&session.client, sql, &[]).await.map_err(|error| describe(&error))?[0].get(0)
         } else {

@@ -52,7 +52,7 @@ fn identity(files: &ClientCertificate) -> Result<CertifiedKey, String> {
 
 fn private_key(path: &Path) -> Result<Arc<dyn SigningKey>, String> {
     let bytes = read(path)?;
-    // As in libpq, root may let a group read the key.
+    // As in libpq, the key file may be readable by its group only if root owns it.
     if path.metadata().is_ok_and(|file| file.mode() & (if file.uid() == 0 { 0o037 } else { 0o077 }) != 0) {
         return Err("is accessible to other users; use mode 0600, or 0640 if root owns it".into());
     }

@@ -104,7 +104,7 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-/// Unlike rustls, this also reads X.509 version 1 certificates.
+/// The certificate's public key. Unlike rustls, this function also reads X.509 version 1 certificates.
 pub(super) fn public_key(
     certificate: &CertificateDer<'_>,
 ) -> Result<SubjectPublicKeyInfoDer<'static>, Error> {
