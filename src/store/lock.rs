@@ -10,7 +10,7 @@ use rustix::fs::{FlockOperation, flock};
 
 use crate::store::db::holder;
 
-/// Releases the lock when dropped.
+/// The lock on a state directory. Dropping this value releases it.
 #[derive(Debug)]
 pub struct Lock {
     _folder: File,
@@ -22,7 +22,7 @@ pub enum LockError {
     /// Another process holds it.
     #[error("{} is in use by {holder}. Stop it first, or set another state_dir", state_dir.display())]
     InUse {
-        /// The state folder.
+        /// The state directory.
         state_dir: PathBuf,
         /// The process that holds the lock, such as `pid 12 [onceward]`.
         holder: String,
@@ -30,7 +30,7 @@ pub enum LockError {
     /// The directory is missing or inaccessible.
     #[error("{}: {error}{}", folder.display(), if error.kind() == ErrorKind::NotFound { ". Run `onceward init` first" } else { "" })]
     Io {
-        /// The folder.
+        /// The directory that could not be opened or locked.
         folder: PathBuf,
         /// The cause.
         error: std::io::Error,

@@ -1,6 +1,6 @@
 //! Account trouble: wrong credentials, an empty balance, an exhausted quota. A probe cannot show that the trouble is over, so one message
-//! at a time is sent as a trial. If the vendor refuses requests, a trial costs nothing. If only delivery reports show the trouble, a trial
-//! may lose the message, and sending resumes only once a trial is delivered.
+//! at a time is sent as a trial. If the vendor refuses requests, a failed trial loses no message. If only delivery reports show the
+//! trouble, a failed trial may lose its message, and sending resumes only once a trial is delivered.
 
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use crate::model::message::{Finished, NotSentKind, Outcome};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::store::inbox::AccountState;
 
-/// The backoff after a denial, if the vendor has no login that could be locked. It is short, because a 403 may concern only one message.
+/// The backoff after access is denied, if the vendor has no login to lock out. It is short, because a 403 may concern only one message.
 const REFUSED: Backoff = (Duration::from_secs(5), Duration::from_secs(60));
 const REPORTED: Backoff = (Duration::from_secs(60), Duration::from_secs(3_600));
 const DENIALS_MAX: usize = 256;
@@ -44,12 +44,12 @@ impl Account {
         }
     }
 
-    /// Restores the stored state. Without delivery reports, an accepted trial ends the trouble.
+    /// Restores the stored state. If the account gets no delivery reports, the trouble ends as soon as the vendor accepts a trial.
     pub(super) fn restore(&mut self, state: AccountState, has_reports: bool, now: Instant) {
         (self.is_reported, self.reports_from_ms) = (state.is_reported && has_reports, state.reports_from_ms);
         match &state.trouble {
             Some(reason) if self.is_reported => self.breaker.fail(now, REPORTED, reason, now),
-            // The restart may have brought new credentials.
+            // Allow a trial at once, because the agent may have been restarted with new credentials.
             Some(reason) => self.breaker = CircuitBreaker::tripped(reason, now),
             None => {}
         }
@@ -57,7 +57,7 @@ impl Account {
     }
 
     pub(crate) fn take_change(&mut self, now_ms: i64) -> Option<&AccountState> {
-        // If the clock was set back, a cutoff in the future would make the agent ignore all reports.
+        // Reports on requests made before `reports_from_ms` are ignored. Keep that time out of the future, in case the clock was set back.
         self.reports_from_ms = self.reports_from_ms.min(now_ms + crate::base::clock::JUMP_MS);
         let trouble = self.trouble().map(str::to_owned);
         let state =
@@ -87,8 +87,8 @@ impl Account {
         }
     }
 
-    /// Returns a `Refused` outcome to use instead if a message is denied again although others were accepted in between. The message is
-    /// then at fault, not the account. Call this before the outcome is applied.
+    /// Blames the message instead of the account if the vendor denies it again after accepting other messages in between. In that case,
+    /// returns a `Refused` outcome to replace the denial. Call this before the outcome is applied.
     pub(crate) fn attribute(&mut self, id: i64, began: Instant, finished: &Finished) -> Option<Outcome> {
         let is_access = |reason: &str| {
             !matches!(Reason::parse(reason).code, ReasonCode::NoBalance | ReasonCode::AccountLimit)
@@ -122,7 +122,7 @@ impl Account {
         }
     }
 
-    /// How many due messages to read, so that at least one has not been denied.
+    /// How many due messages to read when choosing a trial: one more than the number of messages that the vendor has denied.
     pub(crate) fn trial_candidates(&self) -> u32 {
         self.denials.len() as u32 + 1
     }

@@ -96,7 +96,7 @@ impl CircuitBreaker {
         self.trip.as_ref().map(|trip| trip.since)
     }
 
-    /// Whether a request began before the last failure, so that its outcome is no new evidence.
+    /// Whether a request began before the last failure. If so, its outcome does not show whether the vendor has recovered.
     pub(super) fn is_stale(&self, began: Instant) -> bool {
         self.last_failure.is_some_and(|last_failure| began < last_failure)
     }

@@ -20,7 +20,7 @@ impl Default for Comparison {
 }
 
 impl Comparison {
-    /// The row after which to continue. `None` between rounds.
+    /// The id of the inbox row after which the round continues. `None` between rounds.
     pub(crate) fn position(&self, now: Instant) -> Option<i64> {
         self.next_round.is_none_or(|next| next <= now).then_some(self.last_row)
     }

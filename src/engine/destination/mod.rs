@@ -1,5 +1,5 @@
-//! The dispatcher's view of a destination: free workers, rate limit and circuit breakers. Plain data without locks, threads or clock. A
-//! turn changes a copy, which takes effect after the commit.
+//! The dispatcher's view of a destination: free workers, rate limit and circuit breakers. This is plain data: it uses no locks or threads,
+//! and callers pass in the time. A turn changes a copy, which takes effect after the commit.
 
 mod account;
 mod breaker;
@@ -25,7 +25,7 @@ use crate::store::inbox::AccountState;
 const UNREACHABLE: Backoff = (Duration::from_secs(1), Duration::from_secs(60));
 /// The backoff after a denial of access. It is long, because repeated failed logins lock an account.
 const DENIED: Backoff = (Duration::from_secs(60), Duration::from_secs(600));
-/// Pause after a rate limit response that names no delay.
+/// How long to pause after a rate-limit response that does not say how long to wait.
 const SLOW_DOWN: Duration = Duration::from_secs(5);
 const SLOW_DOWN_MAX: Duration = Duration::from_secs(3_600);
 /// How much time a destination may make up after a late timer, by starting requests closer together than its rate allows.
@@ -49,11 +49,11 @@ pub struct Destination {
     timeout: Duration,
     /// The end of a pause that the vendor asked for, and the reason.
     slow_until: Option<(Instant, String)>,
-    /// Since when every response has been a refusal with status 503.
+    /// When the current unbroken series of refusals with status 503 began. `None` if the last response was not such a refusal.
     unavailable_since: Option<Instant>,
     /// Trips when connecting or logging in fails. Its trial is a probe, which risks no message.
     link: CircuitBreaker,
-    /// Trips after consecutive unknown outcomes. Each trial is one message of a different kind.
+    /// Trips after consecutive unknown outcomes. Each trial is one message, of a different kind if such a message is due.
     outcomes: CircuitBreaker,
     close_after_unknown: u32,
     unknown_in_a_row: u32,
@@ -70,7 +70,7 @@ pub struct Destination {
 pub enum Permit {
     /// Up to this many messages.
     Messages(usize),
-    /// One message, of a kind that was not tried lately.
+    /// One message, preferably of a kind whose last outcome was not unknown.
     OneOfAnotherKind,
     /// A probe: connect and log in, without a message.
     Probe,
@@ -92,7 +92,7 @@ pub enum State<'a> {
 impl Destination {
     /// The state at startup. If the destination was CLOSED when the agent stopped, it starts with one trial message.
     pub fn new(settings: &DestinationSettings, was_closed: bool, now: Instant) -> Self {
-        // 2% slower, so that catching up never exceeds the rate in any second.
+        // Space requests 2% further apart than the rate requires, so that `CATCH_UP` cannot exceed the rate in any second.
         let gap = settings.rate.map_or(Duration::ZERO, Rate::gap) * 51 / 50;
         let outcomes = match was_closed && settings.close_after_unknown > 0 {
             true => CircuitBreaker::tripped("the circuit breaker had tripped when the agent stopped", now),
@@ -257,12 +257,12 @@ impl Destination {
 
     pub(crate) fn restore_account(&mut self, state: AccountState, has_reports: bool, now: Instant) {
         if state.trouble.is_some() {
-            self.outcomes.succeed(); // the account, not unknown outcomes, closed the destination
+            self.outcomes.succeed(); // it was CLOSED because of account trouble, not because of unknown outcomes
         }
         self.account.restore(state, has_reports, now);
     }
 
-    /// Since when the destination has been unreachable, unavailable, in account trouble, or returning only unknown outcomes.
+    /// When the outage began, if the destination is unreachable, unavailable, in account trouble, or CLOSED by unknown outcomes.
     pub(crate) fn down_since(&self) -> Option<Instant> {
         [&self.link, &self.account.breaker, &self.outcomes]
             .into_iter()

@@ -8,9 +8,10 @@ use crate::adapters::NoReports;
 use crate::config::{DestinationSettings, FollowUp};
 
 const FETCH_PAUSE_MAX: Duration = Duration::from_secs(600);
-/// This many accepted messages bring the next poll forward. Fewer do not, because vendors may block frequent polls.
+/// The next poll starts early once the vendor has accepted this many messages. It waits for that many because a vendor may block an
+/// agent that polls too often.
 const EARLY_AFTER_ACCEPTED: u32 = 10;
-/// Pause after a lookup has failed, or none was due.
+/// How long lookups pause after one has failed, or when no message is due for a lookup.
 const LOOKUP_PAUSE: Duration = Duration::from_secs(1);
 /// A placeholder row id, for lookups that `compat` starts without naming a message. No row has this id.
 pub(crate) const UNNAMED: i64 = 0;
@@ -26,13 +27,13 @@ pub(super) struct Polls {
     looking_up: Vec<i64>,
     comparison: Comparison,
     follow_up: Option<FollowUp>,
-    /// The last poll was a fetch, not a lookup. The two alternate while both are due.
+    /// Whether the last poll fetched reports instead of looking up a message. Fetches and lookups alternate while both are due.
     fetched_last: bool,
     message_since_poll: bool,
     last_started: Instant,
-    /// With a single worker, messages get as much time as the last poll took.
+    /// Until this time, messages go before polls. If there is only one worker, this gives messages as much time as the last poll took.
     messages_first_until: Instant,
-    /// Messages that the vendor reports as never received, and since when. The request may still be in transit.
+    /// Messages that the vendor says it never received, each with the time of the first such answer. The request may still be in transit.
     never_received: Vec<(i64, Instant)>,
 }
 
@@ -106,7 +107,7 @@ impl Polls {
 }
 
 impl Destination {
-    /// Whether a worker is free and the vendor is available. Unknown outcomes do not stop polls, because polls settle them.
+    /// Whether a worker is free and the vendor is available. Unknown outcomes do not stop polls, because a poll can settle those messages.
     pub fn may_poll(&self, now: Instant) -> bool {
         let is_slowed_down = self.slow_until.as_ref().is_some_and(|(until, _)| now < *until);
         self.free > 0 && !self.probing && !is_slowed_down && self.link.why_tripped().is_none()
@@ -141,7 +142,7 @@ impl Destination {
         }
     }
 
-    /// Takes a worker and returns true if a fetch of reports is due.
+    /// If a fetch of reports is due, reserves a worker for it and returns true.
     pub fn start_fetch(&mut self, now: Instant) -> bool {
         let Some(reports) = &mut self.polls.reports else { return false };
         let is_time = reports.due().is_some_and(|due| due <= now);

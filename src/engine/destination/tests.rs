@@ -103,7 +103,7 @@ fn f12_one_that_cannot_be_reached_is_probed_without_a_message() {
             (0, Send("A"), "2"),
             (0, Send("A"), "1"),
             (1, End("A", Unreachable), "at 2"),
-            (1, End("A", Unreachable), "at 2"), // began before the trip, so it is ignored
+            (1, End("A", Unreachable), "at 2"), // began before the breaker tripped, so it is ignored
             (2, Look, "probe"),
             (2, Probe, "wait"), // one at a time
             (3, Probed(Unreachable), "at 5"),
@@ -196,16 +196,16 @@ fn f21_unknown_outcomes_close_it_and_messages_go_alone_each_of_another_kind() {
             (1, End("A", Unknown), "2"),
             (1, End("A", Unknown), "3"),
             (1, End("B", Unknown), "at 61"),
-            (30, End("B", Unknown), "at 61"), // began before the trip, so the backoff stays
+            (30, End("B", Unknown), "at 61"), // began before the breaker tripped, so it adds no backoff
             (61, Look, "another kind"),
             (61, Send("C"), "wait"),
-            (62, End("C", Refused), "at 63"), // inconclusive
+            (62, End("C", Refused), "at 63"), // this outcome neither passes nor fails the trial
             (63, Send("C"), "wait"),
             (64, End("C", Unknown), "at 184"),
             (184, Send("A"), "wait"),
             (185, End("A", Unreachable), "at 186"),
             (186, Probe, "wait"),
-            (186, Probed(Well), "another kind"), // reachable, but the other breaker is still tripped
+            (186, Probed(Well), "another kind"), // the breaker for unknown outcomes is still tripped
             (186, Send("B"), "wait"),
             (187, End("B", Unknown), "at 427"),
         ],
@@ -273,7 +273,7 @@ fn f35_a_kind_that_always_fails_waits_alone() {
     end(&mut destination, "BAD", 0, 2, Unknown);
     assert_eq!(destination.kind_waits("BAD", at(2)), None);
     end(&mut destination, "BAD", 0, 3, Unknown);
-    // The other two began before the trip, so the backoff stays.
+    // The other two requests began before the breaker tripped, so the backoff does not grow.
     end(&mut destination, "BAD", 0, 4, Unknown);
     end(&mut destination, "BAD", 0, 5, Unknown);
     assert_eq!(destination.kind_waits("BAD", at(5)), Some(Duration::from_secs(58)));

@@ -1,4 +1,4 @@
-//! A vendor that refuses every request with status 503 is down, although it can be reached and its responses are clear.
+//! Treats a vendor that refuses every request with status 503 as down, although it is reachable and no outcome is unknown.
 
 use std::time::Instant;
 
@@ -16,7 +16,7 @@ impl Destination {
         is_unavailable && since.is_some()
     }
 
-    /// Spaces the requests out, because messages can fail over only while the destination has no free slot.
+    /// Pauses requests briefly, because messages can fail over only while their destination is not allowed to start a request.
     pub(crate) fn pause_while_unavailable(&mut self, now: Instant) {
         self.slow_down(
             SLOW_DOWN,

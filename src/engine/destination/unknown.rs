@@ -1,4 +1,4 @@
-//! The circuit breakers for unknown outcomes: one for the destination, and one for each kind of message that fails alone.
+//! The circuit breakers for unknown outcomes: one for the destination, and one for each message kind that fails while others succeed.
 
 use std::time::{Duration, Instant};
 
@@ -7,9 +7,9 @@ use super::breaker::{Backoff, BreakerState, CircuitBreaker};
 
 /// The backoff after unknown outcomes. It is long, because each trial may lose a message.
 const UNKNOWN: Backoff = (Duration::from_secs(60), Duration::from_secs(3_600));
-/// Consecutive unknown outcomes that trip a kind's own breaker, if other kinds succeed.
+/// A kind's own breaker trips after this many consecutive unknown outcomes, provided that another kind has succeeded meanwhile.
 const KIND_UNKNOWN_MAX: u32 = 3;
-/// Bounds memory if an application puts ids into its kinds.
+/// The most kinds to track. This bounds memory if an application makes every kind unique, for example by including an order id.
 const KINDS_MAX: usize = 100;
 
 #[derive(Clone, Debug)]
@@ -71,7 +71,7 @@ impl Destination {
             None => Kind::new(kind),
         };
         known.unknown_in_a_row += 1;
-        // A kind that has already tripped does not count against the destination.
+        // Once a kind's own breaker has tripped, its unknown outcomes no longer count towards the destination's breaker.
         if known.breaker.why_tripped().is_some() {
             known.breaker.fail(began, UNKNOWN, reason, now);
         } else {
@@ -84,7 +84,7 @@ impl Destination {
         self.kinds.push(known);
         if self.is_unclear() || self.unknown_in_a_row >= self.close_after_unknown {
             self.outcomes.fail(began, UNKNOWN, reason, now);
-            self.look_up_at(now); // settling these messages reopens the destination
+            self.look_up_at(now); // a lookup that finds these messages at the vendor can reopen the destination
         }
     }
 

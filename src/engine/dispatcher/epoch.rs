@@ -1,7 +1,7 @@
 //! An epoch is a period in which the wall clock has not jumped. It is stored, so that it survives a restart within one boot.
 //!
-//! A row inserted in this epoch got its deadline from the same clock. The time until that deadline is therefore right even if the clock is
-//! wrong, so the message need not wait for a trusted clock.
+//! If a row was inserted in this epoch, its deadline was computed from the clock as it is set now. The time until that deadline is
+//! therefore right even if the clock is wrong, so the message need not wait until the clock is trusted (synchronised, or long steady).
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +11,7 @@ use crate::base::clock::{self, JUMP_MS, Now};
 use crate::model::message::Class;
 use crate::store::inbox::{Turn, Waiting};
 
-/// A message with at most this lifetime would expire while waiting for a trusted clock, or soon after.
+/// A message whose lifetime is at most this long would expire before the clock becomes trusted, or soon afterwards.
 const SHORT_LIFE: Duration = clock::STEADY.saturating_add(Duration::from_secs(60));
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -22,7 +22,7 @@ pub(super) struct Epoch {
     since_ms: i64,
     /// The last inbox row from before the epoch.
     last_old_row: i64,
-    /// The epoch began with a clock jump or an implausible time, not with a first start.
+    /// Whether the epoch replaced an earlier one in the same boot, as after a clock jump, or began at a time before the program was built.
     is_suspect: bool,
     is_trusted: bool,
 }

@@ -34,7 +34,7 @@ pub enum Event {
     Fetched {
         /// Index of the destination.
         destination: usize,
-        /// Whether more reports may be waiting.
+        /// On success, whether more reports may be waiting.
         outcome: Result<bool, NoReports>,
     },
     /// A lookup has finished.

@@ -1,4 +1,5 @@
-//! Moves neutral messages to their route's fallback while their destination is down. `tests/model/failover.rs` checks the rules.
+//! Moves messages with a neutral payload to their route's fallback while their destination is down.
+//! `tests/model/failover.rs` checks the rules.
 //!
 //! A turn moves only as many messages as the fallback can start at once. The backlog therefore stays at its own destination, which sends it
 //! after recovering.
@@ -21,26 +22,28 @@ use crate::store::inbox::{self, Waiting, opt_outs};
 
 /// The most messages that one turn examines per `Direction`.
 const EXAMINED_MAX: usize = 256;
-/// Unmovable messages are examined again after this time, plus [`RESCAN_PER_SKIPPED`] per message, to bound the cost of a large backlog.
+/// Messages that could not be moved are examined again after this time, plus [`RESCAN_PER_SKIPPED`] for each of them. The extra time bounds
+/// the cost of a large backlog.
 const RESCAN_AFTER: Duration = Duration::from_secs(1);
 const RESCAN_PER_SKIPPED: Duration = Duration::from_millis(2);
 
-/// Holds no message state, so it needs no rollback after a failed commit.
+/// Moves messages between destinations. It holds no message state, so it needs no rollback after a failed commit.
 pub(super) struct Failover {
     directions: Vec<Direction>,
     demand: FailoverDemand,
 }
 
-/// The destinations that are down and have no movable message left in the inbox. Relays claim more for them from shared outboxes.
+/// The destinations that are down and have no movable message left in the inbox. Relays claim more of their messages from shared outboxes,
+/// so that the fallback has messages to send.
 #[derive(Clone, Default)]
 pub(crate) struct FailoverDemand(Arc<Mutex<Vec<DestinationName>>>);
 
-/// From a route's destination to its fallback, or back.
+/// One direction in which messages can move: from a route's destination to its fallback, or back.
 struct Direction {
     fallback: Fallback,
     from: usize,
     to: usize,
-    /// True from the fallback back to the route's destination. Only messages that have failed over move this way.
+    /// True if this direction leads from the fallback to the route's destination. Only messages that have failed over move this way.
     is_return: bool,
     /// For each urgency, the position of the last unmovable message. The next scan resumes after it.
     skipped: HashMap<i64, QueuePosition>,
@@ -99,8 +102,9 @@ impl Failover {
 }
 
 impl Planner<'_> {
-    /// Returns a `Postponed` outcome in place of one that would cost the message its chance at the other destination. Repeated 503 refusals
-    /// must not use up its attempts. An opt-out that the worker finds after a failover is left to the next claim.
+    /// Returns a `Postponed` outcome to replace one that could end the message before it can move to the route's other destination. There
+    /// are two cases: repeated 503 refusals, which must not use up its attempts, and an opt-out that the worker finds after a failover,
+    /// which may cover only the fallback. The next claim checks that opt-out again.
     pub(super) fn spare_for_failover(
         &self,
         destination: &mut Destination,
@@ -133,7 +137,7 @@ impl Planner<'_> {
         Ok(consent::judge_at(self.rules.policy.settings(), &opt_outs, message))
     }
 
-    /// Moves a message back to its own destination, unless it is opted out there too. Returns whether it has moved.
+    /// Moves a message back to its original destination, unless the recipient has opted out there too. Returns whether it was moved.
     pub(super) fn return_to_origin(&self, waiting: &Waiting) -> rusqlite::Result<bool> {
         let origin = origin(self.turn, &waiting.message.message_id)?;
         if let Some(origin) = origin.filter(|origin| *origin != waiting.message.destination)
@@ -146,7 +150,7 @@ impl Planner<'_> {
         Ok(false)
     }
 
-    /// The message as another destination would send it. `None` if it must not, or cannot, go there.
+    /// Renders the message for the destination `to`. Returns `None` if it must not be moved, or cannot be rendered for `to`.
     fn render_for(
         &self,
         waiting: &Waiting,
@@ -218,7 +222,7 @@ impl Direction {
                     Some(_) if !planner.requests.admits(turn, &waiting)? => {}
                     Some(rendered) => {
                         turn.fail_over(&waiting, to, &rendered)?;
-                        plan.more = true; // if the claim skips the message, no outcome will start the next turn
+                        plan.more = true; // start the next turn at once: if the message is SKIPPED, no request ends to trigger one
                         if !std::mem::replace(&mut self.has_moved, true) {
                             log::warn!(
                                 "{from} is down: neutral messages of the route {:?} go to {to}",
@@ -260,7 +264,7 @@ impl Direction {
         let own = if self.is_return { &to.name } else { &message.destination };
         let is_opted_out_there = planner.opt_out(&moved)?.is_some()
             || planner.opt_out(&Message { destination: own.clone(), ..moved })?.is_some();
-        // If the recipient has opted out at both destinations, move the message anyway, so that it is SKIPPED before the outage ends.
+        // If the recipient has opted out at both destinations, move the message anyway, so that it is SKIPPED now, not after the outage.
         Ok((!is_opted_out_there || planner.opt_out(message)?.is_some()).then_some(rendered))
     }
 }

@@ -1,9 +1,9 @@
-//! Wakes the readers of the event feed after a commit. While nobody waits, it costs the dispatcher one uncontended lock.
+//! Wakes the threads that wait for new result events after a commit. While none waits, this costs the dispatcher one uncontended lock.
 
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Caps each wait, because the rare delivery report for an unfinished message is committed without a signal.
+/// The longest single wait. It is needed because committing a delivery report for an unfinished message, which is rare, wakes nobody.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 /// Long polls may use half of the connections that an API listener accepts.
 const LONG_POLLS_MAX: usize = 16;

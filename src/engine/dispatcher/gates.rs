@@ -14,7 +14,7 @@ use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::recovery::adopt;
 use crate::store::inbox::{Waiting, opt_outs};
 
-/// The first gate that does not pass decides. `within_limits` counts the message, so it must stay last.
+/// The checks run in this order until one does not pass. `within_limits` counts the message against the limits, so it must stay last.
 const GATES: [Gate; 10] = [
     source_not_suspended,
     lease_is_valid,
@@ -28,7 +28,7 @@ const GATES: [Gate; 10] = [
     within_limits,
 ];
 
-/// Retry delay for a message whose shared outbox is not responding. A response ends it early.
+/// How long a message is postponed while its shared outbox is not responding. The wait ends early if the outbox responds.
 const NO_LEASE_DELAY_MS: i64 = 5_000;
 
 type Gate = fn(&Planner<'_>, &mut Candidate<'_>) -> rusqlite::Result<Decision>;
@@ -175,7 +175,7 @@ fn not_in_doubt(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlit
                 turn.stop_retries(id, Status::Pending, Some(&cause.to_string())).map(|()| Decision::Recorded)
             }
         },
-        // A release would have ended this doubt, so the message was requeued without one. Hold it again.
+        // `release` would have cleared this doubt, so the message returned to the queue some other way. Hold it again.
         Some(Cause::Restore | Cause::Unrecorded) => {
             turn.hold(&[id], adopt::MAY_BE_SENT).map(|()| Decision::Recorded)
         }
@@ -188,8 +188,8 @@ fn copy_is_still_needed(planner: &Planner<'_>, candidate: &mut Candidate<'_>) ->
     Ok(reason.map_or(Decision::Pass, |reason| Decision::End(Status::Cancelled, reason)))
 }
 
-/// Renders a message that was not rendered at ingest, such as one queued by an earlier release. This ensures that no template is sent
-/// unrendered and no advertising mark is overlooked.
+/// Renders a message that was not rendered at ingest, such as one queued by an earlier version of Onceward. Otherwise a template could be
+/// sent unrendered, or content that is marked as advertising could escape the rules for advertising.
 fn can_be_rendered(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
     let (settings, waiting) = (planner.rules.policy.settings(), &mut candidate.waiting);
     if !render::is_needed(settings, &waiting.message, waiting.message_type) {
@@ -225,7 +225,7 @@ fn policy_allows_it_now(planner: &Planner<'_>, candidate: &mut Candidate<'_>) ->
     Ok(
         match planner.judge(&candidate.waiting.message, candidate.destination, candidate.is_timed_by_arrival)
         {
-            // The worker cannot check this deadline against an untrusted wall clock.
+            // The worker cannot check this deadline against an untrusted wall clock, so convert it to monotonic time.
             Verdict::Go(Some(deadline_ms)) if candidate.is_timed_by_arrival => {
                 candidate.must_begin_before(
                     planner.mono + Duration::from_millis(deadline_ms.abs_diff(planner.now.ms)),

@@ -49,7 +49,7 @@ impl Housekeeping {
         if let Some(limiter) = &planner.limiter {
             planner.attempt("delete old counts of [limits]", |_| limiter.expire())?;
         }
-        // A restored or copied inbox may lack its messages' results, so none may expire.
+        // A restored or copied inbox may not know that a message was already sent, so nothing may expire until `adopt`.
         if planner.now.trusted && !is_copy {
             turn.expire(EXPIRED_MAX)?;
             planner.attempt("expire fallbacks", |turn| turn.expire_fallbacks(EXPIRED_MAX))?;
@@ -63,7 +63,7 @@ impl Housekeeping {
     }
 }
 
-/// Records the active failovers, and parks damaged rows that no claim would find.
+/// Records the active failovers, and parks rows that are so damaged that the query for due messages would never return them.
 pub(super) fn check_destinations(turn: &Turn<'_>, failover: &Failover, plan: &Plan) -> rusqlite::Result<()> {
     turn.show_failovers(&failover.active(&plan.destinations))?;
     plan.destinations.iter().filter(|_| plan.may_send).try_for_each(|one| turn.park_unreachable(&one.name))

@@ -56,7 +56,7 @@ pub enum Job {
     Probe,
     /// Fetches delivery reports.
     FetchReports,
-    /// Looks up a message at the vendor: its inbox row and message id.
+    /// Asks the vendor about a message. The fields are its inbox row and its message id.
     LookUp(i64, MessageId),
 }
 
@@ -91,7 +91,7 @@ pub struct Dispatcher {
     housekeeping: Housekeeping,
     limits: LimitSettings,
     state_dir: PathBuf,
-    /// False in a command that runs without workers.
+    /// Whether requests may be made. False when a command runs the dispatcher without workers.
     sends: bool,
     wakers: Wakers,
     stopping: bool,
@@ -103,7 +103,8 @@ pub struct Dispatcher {
 }
 
 impl Dispatcher {
-    /// Recovers the inbox: messages that were in flight at the last stop become ERROR. If `sends` is false, no requests are made.
+    /// Recovers the inbox: messages that were in flight at the last stop become ERROR, unless a report settles them. If `sends` is false,
+    /// no requests are made.
     pub fn start(
         mut inbox: Inbox,
         settings: &Settings,

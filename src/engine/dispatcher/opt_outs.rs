@@ -1,8 +1,8 @@
 //! Keeps the opt-out index in `inbox.db` up to date with `suppress` in `outbox.db`.
 //!
 //! A thread that needs a current index calls [`ToDispatcher::sync_opt_outs`]. That thread reads and parses the changes, and the dispatcher
-//! writes them in batches. If the change log does not continue from the index's cursor, one of the files was restored. The index and
-//! `suppress` then both become their union, and nothing is removed.
+//! writes them in batches. If the change log does not continue from the last entry that the index has applied (its cursor), one of the
+//! files was restored. The index and `suppress` then each receive the opt-outs that only the other has, and nothing is removed.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -36,7 +36,8 @@ pub(crate) enum SyncError {
 
 type Commit<'a> = &'a mut dyn FnMut(Update) -> Result<(), WriteError>;
 
-/// Shared by all threads of an agent. The running dispatcher must not wait for `state`, whose holder may be waiting for a commit.
+/// Syncs the index on behalf of any thread of the agent.
+/// The running dispatcher must not wait for the lock on `state`, because the thread that holds it may be waiting for a commit.
 pub(crate) struct OptOutSync {
     pub(crate) region: Region,
     list: Arc<OptOutList>,
@@ -48,7 +49,7 @@ pub(crate) struct OptOutSync {
 #[derive(Default)]
 struct State {
     readers: Option<Readers>,
-    /// The cursor after the last sync, if that succeeded.
+    /// The index's position in the change log after the last sync. `None` if that sync failed, or none has run.
     synced: Option<LogPosition>,
 }
 
@@ -63,7 +64,8 @@ impl ToDispatcher {
         self.opt_outs.sync(&mut |update| self.write(move |turn| turn.update_opt_outs(&update)))
     }
 
-    /// Returns the recipient's current opt-outs, or an empty list if the log is still at `cleared_at`, where the claim checked them.
+    /// Returns the recipient's current opt-outs. `cleared_at` is the log position at which the claim found that none blocks the message. If
+    /// the log is still at that position, returns an empty list.
     pub(crate) fn recheck_opt_outs(
         &self,
         message: &Message,
@@ -73,7 +75,8 @@ impl ToDispatcher {
         if cleared_at == Some(sync.list.head()?.position) {
             return Ok(Vec::new());
         }
-        // Keep the lock while reading the index. Otherwise another sync could have applied only the DELETE of a DELETE and INSERT pair.
+        // Keep the lock while reading the index. Otherwise another sync could be halfway through replacing an opt-out, with the DELETE
+        // applied but not yet the INSERT.
         let mut state = lock(&sync.state);
         sync.sync_locked(&mut state, &mut |update| self.write(move |turn| turn.update_opt_outs(&update)))?;
         Ok(index::of_recipient(&sync.readers(&mut state)?.inbox, message, sync.region)?)
@@ -81,7 +84,7 @@ impl ToDispatcher {
 }
 
 impl OptOutSync {
-    /// Runs the first sync, before the dispatcher takes over `inbox`. After a failure, the next sync retries.
+    /// Runs the first sync, before the dispatcher owns `inbox`. A failure is only logged, because the next sync tries again.
     pub(super) fn start(list: Arc<OptOutList>, inbox: &mut Inbox, region: Region) -> Self {
         let sync = Self {
             region,
@@ -107,7 +110,8 @@ impl OptOutSync {
         if let Ok(mut state) = self.state.try_lock() {
             *state = State::default();
         }
-        // Open and close a writable connection to remove the WAL. A leftover WAL would corrupt a backup that is copied over the file.
+        // Open and close a writable connection, so that SQLite removes the WAL. A leftover WAL would corrupt a backup that is later
+        // copied over the database file.
         if self.list.check_place().is_ok() {
             let _ = OUTBOX.open(self.path(), Use::Application);
         }
@@ -163,13 +167,13 @@ impl OptOutSync {
         let regions = self.remember_regions(readers, commit)?;
         state.synced = Some(match head.has_log {
             true => self.follow_log(readers, &regions, commit)?,
-            // `outbox.db` is locked and has no log yet. Add its opt-outs to the index now; a later sync merges the other way.
+            // A lock kept the log from being installed. Index the opt-outs now; a later sync adds any that `outbox.db` lacks.
             false => index_all(&readers.outbox, head.position, &regions, commit)?,
         });
         Ok(())
     }
 
-    /// Migrates `outbox.db` or repairs its triggers, without waiting for a lock.
+    /// Installs the change log by migrating `outbox.db` or repairing its triggers. Fails at once if the file is locked.
     fn install_log(&self) -> Result<(), DbError> {
         let mut outbox = OUTBOX.open(self.path(), Use::Application)?;
         let mut install = || {
@@ -181,7 +185,8 @@ impl OptOutSync {
         install().map_err(|error| DbError::new(self.path(), error))
     }
 
-    /// Records the regions for parsing phone numbers in both databases, so that either can rebuild the index. Returns all the regions.
+    /// Records in both databases which regions were used to parse phone numbers, so that the index can be rebuilt from either.
+    /// Returns all of these regions.
     fn remember_regions(&self, readers: &Readers, commit: Commit<'_>) -> Result<Vec<Region>, SyncError> {
         let all = search::regions(&readers.outbox, Some(&readers.inbox), self.region)?;
         let lacks_some =
@@ -191,7 +196,7 @@ impl OptOutSync {
         }
         if lacks_some(rows::regions(&readers.outbox)?) {
             match rows::remember_regions(&OUTBOX.open(self.path(), Use::Own)?, &all) {
-                Err(error) if db::is_busy(&error) => {} // retried at the next change
+                Err(error) if db::is_busy(&error) => {} // retried when the opt-outs next change
                 result => result?,
             }
         }
@@ -218,7 +223,7 @@ impl OptOutSync {
         }
     }
 
-    /// Makes both `suppress` and the index their union. Returns a log position that precedes any change made during the merge.
+    /// Gives `suppress` and the index the opt-outs that only the other has. Returns the log position from before the merge.
     fn merge(
         &self,
         readers: &Readers,

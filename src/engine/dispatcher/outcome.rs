@@ -16,7 +16,7 @@ const POSTPONED_MS: i64 = 1_000;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Unknown {
     Error,
-    /// The vendor deduplicates requests.
+    /// Retry the message, which is safe because the vendor deduplicates requests.
     Retry,
     /// Like `Retry`, but uses up no attempt, because the destination's breaker has tripped.
     FreeRetry,
@@ -55,7 +55,8 @@ pub(super) fn next_status(
     }
 }
 
-/// Fits the retry of a message in doubt into its idempotency window. Returns ERROR if no retry is safe or the vendor refused.
+/// Schedules the retry of a message in doubt within its idempotency window, the time for which the vendor deduplicates the request. Returns
+/// ERROR if no retry is safe, or if the vendor refused the latest request.
 pub(super) fn within_window(
     retry: NextStatus,
     outcome: &Outcome,

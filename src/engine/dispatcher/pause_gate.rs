@@ -1,20 +1,20 @@
-//! After a start or a freeze of the process, blocks sending until the relays have checked the shared outboxes for `pause --all-servers`.
-//! Messages from local outboxes need no lease, so nothing else would stop them. The wait is bounded, because those messages must be sent
-//! even while the shared database is down.
+//! Blocks sending after the process starts or resumes from a freeze, until the relays have checked the shared outboxes for
+//! `pause --all-servers`. Messages from local outboxes need no lease, so nothing else would stop them. The wait is bounded, because those
+//! messages must be sent even while the shared database is down.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Equals the time for which `pause --all-servers` waits for confirmations.
+/// How long a read of the pauses counts as recent. `pause --all-servers` waits equally long for the agents to confirm.
 const READ_VALID_FOR: Duration = Duration::from_secs(2);
-/// Enough for a relay to notice a broken connection and to retry.
+/// The longest time for which sending is blocked. It is enough for a relay to notice a broken connection and to retry.
 const WAIT_MAX: Duration = Duration::from_secs(3);
 /// A longer gap between turns counts as a freeze. Normally there is a turn every second.
 const FROZEN_AFTER: Duration = Duration::from_secs(3);
 pub(super) const RECHECK: Duration = Duration::from_millis(50);
 
-/// For each source, when its relay began the last complete read of the pauses.
+/// For each source, the time at which its relay began its last complete read of the pauses in the shared outbox.
 #[derive(Clone, Default)]
 pub(crate) struct PauseReads(Arc<Mutex<HashMap<String, Instant>>>);
 
@@ -31,7 +31,7 @@ impl PauseReads {
 }
 
 pub(super) struct PauseGate {
-    /// For each shared source, when to stop waiting for a read. `None` while its last read is recent.
+    /// For each shared source, when to stop waiting for its relay to read the pauses. `None` while the last read is recent.
     deadlines: Vec<(String, Option<Instant>)>,
     last_turn: Instant,
     was_late: bool,

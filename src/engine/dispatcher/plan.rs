@@ -21,7 +21,7 @@ use crate::store::inbox::{DestinationState, Turn, Waiting};
 
 /// The most messages that a turn checks per destination, including those that it postpones.
 const CHECKED_MAX: usize = 256;
-/// A turn that takes longer is followed by the next one at once.
+/// If a turn takes longer than this, the next turn starts at once.
 const SLOW_TURN: Duration = Duration::from_millis(5);
 
 /// The dispatcher's state after the commit, and the jobs to assign then.
@@ -44,7 +44,7 @@ pub(super) struct Claim {
     /// The request must start before this time: the earliest of the lease's end, the idempotency window's end and, if
     /// `is_timed_by_arrival`, the message's deadline.
     pub(super) begin_before: Option<Instant>,
-    /// Sent although the clock is not trusted: see [`Epoch::vouches_for`].
+    /// Whether the message is sent although the clock is not trusted, because [`Epoch::vouches_for`] allows it.
     pub(super) is_timed_by_arrival: bool,
     /// The cursor of the opt-out index at the time of the claim.
     pub(super) cleared_at: Option<LogPosition>,
@@ -212,7 +212,8 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// Runs a write that will be repeated later anyway. An error is only reported, unless it concerns the whole database.
+    /// Runs a write that a later turn will repeat anyway. An error fails the turn only if it concerns the whole database.
+    /// Any other error is only reported.
     pub(super) fn attempt<T>(
         &self,
         what: &str,

@@ -1,5 +1,6 @@
-//! Blocks a scheduled message until its source's cancel and reschedule requests have been read after its due time, so that a request
-//! committed before that time always wins. Relays report their reads here, and the dispatcher checks before each claim.
+//! Blocks a scheduled message until its relay has read the requests to cancel or reschedule, in a read that began once the message was due.
+//! A request that was committed before the due time therefore always takes effect. Relays report their reads here, and the dispatcher
+//! checks them before each claim.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -9,9 +10,9 @@ use crate::base::clock;
 use crate::store::inbox::{Turn, Waiting};
 use crate::store::outbox::waker::Waker;
 
-/// An older read lets no scheduled message pass, because the relay may be stuck.
+/// If the last read of the requests is older than this, no scheduled message may be claimed, because the relay may be stuck.
 const READ_VALID_FOR: Duration = Duration::from_secs(5);
-/// At the start, a locked outbox delays unscheduled messages by about this many milliseconds.
+/// How long the agent waits at startup for each relay's first read. A locked outbox delays unscheduled messages by about this long.
 const START_TIMEOUT_MS: u32 = 1_000;
 
 #[derive(Clone, Default)]
@@ -28,7 +29,7 @@ struct SourceGate {
 /// What a relay knows about the requests in its outbox.
 #[derive(Clone, Copy)]
 pub(crate) enum RequestProgress {
-    /// The relay is applying requests from before the start. Even unscheduled messages wait, if their row is at most `last_row`.
+    /// The relay is applying requests made before the agent started. Even unscheduled messages wait, if their row id is at most `last_row`.
     CatchingUp {
         last_row: i64,
     },
@@ -53,7 +54,7 @@ impl RequestGate {
         self.with(source, |gate| gate.progress = Some(progress));
     }
 
-    /// Runs `unblock` if messages were blocked since it last succeeded.
+    /// Runs `unblock` if any message of `source` has been blocked since the last successful run of `unblock`.
     pub(crate) fn unblock_with<E>(
         &self,
         source: &str,
@@ -106,7 +107,7 @@ impl SourceGate {
             (_, None) => true,
             (Some(RequestProgress::Read { wall_ms, mono }), Some(due_ms)) => {
                 let age = clock::mono().saturating_duration_since(mono);
-                // The two estimates of the read's time differ if the clock was set since then. Use the earlier one.
+                // Estimate the read's time in two ways: as recorded, and from its age. They differ if the clock was set. Use the earlier.
                 age < READ_VALID_FOR && due_ms <= wall_ms.min(clock::wall_ms() - clock::ms(age))
             }
             (_, Some(_)) => false,

@@ -10,7 +10,7 @@ use crate::policy::route;
 use crate::store::inbox::doubt::{Grounds, objection};
 use crate::store::inbox::{Signal, Waiting};
 
-/// Messages in doubt that one turn examines for one destination.
+/// The most messages in doubt that one search examines to find the next one to look up.
 const COMPARED_MAX: usize = 256;
 
 impl Planner<'_> {

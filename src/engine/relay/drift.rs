@@ -20,10 +20,10 @@ const REFRESH: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub(super) struct DriftState {
     is_suspended: bool,
-    /// A suspension has cleared `Link::taken`, so a shared outbox must be reconciled again.
+    /// Set when suspending the source has discarded the claims in `Link::taken`. A shared outbox must then be reconciled again.
     pub(super) has_dropped_claims: bool,
     next_refresh: Option<Instant>,
-    /// The warning about drift that does not stop sending.
+    /// A warning to show while the outbox has schema drift of a type that does not stop sending.
     pub(super) notice: Option<String>,
 }
 
@@ -41,7 +41,7 @@ impl Link {
             let source = self.source.name.clone();
             self.write(move |turn| turn.suspend_source(&source))?;
             self.drift.is_suspended = true;
-            // A repair can change row ids and keys. Rows that are still PUBLISHING are ingested again.
+            // Forget the ingested rows, because a repair can change their ids and keys. Rows that are still PUBLISHING are ingested again.
             self.taken.clear();
             self.drift.has_dropped_claims = true;
         }
@@ -74,7 +74,7 @@ impl Link {
         Ok(())
     }
 
-    /// Holds the messages whose rows are gone or differ. New content is ingested as a second held message.
+    /// Holds each message whose outbox row was deleted or changed. If the content changed, the new content becomes a second HELD message.
     fn hold_changed(&mut self, records: &[Record]) -> Result<(), String> {
         let keys: Vec<&str> = records.iter().map(|record| record.message.dedup_key.as_str()).collect();
         let keys: Vec<&str> =
@@ -87,7 +87,7 @@ impl Link {
         for record @ Record { id, message, .. } in records.iter().filter(|record| !record.wiped) {
             let former = former_options(&self.inbox, *id).map_err(inbox_failed)?;
             match row_of(&message.dedup_key) {
-                // A copy has no row of its own, and its original's finished row may be deleted at any time.
+                // A copy from `resend` has no outbox row, and its original's row is finished, so the application may have deleted it.
                 None if record.is_copy() => {}
                 None if original_key(&message.dedup_key).and_then(row_of).is_some() => {}
                 None => held.push((*id, "its row was deleted")),
@@ -116,12 +116,13 @@ impl Link {
 }
 
 fn original_key(key: &str) -> Option<&str> {
-    // Only a fingerprint suffix counts. A key conflict in PostgreSQL has a different suffix, and a row of its own.
+    // Strip only a suffix that is a content fingerprint. A key conflict in PostgreSQL has another suffix, and its own outbox row.
     let conflict = key.rsplit_once('#').filter(|(_, suffix)| fingerprint::of_wiped("", suffix).is_some());
     conflict.map(|(original, _)| original)
 }
 
-/// Whether the row's time, destination, expiry and class match the queued message. Earlier times and destinations (`known`) also match.
+/// Whether the row's time, destination, expiry and class match the queued message. The message's former times and destinations, which are
+/// in `known`, also count as a match.
 fn has_same_options(row: &Message, queued: &Message, mut known: Vec<Options>) -> bool {
     known.push(Options { not_before_ms: queued.not_before_ms, destination: queued.destination.to_string() });
     let is_row_immediate = row.not_before_ms <= row.created_at_ms;

@@ -31,7 +31,7 @@ impl Updates {
 
 impl Link {
     pub(super) fn can_claim(&self, look: &Look) -> bool {
-        // Ingested rows count as waiting until they are marked PUBLISHED.
+        // `look.waiting` includes the rows that are ingested but not yet marked PUBLISHED.
         look.waiting as usize > self.taken.len() && !disk::is_low(&self.context.state_dir)
     }
 
@@ -93,7 +93,7 @@ impl Link {
 
     pub(super) fn wait_for_changes(&mut self, last_change: i64) -> Duration {
         let now = clock::mono();
-        // A different cursor means that the outbox was replaced by an older copy.
+        // If the outbox's cursor is not the one that this relay wrote, the outbox was replaced by an older copy. Write back at once.
         let Some((_, since)) = self.up_to_date.filter(|(last, _)| *last == last_change) else {
             return Duration::ZERO;
         };
@@ -121,7 +121,7 @@ impl Link {
         Ok(())
     }
 
-    /// Ingests rows. The next exchange marks them PUBLISHED; after a failure, they are ingested again.
+    /// Ingests rows. The next exchange marks them PUBLISHED; if it fails to, they are ingested again.
     pub(super) fn hand_over(
         &mut self,
         mut rows: Vec<Row>,

@@ -23,7 +23,7 @@ pub struct Intake {
     pub vendors: Vec<(String, Arc<dyn Vendor>)>,
     /// The sending rules.
     pub policy: Arc<Policy>,
-    /// Never read by the engine. Kept for callers of earlier releases.
+    /// Never read by the engine. Kept for code that was written against earlier releases.
     pub opt_outs: Arc<OptOutList>,
 }
 
@@ -45,7 +45,7 @@ impl Intake {
                 (InitialStatus::Park(reason), None)
             });
         let initial = match (row.place, initial) {
-            // Hold it here, because the inbox sees no conflict if the application deleted the first row before it was ingested.
+            // Hold the key conflict here. The inbox cannot detect it if the application deleted the original row before ingestion.
             (Place::Conflict(_), InitialStatus::Wait) => InitialStatus::Hold(
                 ReasonCode::OtherContent.with("its dedup_key was used before, with other content"),
             ),
@@ -87,8 +87,8 @@ impl Intake {
         }
     }
 
-    /// Parks or skips a message that cannot be rendered. Its channels are unknown and SKIPPED is final, so only opt-outs of all channels
-    /// count here. The claim checks the others if the message is released.
+    /// Parks or skips a message that cannot be rendered. It is not known which channels the message would use, and SKIPPED is final, so
+    /// only opt-outs that cover all channels count here. If the message is released, the claim checks the other opt-outs.
     fn status_of_invalid(&self, message: &Message, unfit: Unfit, opt_outs: &[OptOut]) -> InitialStatus {
         let certain: Vec<OptOut> =
             opt_outs.iter().filter(|opt_out| opt_out.covers_all_channels()).cloned().collect();

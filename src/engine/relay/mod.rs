@@ -27,9 +27,9 @@ use crate::store::inbox::{SourceKind, Turn};
 use crate::store::outbox::waker::Waker;
 use crate::store::outbox::{Outbox, Source, Taken};
 
-/// Maximum rows or status changes per exchange. With fewer, ingestion falls behind 64 workers.
+/// The most rows or status changes per exchange. With a smaller batch, ingestion cannot keep up with 64 workers.
 const BATCH: u32 = 256;
-/// Status changes wait this long for new rows, to share one commit with them.
+/// How long the relay delays writing statuses back, so that the same commit can also claim any new rows.
 const CHANGES_WAIT: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_secs(1);
 
@@ -66,7 +66,7 @@ struct Link {
     /// A warning for `onceward status` that does not stop the source.
     notice: Option<String>,
     changes_wait_since: Option<Instant>,
-    /// The number of the last change written back, and the time when it was known to be the latest. `None` if more may be pending.
+    /// The last change number written back, and when the relay found that no later change was pending. `None` if more may be pending.
     up_to_date: Option<(i64, Instant)>,
     reported: Option<(SourceCondition, Option<String>)>,
     /// False if writing `reported` to the inbox failed and must be retried.
@@ -143,7 +143,7 @@ impl Relay {
 }
 
 impl Link {
-    /// Backs off after a failure, even if applications commit meanwhile.
+    /// Waits for [`RETRY`] after a failure. A stop ends the wait early, but an application's commit does not.
     fn pause(&mut self) {
         let end = clock::mono() + RETRY;
         while !self.waker.is_stopped() && clock::mono() < end {

@@ -31,7 +31,8 @@ impl From<LookError> for String {
 }
 
 impl Link {
-    /// Polls the outbox and, if `may_answer` agrees, answers its requests. After a failure, the source's scheduled messages wait.
+    /// Polls the outbox and, if `may_answer` returns true, answers its requests to cancel or reschedule. If this fails, the source's
+    /// scheduled messages are blocked until the requests can be read.
     pub(super) fn look_and_answer(
         &mut self,
         may_answer: impl FnOnce(&mut Self, &Look) -> bool,

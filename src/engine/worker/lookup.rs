@@ -10,7 +10,7 @@ use crate::model::reports::{LookedUp, LookupQuery};
 
 impl Fetcher {
     /// Looks up the message by its id and, if that does not settle it, by the ids of its originals and copies. If a `lookup` rule in the
-    /// settings gave a verdict on the message's own id, returns the verdict for the caller to apply.
+    /// settings matched the vendor's answer for the message's own id, returns that result for the caller to apply.
     pub(crate) fn look_up(
         &self,
         queries: &dyn Queries,

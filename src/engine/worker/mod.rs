@@ -33,14 +33,14 @@ pub struct Worker {
     pub dispatcher: ToDispatcher,
     /// The rules for the final check.
     pub policy: Arc<Policy>,
-    /// Never read by the engine. Kept for callers of earlier releases.
+    /// Never read by the engine. Kept for code that was written against earlier releases.
     pub opt_outs: Arc<OptOutList>,
     /// Runs polls and lookups.
     pub reports: Arc<Fetcher>,
 }
 
 impl Worker {
-    /// Works until the dispatcher has no more jobs.
+    /// Runs jobs until the dispatcher closes the job queue.
     pub fn run(self) {
         while let Some(job) = channel::receive(&self.jobs) {
             self.work(job);

@@ -1,5 +1,5 @@
-//! Polls a vendor account: its reports, its balance and its opt-out list. Everything is stored before a cursor moves past it or a
-//! receipt is confirmed.
+//! Polls a vendor account for its reports, its balance and its opt-out list. Each page is stored before the agent advances its position in
+//! the vendor's list, or acknowledges the page to the vendor.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -84,7 +84,7 @@ impl Fetcher {
         }
     }
 
-    /// Runs each poll that is due, for one page. Returns true if there may be more to fetch.
+    /// Fetches one page for each poll that is due. Returns true if there may be more to fetch.
     pub(super) fn fetch(&self, queries: &dyn Queries, dispatcher: &ToDispatcher) -> Result<bool, NoReports> {
         let (can, mut timers) =
             (&self.capabilities, self.timers.lock().unwrap_or_else(PoisonError::into_inner));

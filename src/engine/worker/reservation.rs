@@ -9,12 +9,12 @@ use crate::adapters::{NoReports, ReportSource};
 use crate::model::fingerprint;
 use crate::store::outbox::shared::ReportExchange;
 
-/// The sockets that this process holds for an account. Workers and `settle` lock it while they poll.
+/// The sockets that reserve an account for this process. Workers and `settle` hold the mutex while they poll.
 type Reservation = Arc<Mutex<Vec<UnixDatagram>>>;
 
 /// Reserves the account by binding an abstract socket named after it, so that no other agent on this machine takes our reports. The system
-/// frees the socket when the process ends. A second socket is named after the shared outboxes too. An agent that finds that one taken may
-/// still poll, because both agents pass their reports on through those outboxes.
+/// frees the socket when the process ends. A second socket is named after both the account and this agent's shared outboxes. If that name
+/// is taken, its owner uses the same outboxes, so both agents may poll: they share their reports through those outboxes.
 pub(super) fn reserve(
     source: &dyn ReportSource,
     exchange: &ReportExchange,

@@ -40,7 +40,7 @@ type Id = Option<(u64, u64)>;
 fn parse(list: &str, file: Id, shm: Id) -> Vec<(u32, &'static str)> {
     let mut holders = Vec::new();
     for line in list.lines() {
-        // `1: POSIX  ADVISORY  WRITE 1234 08:01:5678 120 120`. A blocked process has `->` after the number.
+        // A line looks like `1: POSIX  ADVISORY  WRITE 1234 08:01:5678 120 120`. If the process is still waiting, `->` follows the `1:`.
         let words: Vec<&str> = line.split_whitespace().collect();
         let &[_, _, _, kind, pid, id, from, to] = words.as_slice() else { continue };
         let (Ok(pid), Some(id), Ok(from)) = (pid.parse(), file_id(id), from.parse::<u64>()) else { continue };

@@ -31,7 +31,7 @@ pub(crate) const INBOX: Store = Store {
 /// `outbox.db`, and the same tables in an application's file. The relay must keep working with every version.
 pub(crate) const OUTBOX: Store = Store {
     meta_table: "outbox_meta",
-    // Frameworks recreate tables from a schema dump without their rows, and 0.1.0 served such files.
+    // A framework may recreate the tables from a schema dump, without the row that holds the version. Release 0.1.0 accepts such files.
     unmarked_version: Some(1),
     migrations: Migrations(&[
         include_str!("migrations/outbox/0002_conflict_index.sql"),
@@ -53,8 +53,8 @@ pub(crate) const SUPPRESS_LOG: &str = include_str!("migrations/outbox/0003_suppr
 /// tolerates the same drift as in version 1.
 pub(crate) const INHERITED_DRIFT: &str = "inherited_drift";
 
-/// The shared outbox. The relay must keep working with every version. Agents since 0.2.0 stop at a version that they do not know, so
-/// each migration of a later release begins with `PERFORM onceward.require_agents('RELEASE')`.
+/// The migrations of the shared outbox. The relay must keep working with every version. Agents of release 0.2.0 or later stop at a version
+/// that they do not know, so each migration of a later release begins with `PERFORM onceward.require_agents('RELEASE')`.
 pub(crate) const POSTGRES: Migrations = Migrations(&[
     include_str!("migrations/postgres/0002_schema_version.sql"),
     include_str!("migrations/postgres/0003_requests.sql"),
@@ -131,7 +131,7 @@ impl Store {
         }
     }
 
-    /// Marks a salvaged file as having the latest format, unless it has a stored version.
+    /// Stores the latest format version in a file that was recovered from a damaged database, unless the file already has a version.
     pub(crate) fn assume_latest(&self, connection: &Connection) -> rusqlite::Result<()> {
         let sql = format!("INSERT OR IGNORE INTO {} (key, value) VALUES ('schema', ?1)", self.meta_table);
         connection.execute(&sql, [self.migrations.latest()]).map(drop)
@@ -140,7 +140,7 @@ impl Store {
     /// The SQL that migrates from `version` to the latest version. If run on a newer file, it does not lower the stored version.
     pub(crate) fn statements(&self, version: u32, has_opt_outs: bool) -> String {
         let mut statements = self.statements_between(version, self.migrations.latest(), has_opt_outs);
-        // Only `outbox.db` has opt-outs. It is migrated automatically and without a repair, so record whether it has lost triggers.
+        // Only `outbox.db` has opt-outs. The agent migrates that file without repairing it, so record whether it has lost triggers.
         if has_opt_outs && version == 1 {
             statements += &format!(
                 "INSERT OR IGNORE INTO outbox_meta (key, value) SELECT '{INHERITED_DRIFT}', 1 WHERE 4 > (SELECT count(*) FROM sqlite_schema\n  \
@@ -174,7 +174,7 @@ impl Store {
             let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
             // Another process may have migrated the file before we had the lock.
             let version = self.version(&tx)?;
-            // An application may have a table of its own named `suppress`.
+            // Recognise `outbox.db` by this key, not by its table `suppress`: an application may have its own table of that name.
             let has_opt_outs = tx
                 .prepare(&format!("SELECT 1 FROM {} WHERE key = 'opt_outs'", self.meta_table))?
                 .exists([])?;

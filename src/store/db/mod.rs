@@ -1,6 +1,6 @@
 //! Opens SQLite files and classifies their errors.
 //!
-//! Only SQLite may open a database file. Closing another descriptor would release SQLite's locks, allowing two writers at once.
+//! Only SQLite may open a database file. Closing any other descriptor of that file would release SQLite's locks, allowing two writers.
 
 pub mod holder;
 mod lossy;
@@ -49,7 +49,7 @@ pub enum DbError {
     Locked {
         /// The file.
         path: PathBuf,
-        /// `; held by pid 12 [sqlite3]`, if known.
+        /// A suffix for the error message, such as `; held by pid 12 [sqlite3]`. Empty if the process is unknown.
         holder: String,
     },
     /// The file is damaged, has an unsupported version, or is not an Onceward database.
@@ -91,7 +91,7 @@ impl DbError {
         }
     }
 
-    /// This error as the status reason of a source.
+    /// Formats this error as the reason (`CODE: detail`) that `onceward status` shows for a source.
     pub(crate) fn source_reason(&self) -> String {
         let code = match self {
             Self::Missing(_) => ReasonCode::SourceMissing,
@@ -191,7 +191,7 @@ pub fn create(path: &Path, schema: &str) -> Result<Connection, DbError> {
 fn prepare(connection: Connection, purpose: Use) -> rusqlite::Result<Connection> {
     connection.busy_timeout(BUSY_TIMEOUT)?;
     connection.set_prepared_statement_cache_capacity(192);
-    // Otherwise SQLite replans some statements whenever their bound values change.
+    // Enable the query planner stability guarantee. Without it, SQLite plans some statements again whenever their bound values change.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
     connection
         .execute_batch("PRAGMA temp_store = MEMORY; PRAGMA mmap_size = 0; PRAGMA cache_size = -2000; PRAGMA secure_delete = ON")?;

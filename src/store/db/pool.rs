@@ -12,13 +12,13 @@ use scheduled_thread_pool::ScheduledThreadPool;
 use super::{DbError, FilePlace, Use};
 
 const IDLE_CONNECTIONS_MAX: u32 = 4;
-/// Far more than the server has threads. A thread may hold several readers, so waiting for a free one could deadlock.
+/// The most connections, far more than the server has threads. A thread may hold several, so waiting for a free one could deadlock.
 const SIZE_MAX: u32 = 1_024;
 
 /// Read-only connections to one file.
 pub struct Pool {
     path: PathBuf,
-    /// The file as it was at the first [`Self::get`], and the connections to it.
+    /// The file's identity (device and inode) at the first [`Self::get`], and the connections to that file.
     opened: OnceLock<(FilePlace, r2d2::Pool<Manager>)>,
 }
 
@@ -82,7 +82,7 @@ impl Pool {
         Ok(Reader(readers, slot))
     }
 
-    /// An idle connection, which still reads the original file after a replacement.
+    /// Returns an idle connection, if there is one. It reads the original file even if another file has replaced it at that path.
     pub(crate) fn idle(&self) -> Option<Reader<'_>> {
         let (_, readers) = self.opened.get()?;
         readers.try_get().filter(|slot| slot.is_some()).map(|slot| Reader(readers, slot))

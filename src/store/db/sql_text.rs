@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-/// A word or quoted identifier in lower case and without quotes, a string literal as written, or a punctuation mark.
+/// One token: a word or identifier (in lower case, without its quotes), a string literal as written, or a punctuation mark.
 #[derive(Clone, Debug)]
 pub(crate) struct Token {
     pub(crate) text: String,

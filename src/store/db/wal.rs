@@ -1,7 +1,7 @@
 //! Makes all visible commits of a database durable, after a sync that may have failed. This does not wait for readers.
 //!
 //! When a sync fails, Linux keeps the data in its cache but marks it clean, so later syncs succeed without writing it. The WAL then
-//! has a hole on disk, and a power cut discards every commit behind the hole. Writing the same bytes again marks them dirty.
+//! has a hole on disk, and a power cut discards every commit after the hole. This module writes the same bytes again to mark them dirty.
 //!
 //! This module then makes SQLite rebuild the wal-index. (After a crash, SQLite does so by itself only if no other process has the database
 //! open.) The rebuild has two effects:
@@ -55,7 +55,7 @@ pub(crate) fn try_make_durable(connection: &mut Connection) -> Result<(), Rewrit
 pub(crate) fn make_durable(connection: &mut Connection) -> Result<(), RewriteError> {
     let result = rewrite(connection);
     match result {
-        // Frees disk space unless a reader uses the WAL. A failure loses nothing, because the WAL is durable.
+        // Truncating frees disk space, unless a reader uses the WAL. A failure loses nothing, because the WAL is durable.
         Ok(()) => drop(super::try_truncate_wal(connection)),
         // A checkpoint would copy the damaged frames into the database without verifying them.
         Err(RewriteError::Damaged) => super::skip_checkpoint_on_close(connection),
@@ -69,7 +69,7 @@ fn rewrite(connection: &mut Connection) -> Result<(), RewriteError> {
     let last_commit = wal.last_commit();
     let mut has_last_commit = last_commit.frame == 0;
     let Some(header) = Header::read(&wal)? else {
-        // The next commit writes and syncs a new header.
+        // The WAL has no valid header. That is harmless if it should have no commits, because the next commit writes and syncs a new one.
         return if has_last_commit { Ok(()) } else { Err(RewriteError::Damaged) };
     };
     wal.write_at(&header.0, 0)?;

@@ -14,7 +14,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 const NOT_RECONCILED: &str = "the database is unreachable, or the agents are still reconciling with it";
 
 impl Membership {
-    /// Hands back unsent messages after the last round. The next start completes whatever fails here.
+    /// Hands back unsent messages after the last round. If that fails, the agent deals with them when it next starts.
     pub(in crate::engine::relay) fn leave(&mut self, link: &mut Link) {
         if let Err(error) = self.hand_back(link) {
             let (source, error) = (&link.source.name, reason::detail(&error));

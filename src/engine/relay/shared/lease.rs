@@ -29,7 +29,7 @@ pub(super) enum Next {
     Reconcile {
         agents: u32,
     },
-    /// Other agents have to reconcile, or an operator has to act.
+    /// The relay must wait until other agents have reconciled, or an operator has acted.
     Wait,
 }
 
@@ -62,7 +62,7 @@ impl Lease {
             if *self != Self::Unreconciled {
                 self.revoke(link, agents)?;
             }
-            // A hold or cancellation has to reach the outbox before the other agents may claim again.
+            // Write back pending changes even without a lease: the outbox must show a hold or cancellation before other agents claim again.
             let changes = inbox::changed_after(&link.inbox, &link.source.name, look.last_change, 1)
                 .map_err(inbox_failed)?;
             return Ok(if changes.is_empty() { Next::Wait } else { Next::Reconcile { agents } });

@@ -23,24 +23,25 @@ use crate::store::db::DbError;
 use crate::store::outbox::shared::{Session, SharedStore};
 use crate::store::outbox::{Look, Row};
 
-/// Poll interval while the prefetch buffer is full.
+/// The poll interval while this agent has already claimed enough messages for every destination (see `prefetch.rs`).
 const REFILL: Duration = Duration::from_millis(10);
 /// Poll interval for pauses, reports and new local opt-outs.
 const FOLLOW_EVERY: Duration = Duration::from_millis(400);
-/// Time for the other agents to notice a new one, and to reduce their share of the rate limits.
+/// How long this agent waits after reconciling, so that the other agents notice it and reduce their share of the rate limits.
 const NOTICE: Duration = Duration::from_millis(600);
 
 #[derive(Default)]
 pub(super) struct Membership {
     lease: Lease,
-    /// The number of running agents at the last complete round. `None` if this agent was unreconciled then, or has been since.
+    /// The number of running agents at the last complete round.
+    /// `None` if this agent was unreconciled then, or has begun to reconcile again.
     agents: Option<u32>,
     next_follow: Option<Instant>,
-    /// Messages that the outbox has confirmed as ours, and that are still blocked in the inbox.
+    /// Messages that the outbox has confirmed as this agent's, but that stay blocked until the inbox records the confirmation.
     confirmed: Vec<MessageId>,
     prefetch: Prefetch,
     last_exchange: Option<Instant>,
-    /// The ids of this agent's runs, the current one last. Empty before the first reconciliation.
+    /// One id for each time that this agent was started, the current one last. Empty before the first reconciliation.
     runs: Vec<String>,
 }
 
@@ -80,7 +81,7 @@ impl Membership {
         Ok(wait)
     }
 
-    /// Exchanges pauses, reports and opt-outs: before a lease is granted, and at intervals afterwards.
+    /// Shares pauses, reports and opt-outs with the other agents: in every round without a lease, and at intervals once one is granted.
     fn follow_other_agents(&mut self, link: &mut Link, look: &Look) -> Result<(), String> {
         let now = clock::mono();
         if !matches!(self.lease, Lease::Granted { .. }) || self.next_follow.is_none_or(|next| next <= now) {
@@ -97,10 +98,11 @@ impl Membership {
     }
 
     fn exchange(&mut self, link: &mut Link, look: &Look, stopping: bool) -> Result<Option<Duration>, String> {
-        self.confirm(link)?; // retries an earlier failure
-        // Agents claim one at a time, so avoid needless claims: wait until the last claim's rows count towards the prefetch buffer.
+        self.confirm(link)?; // in case the previous round failed to record its confirmations
+        // Only one agent can claim at a time, so avoid needless claims. Wait until the rows of the last claim are confirmed, because
+        // only then do they count towards the prefetch buffer.
         let claims = !stopping && link.taken.is_empty() && link.can_claim(look);
-        // Mark ingested rows without delay, because they are sent only once the outbox has confirmed them.
+        // Mark ingested rows PUBLISHED without delay, because their messages cannot be sent until the outbox has committed that.
         let wait =
             if link.taken.is_empty() { link.wait_for_changes(look.last_change) } else { Duration::ZERO };
         if !claims && !stopping && !wait.is_zero() {
@@ -147,8 +149,8 @@ impl Membership {
         Ok(())
     }
 
-    /// Whether the round can be skipped because all prefetch buffers are full. Returns false once the last exchange is old, so that
-    /// statuses are still written back and expired rows are still claimed.
+    /// Whether the round can be skipped because all prefetch buffers are full. Returns false once [`CHANGES_WAIT`] has passed since the
+    /// last exchange, so that statuses are still written back and expired rows are still claimed.
     fn is_prefetch_full(&mut self, link: &Link) -> Result<bool, String> {
         let is_recent = |at| clock::mono().saturating_duration_since(at) < CHANGES_WAIT;
         Ok(self.lease != Lease::Unreconciled

@@ -1,5 +1,5 @@
 //! Publishes the opt-outs that this agent has and the shared outbox lacks: those from a vendor or a local application, those from before
-//! the agent joined, and those that a failover has lost.
+//! the agent joined, and those that a database failover has lost.
 
 use crate::engine::relay::{Link, inbox_failed};
 use crate::model::reason::ReasonCode;
@@ -11,11 +11,12 @@ use crate::store::outbox::suppress::BATCH;
 pub(super) enum Progress {
     Complete,
     More,
-    /// Another transaction is writing to the shared log.
+    /// Another transaction is writing to the shared outbox's log of opt-out changes.
     Blocked,
 }
 
-/// Call this before reconciling, after which other agents could send messages that this agent would have skipped.
+/// Publishes every opt-out that the shared outbox lacks. Call this before reconciling, which can pass messages to other agents: without
+/// these opt-outs, they could send what this agent would have skipped.
 pub(super) fn publish_all(link: &mut Link) -> Result<(), String> {
     loop {
         match publish_page(link)? {
@@ -30,7 +31,8 @@ pub(super) fn publish_all(link: &mut Link) -> Result<(), String> {
     }
 }
 
-/// Publishes one page. Call this after `Outbox::look` has applied the shared log, so that a removed opt-out is not published again.
+/// Publishes one page of opt-outs. Call this after `Outbox::look` has applied the shared outbox's opt-out changes, so that an opt-out that
+/// was removed there is not published again.
 pub(super) fn publish_page(link: &mut Link) -> Result<Progress, String> {
     let Some(outbox) = link.outbox.shared() else { return Ok(Progress::Complete) };
     let Session { store, opt_outs: replica, .. } = outbox.session();

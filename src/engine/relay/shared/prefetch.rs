@@ -1,7 +1,8 @@
-//! How many messages an agent claims ahead of its workers.
+//! Decides how many messages an agent claims ahead of its workers. A destination's claimed messages that are due form its *buffer*.
 //!
-//! A refill takes two transactions in the shared database, and the workers must not run out of messages meanwhile. But if this agent
-//! crashes, its claimed messages wait for it. So the buffer exceeds its configured size only while a destination is fast enough.
+//! Refilling a buffer takes two transactions in the shared database, and the workers must not run out of messages meanwhile. But if this
+//! agent crashes, its claimed messages stay unsent until it returns. So a buffer grows beyond its configured size only while its
+//! destination sends fast enough to empty it soon.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -16,7 +17,7 @@ use crate::store::inbox::queries::counters;
 /// A claim should keep the workers busy this long at the measured rate. The next claim begins when half of the messages are left.
 const CLAIM_LASTS: Duration = Duration::from_millis(250);
 const GROWN_MAX: u32 = 128;
-/// While refills are frequent, the interval between claims that take only expired messages.
+/// While buffers are refilled frequently, this is the shortest interval between claims that take only expired messages.
 const EXPIRED_EVERY: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
@@ -40,8 +41,8 @@ struct Throughput {
 }
 
 impl Throughput {
-    /// Whether to claim although the buffer is full. After a slowdown, a large buffer lasts for minutes, and urgent messages would wait in
-    /// the outbox. So claims continue at their usual interval, with half the size, until the surplus is gone.
+    /// Whether to claim although the buffer is full. After a destination slows down, a large buffer lasts for minutes, while urgent
+    /// messages wait in the outbox. So the agent claims half of `size` each time it has sent `size` messages, until the surplus is gone.
     fn is_due_despite_surplus(&self, size: u32) -> bool {
         self.surplus > 2 * size && self.sent - self.sent_at_claim >= i64::from(size)
     }
@@ -116,8 +117,8 @@ impl Prefetch {
         Ok(Demand { busy: busy.cloned().collect(), rows })
     }
 
-    /// Whether to make a claim for expired messages alone. Agents claim one at a time, so these claims are rationed while refills are
-    /// frequent. Some are needed, because a refill takes an expired message only if it is as urgent as the backlog.
+    /// Whether to make a claim that takes only expired messages. Only one agent can claim at a time, so such claims are kept rare while
+    /// refills are frequent. They are still needed, because a refill passes over expired messages that are less urgent than the backlog.
     fn begin_expired_claim(&mut self, now: Instant) -> bool {
         let is_within = |at: Option<Instant>, interval| at.is_some_and(|at| now < at + interval);
         if is_within(self.last_refill, CLAIM_LASTS) && is_within(self.last_expired_claim, EXPIRED_EVERY) {
@@ -127,8 +128,8 @@ impl Prefetch {
         true
     }
 
-    /// Returns the size of the next claim, and leaves in `free` the buffers that it serves. One destination could get all the rows, so a
-    /// large claim leaves out slow destinations, and alternates with a small claim for all destinations.
+    /// Returns the size of the next claim, and leaves in `free` the buffers that the claim is for. All the claimed rows could belong to one
+    /// destination, so a large claim excludes slow destinations. It then alternates with a small claim that includes them.
     fn choose(&mut self, free: &mut Vec<Buffer>) -> u32 {
         if let Some(full) = free.iter().find(|one| one.has_surplus) {
             return full.size.div_ceil(2);

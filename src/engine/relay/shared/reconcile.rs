@@ -1,4 +1,4 @@
-//! Brings the inbox and the shared outbox into agreement: at the start, after a failed commit, and after a failover.
+//! Brings the inbox and the shared outbox into agreement: at startup, after a failed commit, and after a database failover.
 
 use std::time::Duration;
 
@@ -23,7 +23,8 @@ impl Membership {
         agents: u32,
     ) -> Result<Duration, String> {
         let source = link.source.name.clone();
-        // Forbid a hand-back from here on. Even a failed attempt may commit, after which the outbox no longer shows that it has lost rows.
+        // Forbid a hand-back until a later round completes. Even a reconciliation that reports an error may have committed, and the outbox
+        // would then no longer show that it has lost rows.
         self.agents = None;
         self.lease.revoke(link, agents)?;
         if inbox::is_sending_from(&link.inbox, &source).map_err(inbox_failed)? {
@@ -80,7 +81,7 @@ impl Membership {
             }
             Ok(())
         })?;
-        // The lease may be granted only now that the messages of other agents are given up.
+        // The lease may be granted only now, after this agent has given up the messages that other agents own.
         if may_send {
             replay_cancels(link)?;
             self.lease = Lease::Reconciled;
@@ -89,7 +90,8 @@ impl Membership {
     }
 }
 
-/// Reapplies answered cancellations, once after a restore and before the first lease.
+/// Applies again the cancellations that the outbox shows as answered, because a restored inbox may lack them. This happens once after
+/// `adopt`, before the first lease.
 fn replay_cancels(link: &mut Link) -> Result<(), String> {
     let mut after = 0;
     while inbox::actions::requests::needs_replay(&link.inbox, &link.source.name).map_err(inbox_failed)? {
@@ -104,7 +106,7 @@ fn replay_cancels(link: &mut Link) -> Result<(), String> {
     Ok(())
 }
 
-/// Suspends sending from every source until `adopt`.
+/// Marks this agent as a copy, which suspends sending from every source until an operator runs `adopt`.
 pub(super) fn suspend_as_copy(link: &Link, why: &'static str) -> Result<Duration, String> {
     if link.write(move |turn| inbox::mark_as_copy(turn, why))? {
         log::error!("sending is suspended: {why}. See `onceward adopt`");

@@ -1,4 +1,4 @@
-//! Imports the delivery reports that other agents have received, and restores those that a failover has lost.
+//! Imports the delivery reports that other agents have received, and republishes those that a database failover has lost.
 
 use super::ask;
 use crate::base::clock;
@@ -7,7 +7,7 @@ use crate::store::inbox::shared::report_exchange::{self, ReportCursor, ReportPag
 use crate::store::outbox::Row;
 use crate::store::outbox::shared::report_log::LogEntry;
 
-/// Imports one page of reports, and republishes one page if needed. Returns true if there is more to do.
+/// Imports one page of the shared outbox's report log, and republishes one page if needed. Returns true if there is more to do.
 pub(super) fn follow(link: &mut Link) -> Result<bool, String> {
     let Some(log) = ask(link, |store, _| store.report_log())? else { return Ok(false) };
     let stored = report_exchange::cursor(&link.inbox, &link.source.name).map_err(inbox_failed)?;
@@ -28,7 +28,8 @@ pub(super) fn follow(link: &mut Link) -> Result<bool, String> {
         let source = link.source.name.clone();
         link.write(move |turn| {
             turn.take_shared_reports(&page.reports)?;
-            // A failed webhook request may have asked for republishing meanwhile.
+            // Keep the stored cursor if it has changed meanwhile: after a webhook request fails, its handler changes the cursor so that
+            // the reports are published again.
             if report_exchange::cursor(turn, &source)? == stored {
                 turn.store_report_log_cursor(&source, &cursor)?;
             }
@@ -73,7 +74,8 @@ pub(super) fn publish_vendor_ids(link: &mut Link, after_change: i64, last_change
     Ok(())
 }
 
-/// The reports about claimed rows that another agent may have sent. This agent skipped them while the messages were not its own.
+/// Fetches the reports about newly claimed rows that another agent may have sent. This agent ignored those reports when it read the log,
+/// because it did not own the messages then.
 pub(super) fn about_doubtful(link: &mut Link, rows: &[Row]) -> Result<Vec<SharedReport>, String> {
     let ids: Vec<&str> =
         rows.iter().filter(|row| row.initial.is_some()).map(|row| row.message.message_id.as_str()).collect();
