@@ -1,4 +1,4 @@
-//! The command line. Each command runs a request from [`crate::operations`], which `reach.rs` routes to the agent.
+//! The command line. Each command runs a request from `operations`, which `reach.rs` routes to the agent.
 // Output goes through `print`, which escapes control characters.
 #![deny(clippy::print_stdout, clippy::print_stderr)]
 
