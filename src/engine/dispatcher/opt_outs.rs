@@ -167,7 +167,8 @@ impl OptOutSync {
         let regions = self.remember_regions(readers, commit)?;
         state.synced = Some(match head.has_log {
             true => self.follow_log(readers, &regions, commit)?,
-            // A lock kept the log from being installed. Index the opt-outs now; a later sync adds any that `outbox.db` lacks.
+            // A lock kept the log from being installed. Index `suppress` now.
+            // A later sync copies back the opt-outs that only the index has.
             false => index_all(&readers.outbox, head.position, &regions, commit)?,
         });
         Ok(())

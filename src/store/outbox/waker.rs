@@ -60,7 +60,7 @@ impl Waker {
         self.0.woken.store(true, Ordering::SeqCst);
     }
 
-    /// Whether it was woken since the last [`Waker::reset`].
+    /// Whether it was woken, stopped or muted since the last [`Waker::reset`].
     pub fn was_woken(&self) -> bool {
         self.0.woken.load(Ordering::SeqCst)
     }

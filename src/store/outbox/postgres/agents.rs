@@ -9,7 +9,8 @@ use crate::model::reason::ReasonCode;
 use crate::store::db::DbError;
 use crate::store::outbox::shared::{Reassigned, SharingAgent};
 
-/// After this long without a heartbeat, an agent can no longer start a request. It is the lease plus a margin for clock drift.
+/// After this long without a heartbeat, an agent can no longer start a request. It covers the lease, the interval
+/// between stored heartbeats, and a margin for clock drift.
 const SILENCE_MIN: Duration = Duration::from_secs(45);
 
 pub(super) fn last_applied_change(server: &mut Server, agent: &str) -> Result<Option<i64>, DbError> {

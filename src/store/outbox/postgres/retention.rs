@@ -31,7 +31,7 @@ impl PostgresOutbox {
                 .await?;
             let old = page.try_get::<_, Vec<i64>>("ids")?.into_iter().zip(page.try_get::<_, Vec<&str>>("message_ids")?);
             let ids: Vec<i64> = old.filter(|(_, message_id)| !is_retained(message_id)).map(|(id, _)| id).collect();
-            // The keys stay. Rows that an application has locked are left for the next pass.
+            // Their keys stay in `outbox_key`. Rows that an application has locked are left for the next pass.
             let delete = "DELETE FROM onceward.outbox WHERE id IN (SELECT id FROM onceward.outbox WHERE id = ANY ($1) FOR UPDATE SKIP LOCKED)";
             client.execute_typed(delete, &[(&ids, Type::INT8_ARRAY)]).await?;
             let keys = client

@@ -21,7 +21,7 @@ pub(super) struct Found {
 }
 
 pub(super) fn find(inbox: &Connection, content: i64, due_ms: i64, window: Duration) -> Result<Found> {
-    // All columns, because a preview may read a file that has not been migrated and lacks `message_id`.
+    // `SELECT *`, because a read-only command may open an unmigrated file, whose `admission` has no `message_id`.
     let mut select = inbox.prepare_cached(
         "SELECT * FROM admission WHERE content = ?1 AND due_ms > ?2 - ?3 AND due_ms < ?2 + ?3",
     )?;
