@@ -61,6 +61,6 @@ pub use self::compat::adapter as vendor;
 pub use self::compat::store::{inbox, outbox};
 pub use self::compat::{adapter, operator};
 pub use self::engine::{destination, dispatcher, relay, worker};
-pub use self::model::{lifecycle, message, reason, recipient, reports};
+pub use self::model::{lifecycle, message, problem, reason, recipient, reports, wait};
 pub use self::service::{agent, alert};
 pub use self::store::{db, lock};

@@ -6,6 +6,7 @@ pub mod disk;
 pub(crate) mod health;
 pub mod json;
 pub mod kill;
+pub(crate) mod named;
 pub(crate) mod standard_webhooks;
 pub(crate) mod systemd;
 pub(crate) mod text;

@@ -13,6 +13,7 @@ use crate::operations::{
     AddSourceTable, Adopt, AdoptMoved, ImportKeys, Kind, ListSources, Migrate, MigrationScript, Purge,
     Reassign, Refusal, RemoveSource,
 };
+use crate::service::problems::Recorder;
 use crate::store::outbox::shared::SharingAgent;
 
 /// What to do with outboxes.
@@ -156,6 +157,9 @@ pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
 pub fn restore(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
     let (settings, _) = Settings::load_despite_mistakes(settings)?;
     outln!("{}", restore::run(&settings.agent.state_dir, &args.folder)?);
+    if let Err(error) = Recorder::record_restore(&settings) {
+        log::warn!("the SQL views are incomplete until the next start: {error}");
+    }
     Ok(())
 }
 

@@ -34,7 +34,7 @@ pub struct Filters {
     /// Only messages that the vendor reported as undelivered
     #[arg(long)]
     undelivered: bool,
-    /// Only messages that need attention: ERROR, HELD, PARKED, or undelivered in the last 7 days
+    /// Only messages that are ERROR, HELD or PARKED, or were undelivered in the last 7 days
     #[arg(long)]
     trouble: bool,
 }

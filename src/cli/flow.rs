@@ -6,6 +6,7 @@ use super::print::{self, ago, errln, outln};
 use super::reach::Context;
 use crate::base::clock;
 use crate::config::parse_duration;
+use crate::model::problem::Severity;
 use crate::operations::destinations::flow::Flow;
 use crate::operations::destinations::status::{AGES_S, DestinationStatus};
 use crate::operations::health::status::Overview;
@@ -31,6 +32,9 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
     }
     outln!("{}", overview.text);
     overview.remarks.iter().for_each(|remark| outln!("{remark}"));
+    for notice in overview.problems.iter().filter(|problem| problem.severity == Severity::Notice) {
+        outln!("{}", notice.text());
+    }
     outln!();
     if args.wanted.by_age {
         by_age(&overview);

@@ -14,6 +14,7 @@ use super::reach::Context;
 use super::vendor_list::{self, ListArgs};
 use crate::base::clock;
 use crate::model::reason::{Holds, ReasonCode};
+use crate::model::wait::WaitReason;
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::queue::{Page, Summary};
 use crate::operations::messages::show::Story;
@@ -83,13 +84,31 @@ pub fn queue(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
     Ok(())
 }
 
+/// `None` where the status, the due time or the stored reason in the same row already says it.
+fn waiting_for(reason: WaitReason) -> Option<&'static str> {
+    use WaitReason::*;
+    Some(match reason {
+        Suspended => "sending is suspended",
+        Paused => "paused",
+        EarlierMessage => "behind an earlier message",
+        Source => "waits for its outbox",
+        Destination => "its destination is closed",
+        Throttled => "its destination is throttled",
+        Turn => "waits for its turn",
+        Ingest => "not ingested yet",
+        Scheduled | SendingHours | Clock | Retry | Response | Operator | OtherAgent => return None,
+    })
+}
+
 fn row(message: &Summary, with_destination: bool, zone: &TimeZone) -> Vec<String> {
     let now_ms = clock::wall_ms();
     let due = message.due_ms.filter(|due_ms| *due_ms > now_ms);
     let due = due.map(|due_ms| format!("due {}", words::time(due_ms, now_ms, zone)));
     let reason = message.reason.as_deref().map(words::reason).or(message.delivery.as_deref());
     let at = message.agent.as_deref().map(|agent| format!("at {}", words::host(agent)));
-    let reason: Vec<&str> = at.as_deref().into_iter().chain(due.as_deref()).chain(reason).collect();
+    let waits = message.waits_for.and_then(waiting_for);
+    let reason: Vec<&str> =
+        at.as_deref().into_iter().chain(waits).chain(due.as_deref()).chain(reason).collect();
     // Hide the long fingerprint that is appended to the key of a conflict.
     let is_other = Holds::parse(message.reason.as_deref()).has(ReasonCode::OtherContent);
     let key = message

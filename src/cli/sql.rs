@@ -18,10 +18,11 @@ use crate::store::outbox::sqlite;
 
 #[derive(clap::Args)]
 #[command(after_help = "\
-You can query the tables of inbox.db and the views v_waiting, v_trouble, v_today and v_message; outbox.db is attached as `producers`.
+Start with the views v_problem, v_record, v_queue, v_history and v_day; docs/operators/sql.md describes them all. outbox.db is attached
+as `producers`. The results include full phone numbers.
 
 Example:
-  onceward sql 'SELECT * FROM v_today'")]
+  onceward sql 'SELECT * FROM v_problem'")]
 pub struct Args {
     /// SQL to run [default: open an interactive prompt]
     query: Option<String>,
@@ -30,6 +31,17 @@ pub struct Args {
 /// Runs the shell. Output to a file or pipe is unchanged, and output to a terminal is escaped.
 pub fn run(context: &Context, args: &Args) -> Result<(), Refusal> {
     let state_dir = &context.settings.agent.state_dir;
+    if rustix::fs::access(inbox::path(state_dir), rustix::fs::Access::READ_OK)
+        == Err(rustix::io::Errno::ACCESS)
+    {
+        let folder = state_dir.join("inbox");
+        let text = format!(
+            "this user may not read inbox.db. Use sudo, or let the group read it, including full phone numbers and texts: \
+             sudo chmod -R g+rX {} && sudo onceward status",
+            folder.display()
+        );
+        return Err(Refusal::new(Kind::NotPermitted, text));
+    }
     let uri = |path: &Path| {
         let path = percent_encoding::utf8_percent_encode(&path.to_string_lossy(), percent_encoding::CONTROLS)
             .to_string()

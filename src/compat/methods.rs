@@ -14,10 +14,13 @@ use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, Message, MessageId};
 use crate::model::recipient::Region;
 use crate::model::reports::{Delivery, Report, status_after_report};
+use crate::operations::destinations::obstacle::{Obstacles, PRACTICE};
 use crate::operations::messages::batch::{Changed, Changes};
+use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::policy::environment::Environment;
 use crate::store::db::DbError;
+use crate::store::inbox::DestinationRow;
 use crate::store::inbox::{Arrival, Filter, Inbox, Matches, ReportsTaken, Turn};
 
 const PLAIN: Scope<'static> = Scope { is_neutral: false, secrets: &BTreeMap::new() };
@@ -113,6 +116,14 @@ impl Destination {
 }
 
 impl Operator {
+    /// Why nothing is sent while no agent runs.
+    pub fn not_running(&self) -> Option<String> {
+        match Obstacles::now(self) {
+            Ok(obstacles) => obstacles.causes().into_iter().find(|(cause, _)| *cause == "not_running")?.1,
+            Err(_) => self.dispatcher.is_none().then(|| "the agent is not running".into()),
+        }
+    }
+
     /// Stores the reports of a webhook call. They are durable on success; otherwise the vendor must post them again.
     pub fn take_reports(&self, destination: &str, secret: &str, body: &[u8]) -> Result<(), Refusal> {
         let request = WebhookRequest {
@@ -130,5 +141,29 @@ impl Changes<'_> {
     /// Applies the change to all matching messages.
     pub fn all(&self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
         self.all_where(filter, |_| true, done)
+    }
+}
+
+impl Obstacles<'_> {
+    /// A warning for each destination that is the sandbox vendor.
+    pub fn practice(&self) -> impl Iterator<Item = String> {
+        let practice = self.operator.settings.destinations.iter().filter(|one| one.is_practice());
+        practice.map(|one| format!("{} is {PRACTICE}.", one.name))
+    }
+
+    /// A warning for each destination whose delivery reports cannot be fetched.
+    pub fn without_reports(&self) -> impl Iterator<Item = String> {
+        let told = |one: &DestinationRow| {
+            Some((one.name.clone(), words::reason(one.reports.as_deref()?).to_owned()))
+        };
+        self.all
+            .iter()
+            .filter_map(told)
+            .map(|(name, why)| format!("Delivery reports from {name} cannot be fetched: {why}."))
+    }
+
+    /// Whether the reports of this destination cannot be fetched.
+    pub fn lacks_reports(&self, name: &str) -> bool {
+        self.all.iter().any(|one| one.name == name && one.reports.is_some())
     }
 }

@@ -5,6 +5,8 @@ pub(crate) mod content;
 pub mod fingerprint;
 pub mod lifecycle;
 pub mod message;
+pub mod problem;
 pub mod reason;
 pub mod recipient;
 pub mod reports;
+pub mod wait;

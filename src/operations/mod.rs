@@ -17,7 +17,6 @@ pub(crate) mod text;
 pub(crate) mod verdicts;
 
 use std::collections::HashMap;
-use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
@@ -63,13 +62,13 @@ pub(crate) use self::sources::import_keys::ImportKeys;
 pub use self::sources::sharing::Reassign;
 pub use self::sources::{AddSource, ListSources, RemoveSource};
 use crate::base::health::Health;
-use crate::config::{DEFAULT_PATH, Settings};
+use crate::config::Settings;
 use crate::engine::dispatcher::{ToDispatcher, WriteError};
+use crate::service::problems::Survey;
 use crate::store::db::DbError;
 use crate::store::db::migrate::INBOX;
 use crate::store::db::pool::{Pool, Reader};
 pub use crate::store::inbox::Filter;
-use crate::store::inbox::recovery::moving::Retirement;
 use crate::store::inbox::{self, SourceKind, SourceState, Turn};
 use crate::store::outbox::shared::ReportExchange;
 
@@ -139,22 +138,12 @@ impl Operator {
         Self { settings, dispatcher, is_stopping: false.into(), inbox, last_count, report_exchange, backoffs }
     }
 
-    /// If no agent is running, explains that and how to start one.
-    pub fn not_running(&self) -> Option<String> {
-        if self.dispatcher.is_none()
-            && self.read().is_ok_and(|reader| Retirement::exists(&reader).unwrap_or(false))
-        {
-            return Some(Retirement::EXPLANATION.into());
-        }
-        let start = match self.settings.file.as_path() {
-            file if file == Path::new(DEFAULT_PATH) => "sudo systemctl start onceward".to_owned(),
-            file => format!("onceward --config {} run", file.display()),
-        };
-        self.dispatcher.is_none().then(|| format!("the agent is not running. Start it with `{start}`"))
-    }
-
     pub(crate) fn health(&self) -> Health {
         self.dispatcher.as_ref().map(|dispatcher| dispatcher.health.clone()).unwrap_or_default()
+    }
+
+    pub(crate) fn survey<'a>(&'a self, inbox: &'a Connection) -> Survey<'a> {
+        Survey::new(&self.settings, inbox, self.dispatcher.as_ref())
     }
 
     fn answer_json<R: Request>(&self, request: &[u8], who: &str) -> Result<Vec<u8>, Refusal> {

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::condition::Scope;
+use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::model::reason;
 use crate::store::db::migrate::Migrations;
 use crate::store::outbox::drift::Drift;
@@ -40,6 +42,54 @@ impl Verdicts {
     /// Adds a verdict.
     pub fn add(&mut self, verdict: Grade, what: &str, text: impl Into<String>) {
         self.verdicts.push(Checked { verdict, what: what.to_owned(), text: text.into() });
+    }
+
+    /// Adds the verdict on a problem, unless a probe of `check` tests the same thing and has the more recent answer.
+    pub(super) fn add_problem(&mut self, problem: &Problem) {
+        use ProblemKind::*;
+        let (subject, explanation) = (&problem.subject, problem.explanation());
+        let whole = problem.text().trim_end_matches('.').to_owned();
+        let (grade, what, text) = match problem.kind {
+            SourceUnusable
+                if self
+                    .verdicts
+                    .iter()
+                    .any(|one| one.verdict == Grade::Bad && one.what == format!("source {subject}")) =>
+            {
+                return;
+            }
+            NotRunning | SourceDrift | ClockUntrusted | BalanceLow | BalanceUnknown => return,
+            ThreadFailed => (Grade::Bad, format!("{subject} thread"), explanation),
+            OptOutsInvalid if problem.severity == Severity::Critical => {
+                (Grade::Bad, "opt-outs".into(), explanation)
+            }
+            OptOutsInvalid => (Grade::Warning, "opt-outs".into(), explanation),
+            NeedsAdopt | InboxUnwritable | OutboxMoved | DiskFull => {
+                (Grade::Warning, "sending".into(), format!("Sending is suspended: {explanation}"))
+            }
+            Stopping => (Grade::Warning, "sending".into(), whole),
+            Paused if Scope::parse(subject) == Scope::All => (Grade::Warning, "sending".into(), whole),
+            // Only a warning, because the cause may have been fixed since the last request.
+            AccountTrouble | DestinationDown => (
+                Grade::Warning,
+                format!("destination {subject}"),
+                format!("sending has stopped: {explanation}"),
+            ),
+            Paused | Throttled | KindsWait | FailingOver | Late | ReportsFailing | VendorOptOutsFailing
+            | SandboxVendor => (Grade::Warning, format!("destination {subject}"), whole),
+            SourceUnusable | SourceWarning => (Grade::Warning, format!("source {subject}"), explanation),
+            UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired => {
+                (Grade::Warning, "messages".into(), whole)
+            }
+            AlertHookFailing => (Grade::Warning, format!("alert {subject}"), explanation),
+            EventWebhookFailing => (Grade::Warning, "event webhook".into(), explanation),
+            DiskLow => (Grade::Warning, "disk".into(), whole),
+            WalBlocked => (Grade::Warning, subject.clone(), whole),
+            BackupMissing => (Grade::Warning, "backup".into(), explanation),
+            FallbackIncomplete => (Grade::Warning, format!("route {subject}"), explanation),
+            ErasureIncomplete => (Grade::Warning, "retention".into(), explanation),
+        };
+        self.add(grade, &what, text);
     }
 
     /// Points to `onceward migrate` if a source has drifted or has an earlier format version.

@@ -9,11 +9,23 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{FlockOperation, flock};
 
 use crate::store::db::holder;
+use crate::store::inbox::{self, Inbox};
 
 /// The lock on a state directory. Dropping this value releases it.
 #[derive(Debug)]
 pub struct Lock {
     _folder: File,
+    state_dir: PathBuf,
+}
+
+impl Drop for Lock {
+    /// The holder was the last writer, and SQLite has deleted `-wal` and `-shm` with its connection. A user who may only read the inbox
+    /// cannot create them, and cannot open the database without them. A read-only connection creates them and leaves them behind.
+    fn drop(&mut self) {
+        if inbox::is_readable_by_group(&self.state_dir) {
+            let _ = Inbox::open_reader(&inbox::path(&self.state_dir));
+        }
+    }
 }
 
 /// Why the lock could not be taken.
@@ -43,7 +55,7 @@ impl Lock {
         let path = state_dir.join("inbox");
         let folder = File::open(&path).map_err(|error| LockError::Io { folder: path.clone(), error })?;
         match flock(&folder, FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => Ok(Self { _folder: folder }),
+            Ok(()) => Ok(Self { _folder: folder, state_dir: state_dir.to_owned() }),
             Err(rustix::io::Errno::WOULDBLOCK) => Err(LockError::InUse {
                 state_dir: state_dir.to_owned(),
                 holder: holder::of_folder(&path).unwrap_or_else(|| "another process".into()),

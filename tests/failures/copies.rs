@@ -385,10 +385,12 @@ fn a_backup_is_made_while_the_agent_runs_and_sends_nothing_once_restored() {
         adopt.env("ONCEWARD_KILL_AT", format!("turn-before-commit:{turn}"));
         !adopt.status().expect("it runs").success()
     };
-    let breaks = (1..).take_while(|turn| breaks_off_at(*turn)).inspect(|_| {
-        assert!(world.ask::<String>("inbox", "SELECT value FROM meta WHERE key = 'held'").is_some());
-    });
+    let is_held = || world.ask::<String>("inbox", "SELECT value FROM meta WHERE key = 'held'").is_some();
+    let breaks = (1..).take_while(|turn| breaks_off_at(*turn) && is_held());
     assert!(breaks.count() > 1);
+    // The last break came after that step, in the turn that stores the problems for SQL.
+    assert!(!is_held());
+    assert_eq!(world.count("PENDING"), 0, "no message is left to be sent again");
     let agent = world.start();
     world.ends(&sent, "SENT", 1);
     world.ends(&later, "SENT", 1);

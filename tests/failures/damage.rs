@@ -20,12 +20,12 @@ fn an_outcome_that_cannot_be_recorded_is_kept_and_stops_claims() {
     let agent = world.start_with(&[("WAIT_AT", &gate)]);
     let ids = ["first", "second"].map(|key| world.insert(key));
     wait("a request is in flight", || world.requests(&ids[0]) == 1);
-    world.open("inbox").execute_batch("ALTER TABLE attempt DROP COLUMN code").unwrap();
+    world.open("inbox").execute_batch("ALTER TABLE attempt RENAME COLUMN code TO other").unwrap();
     world.write("gate", "");
     wait("the alert", || agent.log().contains("inbox.db cannot be written"));
     assert!(!is_ready(&world));
     assert_eq!((world.command(&["check"]).code, world.requests(&ids[1])), (1, 0));
-    world.open("inbox").execute_batch("ALTER TABLE attempt ADD COLUMN code TEXT").unwrap();
+    world.open("inbox").execute_batch("ALTER TABLE attempt RENAME COLUMN other TO code").unwrap();
     ids.iter().for_each(|id| world.ends(id, "SENT", 1));
     assert!(is_ready(&world));
 }
@@ -35,7 +35,7 @@ fn an_agent_that_could_not_record_makes_no_first_request() {
     let world = World::new();
     let id = world.insert("order");
     run(&world, &["check"]);
-    world.open("inbox").execute_batch("ALTER TABLE attempt DROP COLUMN code").unwrap();
+    world.open("inbox").execute_batch("ALTER TABLE attempt RENAME COLUMN code TO other").unwrap();
     let agent = world.launch(&[]);
     wait("it notices", || agent.log().contains("no column named code"));
     assert_eq!((world.status(&id).as_str(), world.requests(&id)), ("PENDING", 0));

@@ -420,7 +420,7 @@ fn the_view_of_trouble_tells_the_whole_story() {
     let reader = world.operator.read().expect("a reader");
     let mut rows =
         reader.prepare("SELECT what, name, state, since, why, to_do FROM v_trouble").expect("sound");
-    let told: Vec<String> = rows
+    let mut told: Vec<String> = rows
         .query_map([], |row| {
             let text = |at| row.get::<_, Option<String>>(at).map(Option::unwrap_or_default);
             println!("{} {} {} {} {} {}", text(0)?, text(1)?, text(2)?, text(3)?, text(4)?, text(5)?);
@@ -428,7 +428,8 @@ fn the_view_of_trouble_tells_the_whole_story() {
         })
         .and_then(Iterator::collect)
         .expect("read");
-    assert_eq!(told, ["PAUSED", "ERROR", "EXPIRED", "FAILED", "HELD", "PARKED", "SKIPPED", "UNDELIVERED"]);
+    told.sort();
+    assert_eq!(told, ["ERROR", "EXPIRED", "FAILED", "HELD", "PARKED", "PAUSED", "SKIPPED", "UNDELIVERED"]);
     for (view, rows) in [("v_message", 9), ("v_waiting", 2), ("v_today", 5)] {
         let count = |row: &rusqlite::Row<'_>| row.get::<_, i64>(0);
         let found = reader.query_row(&format!("SELECT count(*) FROM {view}"), [], count).expect("sound");

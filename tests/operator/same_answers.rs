@@ -353,8 +353,10 @@ fn page_shows(html: &str, name: &str, answer: &Value) -> bool {
         }),
         _ => {
             let total = &answer["total"];
+            let troubled: u64 = list("problems").iter().filter_map(|problem| problem["count"].as_u64()).sum();
             html.contains(&format!(">{} wait", total["waiting"]))
-                && html.contains(&format!(">{} messages need attention.", total["needs_you"]))
+                && html.contains(&format!(">{troubled} messages need attention."))
+                && answer.to_string().contains(&format!(" {troubled} need attention."))
         }
     }
 }
@@ -363,7 +365,12 @@ fn page_shows(html: &str, name: &str, answer: &Value) -> bool {
 fn parsed(answer: &str) -> Value {
     match serde_json::from_str(answer) {
         Ok(Value::String(metrics)) => parsed(&metrics),
-        Ok(json) => json,
+        Ok(mut json) => {
+            // A problem without a recorded start begins at the time of the question, until the agent has stored it.
+            let problems = json.get_mut("problems").and_then(Value::as_array_mut).into_iter().flatten();
+            problems.for_each(|problem| problem["since_ms"] = Value::Null);
+            json
+        }
         Err(_) => answer.lines().filter(|line| !line.contains("_bytes") && !line.contains("_age_")).collect(),
     }
 }

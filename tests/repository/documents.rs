@@ -58,6 +58,7 @@ fn script(page: &str, root: &str) -> String {
         let (language, text) = block.split_once('\n').expect("a block has lines");
         let program = match language {
             "sh" => "source /dev/stdin",
+            "sql" if text.contains("FROM v_") => "sqlite3 -bail -readonly /var/lib/onceward/inbox/inbox.db",
             "sql" => "sqlite3 -bail -cmd '.timeout 30000' /var/lib/onceward/outbox/outbox.db",
             "python" => "python3",
             "php" => "php",

@@ -7,9 +7,9 @@ use regex_lite::Regex;
 
 /// The order of a module's children, where they have one.
 const INNER_ORDERS: &[(&str, &[&str])] = &[
-    ("store", &["db", "lock", "inbox", "outbox"]),
+    ("store", &["db", "inbox", "outbox", "lock"]),
     ("engine", &["destination", "dispatcher", "worker", "relay"]),
-    ("service", &["alert", "event_webhook", "maintenance", "agent"]),
+    ("service", &["last_backup", "problems", "alert", "event_webhook", "maintenance", "agent"]),
 ];
 
 fn source_files(folder: &Path) -> Vec<PathBuf> {

@@ -188,6 +188,7 @@ struct World {
     faults_before_start: u64,
     /// Disables the protection against failed syncs in this file, to show that the simulation notices.
     disabled_rewrite: Option<&'static str>,
+    rounds_to_rest: u32,
     figures: Figures,
     story: bool,
 }
@@ -199,7 +200,8 @@ pub fn run(seed: u64, story: bool) -> Figures {
 
 /// The same on a disk that never really syncs the inbox.
 pub fn run_on_a_lying_disk(seed: u64) -> Figures {
-    let world = World::new(seed, false);
+    // An agent whose file is damaged never comes to rest, and waiting for it finds no duplicate.
+    let world = World { rounds_to_rest: 100, ..World::new(seed, false) };
     simvfs::forget_syncs_of(&stage().inbox.to_string_lossy());
     simvfs::forget_syncs_of(&db::beside(&stage().inbox, "-wal").to_string_lossy());
     world.run()
@@ -222,6 +224,7 @@ impl World {
             events: BTreeSet::new(),
             readers: Vec::new(),
             faults_before_start: 0,
+            rounds_to_rest: REST,
             disabled_rewrite: None,
             figures: Figures::default(),
             story,
@@ -443,7 +446,7 @@ impl World {
 
     /// Everybody does his work until nothing moves any more.
     fn come_to_rest(&mut self) {
-        for _ in 0..REST {
+        for _ in 0..self.rounds_to_rest {
             self.relay();
             turn();
             self.vendor.script().next = u64::MAX; // accepts

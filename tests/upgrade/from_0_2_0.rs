@@ -51,12 +51,29 @@ fn the_state_keeps_its_messages_and_their_doubt() {
     assert_eq!(query(&world.database("inbox"), MESSAGES), before);
     assert_eq!(doubts(&world), "adopted adopted-cancelled adopted-withdrawn");
     assert!(is_shown_in_doubt());
+    let unknown = "SELECT count(*) FROM inbox JOIN v_record USING (id) WHERE (v_record.phone GLOB '+82*') IS NOT 1 OR day IS NULL";
+    assert_eq!(query(&world.database("inbox"), unknown), "0", "every message has its number and its day");
 
     let _agent = world.start();
     let copy: String =
         world.ask("inbox", "SELECT message_id FROM inbox WHERE dedup_key = 'failed#resend'").expect("a copy");
     ["pending", &copy].iter().for_each(|id| world.ends(id, "SENT", 1));
     assert_eq!((world.count("HELD"), world.vendor.ledger().totals().arrived), (4, 2));
+}
+
+#[test]
+fn sql_answers_between_restore_and_adopt() {
+    let world = world();
+    world.exits(0, &["restore", world.path("backup").to_str().expect("UTF-8")]);
+    let ask = |sql| query(&world.database("inbox"), sql);
+    assert_eq!(
+        ask("SELECT count(*) > 0, count(*) = count(phone), count(*) = count(day) FROM v_record"),
+        "1|1|1"
+    );
+    assert_eq!(
+        ask("SELECT kind FROM v_problem WHERE severity = 'critical' ORDER BY 1"),
+        "NEEDS_ADOPT\nNOT_RUNNING"
+    );
 }
 
 #[test]

@@ -7,6 +7,7 @@ use crossbeam_channel::Sender;
 #[cfg(debug_assertions)]
 use crossbeam_channel::TryRecvError;
 
+use super::Suspension;
 use super::failover::FailoverDemand;
 use super::feed_signal::FeedSignal;
 use super::opt_outs::OptOutSync;
@@ -110,7 +111,7 @@ pub struct ToDispatcher {
     pub(crate) opt_outs: Arc<OptOutSync>,
     pub(crate) pause_reads: PauseReads,
     pub(crate) requests: RequestGate,
-    trouble: Arc<Mutex<Option<String>>>,
+    suspension: Arc<Mutex<Option<Suspension>>>,
 }
 
 impl ToDispatcher {
@@ -123,17 +124,25 @@ impl ToDispatcher {
             pause_reads: PauseReads::default(),
             requests: RequestGate::default(),
             feed: Arc::default(),
-            trouble: Arc::default(),
+            suspension: Arc::default(),
         }
     }
 
     /// Why `inbox.db` cannot be written now.
     pub fn trouble(&self) -> Option<String> {
-        self.trouble.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        match self.suspension() {
+            Some(Suspension::Unwritable(why)) => Some(why),
+            _ => None,
+        }
     }
 
-    pub(super) fn set_trouble(&self, why: Option<String>) {
-        *self.trouble.lock().unwrap_or_else(PoisonError::into_inner) = why;
+    /// Why nothing is sent, as of the last turn.
+    pub(crate) fn suspension(&self) -> Option<Suspension> {
+        self.suspension.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(super) fn publish(&self, why: Option<Suspension>) {
+        *self.suspension.lock().unwrap_or_else(PoisonError::into_inner) = why;
     }
 
     /// Runs `work` in the next turn, and waits for the commit. `work` may run more than once. If it fails, its changes are rolled back.

@@ -80,8 +80,11 @@ impl Failover {
     pub(super) fn run(&mut self, planner: &Planner<'_>, plan: &mut Plan) -> rusqlite::Result<()> {
         let mut demand = Vec::new();
         for direction in &mut self.directions {
-            let capacity =
-                if plan.may_send { direction.capacity(&plan.destinations, planner.mono) } else { 0 };
+            let capacity = if plan.suspension.is_none() {
+                direction.capacity(&plan.destinations, planner.mono)
+            } else {
+                0
+            };
             if capacity > 0 && direction.move_messages(planner, plan, capacity)? && !direction.is_return {
                 demand.push(plan.destinations[direction.from].name.clone());
             }

@@ -7,6 +7,7 @@ use super::plan::{Plan, Planner};
 use crate::base::clock::{self, Now};
 use crate::config::{RetentionSettings, Settings};
 use crate::store::inbox::Turn;
+use crate::store::inbox::admin::inspection::{self, HEARTBEAT_EVERY};
 use crate::store::inbox::events::EventRetention;
 
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
@@ -17,14 +18,17 @@ pub(super) struct Housekeeping {
     event_retention: EventRetention,
     /// The monotonic and wall-clock times of the last committed run.
     last_run: Option<(Instant, Now)>,
+    /// `None` in a command that runs without workers.
+    next_heartbeat: Option<Instant>,
 }
 
 impl Housekeeping {
-    pub(super) fn new(settings: &Settings) -> Self {
+    pub(super) fn new(settings: &Settings, next_heartbeat: Option<Instant>) -> Self {
         Self {
             retention: settings.retention.clone(),
             event_retention: EventRetention::new(settings),
             last_run: None,
+            next_heartbeat,
         }
     }
 
@@ -38,12 +42,29 @@ impl Housekeeping {
 
     pub(super) fn committed(&mut self, mono: Instant, now: Now) {
         self.last_run = Some((mono, now));
+        if self.is_heartbeat_due(mono) {
+            self.next_heartbeat = Some(mono + HEARTBEAT_EVERY);
+        }
+    }
+
+    fn is_heartbeat_due(&self, mono: Instant) -> bool {
+        self.next_heartbeat.is_some_and(|next| next <= mono)
     }
 
     /// Expires messages and deletes old data. `is_copy` means that the inbox was restored or copied, and waits for `adopt`.
     pub(super) fn expire(&self, planner: &Planner<'_>, is_copy: bool) -> rusqlite::Result<()> {
         let turn = planner.turn;
         turn.check_can_record()?;
+        if self.is_heartbeat_due(planner.mono) {
+            inspection::store_heartbeat(turn, turn.now_ms)?;
+            planner.attempt("extend the calendar", |turn| {
+                inspection::extend_calendar(
+                    turn,
+                    &planner.rules.policy.settings().agent.timezone,
+                    turn.now_ms,
+                )
+            })?;
+        }
         turn.stop_overdue_retries(clock::uptime_ms(planner.mono), EXPIRED_MAX)?;
         planner.attempt("recover lost copies", |turn| turn.continue_copy_search())?;
         if let Some(limiter) = &planner.limiter {
@@ -66,7 +87,10 @@ impl Housekeeping {
 /// Records the active failovers, and parks rows that are so damaged that the query for due messages would never return them.
 pub(super) fn check_destinations(turn: &Turn<'_>, failover: &Failover, plan: &Plan) -> rusqlite::Result<()> {
     turn.show_failovers(&failover.active(&plan.destinations))?;
-    plan.destinations.iter().filter(|_| plan.may_send).try_for_each(|one| turn.park_unreachable(&one.name))
+    plan.destinations
+        .iter()
+        .filter(|_| plan.suspension.is_none())
+        .try_for_each(|one| turn.park_unreachable(&one.name))
 }
 
 pub(super) fn record_settings(

@@ -16,6 +16,7 @@ mod pause_gate;
 mod plan;
 mod recovery;
 mod request_gate;
+mod suspension;
 mod trouble;
 mod turn;
 mod vendor;
@@ -34,6 +35,7 @@ use self::opt_outs::OptOutSync;
 use self::pause_gate::PauseGate;
 use self::recovery::{Recovered, clean_up};
 pub(crate) use self::request_gate::RequestProgress;
+pub(crate) use self::suspension::Suspension;
 use self::trouble::Trouble;
 use crate::adapters::Vendor;
 use crate::base::health::Thread;
@@ -114,8 +116,9 @@ impl Dispatcher {
         wakers: Wakers,
     ) -> Result<(Self, ToDispatcher), DbError> {
         let (now, mono) = (clock::now(), clock::mono());
+        inbox.region = settings.agent.region;
         let epoch = Epoch::resume(inbox.clock_epoch().as_deref(), now, mono);
-        let Recovered { lost, closed, shared } = clean_up(&mut inbox, settings, now.ms, &rules.policy)
+        let Recovered { lost, closed, shared } = clean_up(&mut inbox, settings, now.ms, &rules.policy, sends)
             .map_err(|error| DbError::new(inbox.path(), error))?;
         if lost > 0 {
             log::warn!(
@@ -143,7 +146,7 @@ impl Dispatcher {
                 .collect(),
             workers,
             rules,
-            housekeeping: Housekeeping::new(settings),
+            housekeeping: Housekeeping::new(settings, sends.then_some(mono)),
             limits: settings.limits,
             state_dir: settings.agent.state_dir.clone(),
             sends,
@@ -155,6 +158,7 @@ impl Dispatcher {
             pause_gate: PauseGate::new(settings.sources.iter().map(|source| source.name.clone()), mono),
             next_turn: mono,
         };
+        handle.publish((!sends).then_some(Suspension::NoWorkers));
         Ok((dispatcher, handle))
     }
 
@@ -167,9 +171,9 @@ impl Dispatcher {
                 Some(false) => {}
                 Some(true) => return self.handle.opt_outs.close(),
                 None => {
-                    return self
-                        .handle
-                        .set_trouble(Some("the dispatcher crashed, and the agent is about to exit".into()));
+                    return self.handle.publish(Some(Suspension::Unwritable(
+                        "the dispatcher crashed, and the agent is about to exit".into(),
+                    )));
                 }
             }
         }

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::Suspension;
 use super::epoch::Epoch;
 use super::outcome::{Unknown, next_status, within_window};
 use super::request_gate::RequestGate;
@@ -34,8 +35,7 @@ pub(super) struct Plan {
     /// Work is left, so the next turn starts at once.
     pub(super) more: bool,
     pub(super) status_changed: bool,
-    /// False if sending is suspended for the whole agent.
-    pub(super) may_send: bool,
+    pub(super) suspension: Option<Suspension>,
 }
 
 pub(super) struct Claim {
@@ -162,7 +162,7 @@ impl<'a> Planner<'a> {
 
     pub(super) fn dispatch(&self, plan: &mut Plan, are_pauses_known: bool) -> rusqlite::Result<()> {
         for at in 0..plan.destinations.len() {
-            if plan.may_send && are_pauses_known {
+            if plan.suspension.is_none() && are_pauses_known {
                 self.assign_workers(at, plan)?;
             }
             self.store_state(at, plan)?;

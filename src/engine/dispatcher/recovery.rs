@@ -4,6 +4,7 @@ use crate::base::{clock, systemd};
 use crate::config::Settings;
 use crate::policy::{Policy, idempotency};
 use crate::store::inbox::Inbox;
+use crate::store::inbox::admin::inspection;
 
 pub(super) struct Recovered {
     pub(super) lost: usize,
@@ -18,6 +19,7 @@ pub(super) fn clean_up(
     settings: &Settings,
     now_ms: i64,
     policy: &Policy,
+    sends: bool,
 ) -> rusqlite::Result<Recovered> {
     let names: Vec<&str> =
         settings.destinations.iter().map(|destination| destination.name.as_str()).collect();
@@ -40,6 +42,14 @@ pub(super) fn clean_up(
     let shared: Vec<(&str, &str)> =
         settings.sources.iter().map(|source| (source.name.as_str(), source.url.as_str())).collect();
     let shared = turn.list_shared(&shared)?;
+    systemd::extending_timeout("indexing phone numbers", || {
+        inspection::fill_missing_phones(&turn, settings.agent.region)
+    })?;
+    if !sends {
+        // A command holds the lock, so it knows that no agent is running, even after a crash. It stores no heartbeat.
+        inspection::mark_stopped(&turn)?;
+        inspection::extend_calendar(&turn, &settings.agent.timezone, now_ms)?;
+    }
     turn.commit()?;
     Ok(Recovered { lost, closed, shared })
 }

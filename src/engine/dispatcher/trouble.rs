@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::Suspension;
 use super::{Dispatcher, Event};
 use crate::base::clock;
 use crate::store::db::DbError;
@@ -49,7 +50,7 @@ impl Dispatcher {
         let trouble =
             Trouble { why: Some(why.clone()), uncertain, kept: known.kept, pause, next_try: mono + pause };
         self.next_turn = trouble.next_try;
-        self.handle.set_trouble(Some(why));
+        self.handle.publish(Some(Suspension::Unwritable(why)));
         self.trouble = Some(trouble);
         self.keep_outcomes(arrived);
     }

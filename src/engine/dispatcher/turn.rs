@@ -2,11 +2,12 @@
 
 use std::time::{Duration, Instant};
 
+use super::Suspension;
 use super::epoch::Epoch;
 use super::plan::{Claim, Plan, Planner};
 use super::trouble::UncertainCommit;
 use super::{Dispatcher, Event, FinishedRequest, Job, housekeeping, pause_gate};
-use crate::base::{clock, disk};
+use crate::base::clock;
 use crate::engine::destination::Permit;
 use crate::model::message::Sending;
 use crate::store::db::{self, DbError};
@@ -36,7 +37,7 @@ impl Dispatcher {
             jobs: Vec::new(),
             more: false,
             status_changed: false,
-            may_send: self.may_send(),
+            suspension: self.suspension(),
         };
         match self.try_turn(&mut plan, &mut arrived, mono) {
             Ok(()) => self.committed(plan, arrived, mono),
@@ -93,7 +94,7 @@ impl Dispatcher {
         planner.apply_signals(plan)?;
 
         let is_copy = inbox::needs_adopt(&turn)?.is_some();
-        plan.may_send &= !is_copy;
+        plan.suspension = plan.suspension.take().or(is_copy.then_some(Suspension::NeedsAdopt));
         if is_housekeeping {
             self.housekeeping.expire(&planner, is_copy)?;
         }
@@ -118,9 +119,10 @@ impl Dispatcher {
     /// Applies the plan, replies and hands out jobs. By now, every claimed message has its SENDING row on disk.
     fn committed(&mut self, plan: Plan, arrived: Vec<Event>, mono: Instant) {
         if self.trouble.take().is_some_and(|trouble| trouble.why.is_some()) {
-            self.handle.set_trouble(None);
             log::info!("{}: writable again", self.inbox.path().display());
         }
+        let may_send = plan.suspension.is_none();
+        self.handle.publish(plan.suspension);
         self.destinations = plan.destinations;
         self.stored_states = plan.stored_states;
         self.leases = plan.leases;
@@ -140,7 +142,7 @@ impl Dispatcher {
         for (at, job) in plan.jobs {
             self.hand_out(at, job);
         }
-        self.next_turn = match (plan.more, plan.may_send) {
+        self.next_turn = match (plan.more, may_send) {
             (true, _) => mono,
             (false, true) if !self.pause_gate.is_open => mono + pause_gate::RECHECK,
             (false, true) => self.next_moment(mono),
@@ -167,13 +169,6 @@ impl Dispatcher {
         if let Some(jobs) = &self.workers[destination].jobs {
             let _ = jobs.send(job);
         }
-    }
-
-    fn may_send(&self) -> bool {
-        !self.stopping
-            && self.sends
-            && !disk::is_low(&self.state_dir)
-            && self.rules.opt_outs.check_place().is_ok()
     }
 
     fn next_moment(&self, mono: Instant) -> Instant {

@@ -9,8 +9,8 @@ use super::obstacle::Obstacles;
 use crate::base::clock;
 use crate::model::condition::Scope;
 use crate::operations::{Operator, Pause, Refusal, Request, Resume};
-use crate::store::inbox::admin::names::Names;
-use crate::store::inbox::shared::pauses::{PauseOrder, applied};
+use crate::service::problems;
+use crate::store::inbox::shared::pauses::PauseOrder;
 use crate::store::outbox::shared::SharedStore;
 
 /// How long the other agents have to confirm, and the database to respond.
@@ -138,10 +138,6 @@ impl Published {
 impl Operator {
     /// Whether a pause of all servers is in force for exactly this scope. Only for display.
     pub(crate) fn is_paused_everywhere(&self, scope: Scope<'_>) -> bool {
-        let orders =
-            self.settings.sources.iter().filter_map(|source| applied(&*self.read().ok()?, &source.name).ok());
-        let names = self.read().ok().and_then(|inbox| Names::read(&inbox).ok()).unwrap_or_default();
-        let orders = orders.flatten().filter(|order| names.current(&order.destination) == scope.as_str());
-        orders.max_by_key(|order| order.revision).is_some_and(|order| order.is_paused)
+        self.read().is_ok_and(|inbox| problems::is_paused_everywhere(&self.settings, &inbox, scope))
     }
 }

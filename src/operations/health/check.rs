@@ -7,13 +7,16 @@ use serde::{Deserialize, Serialize};
 use crate::adapters;
 use crate::base::{clock, disk};
 use crate::config::{DestinationSettings, Settings};
-use crate::model::reason::{self, ReasonCode};
-use crate::operations::destinations::obstacle::{Obstacles, PRACTICE};
+use crate::engine::dispatcher::ToDispatcher;
+use crate::model::problem::ProblemKind;
+use crate::model::reason::{self};
+use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::sources::store::{SharedSource, SourceStore, Timeout};
+use crate::operations::text::words;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Operator, Refusal, Request};
-use crate::policy::opt_out_validity::Defect;
-use crate::service::alert;
+use crate::service::last_backup;
+use crate::service::problems::Survey;
 use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{DbError, Use};
 use crate::store::inbox::{self, SourceKind};
@@ -44,6 +47,11 @@ impl Request for Check {
             let known = settings.destination(name);
             let known = known.ok_or_else(|| operator.no_destination(name))?;
             destination(self, &mut verdicts, operator, &obstacles, known, read.is_some());
+            let problems = Survey::new(settings, &*operator.read()?, operator.dispatcher.as_ref()).all(&[])?;
+            problems
+                .iter()
+                .filter(|problem| problem.destination() == Some(name))
+                .for_each(|problem| verdicts.add_problem(problem));
             return Ok(verdicts);
         }
         let state_dir = &operator.settings.agent.state_dir;
@@ -59,36 +67,26 @@ impl Request for Check {
                 source.check(&mut verdicts);
             }
         }
-        opt_outs(&mut verdicts, operator, settings)?;
-        for hook in alert::hook_health(settings, &reader)? {
-            if let Some(failure) = hook.failure {
-                verdicts.add(Grade::Warning, &format!("alert {}", hook.name), failure);
-            }
+        if let Some(Err(error)) = operator.dispatcher.as_ref().map(ToDispatcher::sync_opt_outs) {
+            verdicts.add(Grade::Bad, "opt-outs", error.to_string());
         }
-        super::event_webhook::check(&mut verdicts, settings, &reader)?;
-        if inbox::Erasure::read(&reader)?.needs_rebuild() {
-            verdicts.add(
-                Grade::Warning,
-                "retention",
-                "fragments of deleted text may remain in the database files. `onceward purge` erases them",
-            );
-        }
-        let known = inbox::sources(&reader)?;
+        let problems =
+            Survey::new(settings, &reader, operator.dispatcher.as_ref()).all(&inbox::sources(&reader)?)?;
         drop(reader);
+        super::event_webhook::check(&mut verdicts, settings, &problems);
         for source in read.iter().flat_map(|settings| &settings.sources) {
             SharedSource::to_check(operator, source).check(&mut verdicts);
-            let known = known.iter().find(|known| known.name == source.name && operator.dispatcher.is_some());
-            let known = known.filter(|known| known.reason_code != Some(ReasonCode::SourceDrift));
-            if let Some(why) = known.and_then(|known| known.reason.clone()) {
-                verdicts.add(Grade::Warning, &format!("source {}", source.name), why);
-            }
-        }
-        for failure in operator.health().failures() {
-            verdicts.add(Grade::Bad, &format!("{} thread", failure.thread.name()), failure.cause);
         }
         verdicts.tell("disk", free(state_dir));
-        super::fallbacks::check(&mut verdicts, settings);
-        super::backup::check(&mut verdicts, state_dir);
+        if problems.iter().all(|problem| problem.kind != ProblemKind::BackupMissing)
+            && let Some(age_ms) = last_backup::age_ms(state_dir)
+        {
+            verdicts.add(
+                Grade::Ok,
+                "backup",
+                format!("the last backup was made {} ago", words::span(age_ms)),
+            );
+        }
         let now = clock::now();
         let (grade, text) = if now.trusted {
             (Grade::Ok, "synchronised, or stable for ten minutes")
@@ -99,9 +97,7 @@ impl Request for Check {
             )
         };
         verdicts.add(grade, "clock", text);
-        for why in obstacles.stops() {
-            verdicts.add(Grade::Warning, "sending", why.trim_end_matches('.'));
-        }
+        problems.iter().for_each(|problem| verdicts.add_problem(problem));
         for one in &settings.destinations {
             destination(self, &mut verdicts, operator, &obstacles, one, read.is_some());
         }
@@ -147,18 +143,6 @@ impl Check {
     }
 }
 
-fn opt_outs(verdicts: &mut Verdicts, operator: &Operator, settings: &Settings) -> Result<(), Refusal> {
-    let Some(dispatcher) = &operator.dispatcher else { return Ok(()) };
-    if let Err(error) = dispatcher.sync_opt_outs() {
-        verdicts.add(Grade::Bad, "opt-outs", error.to_string());
-    }
-    for rows in inbox::opt_outs::defective_rows(&*operator.read()?, settings)? {
-        let grade = if rows.defect == Defect::CustomChannel { Grade::Warning } else { Grade::Bad };
-        verdicts.add(grade, "opt-outs", rows.to_string());
-    }
-    Ok(())
-}
-
 /// Times a synced commit.
 fn commit(path: &Path, write: impl FnOnce() -> Result<(), String>) -> Result<String, String> {
     let begun = clock::mono();
@@ -199,9 +183,6 @@ fn destination(
     with_secrets: bool,
 ) {
     let what = format!("destination {}", destination.name);
-    if let Some(why) = obstacles.pause(&destination.name) {
-        verdicts.add(Grade::Warning, &what, why.trim_end_matches('.'));
-    }
     if !with_secrets {
         // A login without its password could lock the account.
         return verdicts.add(Grade::Warning, &what, "not tested, because its credentials could not be read");
@@ -212,11 +193,8 @@ fn destination(
     if let (Ok(vendor), Ok(_)) = (vendor, found) {
         let status = obstacles.of(&destination.name);
         super::check_account::try_now(operator, &status, request.destination.is_some());
-        for (grade, text) in super::check_account::check(&status, destination, vendor.as_ref()) {
+        if let Some((grade, text)) = super::check_account::balance(destination, vendor.as_ref()) {
             verdicts.add(grade, &what, text);
         }
-    }
-    if destination.is_practice() {
-        verdicts.add(Grade::Warning, &what, format!("this is {PRACTICE}"));
     }
 }

@@ -30,29 +30,7 @@ fn has_failing_requests(status: &DestinationStatus) -> bool {
         && !status.has_account_trouble()
 }
 
-pub(super) fn check(
-    status: &DestinationStatus,
-    destination: &DestinationSettings,
-    vendor: &dyn Queries,
-) -> Vec<(Grade, String)> {
-    // A warning only, because the cause may have been fixed since the last trial.
-    let trouble =
-        status.reason.as_ref().filter(|_| status.has_account_trouble() || has_failing_requests(status));
-    let first =
-        if status.has_account_trouble() { "Fix the account" } else { "Wait until the vendor has recovered" };
-    let trouble = trouble.map(|why| {
-        (
-            Grade::Warning,
-            format!(
-                "sending has stopped: {why}. {first}, then run `onceward check {}` to retry now",
-                status.name
-            ),
-        )
-    });
-    balance(destination, vendor).into_iter().chain(trouble).collect()
-}
-
-fn balance(destination: &DestinationSettings, vendor: &dyn Queries) -> Option<(Grade, String)> {
+pub(super) fn balance(destination: &DestinationSettings, vendor: &dyn Queries) -> Option<(Grade, String)> {
     let fetched = destination.capabilities().balance.then(|| vendor.balance())?.transpose()?;
     Some(match fetched.map(|balance| AccountBalance::new(balance, clock::wall_ms(), destination)) {
         Ok(balance) if balance.low => {

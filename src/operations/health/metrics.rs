@@ -16,12 +16,13 @@ use crate::base::health::Thread;
 use crate::base::{clock, disk};
 use crate::model::condition::Scope;
 use crate::model::lifecycle::Status as State;
+use crate::model::problem::Problem;
+use crate::model::problem::ProblemKind;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::destinations::status::DestinationStatus;
-use crate::operations::maintenance::last_backup;
 use crate::operations::sources::status::SourceStatus;
 use crate::operations::{GetStatus, Operator, Refusal, Request};
-use crate::service::alert;
+use crate::service::{last_backup, problems};
 use crate::store::db;
 use crate::store::inbox::queries::counters::{self, OTHER};
 use crate::store::inbox::{self, SourceKind};
@@ -88,8 +89,11 @@ impl Figures {
             let known = overview.destinations.iter().filter(|one| settings.destination(&one.name).is_some());
             known.map(|one| (vec![("destination", one.name.clone())], value(one))).collect()
         };
+        let has = |kind, subject: &str| {
+            overview.problems.iter().any(|one| one.kind == kind && one.subject == subject)
+        };
         let is_paused =
-            |name: &str| obstacles.pause(Scope::All.as_str()).or_else(|| obstacles.pause(name)).is_some();
+            |name: &str| has(ProblemKind::Paused, Scope::All.as_str()) || has(ProblemKind::Paused, name);
         let source = |value: &dyn Fn(&SourceStatus) -> Option<f64>| -> Vec<Series> {
             let one = |one: &SourceStatus| Some((vec![("source", one.name.clone())], value(one)?));
             overview.sources.iter().filter_map(one).collect()
@@ -112,6 +116,21 @@ impl Figures {
         let mut gauge = |name, help, series| page.0.push((MetricType::Gauge, name, help, series));
         gauge("build_info", "Versions of Onceward and its bundled SQLite.", vec![(versions, 1.0)]);
         gauge("held", "1 if sending is suspended for this reason.", held.into());
+        let labels = |one: &Problem| {
+            vec![
+                ("kind", one.kind.as_str().into()),
+                ("subject", one.subject.clone()),
+                ("severity", one.severity.as_str().into()),
+            ]
+        };
+        // A route can fail over to several fallbacks, and a series must not repeat.
+        let series: BTreeMap<_, _> =
+            overview.problems.iter().map(|one| (labels(one), f64::from(one.count.unwrap_or(1)))).collect();
+        gauge(
+            "problem",
+            "Present while this problem lasts: the number of affected messages, or else 1.",
+            series.into_iter().collect(),
+        );
         let threads = Thread::ALL.map(|thread| {
             let name = thread.name().to_owned();
             let is_ok = !overview.failing_threads.contains(&name);
@@ -134,7 +153,7 @@ impl Figures {
             "1 if an operator has paused this destination.",
             each(&|one| flag(is_paused(&one.name))),
         );
-        let ok = each(&|one| flag(!obstacles.lacks_reports(&one.name)));
+        let ok = each(&|one| flag(!has(ProblemKind::ReportsFailing, &one.name)));
         gauge("destination_reports_ok", "0 if the vendor's delivery reports cannot be fetched.", ok);
         let balances = overview.destinations.iter().filter_map(|one| {
             let balance = one.balance.as_ref()?;
@@ -148,7 +167,7 @@ impl Figures {
             "Balance of the vendor account, if the vendor tells it.",
             balances.collect(),
         );
-        let low = each(&|one| flag(one.balance.as_ref().is_some_and(|balance| balance.low)));
+        let low = each(&|one| flag(has(ProblemKind::BalanceLow, &one.name)));
         gauge("destination_balance_low", "1 if the balance is below low_balance.", low);
         let ok = source(&|one| Some(flag(one.is_ok())));
         gauge("outbox_ok", "0 if the agent cannot use this outbox.", ok);
@@ -158,8 +177,8 @@ impl Figures {
         let is_file = |one: &&SourceStatus| one.kind() == SourceKind::File;
         let oldest = source(&|one| Some(one).filter(is_file)?.waiting.map(|_| age(one.oldest_ms)));
         gauge("outbox_oldest_age_seconds", help, oldest);
-        let hooks = alert::hook_health(settings, &reader)?;
-        let ok = hooks.iter().map(|hook| (vec![("hook", hook.name.into())], flag(hook.failure.is_none())));
+        let ok = problems::hook_names(settings)
+            .map(|name| (vec![("hook", name.into())], flag(!has(ProblemKind::AlertHookFailing, name))));
         gauge("alert_hook_ok", "0 if alerts cannot be delivered to this hook.", ok.collect());
         let webhook = |value: &dyn Fn(&inbox::EventWebhookStatus) -> f64| {
             overview.event_webhook.iter().map(value).map(plain).collect()

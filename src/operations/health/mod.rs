@@ -1,12 +1,10 @@
 //! Requests about the agent as a whole: status, metrics and checks.
 
 pub(crate) mod alerts;
-mod backup;
 pub(crate) mod check;
 mod check_account;
 pub(crate) mod count;
 mod event_webhook;
-mod fallbacks;
 pub(crate) mod ledger;
 pub(crate) mod metrics;
 pub(crate) mod status;

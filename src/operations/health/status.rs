@@ -4,13 +4,13 @@ use serde::{Deserialize, Serialize};
 
 use super::count::Count;
 use crate::base::clock;
+use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::destinations::status::{AGES_S, DestinationStatus};
 use crate::operations::sources::status::{COUNT_LIMIT, SourceStatus, sources};
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::Policy;
-use crate::service::alert::{HookHealth, account_remarks, hook_health};
 use crate::store::inbox::{self, EventWebhookStatus, Load, SourceKind};
 
 /// How everything stands.
@@ -34,6 +34,9 @@ pub struct Overview {
     pub text: String,
     /// Problems and warnings with advice, the most serious first. Empty if all is well.
     pub remarks: Vec<String>,
+    /// Everything that is wrong now, the most urgent first. Includes notices, which `remarks` omits.
+    #[serde(default)]
+    pub problems: Vec<Problem>,
     /// Whether at least one destination can send now.
     pub sends: bool,
     /// When an operator paused all sending, UTC milliseconds.
@@ -120,7 +123,16 @@ impl Request for GetStatus {
         };
         let stops = obstacles.stops();
         let (paused_at_ms, paused_note) = obstacles.all_paused().unzip();
-        let failures = operator.health().failures();
+        let observed: Vec<_> = sources.iter().map(SourceStatus::observed).collect();
+        let mut problems = operator.survey(&reader).all(&observed)?;
+        // Counts of messages cover all destinations.
+        let is_about_others = |problem: &Problem, wanted: &String| {
+            problem.count.is_some() || problem.destination().is_some_and(|name| name != wanted)
+        };
+        problems.retain(|problem| {
+            !self.destination.as_ref().is_some_and(|wanted| is_about_others(problem, wanted))
+        });
+        let failed_threads = problems.iter().filter(|problem| problem.kind == ProblemKind::ThreadFailed);
         let mut overview = Overview {
             agent: inbox::agent_id(&reader)?,
             text: String::new(),
@@ -129,7 +141,7 @@ impl Request for GetStatus {
             paused_at_ms,
             paused_note: paused_note.flatten(),
             fault: obstacles.causes().into_iter().find_map(|(cause, why)| Some((cause.to_owned(), why?))),
-            failing_threads: failures.iter().map(|failure| failure.thread.name().to_owned()).collect(),
+            failing_threads: failed_threads.map(|problem| problem.subject.clone()).collect(),
             delivered_today: inbox::delivered_on(&reader, &day)?,
             expiring,
             expires_at_ms,
@@ -139,24 +151,13 @@ impl Request for GetStatus {
             event_webhook: EventWebhookStatus::read(&reader, settings)?,
             destinations,
             sources,
+            problems,
         };
         (overview.text, overview.remarks) = tell(&overview, &stops, &obstacles, now_ms);
-        if stops.is_empty() {
-            let failovers = inbox::queue::failover::ActiveFailover::read_all(&reader)?;
-            overview.remarks.extend(failovers.iter().map(|failover| format!("{}.", failover.headline())));
-        }
         for status in &mut overview.destinations {
             let Some(destination) = settings.destination(&status.name) else { continue };
-            let facts = inbox::AccountFacts::read(&reader, destination)?;
-            overview.remarks.extend(account_remarks(&status.name, &facts));
-            status.balance = facts.balance;
+            status.balance = inbox::AccountFacts::read(&reader, destination)?.balance;
         }
-        overview.remarks.extend(hook_health(settings, &reader)?.iter().filter_map(HookHealth::remark));
-        overview.remarks.extend(overview.event_webhook.as_ref().and_then(EventWebhookStatus::remark));
-        overview.remarks.splice(
-            ..0,
-            failures.iter().map(|failure| format!("{}: {}.", failure.headline(), failure.cause)),
-        );
         Ok(overview)
     }
 }
@@ -203,11 +204,11 @@ fn tell(
         let (later, are) = (total.later, if total.later == 1 { "is" } else { "are" });
         counts += &format!(" {later}{plus} {are} scheduled, the first at {}.", obstacles.time(next_ms));
     }
-    if total.needs_you > 0 {
-        counts += &format!(" {}.", words::count(total.needs_you, "needs attention", "need attention"));
-    }
-    if total.undelivered > 0 {
-        counts += &format!(" {} undelivered in the last 7 days.", total.undelivered);
+    // The status of one destination has no problems with counts, because those cover all destinations.
+    let counted: u32 = overview.problems.iter().filter_map(|problem| problem.count).sum();
+    let troubled = if counted > 0 { counted } else { total.needs_you + total.undelivered };
+    if troubled > 0 {
+        counts += &format!(" {}.", words::count(troubled, "needs attention", "need attention"));
     }
     // The reason is long, so the counts get their own line.
     if overview.sends {
@@ -215,28 +216,16 @@ fn tell(
     } else {
         remarks.insert(stops.len().saturating_sub(1), counts);
     }
-    if total.needs_you + total.undelivered > 0 {
-        remarks.push("See `onceward queue --trouble`.".into());
-    }
-    for source in sources {
-        let outbox = words::outbox(&source.name);
-        match &source.reason {
-            Some(why) if source.is_ok() => remarks.push(format!("Warning for {outbox}: {why}.")),
-            Some(why) => remarks.push(format!("The agent cannot use {outbox}: {why}.")),
-            None => {}
-        }
-    }
-    remarks.extend(obstacles.without_reports());
-    remarks.extend(obstacles.practice());
-    if overview.waiting_for_clock > 0 {
-        let wait = words::count(
-            overview.waiting_for_clock,
-            "time-dependent message is delayed",
-            "time-dependent messages are delayed",
-        );
-        remarks.push(format!("The clock may be wrong: {wait}."));
-    }
+    remarks.extend(overview.problems.iter().filter_map(remark));
     (text, remarks)
+}
+
+/// `None` for a notice, and for a problem that the summary has already explained with the next retry.
+fn remark(problem: &Problem) -> Option<String> {
+    use ProblemKind::*;
+    let is_explained = problem.kind.suspends()
+        || matches!(problem.kind, Paused | AccountTrouble | DestinationDown | Throttled | KindsWait);
+    (!is_explained && problem.severity != Severity::Notice).then(|| problem.text())
 }
 
 fn by_age(ages: &[i64]) -> Vec<u32> {

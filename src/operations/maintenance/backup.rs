@@ -8,9 +8,9 @@ use jiff::tz::TimeZone;
 use rusqlite::Connection;
 
 use super::init::{cannot, make_folder};
-use super::last_backup;
 use crate::base::clock;
 use crate::operations::{Kind, Refusal};
+use crate::service::last_backup;
 use crate::store::db::migrate::{INBOX, OUTBOX, Store};
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
@@ -69,7 +69,12 @@ pub(super) struct Database {
 pub(super) fn databases(state_dir: &Path) -> [Database; 2] {
     [
         Database { path: sqlite::own_path(state_dir), name: "outbox.db", mode: 0o660, store: OUTBOX },
-        Database { path: inbox::path(state_dir), name: "inbox.db", mode: 0o600, store: INBOX },
+        Database {
+            path: inbox::path(state_dir),
+            name: "inbox.db",
+            mode: if inbox::is_readable_by_group(state_dir) { 0o640 } else { 0o600 },
+            store: INBOX,
+        },
     ]
 }
 

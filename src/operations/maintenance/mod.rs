@@ -3,7 +3,6 @@
 pub(crate) mod backup;
 pub(crate) mod erase;
 pub(crate) mod init;
-pub(crate) mod last_backup;
 pub(crate) mod migrate;
 pub(crate) mod moving;
 pub(crate) mod purge;

@@ -14,11 +14,12 @@ use jiff::tz::TimeZone;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
+use super::backup;
 use super::init::{cannot, make_folder, remove};
-use super::{backup, last_backup};
 use crate::base::{clock, kill};
 use crate::model::fingerprint::hex;
 use crate::operations::Refusal;
+use crate::service::last_backup;
 use crate::store::inbox::{self, Inbox};
 
 const MANIFEST: &str = "backup.json";

@@ -22,3 +22,4 @@ pub(crate) mod story;
 pub(crate) mod usage;
 pub(crate) mod vendor_check;
 pub(crate) mod vendor_list;
+mod waiting;

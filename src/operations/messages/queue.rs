@@ -10,6 +10,8 @@ use super::named::MAY_MISS;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::{self, ReasonCode};
+use crate::model::wait::WaitReason;
+use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::opt_outs::verdict;
 use crate::operations::sources::store::{SourceStore, Timeout};
 use crate::operations::text::words;
@@ -95,6 +97,9 @@ pub struct Summary {
     /// The customer may have it although its status does not say so, for example after a restore.
     #[serde(default)]
     pub in_doubt: bool,
+    /// What it waits for, such as SCHEDULED or DESTINATION. Null once it needs nothing more.
+    #[serde(default)]
+    pub waits_for: Option<WaitReason>,
 }
 
 impl Request for Queue {
@@ -103,7 +108,7 @@ impl Request for Queue {
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Page, Refusal> {
         let limit = if self.limit == 0 { 50 } else { self.limit.min(LIMIT_MAX) };
-        let reader = operator.read()?;
+        let (obstacles, reader) = (Obstacles::now(operator)?, operator.read()?);
         let mut page =
             Page { remarks: Vec::new(), messages: Vec::new(), recipients: 0, unread: Vec::new(), next: None };
         let mut recipients = HashSet::new();
@@ -141,6 +146,7 @@ impl Request for Queue {
         records.retain(|record| !others.iter().any(|id| record.message.message_id.as_str().starts_with(id)));
         let outgoing: Vec<Message> = records.iter().map(Record::outgoing).collect();
         page.messages.extend(with_opt_outs(operator, records.iter().map(Summary::from).zip(&outgoing)));
+        page.messages.iter_mut().try_for_each(|message| message.explain_wait(&snapshot, &obstacles))?;
         if !others.is_empty() {
             page.messages.sort_by_key(|message| Reverse(message.created_at_ms));
         }
@@ -223,6 +229,7 @@ impl From<&Record> for Summary {
             updated_at_ms: record.updated_at_ms,
             agent: None,
             opted_out: false,
+            waits_for: None,
         }
     }
 }

@@ -190,6 +190,7 @@ impl Request for Show {
                 }
             }
         };
+        story.message.explain_wait(&reader, &obstacles)?;
         if story.message.opted_out {
             story.explain_opt_out();
         }

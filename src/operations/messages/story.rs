@@ -4,10 +4,12 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::change::can_go;
+use super::queue::Summary;
 use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{Reason, ReasonCode};
+use crate::model::wait::WaitReason;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
@@ -236,29 +238,46 @@ impl Telling<'_> {
         if is_first { "It blocks later messages with the same ordering_key.".into() } else { String::new() }
     }
 
-    /// Explains why a queued message waits, by its longest-lasting cause.
+    /// Explains the reason for which a queued message waits.
     fn waits_for(&self) -> Result<String, Refusal> {
-        let Self { operator, obstacles, reader, record } = self;
-        if let Some(why) = obstacles.stopped() {
-            return Ok(why);
-        }
-        if record.behind
-            && let Some((first, status)) = inbox::first_in_line(reader, record)?
-        {
-            return Ok(format!(
-                "It is blocked by {first}, an earlier message with the same ordering_key, which is {status}."
-            ));
-        }
-        if inbox::actions::requests::is_blocked(reader, record.id)? {
-            let outbox = words::outbox(&record.source);
-            return Ok(format!(
-                "It is due, but waits until {outbox} can be checked for requests to cancel or reschedule it. See `onceward status`."
-            ));
-        }
-        let state = obstacles.of(record.message.destination.as_str());
-        if let (false, Some(why)) = (state.sends(), state.text) {
-            return Ok(why);
-        }
+        use WaitReason::{
+            Clock, Destination, EarlierMessage, Ingest, OtherAgent, Paused, Response, Retry, Scheduled,
+            SendingHours, Source, Suspended, Throttled, Turn,
+        };
+        let Self { obstacles, reader, record, .. } = self;
+        let mut summary = Summary::from(*record);
+        summary.explain_wait(reader, obstacles)?;
+        let destination = || obstacles.of(record.message.destination.as_str()).text;
+        let outbox = words::outbox(&record.source);
+        Ok(match summary.waits_for.unwrap_or(Turn) {
+            // A stop would keep it back then, unless an operator ends it.
+            Scheduled => format!("{} {}", self.by_policy()?, obstacles.stopped().unwrap_or_default())
+                .trim_end()
+                .to_owned(),
+            Suspended | Paused => obstacles.stopped().or_else(destination).unwrap_or_default(),
+            Destination | Throttled => destination().unwrap_or_default(),
+            EarlierMessage => match inbox::first_in_line(reader, record)? {
+                Some((first, status)) => format!(
+                    "It is blocked by {first}, an earlier message with the same ordering_key, which is {status}."
+                ),
+                None => "It is blocked by an earlier message with the same ordering_key.".into(),
+            },
+            Source if inbox::actions::requests::is_blocked(reader, record.id)? => {
+                format!(
+                    "It is due, but waits until {outbox} can be checked for requests to cancel or reschedule it. See `onceward status`."
+                )
+            }
+            Source => format!(
+                "It is due, but waits until {outbox} is available and confirms it. See `onceward status`."
+            ),
+            SendingHours | Clock | Retry | Turn => self.by_policy()?,
+            Response | WaitReason::Operator | Ingest | OtherAgent => String::new(), // not PENDING in this inbox
+        })
+    }
+
+    /// What the next claim will do with the message, and when.
+    fn by_policy(&self) -> Result<String, Refusal> {
+        let Self { operator, obstacles, record, .. } = self;
         let mut now = clock::now();
         // An untrusted clock is not the cause while the message is not due.
         now.trusted |= record.message.not_before_ms > now.ms;

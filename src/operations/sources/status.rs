@@ -44,6 +44,12 @@ pub struct SourceStatus {
 }
 
 impl SourceStatus {
+    /// The state as just observed, which can be newer than the relay's report.
+    pub(crate) fn observed(&self) -> SourceState {
+        let Self { name, path, state, reason, reason_code, since_ms, .. } = self.clone();
+        SourceState { name, path, state, reason, reason_code, since_ms }
+    }
+
     pub(crate) fn kind(&self) -> SourceKind {
         SourceKind::of(&self.path)
     }

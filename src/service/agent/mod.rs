@@ -19,7 +19,9 @@ use crate::policy::Policy;
 use crate::service::alert::Alerts;
 use crate::service::event_webhook::{Endpoint, EventWebhook};
 use crate::service::maintenance::{Maintenance, OwnFiles};
+use crate::service::problems::Recorder;
 use crate::store::db::migrate::OUTBOX;
+use crate::store::db::pool::Pool;
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::recovery::moving::Retirement;
 use crate::store::inbox::{self, Inbox, SourceKind, Witness};
@@ -41,6 +43,8 @@ pub struct Agent {
     /// None in a command that sends nothing.
     alerts: Option<Alerts>,
     event_webhook: Option<EventWebhook>,
+    settings: Settings,
+    readers: Pool,
     /// Declared last, so that it is released last.
     _lock: Lock,
 }
@@ -83,6 +87,8 @@ impl Agent {
             suspend_drifted_sources(&inbox, state_dir)?;
             shared::prepare(&mut inbox, settings)?;
         }
+        let readers = Pool::new(&inbox::path(state_dir));
+        readers.get()?; // from now on it notices a replaced file
         let files = OwnFiles::new(state_dir);
         if let Err(error) = files.erase_inherited(&mut inbox) {
             log::warn!(
@@ -159,6 +165,8 @@ impl Agent {
             relays_run,
             alerts,
             event_webhook,
+            settings: settings.clone(),
+            readers,
             _lock: lock,
         })
     }
@@ -187,6 +195,10 @@ impl Agent {
         if let Some(webhook) = self.event_webhook {
             webhook.stop();
         }
+        if let Err(error) = Recorder::record_stop(&self.settings, &self.readers, &self.to_dispatcher) {
+            log::debug!("v_problem is not up to date: {error}");
+        }
+        drop(self.readers); // the dispatcher's connection must close last, to checkpoint the WAL
         self.to_dispatcher.feed.close();
         self.to_dispatcher.send(Event::End);
         let _ = self.dispatcher.join();

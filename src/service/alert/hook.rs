@@ -97,12 +97,6 @@ impl Hook {
         Ok(all)
     }
 
-    /// The names of the configured hooks, without the log.
-    pub fn configured(settings: &Settings) -> impl Iterator<Item = &'static str> {
-        let webhook = settings.alert.webhook.is_some().then_some("webhook");
-        webhook.into_iter().chain((!settings.alert.command.is_empty()).then_some("command"))
-    }
-
     /// The hook's name in the settings and in `inbox.db`.
     pub fn name(&self) -> &'static str {
         match self {

@@ -3,11 +3,9 @@
 //! Each hook has its own thread and history, so one that hangs blocks no other, and undelivered alerts are retried. An alert that a webhook
 //! rejects permanently is logged instead, and the hook is reported as failing.
 
-mod account;
-mod health;
 mod hook;
 mod memory;
-mod wrong;
+mod ongoing;
 
 use std::sync::Arc;
 use std::thread::JoinHandle;
@@ -16,8 +14,6 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded};
 use rusqlite::Connection;
 
-pub(crate) use self::account::account_remarks;
-pub(crate) use self::health::{HookHealth, hook_health};
 use self::hook::{DeliveryError, Hook};
 use self::memory::{Lasting, Memory, News};
 use crate::base::clock;
@@ -25,6 +21,8 @@ use crate::base::health::Thread;
 use crate::config::Settings;
 use crate::engine::dispatcher::ToDispatcher;
 use crate::model::lifecycle::Status;
+use crate::model::problem::{Problem, ProblemKind};
+use crate::service::problems::{Recorder, Survey};
 use crate::store::db::DbError;
 use crate::store::db::pool::Pool;
 use crate::store::inbox::{self, NewTrouble};
@@ -55,6 +53,7 @@ impl Alerts {
                 memory: Memory::default(),
                 stored: None,
                 problems: Vec::new(),
+                recorder: matches!(hook, Hook::Log).then(Recorder::new),
                 backoff: Duration::ZERO,
                 next_try: clock::mono(),
                 was_rejected: false,
@@ -97,6 +96,8 @@ struct Notifier {
     /// `memory` as stored in `inbox.db`. `None` until it is loaded.
     stored: Option<String>,
     problems: Vec<Lasting>,
+    /// Only the log, which every agent has, stores the list for SQL.
+    recorder: Option<Recorder>,
     backoff: Duration,
     next_try: Instant,
     /// The last request of this run failed permanently, so only a new alert causes another.
@@ -117,7 +118,11 @@ impl Notifier {
         let _ = crate::base::kill::point("alert-before-round");
         if let Err(error) = self.find_problems() {
             // Assume that the earlier problems persist.
-            self.problems.retain(|one| one.what != UNREADABLE);
+            let known = Survey::without_inbox(&self.dispatcher);
+            self.problems.retain(|one| {
+                one.what != UNREADABLE && known.iter().all(|problem| problem.headline != one.what)
+            });
+            self.problems.extend(known.iter().filter_map(ongoing::alert));
             self.problems.push(Lasting {
                 what: UNREADABLE.into(),
                 why: error.to_string(),
@@ -158,10 +163,15 @@ impl Notifier {
             for trouble in troubles.into_iter().filter(is_wanted) {
                 self.memory.add(in_words(&self.settings, &trouble), trouble.count);
             }
-            self.problems = wrong::now(&self.settings, &inbox)?;
-            let hooks = hook_health(&self.settings, &inbox)?;
-            let others = hooks.iter().filter(|hook| hook.name != self.hook.name());
-            self.problems.extend(others.filter_map(HookHealth::alert));
+            let problems =
+                Survey::new(&self.settings, &inbox, Some(&self.dispatcher)).all(&inbox::sources(&inbox)?)?;
+            let is_this_hook =
+                |one: &&Problem| one.kind == ProblemKind::AlertHookFailing && one.subject == self.hook.name();
+            self.problems =
+                problems.iter().filter(|one| !is_this_hook(one)).filter_map(ongoing::alert).collect();
+            if let Some(recorder) = &mut self.recorder {
+                recorder.record(&problems, &inbox, &self.dispatcher)?;
+            }
             Ok(())
         };
         find_problems().map_err(|error| DbError::new(&path, error))
@@ -169,19 +179,7 @@ impl Notifier {
 
     fn deliver(&mut self) {
         let (now, now_ms, interval) = (clock::mono(), clock::wall_ms(), self.settings.alert.interval);
-        let mut problems = self.problems.clone();
-        problems.extend(self.dispatcher.trouble().map(|why| Lasting {
-            what: "inbox.db cannot be written".into(),
-            why: format!("{why}. Sending is suspended until writes succeed"),
-            after: POLL_EVERY,
-        }));
-        let failures = self.dispatcher.health.failures().into_iter();
-        problems.extend(failures.map(|failure| Lasting {
-            what: failure.headline(),
-            why: failure.cause,
-            after: Duration::ZERO,
-        }));
-        let news = self.memory.news(&problems, interval, now, now_ms);
+        let news = self.memory.news(&self.problems, interval, now, now_ms);
         let rejected = self.memory.rejected;
         if news.is_empty() && rejected == 0 {
             self.memory.failure = None; // nothing is left to deliver

@@ -25,6 +25,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0009_logins.sql"),
         include_str!("migrations/inbox/0010_wiped_opt_outs.sql"),
         include_str!("migrations/inbox/0011_doubt_cause.sql"),
+        include_str!("migrations/inbox/0012_inspection.sql"),
     ]),
 };
 

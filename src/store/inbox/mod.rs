@@ -77,6 +77,7 @@ pub use self::shared::ownership::{MAY_BE_SENT, busy, changed_after, could_be_sen
 use crate::base::kill;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, DestinationName, Message};
+use crate::model::recipient::Region;
 use crate::store::db::migrate::INBOX;
 use crate::store::db::wal::{self, RewriteError};
 use crate::store::db::{self, DbError, FilePlace, Lossy, Use, from_row};
@@ -93,6 +94,8 @@ pub struct Inbox {
     witness: Option<Witness>,
     /// A sync of the WAL may have failed, so later commits are not durable until the WAL is rewritten. See [`wal`].
     wal_in_doubt: bool,
+    /// The region of numbers without a country code.
+    pub(crate) region: Region,
 }
 
 const FILE_REPLACED: &str =
@@ -150,6 +153,7 @@ impl Inbox {
             last,
             witness: None,
             wal_in_doubt: false,
+            region: Region::default(),
         })
     }
 
@@ -171,7 +175,7 @@ impl Inbox {
         if !(self.last.turn..=self.last.turn + 1).contains(&reopened.last.turn) {
             return Err(DbError::unusable(&self.path, FILE_REPLACED));
         }
-        *self = Self { witness: self.witness.take(), ..reopened };
+        *self = Self { witness: self.witness.take(), region: self.region, ..reopened };
         Ok(())
     }
 
@@ -202,6 +206,7 @@ impl Inbox {
             tally_deltas: RefCell::default(),
             signals: RefCell::default(),
             changes_before,
+            region: self.region,
         })
     }
 
@@ -239,6 +244,7 @@ pub struct Turn<'a> {
     tally_deltas: RefCell<Vec<(DestinationName, &'static str, i64)>>,
     signals: RefCell<Vec<(DestinationName, Signal)>>,
     changes_before: u64,
+    region: Region,
 }
 
 impl Deref for Turn<'_> {
@@ -363,6 +369,12 @@ impl Turn<'_> {
             None => tally_deltas.push((destination.clone(), status, delta)),
         }
     }
+}
+
+/// Whether an administrator has granted the group read access to `inbox.db`. The file's mode is the only record of that.
+pub(crate) fn is_readable_by_group(state_dir: &Path) -> bool {
+    use std::os::unix::fs::PermissionsExt;
+    std::fs::metadata(path(state_dir)).is_ok_and(|file| file.permissions().mode() & 0o040 != 0)
 }
 
 fn meta(inbox: &Connection, key: &str) -> rusqlite::Result<Option<String>> {

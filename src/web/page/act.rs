@@ -7,10 +7,9 @@ use onceward_wire::Answer;
 use super::words::{full_stop, label};
 use super::{Visit, redirect};
 use crate::model::condition::Scope;
-use crate::model::lifecycle::Status;
 use crate::model::reason::legacy;
+use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::messages::batch::Changed;
-use crate::operations::messages::queue::Summary;
 use crate::operations::{Action, Change, Fate, Kind, Pause, Refusal, Request, Resume, Settle, Show};
 use crate::store::inbox::Load;
 
@@ -20,8 +19,9 @@ impl Visit<'_> {
         let show = Show { message: id.to_owned(), source: None, reveal: false };
         let story = show.answer(self.operator, &self.login.who)?;
         let (words, path, one) = (self.words, self.head.path(), &story.message);
-        let due_ms = (path != "/now").then_some(story.details.not_before_ms);
-        let free = Summary { status: Status::Pending, due_ms, ..one.clone() };
+        let not_before_ms = if path == "/now" { 0 } else { story.details.not_before_ms };
+        let free =
+            one.if_released(not_before_ms, &*self.operator.read()?, &Obstacles::now(self.operator)?)?;
         let reason = one.reason.as_ref().map(|reason| full_stop(&words.reason(Some(reason))));
         let what = format!("{} · {}", label(one), words.day_at(one.created_at_ms));
         let (then, back) =

@@ -11,12 +11,11 @@ use super::list::states_of;
 use super::words::{full_stop, say};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
-use crate::model::reason::ReasonCode;
+use crate::model::problem::{Problem, Severity};
 use crate::operations::messages::change::can_go;
 use crate::operations::messages::named::Found;
 use crate::operations::{Filter, Queue, Refusal, Request};
 use crate::store::inbox::Load;
-use crate::store::inbox::queue::failover::ActiveFailover;
 
 /// Messages read per state, and rows shown per cause.
 const SCAN_LIMIT: u32 = 200;
@@ -54,8 +53,7 @@ impl Visit<'_> {
             let (icon, state) = words.destination(one);
             let oldest = one.load.oldest_ms.map(|ms| words.span(words.now_ms.saturating_sub(ms)));
             context! { name => one.name.as_str(), icon, state, oldest, sends => one.sends(), waiting => one.load.waiting,
-                       is_stopped => one.is_stopped_alone(), balance => one.balance.as_ref().map(ToString::to_string),
-                       is_low => one.balance.as_ref().is_some_and(|balance| balance.low) }
+                       is_stopped => one.is_stopped_alone(), balance => one.balance.as_ref().map(ToString::to_string) }
         });
         let ended = |status| {
             let all = all.destinations.iter().flat_map(|one| &one.today);
@@ -68,9 +66,9 @@ impl Visit<'_> {
         let broken = all.sources.iter().filter(|source| !source.is_ok());
         let names = shut.clone().map(|one| &one.name).chain(broken.clone().map(|source| &source.name));
         let names: Vec<&str> = names.map(String::as_str).collect();
-        let broken = broken.map(|source| {
-            (&source.name, words.reason_code(source.reason_code.unwrap_or(ReasonCode::SourceUnusable)))
-        });
+        let cards: Vec<_> = all.problems.iter().map(|problem| words.problem(problem)).collect();
+        let is_other_warning =
+            |problem: &&Problem| problem.count.is_none() && problem.severity != Severity::Notice;
         Ok(self.render(
             "home.html",
             context! {
@@ -81,8 +79,9 @@ impl Visit<'_> {
                 busy => all.destinations.iter().any(|one| one.sends() && is_busy(&one.load)),
                 oldest => all.total.oldest_ms.map(|ms| words.long_span(words.now_ms - ms)).unwrap_or_default(),
                 why => self.why_nothing_goes(), chart => self.chart()?,
-                failovers => Serde(ActiveFailover::read_all(&*self.operator.read()?)?),
-                broken => Serde(broken.collect::<Vec<_>>()), causes => Serde(self.causes()?),
+                problems => Serde(cards), causes => Serde(self.causes()?), broken => broken.count() > 0,
+                to_check => all.problems.iter().filter_map(|problem| problem.count).sum::<u32>(),
+                has_warnings => all.problems.iter().filter(is_other_warning).count() > 0,
             },
         ))
     }
@@ -90,8 +89,8 @@ impl Visit<'_> {
     /// The agent's fault, or the time and note of a global pause.
     fn why_nothing_goes(&self) -> Option<String> {
         let (words, all) = (self.words, &self.overview);
-        if let Some((cause, why)) = &all.fault {
-            return Some(words.fault(cause, why));
+        if let Some(fault) = all.problems.iter().find(|problem| problem.kind.suspends()) {
+            return Some(full_stop(&words.problem(fault).title));
         }
         let at = words.at(all.paused_at_ms?);
         let note = all.paused_note.as_ref().map(|note| format!(": {note}")).unwrap_or_default();

@@ -13,6 +13,7 @@ mod lists;
 mod login;
 mod many;
 mod office;
+mod problems;
 mod reasons;
 mod reschedule;
 mod resend;

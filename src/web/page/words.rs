@@ -9,6 +9,7 @@ use crate::model::condition::DestinationCondition;
 use crate::model::fingerprint::original_key;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
+use crate::model::wait::WaitReason;
 use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::health::status::Overview;
 use crate::operations::messages::queue::Summary;
@@ -113,19 +114,6 @@ impl Words {
         }
     }
 
-    /// Explains a fault that stops all sending. The English text is that of the command line.
-    pub fn fault(&self, cause: &str, why: &str) -> String {
-        match (self.ko, cause) {
-            (true, "adopt") => {
-                "복원되었거나 복사된 데이터입니다. 서버에서 `onceward adopt`를 실행해야 합니다.".into()
-            }
-            (true, "disk") => "서버의 디스크가 가득 찼습니다.".into(),
-            (true, "database") => "서버의 데이터베이스에 쓸 수 없습니다.".into(),
-            (true, _) => "발송 프로그램이 동작하지 않습니다.".into(),
-            (false, _) => words::sentence(why),
-        }
-    }
-
     pub fn state(&self, status: Status, delivery: Option<&str>) -> (&'static str, &'static str) {
         let (icon, english, korean) = match (status, delivery) {
             (Status::Sent, Some("DELIVERED")) => ("delivered", "Delivered", "도착"),
@@ -191,26 +179,47 @@ impl Words {
 
     /// Why a message waits, and until when.
     pub fn waits(&self, message: &Summary, overview: &Overview) -> String {
-        if let Some(agent) = &message.agent {
-            let host = words::host(agent);
-            return say!(self, "Handled by {host}", "{host}에서 처리 중");
-        }
-        if message.opted_out {
+        use WaitReason::*;
+        if message.opted_out && message.agent.is_none() {
             return self
                 .say("Will not be sent: the customer has opted out", "수신 거부 고객이므로 발송하지 않습니다")
                 .into();
         }
-        if let Some(why) = self.all_stopped(overview) {
-            return why.into();
-        }
-        let to = overview.destinations.iter().find(|one| one.name == message.destination);
-        if let Some(to) = to.filter(|to| !to.sends()) {
-            let now = DestinationStatus { since_ms: None, ..to.clone() };
-            return format!("{}: {}", to.name, self.destination(&now).1);
-        }
-        match message.due_ms.filter(|ms| *ms > self.now_ms).map(|ms| self.at(ms)) {
-            Some(at) => say!(self, "Will be sent at {at}", "{at}에 발송합니다"),
-            None => self.say("Will be sent soon", "곧 발송합니다").into(),
+        let at = self.at(message.due_ms.unwrap_or(self.now_ms));
+        let destination = || {
+            let to = overview.destinations.iter().find(|one| one.name == message.destination)?;
+            Some(format!(
+                "{}: {}",
+                to.name,
+                self.destination(&DestinationStatus { since_ms: None, ..to.clone() }).1
+            ))
+        };
+        let stopped = self.say("Waiting until sending is started again", "발송을 시작할 때까지 기다립니다");
+        match message.waits_for.unwrap_or(Turn) {
+            Scheduled | SendingHours => say!(self, "Will be sent at {at}", "{at}에 발송합니다"),
+            Retry => say!(self, "Will be tried again at {at}", "{at}에 다시 시도합니다"),
+            Suspended => stopped.into(),
+            Paused if overview.paused_at_ms.is_some() => stopped.into(),
+            Paused | Destination | Throttled => destination().unwrap_or_else(|| stopped.into()),
+            EarlierMessage => self
+                .say("An earlier message must be sent first", "앞선 메시지가 먼저 발송되어야 합니다")
+                .into(),
+            Source => self
+                .say(
+                    "Waiting until its application's database can be read",
+                    "요청한 프로그램의 데이터베이스를 읽을 수 있을 때까지 기다립니다",
+                )
+                .into(),
+            Clock => self
+                .say("Waiting until the server's clock is confirmed", "서버 시각이 확인될 때까지 기다립니다")
+                .into(),
+            Turn | Ingest => self.say("Will be sent soon", "곧 발송합니다").into(),
+            Response => self.say("Waiting for the vendor's answer", "업체 응답 대기 중").into(),
+            Operator => self.say("Waiting for your decision", "결정을 기다리고 있습니다").into(),
+            OtherAgent => {
+                let host = words::host(message.agent.as_deref().unwrap_or_default());
+                say!(self, "Handled by {host}", "{host}에서 처리 중")
+            }
         }
     }
 
@@ -236,7 +245,7 @@ impl Words {
     pub fn happened(&self, message: &Summary, overview: &Overview) -> String {
         let at = self.time(message.asked_at_ms.unwrap_or(message.updated_at_ms), "%H:%M");
         match (message.status, &message.delivery) {
-            (Status::Pending, _) => self.waits(message, overview),
+            (Status::Pending | Status::Sending, _) => self.waits(message, overview),
             (Status::Held | Status::Parked, _) if let Some(agent) = &message.agent => {
                 let host = words::host(agent);
                 say!(self, "Needs attention on {host}", "{host}에서 확인 대기")
@@ -245,7 +254,6 @@ impl Words {
                 let host = words::host(agent);
                 say!(self, "Sent {at} by {host}", "{at} {host}에서 발송")
             }
-            (Status::Sending, _) => self.say("Waiting for the vendor's answer", "업체 응답 대기 중").into(),
             (Status::Sent, None) => say!(self, "Sent {at}, no delivery report", "{at} 발송, 도착 미확인"),
             (Status::Sent, _) => say!(self, "Sent {at}", "{at} 발송"),
             _ => self.reason(message.reason.as_deref()),

@@ -27,6 +27,7 @@ fn traces(world: &World) -> usize {
     let files =
         ["state/inbox", "state/outbox", ""].into_iter().flat_map(|name| world.path(name).read_dir().unwrap());
     let count = |text: &str| {
+        let text = text.replace("+201077774321", ""); // another customer, in Egypt
         ["PRIVATE", "77774321", "7777-4321", "7777 43", "7777.4321", "４３２１"]
             .map(|part| text.matches(part).count())
     };

@@ -217,7 +217,8 @@ fn a_low_balance_and_a_resemblance_are_shown() {
     let id =
         page.world.insert_with("order", &[("destination", "'twilio'"), ("payload", r#"'{"text":"hello"}'"#)]);
     let browser = page.log_in(&[]);
-    support::wait("the balance is shown", || browser.get("/").contains("Only 7 USD is left"));
+    support::wait("the balance is shown", || browser.get("/").contains("The balance of twilio is low"));
+    assert!(browser.get("/").contains("7 USD"));
     support::wait("the vendor's id is shown", || {
         browser.get(&format!("/message?id={id}")).contains("SM0000")
     });
@@ -271,7 +272,7 @@ fn a_failover_is_shown_and_a_report_keeps_its_batch() {
     assert_eq!(world.command(&["send", &file, "--batch", "flu", "--text", "hello", "--yes"]).code, 0);
     support::wait("the failover is shown", || {
         world.skip(std::time::Duration::from_secs(5));
-        browser.get("/").contains("Messages for first are being sent through second")
+        browser.get("/").contains("Messages for first are being sent through another vendor")
     });
     assert!(browser.get("/report?batch=flu").contains("&amp;batch=flu&amp;format=csv"));
 }

@@ -142,7 +142,7 @@ pub(super) const INBOX: &[Table] = &[
         concat!(batches!("meta"),
         "INSERT OR IGNORE INTO main.meta SELECT key, value FROM replaced.meta
           WHERE key GLOB 'drift *' OR key GLOB 'table *' OR key GLOB 'lost keys *' OR key GLOB 'region *' OR key GLOB 'id *'
-             OR key = 'destination names';
+             OR key IN ('destination names', 'phones missing');
          UPDATE main.meta SET value = json_set(meta.value, '$.former', json_patch(r.value -> 'former', meta.value -> 'former'))
            FROM replaced.meta AS r WHERE r.key = meta.key AND r.key = 'destination names';
          DELETE FROM main.meta WHERE key GLOB 'account of *'"),
@@ -153,6 +153,8 @@ pub(super) const INBOX: &[Table] = &[
     )),
     table("event", Rule::Nothing),      // each merged result is a new event
     table("day", Rule::Nothing),        // retention counts merged messages from the restore on
+    table("calendar", Rule::Nothing),   // derived from the time zone
+    table("problem", Rule::Nothing),    // the next agent finds its own
     table("turn", Rule::Nothing),       // numbers the backup's own history
     table("page_login", Rule::Nothing), // all logins end, so that no revoked one returns
 ];

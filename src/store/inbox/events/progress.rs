@@ -75,8 +75,6 @@ pub struct EventWebhookStatus {
 }
 
 impl EventWebhookStatus {
-    pub(crate) const HEADLINE: &str = "The event webhook is failing";
-
     pub(crate) fn read(inbox: &Connection, settings: &Settings) -> rusqlite::Result<Option<Self>> {
         if settings.events.webhook.is_none() {
             return Ok(None);
@@ -90,10 +88,6 @@ impl EventWebhookStatus {
             .optional()?;
         let pending = feed.end.seq - done;
         Ok(Some(Self { pending, oldest_ms, problem: problem(&progress, pending, oldest_ms) }))
-    }
-
-    pub(crate) fn remark(&self) -> Option<String> {
-        self.problem.as_ref().map(|problem| format!("{}: {problem}.", Self::HEADLINE))
     }
 }
 

@@ -1,7 +1,6 @@
 //! Finds opt-outs that can never match a message. Each distinct [`Shape`] is checked once, so more rows do not make this slower.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use rusqlite::{Connection, OptionalExtension, params};
 use serde::{Deserialize, Serialize};
@@ -49,26 +48,20 @@ impl DefectiveRows {
         };
         format!("Some opt-outs have {problem}")
     }
-}
 
-impl fmt::Display for DefectiveRows {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+    pub(crate) fn cause(&self) -> String {
         let ids: Vec<String> = self.ids.iter().take(IDS_MAX).map(i64::to_string).collect();
-        let rows = if ids.len() == 1 { "row" } else { "rows" };
         let more = if self.ids.len() > IDS_MAX { " and more" } else { "" };
-        write!(
-            formatter,
-            "{rows} {}{more} of table suppress in outbox.db: {}. Update or delete the {rows} by id",
-            ids.join(", "),
-            self.defect
-        )?;
-        if self.is_shared {
-            write!(
-                formatter,
-                " on each server, or insert the same values into onceward.suppress with opt_in = true"
-            )?;
-        }
-        Ok(())
+        format!("{} {}{more} of table suppress in outbox.db: {}", self.rows(), ids.join(", "), self.defect)
+    }
+
+    pub(crate) fn remedy(&self) -> String {
+        let shared = " on each server, or insert the same values into onceward.suppress with opt_in = true";
+        format!("Update or delete the {} by id{}", self.rows(), if self.is_shared { shared } else { "" })
+    }
+
+    fn rows(&self) -> &'static str {
+        if self.ids.len() == 1 { "row" } else { "rows" }
     }
 }
 

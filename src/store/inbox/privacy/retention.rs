@@ -140,7 +140,7 @@ impl Turn<'_> {
         let Some((fingerprint, message_type)) = kept else { return Ok(false) };
         self.keep_recipient_hash(id)?;
         self.prepare_cached(
-            "UPDATE inbox SET recipient = '', payload = '', rendered_payload = NULL, fingerprint = ?2, change = ?3,
+            "UPDATE inbox SET recipient = '', phone = NULL, payload = '', rendered_payload = NULL, fingerprint = ?2, change = ?3,
                               message_type = coalesce(message_type, ?4) WHERE id = ?1",
         )?
         .execute(params![id, fingerprint, self.next_change(), message_type.as_str()])?;

@@ -3,6 +3,7 @@
 pub(crate) mod counters;
 pub(super) mod filter;
 pub mod ledger;
-pub(super) mod overview;
+pub(crate) mod overview;
 pub(super) mod record;
 pub(crate) mod usage;
+pub(crate) mod views;

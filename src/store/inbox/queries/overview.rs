@@ -8,6 +8,7 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::{Reason, ReasonCode};
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::SourceKind;
+use crate::store::inbox::queue::due::VALID_URGENCIES;
 
 /// Message counts for a destination.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -138,13 +139,21 @@ pub(super) fn undelivered_since(now_ms: i64) -> String {
 
 /// How many messages wait only because the clock may be wrong.
 pub fn wait_for_clock(inbox: &Connection, now_ms: i64) -> rusqlite::Result<u32> {
-    // Such a delay is at most ten minutes, which narrows the index range.
+    wait_for_clock_up_to(inbox, now_ms, u32::MAX)
+}
+
+/// Such a delay is at most ten minutes, so this reads only that range of each queue in the index.
+pub(crate) fn wait_for_clock_up_to(inbox: &Connection, now_ms: i64, limit: u32) -> rusqlite::Result<u32> {
+    let urgencies = serde_json::to_string(&VALID_URGENCIES.collect::<Vec<_>>()).unwrap_or_default();
     inbox
         .prepare_cached(
-            "SELECT count(*) FROM inbox INDEXED BY inbox_due
-              WHERE status = 'PENDING' AND due_ms BETWEEN ?1 - 1000 AND ?1 + 600000 AND reason GLOB 'CLOCK:*'",
+            "SELECT count(*) FROM (
+               SELECT 1 FROM inbox INDEXED BY inbox_due
+                WHERE status = 'PENDING' AND destination IN (SELECT name FROM destination) AND behind = 0
+                  AND urgency IN (SELECT value FROM json_each(?2)) AND due_ms BETWEEN ?1 - 1000 AND ?1 + 600000 AND reason GLOB 'CLOCK:*'
+                LIMIT ?3)",
         )?
-        .query_row([now_ms], |row| row.lossy(0))
+        .query_row(rusqlite::params![now_ms, urgencies, limit], |row| row.lossy(0))
 }
 
 /// Counts the messages with this status by destination. Slow for SENT, which has no index.

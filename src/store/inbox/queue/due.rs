@@ -12,7 +12,7 @@ use crate::model::message::{DestinationName, Message};
 use crate::store::db::{Lossy, NamedRow};
 use crate::store::inbox::{MESSAGE, Turn, message};
 
-const VALID_URGENCIES: RangeInclusive<i64> = 0..=19;
+pub(in crate::store::inbox) const VALID_URGENCIES: RangeInclusive<i64> = 0..=19;
 
 /// A message that is due.
 #[derive(Clone, Debug)]

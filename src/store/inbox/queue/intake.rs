@@ -10,6 +10,7 @@ use crate::model::message::{Class, Message, MessageId};
 use crate::model::reason::{self, Holds, ReasonCode, damage};
 use crate::store::db::Lossy;
 use crate::store::inbox::actions::event_group::conflict_id;
+use crate::store::inbox::admin::inspection;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{Turn, predates_adoption};
 
@@ -145,9 +146,9 @@ impl Turn<'_> {
                 "INSERT INTO inbox (message_id, source, dedup_key, kind, class, destination, recipient, payload, ordering_key,
                                     priority, urgency, not_before_ms, due_ms, expires_at_ms, traceparent, created_at_ms,
                                     taken_at_ms, status, reason, change, updated_at_ms, fingerprint,
-                                    rendered_payload, rendered_class, message_type)
+                                    rendered_payload, rendered_class, message_type, phone)
                  VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?17, ?21,
-                         ?22, nullif(?23, ?5), ?24)
+                         ?22, nullif(?23, ?5), ?24, ?25)
                  ON CONFLICT DO NOTHING",
             )?
             .execute(params![
@@ -175,6 +176,7 @@ impl Turn<'_> {
                 rendered.and_then(|rendered| rendered.payload.as_deref()),
                 class.as_str(),
                 rendered.map(|rendered| rendered.message_type.as_str()),
+                inspection::phone(&message.recipient, &message.payload, self.region),
             ])?;
         if inserted == 0 {
             return Ok(false);

@@ -13,7 +13,7 @@ use crate::model::fingerprint::random;
 const FILE: &str = "last-backup";
 
 /// Records that a backup has just completed. The backup is good even if this fails.
-pub(super) fn record(state_dir: &Path) {
+pub(crate) fn record(state_dir: &Path) {
     let new = state_dir.join(format!("{FILE}.{}", random::<4>()));
     if let Err(error) = write_time(&new).and_then(|()| fs::rename(&new, state_dir.join(FILE))) {
         let _ = fs::remove_file(&new);

@@ -1,0 +1,65 @@
+//! Formats counts, durations and times.
+
+use jiff::Unit;
+use jiff::tz::TimeZone;
+
+use crate::base::clock;
+
+/// `40 s`, `3 min`, `2 h`, `5 days`.
+pub fn span(ms: i64) -> String {
+    match span_parts(ms) {
+        (count, Unit::Second) => format!("{count} s"),
+        (count, Unit::Minute) => format!("{count} min"),
+        (count, Unit::Hour) => format!("{count} h"),
+        (count, _) => format!("{count} days"),
+    }
+}
+
+/// A duration in whole seconds, minutes, hours or days, whichever reads best.
+pub(crate) fn span_parts(ms: i64) -> (i64, Unit) {
+    let seconds = ms.max(0) / 1_000;
+    match seconds {
+        0..60 => (seconds, Unit::Second),
+        60..3_600 => (seconds / 60, Unit::Minute),
+        3_600..172_800 => (seconds / 3_600, Unit::Hour),
+        _ => (seconds / 86_400, Unit::Day),
+    }
+}
+
+/// `1 message is`, `2 messages are`.
+pub fn count(number: u32, one: &str, many: &str) -> String {
+    format!("{number} {}", if number == 1 { one } else { many })
+}
+
+/// A local time as short as it can be: `15:04`, `tomorrow 08:00`, `2026-12-31 15:04`.
+pub fn time(ms: i64, now_ms: i64, zone: &TimeZone) -> String {
+    let (at, now) = (clock::local(ms, zone), clock::local(now_ms, zone));
+    let clock = at.strftime("%H:%M").to_string();
+    match now.date().until((Unit::Day, at.date())).map(|days| days.get_days()) {
+        Ok(0) => clock,
+        Ok(1) => format!("tomorrow {clock}"),
+        Ok(-1) => format!("yesterday {clock}"),
+        _ => format!("{} {clock}", at.date()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_are_as_short_as_they_can_be() {
+        let zone = TimeZone::get("Asia/Seoul").expect("known");
+        let ms =
+            |text: &str| format!("{text}+09:00").parse::<jiff::Timestamp>().expect("a time").as_millisecond();
+        let now = ms("2026-12-31T23:30:00");
+        for (at, said) in [
+            ("2026-12-31T08:05:59", "08:05"),
+            ("2027-01-01T00:10:00", "tomorrow 00:10"),
+            ("2026-12-30T23:59:00", "yesterday 23:59"),
+            ("2027-01-02T08:00:00", "2027-01-02 08:00"),
+        ] {
+            assert_eq!(time(ms(at), now, &zone), said);
+        }
+    }
+}

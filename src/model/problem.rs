@@ -1,0 +1,174 @@
+//! What can be wrong with an agent. `service::problems` finds the problems, and `status`, `check`, alerts, metrics, the API, the page and
+//! SQL all render that one list.
+
+use serde::{Deserialize, Serialize};
+
+use crate::base::named::named_enum;
+use crate::model::condition::Scope;
+use crate::model::reason::ReasonCode;
+
+named_enum! {
+    /// The kind of a problem. Problems of equal severity are listed in this order.
+    ProblemKind {
+        /// The agent was told to stop, and waits for requests in flight.
+        Stopping = "STOPPING",
+        /// The data is a copy or was restored.
+        NeedsAdopt = "NEEDS_ADOPT",
+        /// No agent is running.
+        NotRunning = "NOT_RUNNING",
+        /// `inbox.db` cannot be written, or was moved or replaced.
+        InboxUnwritable = "INBOX_UNWRITABLE",
+        /// `outbox.db`, which has the opt-out list, was moved or replaced.
+        OutboxMoved = "OUTBOX_MOVED",
+        /// Less than 64 MiB are free.
+        DiskFull = "DISK_FULL",
+        /// A thread of the agent failed within the last two minutes.
+        ThreadFailed = "THREAD_FAILED",
+        /// An operator has paused a destination, or `ALL`.
+        Paused = "PAUSED",
+        /// The vendor refuses the account, or its credit is used up.
+        AccountTrouble = "ACCOUNT_TROUBLE",
+        /// A destination is unreachable, or its requests have unknown outcomes.
+        DestinationDown = "DESTINATION_DOWN",
+        /// The vendor has asked the agent to slow down.
+        Throttled = "THROTTLED",
+        /// Messages of some kinds wait, because their requests had unknown outcomes.
+        KindsWait = "KINDS_WAIT",
+        /// A destination's messages are sent through its fallback.
+        FailingOver = "FAILING_OVER",
+        /// A message has been due for longer than `[alert] backlog_age`.
+        Late = "LATE",
+        /// An outbox's schema has drifted.
+        SourceDrift = "SOURCE_DRIFT",
+        /// An outbox cannot be read.
+        SourceUnusable = "SOURCE_UNUSABLE",
+        /// An outbox works, but its relay has a warning.
+        SourceWarning = "SOURCE_WARNING",
+        /// Some opt-outs cannot match any message.
+        OptOutsInvalid = "OPT_OUTS_INVALID",
+        /// Messages are in ERROR.
+        UnknownOutcome = "UNKNOWN_OUTCOME",
+        /// Messages are HELD.
+        Held = "HELD",
+        /// Messages are PARKED.
+        Parked = "PARKED",
+        /// Messages FAILED in the last seven days, and were not resent.
+        Rejected = "REJECTED",
+        /// Messages were not delivered in the last seven days, and were not resent.
+        Undelivered = "UNDELIVERED",
+        /// Messages EXPIRED in the last seven days, and were not resent.
+        Expired = "EXPIRED",
+        /// An account's balance is below `low_balance`.
+        BalanceLow = "BALANCE_LOW",
+        /// An account's balance cannot be fetched.
+        BalanceUnknown = "BALANCE_UNKNOWN",
+        /// Delivery reports cannot be fetched.
+        ReportsFailing = "REPORTS_FAILING",
+        /// A vendor's opt-out list cannot be fetched.
+        VendorOptOutsFailing = "VENDOR_OPT_OUTS_FAILING",
+        /// Alerts do not reach a hook.
+        AlertHookFailing = "ALERT_HOOK_FAILING",
+        /// Events do not reach the application in time.
+        EventWebhookFailing = "EVENT_WEBHOOK_FAILING",
+        /// Less than `[alert] disk_free` is free.
+        DiskLow = "DISK_LOW",
+        /// Another process keeps a database's write-ahead log from shrinking.
+        WalBlocked = "WAL_BLOCKED",
+        /// The clock may be wrong.
+        ClockUntrusted = "CLOCK_UNTRUSTED",
+        /// A destination is the mock vendor.
+        SandboxVendor = "SANDBOX_VENDOR",
+        /// No backup was made in the last two days.
+        BackupMissing = "BACKUP_MISSING",
+        /// A route's advertising cannot fail over.
+        FallbackIncomplete = "FALLBACK_INCOMPLETE",
+        /// Fragments of deleted text may remain in the database files.
+        ErasureIncomplete = "ERASURE_INCOMPLETE",
+    }
+}
+
+impl ProblemKind {
+    /// Whether it stops all sending. A pause is not a fault, and does not count.
+    pub(crate) fn suspends(self) -> bool {
+        use ProblemKind::*;
+        matches!(self, Stopping | NeedsAdopt | NotRunning | InboxUnwritable | OutboxMoved | DiskFull)
+    }
+}
+
+named_enum! {
+    /// How urgent a problem is, the most urgent first.
+    Severity {
+        /// Messages are not being sent, or an opt-out can be missed.
+        Critical = "critical",
+        /// Sending continues or was paused on purpose, but an operator should look.
+        Warning = "warning",
+        /// Advice for the administrator.
+        Notice = "notice",
+    }
+}
+
+/// Something that is wrong now. Its texts contain no recipient or message text, and may be reworded at any time.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct Problem {
+    /// What kind of problem it is.
+    pub kind: ProblemKind,
+    /// The destination, source, thread, hook or file that it is about. Empty for the agent as a whole.
+    pub subject: String,
+    /// `critical`, `warning` or `notice`.
+    pub severity: Severity,
+    /// When it began or was first noticed, UTC milliseconds.
+    pub since_ms: i64,
+    /// The number of messages, for a problem with messages. Counted up to 10,000.
+    pub count: Option<u32>,
+    /// The cause, for a destination or a source.
+    pub reason_code: Option<ReasonCode>,
+    /// What is wrong.
+    pub headline: String,
+    /// The cause in words. May be empty.
+    pub detail: String,
+    /// What to do.
+    pub action: String,
+}
+
+impl Problem {
+    /// The destination that it is about. Other subjects can have the same name as one.
+    pub(crate) fn destination(&self) -> Option<&str> {
+        use ProblemKind::*;
+        let is_about_one = matches!(
+            self.kind,
+            Paused
+                | AccountTrouble
+                | DestinationDown
+                | Throttled
+                | KindsWait
+                | FailingOver
+                | Late
+                | BalanceLow
+                | BalanceUnknown
+                | ReportsFailing
+                | VendorOptOutsFailing
+                | SandboxVendor
+        );
+        Some(self.subject.as_str()).filter(|name| is_about_one && Scope::parse(name) != Scope::All)
+    }
+
+    /// The headline and the detail, without a final full stop.
+    pub(crate) fn what(&self) -> String {
+        if self.detail.is_empty() {
+            self.headline.clone()
+        } else {
+            format!("{}: {}", self.headline, self.detail)
+        }
+    }
+
+    /// The detail and the action, without a final full stop.
+    pub(crate) fn explanation(&self) -> String {
+        if self.detail.is_empty() { self.action.clone() } else { format!("{}. {}", self.detail, self.action) }
+    }
+
+    /// Everything, as sentences.
+    pub(crate) fn text(&self) -> String {
+        format!("{}. {}.", self.what(), self.action)
+    }
+}

@@ -1,0 +1,33 @@
+//! Which problems become alerts, and after how long.
+
+use std::time::Duration;
+
+use super::POLL_EVERY;
+use super::memory::Lasting;
+use crate::model::problem::{Problem, ProblemKind};
+
+/// Brief outages of vendors, outboxes and hooks are normal.
+const GRACE: Duration = Duration::from_secs(30);
+/// Longer than the ten minutes after which an unsynchronised clock is trusted, and than an ordinary backup or report reads.
+const SLOW: Duration = Duration::from_secs(15 * 60);
+/// Vendors keep reports and opt-outs for some days.
+const POLLS: Duration = Duration::from_secs(3_600);
+
+/// `None` if the problem is not reported as an ongoing one. The headline identifies an alert in the stored history, so it must be stable.
+pub(super) fn alert(problem: &Problem) -> Option<Lasting> {
+    use ProblemKind::*;
+    let after = match problem.kind {
+        NeedsAdopt | DiskFull | DiskLow | ThreadFailed | AccountTrouble | KindsWait | FailingOver | Late
+        | SourceDrift | OptOutsInvalid | BalanceLow => Duration::ZERO,
+        InboxUnwritable | OutboxMoved => POLL_EVERY,
+        DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing | EventWebhookFailing => GRACE,
+        ClockUntrusted | WalBlocked => SLOW,
+        ReportsFailing | BalanceUnknown | VendorOptOutsFailing => POLLS,
+        // Each new message is counted by its cause instead.
+        UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired => return None,
+        // An operator has caused these, or they end without one.
+        Stopping | NotRunning | Paused | Throttled | SandboxVendor => return None,
+        BackupMissing | FallbackIncomplete | ErasureIncomplete => return None,
+    };
+    Some(Lasting { what: problem.headline.clone(), why: problem.explanation(), after })
+}

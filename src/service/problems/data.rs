@@ -1,0 +1,111 @@
+//! Problems of sources, messages and opt-outs.
+
+use super::Survey;
+use crate::base::text::format;
+use crate::model::problem::ProblemKind::*;
+use crate::model::problem::Severity::{Critical, Warning};
+use crate::model::reason::ReasonCode;
+use crate::policy::opt_out_validity::Defect;
+use crate::store::inbox::queries::views::{self, COUNT_MAX};
+use crate::store::inbox::{self, SourceState};
+
+impl Survey<'_> {
+    pub(super) fn sources(&mut self, sources: &[SourceState]) {
+        for source in sources {
+            let name = &source.name;
+            let severity = if source.is_ok() { Warning } else { Critical };
+            let (kind, headline, action) = match (source.reason_code, source.is_ok()) {
+                (Some(ReasonCode::SourceDrift), _) => (
+                    SourceDrift,
+                    format!("The outbox {name} needs repair"),
+                    format!("To preview the repair, run `onceward migrate {name} --sql`"),
+                ),
+                (_, false) => (
+                    SourceUnusable,
+                    format!("The outbox {name} cannot be used"),
+                    "Fix the cause, which `onceward source list` shows. Until then, new messages wait there"
+                        .into(),
+                ),
+                (_, true) if source.reason.is_some() => (
+                    SourceWarning,
+                    format!("Messages wait in the outbox {name}"),
+                    "See `onceward source list`".into(),
+                ),
+                (_, true) => continue,
+            };
+            self.add(kind, severity, name, headline)
+                .because(source.reason.as_ref().unwrap_or(&source.state))
+                .since(source.since_ms.filter(|_| source.reason.is_some()))
+                .advise(action)
+                .reason_code = source.reason_code;
+        }
+    }
+
+    pub(super) fn messages(&mut self) -> rusqlite::Result<()> {
+        for (kind, one, many, action) in [
+            (
+                UnknownOutcome,
+                "has an unknown outcome",
+                "have unknown outcomes",
+                "Ask the vendor, then use `onceward settle`. See `onceward queue --trouble`",
+            ),
+            (
+                Held,
+                "is on hold",
+                "are on hold",
+                "Use `onceward release` or `cancel`. See `onceward queue --trouble`",
+            ),
+            (
+                Parked,
+                "is parked",
+                "are parked",
+                "Fix the cause, then use `onceward release` or `cancel`. See `onceward queue --trouble`",
+            ),
+            (
+                Rejected,
+                "was rejected in the last 7 days, and not resent",
+                "were rejected in the last 7 days, and not resent",
+                "Fix the cause, then use `onceward resend`. See `onceward queue --state FAILED`",
+            ),
+            (
+                Undelivered,
+                "was not delivered in the last 7 days, nor resent",
+                "were not delivered in the last 7 days, nor resent",
+                "If the cause was temporary, use `onceward resend`. See `onceward queue --undelivered`",
+            ),
+            (
+                Expired,
+                "expired in the last 7 days",
+                "expired in the last 7 days",
+                "Tell the customers in another way. See `onceward queue --state EXPIRED`",
+            ),
+        ] {
+            let Some((count, since_ms)) = views::troubled(self.inbox, kind, self.now_ms)? else { continue };
+            let headline = match count {
+                COUNT_MAX => format!("At least {count} messages {many}"),
+                _ => format::count(count, &format!("message {one}"), &format!("messages {many}")),
+            };
+            self.add(kind, Warning, "", headline).since(Some(since_ms)).advise(action).count = Some(count);
+        }
+        Ok(())
+    }
+
+    pub(super) fn opt_outs(&mut self) -> rusqlite::Result<()> {
+        if !self.inbox.table_exists(None, "opt_out")? {
+            return Ok(()); // written by 0.1.0, and not migrated yet
+        }
+        for rows in inbox::opt_outs::defective_rows(self.inbox, self.settings)? {
+            let (subject, severity) = match rows.defect {
+                Defect::Unreadable => ("recipient", Critical),
+                Defect::NotAPhoneNumber => ("phone number", Critical),
+                Defect::Destination => ("destination", Critical),
+                Defect::Channel => ("channel", Critical),
+                Defect::CustomChannel => ("custom channel", Warning),
+            };
+            self.add(OptOutsInvalid, severity, subject, rows.headline())
+                .because(rows.cause())
+                .advise(rows.remedy());
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,190 @@
+//! Problems of destinations, their vendor accounts and their routes.
+
+use rusqlite::Connection;
+
+use super::Survey;
+use crate::base::clock;
+use crate::base::text::format;
+use crate::config::Settings;
+use crate::model::condition::{DestinationCondition, Scope};
+use crate::model::message::DestinationName;
+use crate::model::problem::ProblemKind::*;
+use crate::model::problem::Severity::{Critical, Notice, Warning};
+use crate::model::reason::{self, ReasonCode};
+use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::queue::failover::ActiveFailover;
+use crate::store::inbox::shared::pauses::applied;
+use crate::store::inbox::{self, AccountFacts, DestinationRow};
+
+/// Describes the sandbox vendor in warnings.
+pub const PRACTICE: &str =
+    "the mock vendor, which delivers no real messages. Remove `url` from the settings to use the real vendor";
+
+/// Whether a pause of all servers is in force for exactly this scope. Only for display.
+pub(crate) fn is_paused_everywhere(settings: &Settings, inbox: &Connection, scope: Scope<'_>) -> bool {
+    let orders = settings.sources.iter().filter_map(|source| applied(inbox, &source.name).ok());
+    let names = Names::read(inbox).unwrap_or_default();
+    let orders = orders.flatten().filter(|order| names.current(&order.destination) == scope.as_str());
+    orders.max_by_key(|order| order.revision).is_some_and(|order| order.is_paused)
+}
+
+impl Survey<'_> {
+    /// Pauses, and what the dispatcher has stored about each destination of the settings.
+    pub(super) fn destination_states(&mut self) -> rusqlite::Result<()> {
+        for row in inbox::destinations(self.inbox)? {
+            let is_configured = self.settings.destination(&row.name).is_some();
+            if is_configured || Scope::parse(&row.name) == Scope::All {
+                self.pause(&row);
+            }
+            if is_configured {
+                self.state(&row);
+            }
+        }
+        Ok(())
+    }
+
+    fn pause(&mut self, row: &DestinationRow) {
+        let Some(paused_at_ms) = row.paused_at_ms else { return };
+        let scope = Scope::parse(&row.name);
+        let shared = self.settings.sources.iter().map(|one| one.name.as_str()).collect::<Vec<_>>().join(", ");
+        let everywhere = is_paused_everywhere(self.settings, self.inbox, scope);
+        let (what, argument) = match scope {
+            Scope::One(name) => (name, format!(" {name}")),
+            Scope::All if everywhere => ("Sending", String::new()),
+            Scope::All if shared.is_empty() => ("Everything", String::new()),
+            Scope::All => ("This server", String::new()),
+        };
+        let (extent, flag) = if everywhere { (" for all servers", " --all-servers") } else { ("", "") };
+        let mut action = format!("To resume, run `onceward resume{argument}{flag}`");
+        if !everywhere && !shared.is_empty() {
+            action += &format!(
+                ". Other servers that share {shared} keep sending until they are paused, too: add --all-servers"
+            );
+        }
+        let since = format::time(paused_at_ms, self.now_ms, &self.settings.agent.timezone);
+        let note = row.paused_note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
+        self.add(Paused, Warning, &row.name, format!("{what} has been paused{extent} since {since}{note}"))
+            .since(Some(paused_at_ms))
+            .advise(action);
+    }
+
+    fn state(&mut self, row: &DestinationRow) {
+        let (name, code) = (&row.name, reason::code(row.reason.as_deref()));
+        let has_fallback = self.settings.fallbacks.iter().any(|one| one.route.destination == *name);
+        let queued = if has_fallback {
+            "Its messages stay queued, except those that fail over"
+        } else {
+            "Its messages stay queued"
+        };
+        let problem = match row.condition() {
+            Some(DestinationCondition::Closed) if code.is_some_and(ReasonCode::is_about_the_account) => {
+                let fix = if code == Some(ReasonCode::NoBalance) { "Top up" } else { "Fix" };
+                self.add(AccountTrouble, Critical, name, format!("{name} is closed"))
+                    .since(row.since_ms)
+                    .advise(format!("{queued}. {fix} the account, then run `onceward check {name}` to retry now"))
+            }
+            Some(DestinationCondition::Closed) => self
+                .add(DestinationDown, Critical, name, format!("{name} is closed"))
+                .since(row.since_ms)
+                .advise(format!("{queued}. Sending resumes when the vendor responds; run `onceward check {name}` to retry now")),
+            Some(DestinationCondition::Waiting) => self
+                .add(Throttled, Warning, name, format!("{name} is waiting"))
+                .since(row.since_ms)
+                .advise("If this happens often, lower its `rate`"),
+            _ if code == Some(ReasonCode::KindWaits) => self
+                .add(KindsWait, Warning, name, format!("Some kinds of messages for {name} wait"))
+                .advise("Inspect one of them with `onceward show`"),
+            _ => return,
+        };
+        let cause = match problem.kind {
+            // The stored reason names the kinds. An application has chosen them, so they must not reach an alert.
+            KindsWait => "their requests had unknown outcomes, while others succeeded",
+            _ => row.reason.as_deref().map_or("no reason given", reason::detail),
+        };
+        problem.because(cause).reason_code = code;
+    }
+
+    /// What the vendors do not deliver or say, although sending may work.
+    pub(super) fn vendor_accounts(&mut self) -> rusqlite::Result<()> {
+        let rows = inbox::destinations(self.inbox)?;
+        for destination in &self.settings.destinations {
+            let (name, facts) = (&destination.name, AccountFacts::read(self.inbox, destination)?);
+            if let Some(balance) = facts.balance.filter(|balance| balance.low) {
+                self.add(BalanceLow, Warning, name, format!("The balance of {name} is low"))
+                    .because(format!("{balance} left"))
+                    .advise("Top up the account, or lower `low_balance`");
+            }
+            let errors = [
+                (BalanceUnknown, "balance", facts.balance_error),
+                (VendorOptOutsFailing, "opt-out list", facts.opt_out_error),
+            ];
+            for (kind, what, error) in errors {
+                if let Some(why) = error {
+                    self.add(kind, Warning, name, format!("The {what} of {name} cannot be fetched"))
+                        .because(reason::detail(&why))
+                        .advise("Check that the credentials may read it");
+                }
+            }
+            if let Some(why) = rows.iter().find(|row| row.name == *name).and_then(|row| row.reports.as_ref())
+            {
+                self.add(
+                    ReportsFailing,
+                    Warning,
+                    name,
+                    format!("Delivery reports from {name} cannot be fetched"),
+                )
+                .because(reason::detail(why))
+                .advise("If this lasts while the vendor is reachable, ask it whether polling is enabled for the account");
+            }
+            if let Some((what, action)) = PRACTICE.split_once(". ").filter(|_| destination.is_practice()) {
+                self.add(SandboxVendor, Warning, name, format!("{name} is {what}")).advise(action);
+            }
+            self.lateness(name)?;
+        }
+        Ok(())
+    }
+
+    fn lateness(&mut self, name: &str) -> rusqlite::Result<()> {
+        let due_ms = inbox::next_due_ms(self.inbox, &DestinationName::new(name))?;
+        let late_ms = due_ms.map_or(0, |due_ms| self.now_ms.saturating_sub(due_ms));
+        if late_ms > clock::ms(self.settings.alert.backlog_age) && self.has_workers() && clock::now().trusted
+        {
+            self.add(Late, Warning, name, format!("Messages for {name} are late"))
+                .because(format!("the oldest has been due for {} min", late_ms / 60_000))
+                .since(due_ms)
+                .advise("`onceward queue --state PENDING` says what they wait for");
+        }
+        Ok(())
+    }
+
+    pub(super) fn routes(&mut self) -> rusqlite::Result<()> {
+        // Without a running agent, the stored failovers are those of the last run.
+        let is_running = self.has_workers();
+        for failover in ActiveFailover::read_all(self.inbox)?.into_iter().filter(|_| is_running) {
+            self.add(FailingOver, Warning, &failover.from, failover.headline())
+                .because(format!("{} is down", failover.from))
+                .advise(format!(
+                    "Run `onceward check {}`. It takes over again when it recovers",
+                    failover.from
+                ));
+        }
+        let settings = self.settings;
+        let advertises =
+            |name: &str| settings.destination(name).is_some_and(|one| one.content.advertiser.is_some());
+        for fallback in &settings.fallbacks {
+            let (kind, first, second) =
+                (&fallback.route.kind, &fallback.route.destination, &fallback.destination);
+            if advertises(first) && !advertises(second) {
+                self.add(
+                    FallbackIncomplete,
+                    Notice,
+                    kind,
+                    format!("The fallback of the route {kind} is incomplete"),
+                )
+                .because(format!("advertising cannot fail over from {first} to {second}"))
+                .advise(format!("Add `advertising` to the settings of {second}"));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,126 @@
+//! Finds what is wrong now. Every view of the agent's health renders this one list.
+//!
+//! To add a problem, add a [`ProblemKind`] and detect it here. The compiler then asks how `check`, the alerts and the page render it, and
+//! the tests ask for its row in the manual and for a scenario that causes it. Detection only reads stored facts; probes belong in `check`.
+
+mod agent;
+mod data;
+mod destinations;
+mod recorder;
+
+use rusqlite::Connection;
+
+pub(crate) use self::agent::hook_names;
+pub use self::destinations::PRACTICE;
+pub(crate) use self::destinations::is_paused_everywhere;
+pub(crate) use self::recorder::Recorder;
+use crate::base::clock;
+use crate::config::Settings;
+use crate::engine::dispatcher::ToDispatcher;
+use crate::model::problem::{Problem, ProblemKind, Severity};
+use crate::store::inbox::SourceState;
+use crate::store::inbox::admin::inspection::stored_problems;
+
+/// One search for problems.
+pub(crate) struct Survey<'a> {
+    settings: &'a Settings,
+    inbox: &'a Connection,
+    /// `None` if no agent is running.
+    dispatcher: Option<&'a ToDispatcher>,
+    now_ms: i64,
+    found: Vec<Problem>,
+}
+
+/// Stands for an unknown start, until [`Survey::finish`] replaces it.
+const UNKNOWN_START: i64 = i64::MIN;
+
+impl<'a> Survey<'a> {
+    pub(crate) fn new(
+        settings: &'a Settings,
+        inbox: &'a Connection,
+        dispatcher: Option<&'a ToDispatcher>,
+    ) -> Self {
+        Self { settings, inbox, dispatcher, now_ms: clock::wall_ms(), found: Vec::new() }
+    }
+
+    /// Only the problems that keep messages from being sent. This is cheap enough for every command.
+    pub(crate) fn blocking(mut self) -> rusqlite::Result<Vec<Problem>> {
+        self.suspensions()?;
+        self.destination_states()?;
+        self.finish()
+    }
+
+    /// Every problem, the most urgent first. `sources` has what the relays have reported, or something more recent.
+    pub(crate) fn all(mut self, sources: &[SourceState]) -> rusqlite::Result<Vec<Problem>> {
+        self.suspensions()?;
+        self.destination_states()?;
+        self.vendor_accounts()?;
+        self.routes()?;
+        self.sources(sources);
+        self.messages()?;
+        self.opt_outs()?;
+        self.notifications()?;
+        self.host()?;
+        self.finish()
+    }
+
+    fn add(
+        &mut self,
+        kind: ProblemKind,
+        severity: Severity,
+        subject: &str,
+        headline: impl Into<String>,
+    ) -> &mut Problem {
+        add(&mut self.found, kind, severity, subject, headline)
+    }
+
+    /// A problem whose start is not recorded elsewhere began when it was first stored, or else now.
+    fn finish(mut self) -> rusqlite::Result<Vec<Problem>> {
+        let stored = stored_problems(self.inbox)?;
+        for problem in self.found.iter_mut().filter(|problem| problem.since_ms == UNKNOWN_START) {
+            let earlier =
+                stored.iter().find(|one| one.kind == problem.kind.as_str() && one.subject == problem.subject);
+            problem.since_ms = earlier.map_or(self.now_ms, |one| one.since_ms);
+        }
+        self.found.sort_by_key(|problem| (problem.severity, problem.kind));
+        Ok(self.found)
+    }
+}
+
+/// Adds a problem. The caller completes it through the returned reference.
+fn add<'a>(
+    found: &'a mut Vec<Problem>,
+    kind: ProblemKind,
+    severity: Severity,
+    subject: &str,
+    headline: impl Into<String>,
+) -> &'a mut Problem {
+    found.push_mut(Problem {
+        kind,
+        subject: subject.to_owned(),
+        severity,
+        since_ms: UNKNOWN_START,
+        count: None,
+        reason_code: None,
+        headline: headline.into(),
+        detail: String::new(),
+        action: String::new(),
+    })
+}
+
+impl Problem {
+    fn because(&mut self, detail: impl ToString) -> &mut Self {
+        self.detail = detail.to_string().trim_end_matches('.').to_owned();
+        self
+    }
+
+    fn since(&mut self, since_ms: Option<i64>) -> &mut Self {
+        self.since_ms = since_ms.unwrap_or(UNKNOWN_START);
+        self
+    }
+
+    fn advise(&mut self, action: impl Into<String>) -> &mut Self {
+        self.action = action.into();
+        self
+    }
+}

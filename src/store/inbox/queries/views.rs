@@ -1,0 +1,94 @@
+//! Runs the views of `schema.sql` that define a fact, so that plain SQL and the agent cannot disagree.
+//!
+//! A query uses the view's text, not the stored view. It then works on an inbox of any format, and can supply the agent's own clock and
+//! state in the place of `v_agent`.
+
+use std::sync::LazyLock;
+
+use rusqlite::{Connection, params};
+
+use crate::model::lifecycle::Status;
+use crate::model::problem::ProblemKind;
+use crate::model::wait::WaitReason;
+use crate::store::db::{self, Lossy};
+
+/// Larger counts would make the list of problems as slow as the backlog is long.
+pub(crate) const COUNT_MAX: u32 = 10_000;
+
+fn select_of(view: &str) -> &'static str {
+    let (_, rest) =
+        db::schema("inbox").split_once(&format!("CREATE VIEW {view} AS")).expect("schema.sql has the view");
+    rest.split_once(";\n").map_or(rest, |(select, _)| select)
+}
+
+/// The columns of a message that its reason to wait depends on. It need not be in the inbox, or have this status there.
+pub(crate) struct WaitFacts<'a> {
+    pub message_id: &'a str,
+    pub source: &'a str,
+    pub destination: &'a str,
+    pub status: Status,
+    pub reason: Option<&'a str>,
+    /// `None`: as stored in the inbox, or `due_ms` for a message that is not there.
+    pub not_before_ms: Option<i64>,
+    pub due_ms: i64,
+}
+
+/// `None` if the message is finished. `suspension` is the problem that stops all sending now.
+pub(crate) fn waits_for(
+    inbox: &Connection,
+    message: &WaitFacts<'_>,
+    suspension: Option<ProblemKind>,
+    now_ms: i64,
+) -> rusqlite::Result<Option<WaitReason>> {
+    static SQL: LazyLock<String> = LazyLock::new(|| {
+        format!(
+            "WITH v_agent (now_ms, suspension) AS (VALUES (?1, ?2)),
+                  stored AS (SELECT behind, not_before_ms FROM main.inbox WHERE message_id = ?3),
+                  inbox (id, source, destination, status, reason, not_before_ms, due_ms, behind) AS (
+                    SELECT 0, ?4, ?5, ?6, ?7, coalesce(?8, (SELECT not_before_ms FROM stored), ?9), ?9, coalesce((SELECT behind FROM stored), 0))
+             {}",
+            select_of("wait_reason")
+        )
+    });
+    let WaitFacts { message_id, source, destination, status, reason, not_before_ms, due_ms } = message;
+    let values = params![
+        now_ms,
+        suspension.map(ProblemKind::as_str),
+        message_id,
+        source,
+        destination,
+        status,
+        reason,
+        not_before_ms,
+        due_ms
+    ];
+    let spelling: Option<String> =
+        inbox.prepare_cached(&SQL)?.query_row(values, |row| row.get("waits_for"))?;
+    spelling
+        .map(|text| {
+            WaitReason::parse(&text).ok_or_else(|| db::other(format!("unknown reason to wait {text}")))
+        })
+        .transpose()
+}
+
+/// How many messages have this problem, up to [`COUNT_MAX`], and when the first of those got it. `None` if no message has it.
+pub(crate) fn troubled(
+    inbox: &Connection,
+    kind: ProblemKind,
+    now_ms: i64,
+) -> rusqlite::Result<Option<(u32, i64)>> {
+    // An earlier format has neither the view nor its index.
+    let has_view =
+        inbox.prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'ended_message'")?.exists([])?;
+    let stand_in = if has_view { "" } else { ", ended_message AS (SELECT * FROM inbox)" };
+    let sql = format!(
+        "WITH v_agent (now_ms) AS (VALUES (?1)){stand_in}
+         SELECT count(*), min(updated_at_ms) FROM (SELECT updated_at_ms FROM ({}) WHERE problem = '{}' LIMIT {COUNT_MAX})",
+        select_of("troubled_message"),
+        kind.as_str()
+    );
+    inbox.prepare_cached(&sql)?.query_row([now_ms], |row| {
+        let count: u32 = row.get(0)?;
+        Ok(row.lossy::<Option<i64>>(1)?.map(|since_ms| (count, since_ms)))
+    })
+}

@@ -1,0 +1,275 @@
+//! Explains problems to shop staff, in English and Korean. The text is chosen by the kind, because a problem's own is for administrators.
+
+use serde::Serialize;
+
+use super::words::{Words, full_stop, say};
+use crate::model::condition::Scope;
+use crate::model::problem::{Problem, ProblemKind, Severity};
+use crate::model::reason::ReasonCode;
+
+/// A problem as the home page shows it.
+#[derive(Serialize)]
+pub(super) struct Card {
+    pub(super) kind: ProblemKind,
+    severity: Severity,
+    pub(super) title: String,
+    pub(super) advice: String,
+    since: String,
+    /// The list of the affected messages.
+    link: Option<&'static str>,
+}
+
+impl Words {
+    pub(super) fn problem(&self, problem: &Problem) -> Card {
+        use ProblemKind::*;
+        let (name, count) = (&problem.subject, problem.count.unwrap_or(0));
+        let cause =
+            problem.reason_code.map(|code| full_stop(self.reason_code(code)) + " ").unwrap_or_default();
+        let tell = self.say("Contact your administrator.", "서버 담당자에게 알려 주세요.");
+        let ask_admin = |title: String| (title, format!("{cause}{tell}"), None);
+        let (title, advice, link) = match problem.kind {
+            Stopping => {
+                ask_admin(say!(self, "Onceward is shutting down", "발송 프로그램이 종료되는 중입니다"))
+            }
+            NeedsAdopt => (
+                say!(self, "This data was restored or copied", "복원되었거나 복사된 데이터입니다"),
+                say!(
+                    self,
+                    "Your administrator has to run `onceward adopt` on the server.",
+                    "서버에서 `onceward adopt`를 실행해야 합니다."
+                ),
+                None,
+            ),
+            NotRunning => {
+                ask_admin(say!(self, "Onceward is not running", "발송 프로그램이 동작하지 않습니다"))
+            }
+            InboxUnwritable => ask_admin(say!(
+                self,
+                "The server cannot write to its database",
+                "서버의 데이터베이스에 쓸 수 없습니다"
+            )),
+            OutboxMoved => ask_admin(say!(
+                self,
+                "The file with the opt-outs was moved or replaced",
+                "수신 거부 목록 파일이 옮겨졌거나 바뀌었습니다"
+            )),
+            DiskFull => ask_admin(say!(self, "The server's disk is full", "서버의 디스크가 가득 찼습니다")),
+            ThreadFailed => ask_admin(say!(
+                self,
+                "A part of Onceward has failed",
+                "발송 프로그램의 일부에 오류가 났습니다"
+            )),
+            Paused if Scope::parse(name) == Scope::All => (
+                say!(self, "Sending was stopped", "발송을 중지한 상태입니다"),
+                say!(
+                    self,
+                    "Messages wait until you start sending again.",
+                    "발송을 시작할 때까지 메시지가 대기합니다."
+                ),
+                None,
+            ),
+            Paused => (
+                say!(self, "{name} was stopped", "{name} 채널을 중지한 상태입니다"),
+                say!(
+                    self,
+                    "Its messages wait until you start it again.",
+                    "이 채널을 시작할 때까지 메시지가 대기합니다."
+                ),
+                None,
+            ),
+            AccountTrouble if problem.reason_code == Some(ReasonCode::NoBalance) => (
+                say!(self, "{name} is out of credit", "{name} 잔액이 부족합니다"),
+                say!(
+                    self,
+                    "Top up the account. Waiting messages are then sent automatically.",
+                    "잔액을 충전해 주세요. 충전하면 대기 중인 메시지가 자동으로 발송됩니다."
+                ),
+                Some("/list?show=waiting"),
+            ),
+            AccountTrouble => ask_admin(say!(
+                self,
+                "The vendor refuses the account of {name}",
+                "업체가 {name} 계정의 발송을 거부합니다"
+            )),
+            DestinationDown => (
+                say!(self, "{name} cannot be reached", "{name} 채널에 연결할 수 없습니다"),
+                say!(
+                    self,
+                    "Check the internet connection. Waiting messages are kept, and are sent when it is back.",
+                    "인터넷 연결을 확인해 주세요. 대기 중인 메시지는 보관되며, 연결되면 자동으로 발송됩니다."
+                ),
+                Some("/list?show=waiting"),
+            ),
+            Throttled => (
+                say!(self, "{name} has asked to slow down", "{name} 채널의 발송 속도를 조절하고 있습니다"),
+                say!(self, "Sending resumes automatically.", "잠시 후 자동으로 다시 발송합니다."),
+                None,
+            ),
+            KindsWait => ask_admin(say!(
+                self,
+                "Some kinds of messages for {name} are delayed",
+                "{name} 채널의 일부 메시지 종류가 지연되고 있습니다"
+            )),
+            FailingOver => (
+                say!(
+                    self,
+                    "Messages for {name} are being sent through another vendor where possible",
+                    "{name} 채널의 메시지 중 전환할 수 있는 것은 다른 채널로 보내고 있습니다"
+                ),
+                say!(
+                    self,
+                    "{name} takes over again when it recovers.",
+                    "{name} 채널이 복구되면 자동으로 돌아갑니다."
+                ),
+                None,
+            ),
+            Late => (
+                say!(self, "Messages for {name} are late", "{name} 채널의 발송이 늦어지고 있습니다"),
+                say!(self, "The list says what each is waiting for.", "목록에서 대기 사유를 확인해 주세요."),
+                Some("/list?show=waiting"),
+            ),
+            SourceDrift if problem.severity != Severity::Critical => {
+                ask_admin(say!(self, "{name} needs repair", "{name} 데이터베이스를 복구해야 합니다"))
+            }
+            SourceDrift | SourceUnusable => {
+                ask_admin(say!(self, "{name} cannot be read", "{name}에서 가져올 수 없음"))
+            }
+            SourceWarning => ask_admin(say!(
+                self,
+                "Messages are waiting in {name}",
+                "{name}에 대기 중인 메시지가 있습니다"
+            )),
+            OptOutsInvalid => (
+                say!(self, "Some opt-outs do not work", "적용되지 않는 수신 거부가 있습니다"),
+                say!(
+                    self,
+                    "These customers can still get messages. {tell}",
+                    "해당 고객에게 메시지가 발송될 수 있습니다. {tell}"
+                ),
+                None,
+            ),
+            UnknownOutcome => (
+                say!(self, "{count} with an unknown outcome", "결과 미확인 {count}건"),
+                say!(
+                    self,
+                    "Ask the vendor whether it was sent, then record the answer.",
+                    "발송 여부를 확인하고 답변을 기록해 주세요."
+                ),
+                Some("/list?show=ERROR"),
+            ),
+            Held => (
+                say!(self, "{count} on hold", "확인 대기 {count}건"),
+                say!(self, "Decide whether to send it.", "보낼지 결정해 주세요."),
+                Some("/list?show=HELD"),
+            ),
+            Parked => (
+                say!(self, "{count} parked", "발송 보류 {count}건"),
+                say!(self, "Decide what to do with it.", "어떻게 할지 결정해 주세요."),
+                Some("/list?show=PARKED"),
+            ),
+            Rejected => (
+                say!(
+                    self,
+                    "{count} refused in the last 7 days, not resent",
+                    "최근 7일 거절 {count}건(재발송한 것 제외)"
+                ),
+                say!(
+                    self,
+                    "The customer got nothing. Check the reason, and resend if it is fixed.",
+                    "고객이 받지 못했습니다. 사유를 확인하고, 해결되었으면 재발송해 주세요."
+                ),
+                Some("/list?show=FAILED"),
+            ),
+            Undelivered => (
+                say!(
+                    self,
+                    "{count} undelivered in the last 7 days, not resent",
+                    "최근 7일 미도착 {count}건(재발송한 것 제외)"
+                ),
+                say!(
+                    self,
+                    "The customer got nothing. Check the reason, and resend if it was temporary.",
+                    "고객이 받지 못했습니다. 사유를 확인하고, 일시적인 문제였다면 재발송해 주세요."
+                ),
+                Some("/list?show=undelivered"),
+            ),
+            Expired => (
+                say!(self, "{count} expired in the last 7 days", "최근 7일 기한 지남 {count}건"),
+                say!(
+                    self,
+                    "It was too late to send. Tell the customer in another way.",
+                    "기한이 지나 보내지 못했습니다. 고객에게 따로 알려 주세요."
+                ),
+                Some("/list?show=EXPIRED"),
+            ),
+            BalanceLow => (
+                say!(self, "The balance of {name} is low", "{name} 잔액이 얼마 남지 않았습니다"),
+                say!(self, "Top up the account.", "충전해 주세요."),
+                None,
+            ),
+            BalanceUnknown => {
+                ask_admin(say!(self, "The balance of {name} is unknown", "{name} 잔액을 확인할 수 없습니다"))
+            }
+            ReportsFailing => ask_admin(say!(
+                self,
+                "Delivery reports from {name} are missing",
+                "{name} 채널의 도착 결과를 받지 못하고 있습니다"
+            )),
+            VendorOptOutsFailing => ask_admin(say!(
+                self,
+                "The opt-outs at {name} cannot be fetched",
+                "{name} 채널의 수신 거부 목록을 가져올 수 없습니다"
+            )),
+            AlertHookFailing => {
+                ask_admin(say!(self, "Alerts are not being delivered", "장애 알림이 전달되지 않고 있습니다"))
+            }
+            EventWebhookFailing => ask_admin(say!(
+                self,
+                "Results are not reaching your application",
+                "발송 결과가 연동 프로그램에 전달되지 않고 있습니다"
+            )),
+            DiskLow => {
+                ask_admin(say!(self, "The server's disk is nearly full", "서버의 디스크 공간이 부족합니다"))
+            }
+            WalBlocked => ask_admin(say!(
+                self,
+                "Another program is keeping the database open",
+                "다른 프로그램이 데이터베이스를 계속 열어 두고 있습니다"
+            )),
+            ClockUntrusted => ask_admin(say!(
+                self,
+                "The server's clock may be wrong",
+                "서버 시각이 정확하지 않을 수 있습니다"
+            )),
+            SandboxVendor => (
+                say!(self, "{name} is for practice", "{name} 채널은 연습용입니다"),
+                say!(
+                    self,
+                    "Its messages reach no customer.",
+                    "이 채널의 메시지는 고객에게 전달되지 않습니다."
+                ),
+                None,
+            ),
+            BackupMissing => ask_admin(say!(self, "There is no recent backup", "최근 백업이 없습니다")),
+            FallbackIncomplete => ask_admin(say!(
+                self,
+                "Advertising cannot switch to the second vendor",
+                "광고 메시지는 예비 채널로 전환할 수 없습니다"
+            )),
+            ErasureIncomplete => ask_admin(say!(
+                self,
+                "Traces of deleted messages may remain on the server",
+                "삭제한 메시지의 흔적이 서버에 남아 있을 수 있습니다"
+            )),
+        };
+        let at = self.at(problem.since_ms);
+        Card {
+            kind: problem.kind,
+            severity: problem.severity,
+            title,
+            advice,
+            link,
+            since: say!(self, "Since {at}", "{at}부터"),
+        }
+    }
+}
