@@ -15,6 +15,7 @@ mod lists;
 mod logging;
 mod metrics;
 mod office;
+mod one_answer;
 mod openapi;
 mod page;
 mod requests;

@@ -5,6 +5,7 @@
 
 mod books;
 mod recovery;
+mod views;
 
 use std::time::Duration;
 
@@ -57,6 +58,7 @@ pub fn round(dice: Rng) {
         branch.books.scene += 1;
         println!("scene {}: {name}", branch.books.scene);
         branch.pause();
+        views::agree(&branch.world);
         branch.insert_events();
         scene(&mut branch);
     }

@@ -1,0 +1,364 @@
+//! Causes every kind of problem, and finds it in `status`, `check`, the alerts, the metrics, the API, the page and SQL.
+
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+use std::time::Duration;
+
+use onceward::problem::ProblemKind::{self, *};
+use serde_json::Value;
+
+use super::{
+    HANGS, SOLAPI, Scene, TEXT, documented, has_korean, in_an_hour, move_outbox, side_by_side, slowly,
+};
+use crate::postgres::Server;
+use crate::support::{World, programs};
+
+const BIZPPURIO: &str =
+    "[[destination]]\nname = 'biz'\ntype = 'bizppurio'\nurl = 'http://VENDOR'\naccount = 'branch'
+                         password = 'file:password'\nfrom = '0212345678'\nreports = { poll = '1s' }";
+const NEED_ROOT_OR_POSTGRESQL: [ProblemKind; 2] = [DiskFull, SourceWarning];
+
+#[test]
+fn every_problem_is_in_every_view() {
+    let kinds = ProblemKind::ALL.iter().copied().filter(|kind| !NEED_ROOT_OR_POSTGRESQL.contains(kind));
+    side_by_side(&kinds.collect::<Vec<_>>(), ProblemKind::as_str, is_in_every_view);
+}
+
+#[test]
+#[ignore = "needs root and PostgreSQL"]
+fn a_full_disk_and_a_warning_of_postgresql_are_in_every_view() {
+    side_by_side(&NEED_ROOT_OR_POSTGRESQL, ProblemKind::as_str, is_in_every_view);
+}
+
+#[test]
+fn the_manual_lists_every_problem() {
+    let kinds: Vec<&str> = ProblemKind::ALL.iter().map(|kind| kind.as_str()).collect();
+    assert_eq!(documented("docs/administrators/alerts.md", "Problems"), kinds);
+}
+
+#[test]
+fn the_page_counts_the_same_messages_as_sql_until_they_are_dealt_with() {
+    let world = World::with(SOLAPI);
+    world.faults(&["recipient=0400,code=2000", "recipient=0500,status=500", "report=7308"]);
+    for key in ["0400", "0500", "0001"] {
+        world.insert_with(key, &[TEXT, ("destination", "'sol'"), ("recipient", &format!("'0100000{key}'"))]);
+    }
+    let scene = Scene::start(world);
+    let cookie = scene.log_in();
+    let problems = || scene.sql("SELECT problem FROM v_attention WHERE reason <> '' ORDER BY 1");
+    slowly("all three end", || problems() == "REJECTED\nUNDELIVERED\nUNKNOWN_OUTCOME");
+    assert_eq!(scene.sql("SELECT count(*) FROM v_trouble WHERE why <> ''"), "3");
+    assert!(scene.get("/?lang=en", &cookie).contains("3 messages need attention"));
+    assert_eq!(scene.sql("SELECT sum(count) FROM v_today"), "3");
+
+    scene.world.exits(0, &["resend", "0400"]);
+    slowly("the copy fails too", || scene.world.count("FAILED") == 2);
+    assert_eq!(problems(), "REJECTED\nUNDELIVERED\nUNKNOWN_OUTCOME", "an event counts once");
+
+    scene.world.faults(&[]);
+    scene.world.exits(0, &["resend", "0400#resend", "0001"]);
+    assert_eq!(problems(), "UNKNOWN_OUTCOME");
+    assert!(scene.get("/?lang=en", &cookie).contains("1 message needs attention"));
+    slowly("the copies arrive", || scene.sql("SELECT sum(sent), sum(delivered) FROM v_day") == "3|2");
+    assert_eq!(scene.sql("SELECT sum(count) FROM v_today"), "6", "a delivered message counts once");
+}
+
+/// Returns the scene and a browser's cookie.
+fn cause(kind: ProblemKind) -> (Scene, String) {
+    let start = |settings: &str| Scene::start(World::with(settings));
+    let scene = match kind {
+        NotRunning => {
+            return (Scene { agent: None, _cause: Box::new(()), world: World::new() }, String::new());
+        }
+        Stopping => Scene::after_fault(HANGS, "hang").reaches("SENDING"),
+        NeedsAdopt => {
+            let world = World::new();
+            world.start().stop();
+            let backup = world.path("backup").display().to_string();
+            world.exits(0, &["backup", &backup]);
+            world.exits(0, &["restore", &backup]);
+            Scene::start(world)
+        }
+        InboxUnwritable | OutboxMoved | Paused | SourceDrift | OptOutsInvalid | WalBlocked
+        | BackupMissing => start(""),
+        DiskFull => on_a_small_disk(),
+        ThreadFailed => Scene::start_with(World::new(), &[("PANIC_AT", "maintenance-before-round:1:1000")]),
+        AccountTrouble => Scene::after_fault("", "status=401"),
+        DestinationDown | Late => Scene::unreachable(World::new()).reaches("PENDING"),
+        Throttled => Scene::after_fault("", "status=429,retry_after=600"),
+        KindsWait => one_kind_fails(),
+        FailingOver => {
+            let world = with_fallback("");
+            world.faults(&["path=/v1/token,code=3007"]);
+            world.insert_with("it", &[TEXT]);
+            Scene::start(world)
+        }
+        SourceUnusable => {
+            let scene = start("");
+            let shop = scene.world.path("shop.db");
+            rusqlite::Connection::open(&shop)
+                .and_then(|shop| shop.execute("CREATE TABLE orders (id)", []))
+                .expect("made");
+            scene.world.exits(0, &["source", "add", "shop", &shop.display().to_string()]);
+            std::fs::remove_file(shop).expect("removed");
+            scene
+        }
+        SourceWarning => {
+            let server = Server::start();
+            let world = World::with(&Server::settings(server.port));
+            world.set_clock_off(600_000);
+            Scene::start(world).keeping(server)
+        }
+        UnknownOutcome => Scene::after_fault("", "status=500"),
+        Held => with_message("", &[("not_before_ms", &in_an_hour(&World::new()))])
+            .reaches("PENDING")
+            .after(&["hold", "it"]),
+        Parked => with_message("", &[("destination", "'nowhere'")]),
+        Rejected => Scene::after_fault("", "status=400"),
+        Undelivered => {
+            let scene = solapi_with("report=7308");
+            scene.world.insert_with("it", &[TEXT, ("destination", "'sol'")]);
+            scene
+        }
+        Expired => with_message("", &[("expires_at_ms", "1000000000000")]),
+        BalanceLow => start(&format!("{SOLAPI}\nlow_balance = 1000000000")),
+        BalanceUnknown => solapi_with("path=/cash,status=500"),
+        VendorOptOutsFailing => solapi_with("path=/iam,status=500"),
+        ReportsFailing => Scene::after_fault(BIZPPURIO, "path=/v1/result,status=500"),
+        AlertHookFailing => Scene::after_fault("[alert]\ncommand = ['/bin/false']", "status=500"),
+        EventWebhookFailing => {
+            let world = World::with("[events]\nwebhook = 'http://VENDOR/events'\nsecret = 'file:secret'");
+            world.write("secret", "whsec_MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIz");
+            std::fs::set_permissions(world.path("secret"), Permissions::from_mode(0o600)).expect("set");
+            world.faults(&["path=/events,status=500"]);
+            let scene = Scene::start(world);
+            scene.world.insert("it");
+            scene
+        }
+        DiskLow => start("[alert]\ndisk_free = '1000000GiB'"),
+        ClockUntrusted => {
+            let world = World::new();
+            world.write("steady", "86400000");
+            Scene::start(world)
+        }
+        // The proxy keeps every connection at this test's own vendor.
+        SandboxVendor => start(
+            "[[destination]]\nname = 'mock'\ntype = 'http'\nurl = 'http://127.0.0.1:7790/sandbox/send'\nproxy = 'http://VENDOR'",
+        ),
+        FallbackIncomplete => {
+            Scene::start(with_fallback("advertising = { name = 'Shop', opt_out_number = '080-123-4567' }"))
+        }
+        ErasureIncomplete => {
+            let scene = with_message("", &[]).reaches("SENT");
+            add_megabytes(&scene.world, 65); // too large to be rebuilt automatically
+            slowly("it is wiped", || {
+                scene.world.skip(Duration::from_secs(31 * 86_400));
+                scene.sql("SELECT phone IS NULL FROM v_record") == "1"
+            });
+            scene
+        }
+        _ => panic!("add a scene that causes {kind:?}"),
+    };
+    let cookie = scene.log_in();
+    (cause_after_login(kind, scene), cookie)
+}
+
+fn cause_after_login(kind: ProblemKind, scene: Scene) -> Scene {
+    let world = &scene.world;
+    let run = |database, sql| {
+        let connection = world.open(database);
+        connection.execute_batch(sql).expect("it runs");
+        connection
+    };
+    match kind {
+        Stopping => scene.agent().terminate(),
+        InboxUnwritable => {
+            let lock = run("inbox", "BEGIN IMMEDIATE");
+            world.insert("it");
+            return scene.keeping(lock);
+        }
+        OutboxMoved => move_outbox(world),
+        DiskFull => std::fs::write(world.path("state/ballast"), vec![1; 20 << 20]).expect("written"),
+        Paused => drop(world.exits(0, &["pause", "gateway"])),
+        Late => world.skip(Duration::from_secs(31 * 60)),
+        SourceDrift => drop(run("outbox", "DROP TRIGGER outbox_delete")),
+        OptOutsInvalid => drop(run("outbox", "INSERT INTO suppress (recipient) VALUES ('010-12**-5678')")),
+        WalBlocked => {
+            let forgotten = run("outbox", "BEGIN; SELECT count(*) FROM outbox");
+            add_megabytes(world, 33);
+            return scene.keeping(forgotten);
+        }
+        _ => {}
+    }
+    scene
+}
+
+fn with_message(settings: &str, columns: &[(&str, &str)]) -> Scene {
+    let world = World::with(settings);
+    world.insert_with("it", columns);
+    Scene::start(world)
+}
+
+fn solapi_with(fault: &str) -> Scene {
+    let world = World::with(SOLAPI);
+    world.faults(&[fault]);
+    Scene::start(world)
+}
+
+/// Routes to `biz`, which has these further settings, with `sol` as its fallback.
+fn with_fallback(settings: &str) -> World {
+    let world = World::with(&format!("{BIZPPURIO}\n{settings}\n{SOLAPI}"));
+    let text = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
+    let route = "destination = 'biz'\nfallback = 'sol'\nfallback_after = '1s'";
+    world.write("onceward.toml", &text.replace("destination = 'gateway'", route));
+    world
+}
+
+fn one_kind_fails() -> Scene {
+    let world = World::with("close_after_unknown = 2\nthreads = 1");
+    world.faults(&["recipient=0500,status=500"]);
+    let broken =
+        [("kind", "'BROKEN'"), ("recipient", "'01000000500'"), ("payload", r#"'{"to":"01000000500"}'"#)];
+    (0..20).for_each(|number| drop(world.insert_with(&number.to_string(), &broken)));
+    world.insert("it");
+    let scene = Scene::start(world);
+    slowly("it closes", || scene.sql("SELECT state FROM destination WHERE name = 'gateway'") == "CLOSED");
+    scene.world.skip(Duration::from_secs(60));
+    scene
+}
+
+fn add_megabytes(world: &World, count: u32) {
+    let sql = format!("CREATE TABLE ballast AS SELECT zeroblob({count} << 20)");
+    world.open("outbox").execute_batch(&sql).expect("written");
+}
+
+/// Unmounts a folder.
+struct Mount(std::path::PathBuf);
+
+impl Drop for Mount {
+    fn drop(&mut self) {
+        let _ = Command::new("umount").arg("--lazy").arg(&self.0).status();
+    }
+}
+
+fn on_a_small_disk() -> Scene {
+    programs::require_root();
+    let world = World::new();
+    std::fs::remove_dir_all(world.path("state-witness")).expect("removed");
+    let mount = Command::new("mount")
+        .args(["-t", "tmpfs", "-o", "size=80m", "tmpfs"])
+        .arg(world.path("state"))
+        .status();
+    assert!(mount.expect("mount runs").success());
+    let mount = Mount(world.path("state"));
+    world.exits(0, &["init"]);
+    Scene::start(world).keeping(mount)
+}
+
+/// What the alert says, if there is one, and the seconds for which the problem must last first.
+fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
+    Some(match kind {
+        Stopping | NotRunning | Paused | Throttled | SandboxVendor | BackupMissing | FallbackIncomplete
+        | ErasureIncomplete => return None,
+        Held => return None, // by an operator
+        UnknownOutcome => ("ERROR at gateway", 0),
+        Parked => ("PARKED", 0),
+        Rejected => ("FAILED at gateway", 0),
+        Undelivered => ("Undelivered at sol", 0),
+        Expired => ("EXPIRED", 0),
+        DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing | EventWebhookFailing => {
+            (headline, 30)
+        }
+        ClockUntrusted | WalBlocked => (headline, 15 * 60),
+        ReportsFailing | BalanceUnknown | VendorOptOutsFailing => (headline, 3_600),
+        _ => (headline, 0),
+    })
+}
+
+/// What `check` says. For the first kinds, it has a probe with its own words.
+fn verdict(kind: ProblemKind, action: &str) -> &str {
+    match kind {
+        NotRunning => "not running",
+        SourceDrift => "onceward migrate",
+        SourceUnusable => "source shop",
+        ClockUntrusted => "not synchronised",
+        BalanceLow => "is low",
+        BalanceUnknown => "responded to a query with HTTP 500",
+        _ => action,
+    }
+}
+
+fn is_in_every_view(kind: ProblemKind) {
+    let (scene, cookie) = cause(kind);
+    let (world, name) = (&scene.world, kind.as_str());
+    let find =
+        |status: &Value| status["problems"].as_array()?.iter().find(|one| one["kind"] == name).cloned();
+    if kind != NotRunning {
+        slowly("the API has it", || {
+            if kind == EventWebhookFailing {
+                world.skip(Duration::from_secs(60)); // only a lasting failure counts
+            }
+            find(&scene.api("/v1/status")).is_some()
+        });
+    }
+    let mut found = None;
+    slowly("status has it", || {
+        found = find(&scene.json(&["status"]));
+        found.is_some()
+    });
+    let problem = found.expect("found");
+    let [headline, action, severity] =
+        ["headline", "action", "severity"].map(|field| problem[field].as_str().expect("text"));
+    assert!(
+        !headline.is_empty() && !action.is_empty() && problem["since_ms"].as_i64() > Some(0),
+        "{problem}"
+    );
+
+    let says = |command: &str, part: &str| {
+        let text = world.command(&[command]).text();
+        assert!(text.contains(part), "{command} lacks {part:?}:\n{text}");
+    };
+    says("status", if kind == Stopping { headline } else { action });
+    says(
+        "metrics",
+        &format!(
+            "onceward_problem{{kind=\"{name}\",subject={},severity=\"{severity}\"}}",
+            problem["subject"]
+        ),
+    );
+    if matches!(
+        kind,
+        Stopping | NeedsAdopt | NotRunning | InboxUnwritable | OutboxMoved | DiskFull | DestinationDown
+    ) {
+        assert_eq!(scene.json(&["status"])["sends"], false);
+    }
+
+    for language in ["en", "ko"].into_iter().filter(|_| kind != NotRunning) {
+        let page = scene.get(&format!("/?lang={language}"), &cookie);
+        let card =
+            page.split(&format!("data-problem=\"{name}\"")).nth(1).and_then(|rest| rest.split("</p>").next());
+        assert_eq!(card.map(has_korean), Some(language == "ko"), "{page}");
+        assert_eq!(page.contains("card calm"), severity == "notice", "{page}");
+    }
+
+    // An agent that cannot write cannot store that either. Its heartbeat stops, which `sql.rs` tests.
+    // One that is stopping stores the list only at its end.
+    if !matches!(kind, InboxUnwritable | Stopping) {
+        if severity == "notice" {
+            world.skip(Duration::from_secs(60));
+        }
+        let sql =
+            format!("SELECT severity FROM v_problem WHERE kind = '{name}' AND what <> '' AND to_do <> ''");
+        slowly("SQL has it", || scene.sql(&sql) == severity);
+    }
+
+    if let Some((text, seconds)) = alert(kind, headline) {
+        slowly("the alert is raised", || {
+            world.skip(Duration::from_secs(seconds / 4));
+            scene.agent().log().lines().any(|line| line.contains("alert: ") && line.contains(text))
+        });
+    }
+    // Last, because `check` makes a destination retry.
+    says("check", verdict(kind, action));
+}
