@@ -93,7 +93,8 @@ impl Folder {
         }
     }
 
-    /// Messages that have ended, one every 1.5 seconds until now. Those of the last 30 days still have their texts.
+    /// Messages that have ended, until now: one every 1.5 seconds, and the last 50,000 one every 5 seconds, so that they span a whole day.
+    /// Those of the last 30 days still have their texts.
     pub fn fill_history(&self, count: u32) {
         let inbox = self.open("inbox/inbox.db");
         let indexes =
@@ -104,14 +105,18 @@ impl Folder {
         let fill = format!(
             "PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA temp_store = FILE; PRAGMA cache_size = -200000; {drop};
              WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {count}),
-                  m AS (SELECT i, unixepoch() * 1000 - ({count} - i) * 1500 AS at, ({count} - i) * 1.5 < 30 * 86400 AS is_fresh FROM n)
+                  aged AS (SELECT i, ({count} - i) * 1500 + min({count} - i, 50000) * 3500 AS age FROM n),
+                  m AS (SELECT i, unixepoch() * 1000 - age AS at, age < 30 * 86400000 AS is_fresh FROM aged)
              INSERT INTO inbox (id, message_id, source, dedup_key, kind, class, destination, recipient, payload, fingerprint, priority,
-                                urgency, not_before_ms, due_ms, created_at_ms, taken_at_ms, status, delivery, change, updated_at_ms)
+                                urgency, not_before_ms, due_ms, created_at_ms, taken_at_ms, status, delivery, change, updated_at_ms, phone)
              SELECT i, printf('ow-%027x', i), 'outbox', printf('HISTORY:%09d', i), 'HISTORY', 'TRANSACTIONAL', 'gateway',
                     iif(is_fresh, printf('010%08d', i * 7919 % 100000000), ''), iif(is_fresh, '{PAYLOAD}', ''),
                     iif(is_fresh, NULL, printf('%064x', i)), 5, 10, at, at, at, at,
                     CASE i % 100 WHEN 0 THEN 'FAILED' WHEN 1 THEN 'SKIPPED' ELSE 'SENT' END,
-                    CASE i % 100 WHEN 0 THEN NULL WHEN 1 THEN NULL WHEN 2 THEN 'UNDELIVERED' ELSE 'DELIVERED' END, i, at FROM m;
+                    CASE i % 100 WHEN 0 THEN NULL WHEN 1 THEN NULL WHEN 2 THEN 'UNDELIVERED' ELSE 'DELIVERED' END, i, at,
+                    iif(is_fresh, printf('+8210%08d', i * 7919 % 100000000), NULL) FROM m;
+             INSERT INTO attempt (message, number, started_at_ms, connect_us, answer_us, outcome)
+             SELECT id, 1, updated_at_ms, 0, 0, 'ACCEPTED' FROM inbox;
              UPDATE turn SET change = {count}; {make}; PRAGMA journal_mode = WAL;"
         );
         inbox.execute_batch(&fill).expect("filled");

@@ -1,6 +1,7 @@
 //! Speed and memory of the whole agent, as ratios against yardsticks of the same run. The vendor is a lean server in this
 //! process.
 
+mod cookbook;
 mod cpu;
 mod folder;
 mod latency;
@@ -211,6 +212,10 @@ fn history() {
     let folder = Folder::new(vendor, 16);
     folder.fill_history(5_000_000);
     let agent = folder.agent();
+    let small = Folder::new(vendor, 16);
+    small.fill_history(50_000);
+    small.agent().stop();
+    cookbook::compare(&small, &folder);
     let cookie = folder.log_in();
     println!("| beside 5,000,000 ended messages | ms (goal 50) | at best |\n|---|---|---|");
     let tell = |what: &str, look: &dyn Fn() -> String| {
