@@ -129,6 +129,9 @@ pub struct Problem {
     pub detail: String,
     /// What to do.
     pub action: String,
+    /// The destination that has taken over, for the page's own wording of FAILING_OVER.
+    #[serde(skip)]
+    pub(crate) fallback: Option<String>,
 }
 
 impl Problem {

@@ -166,7 +166,8 @@ impl Survey<'_> {
                 .advise(format!(
                     "Run `onceward check {}`. It takes over again when it recovers",
                     failover.from
-                ));
+                ))
+                .fallback = Some(failover.to.clone());
         }
         let settings = self.settings;
         let advertises =

@@ -105,6 +105,7 @@ fn add<'a>(
         headline: headline.into(),
         detail: String::new(),
         action: String::new(),
+        fallback: None,
     })
 }
 

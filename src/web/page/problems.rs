@@ -25,6 +25,7 @@ impl Words {
         let (name, count) = (&problem.subject, problem.count.unwrap_or(0));
         let cause =
             problem.reason_code.map(|code| full_stop(self.reason_code(code)) + " ").unwrap_or_default();
+        let fallback = problem.fallback.as_deref().unwrap_or_default();
         let tell = self.say("Contact your administrator.", "서버 담당자에게 알려 주세요.");
         let ask_admin = |title: String| (title, format!("{cause}{tell}"), None);
         let (title, advice, link) = match problem.kind {
@@ -113,8 +114,8 @@ impl Words {
             FailingOver => (
                 say!(
                     self,
-                    "Messages for {name} are being sent through another vendor where possible",
-                    "{name} 채널의 메시지 중 전환할 수 있는 것은 다른 채널로 보내고 있습니다"
+                    "Messages for {name} are being sent through {fallback} where possible",
+                    "{name} 채널의 메시지 중 전환할 수 있는 것은 {fallback} 채널로 보내고 있습니다"
                 ),
                 say!(
                     self,

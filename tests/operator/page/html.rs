@@ -272,7 +272,7 @@ fn a_failover_is_shown_and_a_report_keeps_its_batch() {
     assert_eq!(world.command(&["send", &file, "--batch", "flu", "--text", "hello", "--yes"]).code, 0);
     support::wait("the failover is shown", || {
         world.skip(std::time::Duration::from_secs(5));
-        browser.get("/").contains("Messages for first are being sent through another vendor")
+        browser.get("/").contains("Messages for first are being sent through second")
     });
     assert!(browser.get("/report?batch=flu").contains("&amp;batch=flu&amp;format=csv"));
 }
