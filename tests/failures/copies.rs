@@ -391,6 +391,13 @@ fn a_backup_is_made_while_the_agent_runs_and_sends_nothing_once_restored() {
     // The last break came after that step, in the turn that stores the problems for SQL.
     assert!(!is_held());
     assert_eq!(world.count("PENDING"), 0, "no message is left to be sent again");
+    let messages = || {
+        let sql = "SELECT message_id, status, reason, change, id IN (SELECT message FROM doubt) FROM inbox";
+        crate::support::rows_as_text(&world.open("inbox"), sql).expect("it runs")
+    };
+    let at_the_break = messages();
+    world.exits(0, &["adopt"]);
+    assert_eq!(messages(), at_the_break, "`adopt` had nothing left to do");
     let agent = world.start();
     world.ends(&sent, "SENT", 1);
     world.ends(&later, "SENT", 1);

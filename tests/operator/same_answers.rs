@@ -366,9 +366,11 @@ fn parsed(answer: &str) -> Value {
     match serde_json::from_str(answer) {
         Ok(Value::String(metrics)) => parsed(&metrics),
         Ok(mut json) => {
-            // A problem without a recorded start begins at the time of the question, until the agent has stored it.
+            // A notice begins at the time of the question until the agent stores it, which can take a minute.
             let problems = json.get_mut("problems").and_then(Value::as_array_mut).into_iter().flatten();
-            problems.for_each(|problem| problem["since_ms"] = Value::Null);
+            problems
+                .filter(|one| one["severity"] == "notice")
+                .for_each(|problem| problem["since_ms"] = Value::Null);
             json
         }
         Err(_) => answer.lines().filter(|line| !line.contains("_bytes") && !line.contains("_age_")).collect(),

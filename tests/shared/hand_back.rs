@@ -44,7 +44,11 @@ fn three_agents_are_restarted_in_turn_and_one_is_removed() {
         if round < 3 {
             handed_back += world.count("CANCELLED");
             let shown = "SELECT status FROM v_record WHERE status <> 'SENT' UNION SELECT status FROM v_result WHERE status <> 'SENT'";
-            assert_eq!(world.ask::<String>("inbox", shown), None, "no view shows a tombstone");
+            assert_eq!(
+                crate::support::rows_as_text(&world.open("inbox"), shown).expect("it runs"),
+                "",
+                "no view shows a tombstone"
+            );
             running.push(world.start());
         }
     }
