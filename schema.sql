@@ -268,6 +268,8 @@ CREATE INDEX inbox_undelivered ON inbox (updated_at_ms DESC, destination) WHERE 
 CREATE INDEX inbox_alert ON inbox (change)
   WHERE status = 'ERROR' OR status = 'HELD' OR status = 'PARKED' OR status = 'FAILED' OR status = 'EXPIRED' OR delivery = 'UNDELIVERED';
 CREATE INDEX inbox_deadline ON inbox (expires_at_ms) WHERE status = 'PENDING' AND expires_at_ms IS NOT NULL;
+-- For the claim, which takes close deadlines first.
+CREATE INDEX inbox_close_deadline ON inbox (destination, behind, urgency, expires_at_ms, due_ms) WHERE status = 'PENDING' AND expires_at_ms IS NOT NULL;
 CREATE INDEX inbox_line ON inbox (source, ordering_key, id)
   WHERE ordering_key IS NOT NULL AND (status = 'PENDING' OR status = 'SENDING' OR status = 'HELD' OR status = 'PARKED');
 CREATE INDEX inbox_change ON inbox (source, change) WHERE change IS NOT NULL;
@@ -409,7 +411,9 @@ CREATE TABLE vendor_account (
   balance         REAL,
   balance_unit    TEXT,
   balance_at_ms   INTEGER,
-  balance_error   TEXT
+  balance_error   TEXT,
+  answers_plainly INTEGER NOT NULL DEFAULT 0, -- 1: it has accepted a message with a response that was no HTML document
+  html_responses  TEXT                        -- JSON: the latest series of responses that were HTML documents
 ) STRICT, WITHOUT ROWID;
 
 -- Opt-outs that vendors have reported. The hash remains, so that a repeated entry does not undo a removal.
@@ -492,12 +496,11 @@ CREATE TABLE admission (
   seq           INTEGER PRIMARY KEY,
   at_ms         INTEGER NOT NULL,
   recipient     INTEGER NOT NULL,             -- keyed hash of the normalised recipient
-  recipient_seq INTEGER NOT NULL,             -- numbers the messages to this recipient
   content       INTEGER NOT NULL,             -- keyed hash of the recipient and the rendered payload
-  due_ms        INTEGER NOT NULL,             -- the scheduled time, or at_ms
+  due_ms        INTEGER NOT NULL,             -- when the message was meant to go
   message_id    TEXT                          -- NULL if it was counted before format version 11
 ) STRICT;
-CREATE INDEX admission_recipient ON admission (recipient, recipient_seq);
+CREATE INDEX admission_recipient ON admission (recipient, due_ms);
 CREATE INDEX admission_content ON admission (content, due_ms);
 
 -- The answers to rows of `outbox_request`. After a crash, or in a restored file, a request gets its answer again and is not reapplied.
@@ -609,9 +612,9 @@ CREATE TABLE opt_out_cursor (seq INTEGER NOT NULL, token INTEGER NOT NULL);
 INSERT INTO opt_out_cursor VALUES (0, 0);
 
 -- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts),
--- seen (the agent's last heartbeat) and running (absent after a clean stop).
+-- seen (the agent's last heartbeat), running (absent after a clean stop), outage (the current one) and last outage (its summary).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '12');
+INSERT INTO meta (key, value) VALUES ('schema', '13');
 
 -- The stable SQL interface, described in docs/operators/sql.md. These views must work in a stock sqlite3 3.37.
 
@@ -660,7 +663,7 @@ SELECT inbox.id, CASE
          WHEN behind & 1 THEN 'EARLIER_MESSAGE'
          WHEN behind OR EXISTS (SELECT 1 FROM meta WHERE key = 'drift ' || source) THEN 'SOURCE'
          WHEN due_ms > (SELECT now_ms FROM v_agent) AND reason GLOB 'OUTBOX:*' THEN 'SOURCE'
-         WHEN due_ms > (SELECT now_ms FROM v_agent) AND reason GLOB 'WINDOW:*' THEN 'SENDING_HOURS'
+         WHEN due_ms > (SELECT now_ms FROM v_agent) AND (reason GLOB 'WINDOW:*' OR reason GLOB 'QUIET_HOURS:*') THEN 'SENDING_HOURS'
          WHEN EXISTS (SELECT 1 FROM destination WHERE name = inbox.destination AND state = 'CLOSED') THEN 'DESTINATION'
          WHEN EXISTS (SELECT 1 FROM destination WHERE name = inbox.destination AND state = 'WAITING') THEN 'THROTTLED'
          WHEN due_ms > (SELECT now_ms FROM v_agent) THEN iif(reason GLOB 'CLOCK:*', 'CLOCK', 'RETRY')

@@ -11,6 +11,15 @@ groups:
           summary: "{{ $labels.instance }}: Onceward is not running"
           description: "Messages stay queued until the agent starts. On that host, run: systemctl status onceward"
 
+      # A branch that pushes its metrics cannot report its own death. After a week, or the server's retention, a branch is forgotten.
+      - alert: OncewardBranchVanished
+        expr: group by (instance) (last_over_time(up{job="onceward"}[7d])) unless on (instance) up{job="onceward"}
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: no metrics are arriving"
+          description: "The server is off or offline, or its Prometheus agent has stopped. Messages stay queued there."
+
       # Applies only when metrics are exported through node_exporter's textfile collector.
       - alert: OncewardMetricsOld
         expr: time() - node_textfile_mtime_seconds{file=~".*onceward.prom"} > 900

@@ -89,3 +89,16 @@ tests:
           - {labels: '{alertname="OncewardEventWebhookFailing", instance="a"}', value: 1}
           - {labels: '{alertname="OncewardClockWrong", instance="clock"}', value: 1}
           - {labels: '{alertname="OncewardBackupOld", instance="a"}', value: 1}
+
+  - name: a branch that stops pushing fires one alert until it returns
+    interval: 1m
+    input_series:
+      - {series: 'up{instance="a", job="onceward"}', values: 1x10 _x230 1x60}
+      - {series: 'up{instance="b", job="onceward"}', values: 1x300}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"}) or vector(0)', eval_time: 20m, exp_samples: [{labels: '{}', value: 0}]}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 3h
+        exp_samples:
+          - {labels: '{alertname="OncewardBranchVanished", instance="a"}', value: 1}
+      - {expr: 'count(ALERTS{alertstate="firing"}) or vector(0)', eval_time: 5h, exp_samples: [{labels: '{}', value: 0}]}

@@ -29,6 +29,8 @@ pub(crate) struct Capabilities {
     pub poll_opt_outs: Option<Duration>,
     /// A probe authenticates. Denied requests are then retried more slowly, because failed logins can lock an account.
     pub probe_logs_in: bool,
+    /// Acceptance is judged by the status alone, without the administrator having said so. An HTML document is then suspect.
+    pub distrusts_html: bool,
     pub idempotency: Option<Idempotency>,
 }
 

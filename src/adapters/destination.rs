@@ -13,11 +13,10 @@ use crate::adapters::contract::Adapter;
 use crate::adapters::http::HttpSettings;
 use crate::model::recipient::Region;
 use crate::settings::content::ContentSettings;
+use crate::settings::proxy;
 use crate::settings::reader::{Notes, Section};
 use crate::settings::secret::{Reading, Secret, Secrets};
-use crate::settings::values::{
-    Rate, duration, path, proxy, rate, safe_url, text, unless_empty, whole, yes_or_no,
-};
+use crate::settings::values::{Rate, duration, path, rate, safe_url, text, unless_empty, whole, yes_or_no};
 
 /// `[[destination]]`
 #[derive(Clone, PartialEq, Debug)]
@@ -53,6 +52,7 @@ pub struct DestinationSettings {
     pub ca_file: Option<PathBuf>,
     /// Proxy for all requests.
     pub proxy: Option<String>,
+    pub(crate) proxy_password: Option<Secret>,
 }
 
 /// The settings specific to a destination type.
@@ -100,6 +100,7 @@ impl DestinationSettings {
         let connect_timeout =
             section.optional("connect_timeout", "a third of timeout, at most 5s", duration("100ms", "5m"));
         let threads_here = section.optional("threads", "as in [worker]", whole(1, 256));
+        let (proxy, proxy_password) = proxy::read(&section, secrets);
         let destination = Self {
             name: section.required(
                 "name",
@@ -128,7 +129,8 @@ impl DestinationSettings {
                 duration("0s", kind.map_or("1m", |kind| kind.keep_alive_max)),
             ),
             ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
-            proxy: section.get("proxy", "''", unless_empty(proxy)),
+            proxy,
+            proxy_password,
             content: ContentSettings::read(
                 &section,
                 adapter.as_ref().is_none_or(|adapter| adapter.capabilities().neutral.is_some()),

@@ -6,6 +6,7 @@ pub(crate) mod contract;
 mod destination;
 mod destination_type;
 pub mod http;
+mod link;
 mod nhn;
 pub(crate) mod registry;
 mod rest;
@@ -27,6 +28,7 @@ use crate::model::reason::ReasonCode;
 use crate::model::reports::{LookedUp, Report};
 use crate::net::client::{self, Answer, Exchange};
 use crate::net::pace;
+use crate::settings::proxy;
 
 /// Maximum length of a vendor's id or code.
 const SHORT_TEXT_CHARS_MAX: usize = 200;
@@ -158,7 +160,7 @@ pub(crate) fn build(settings: &DestinationSettings) -> Result<Arc<dyn contract::
         keep_alive: settings.keep_alive,
         idle_max: settings.threads,
         ca_file: settings.ca_file.clone(),
-        proxy: settings.proxy.clone(),
+        proxy: proxy::with_password(settings.proxy.as_deref(), settings.proxy_password.as_ref()),
     };
     settings.adapter().build(settings, &client)
 }

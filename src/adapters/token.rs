@@ -36,8 +36,17 @@ impl Tokens {
 
     /// Calls `login` unless the token is fresh. Concurrent callers wait for that login.
     pub fn renew(&self, login: impl FnOnce() -> Result<Issued, Box<Reply>>) -> Result<(), Box<Reply>> {
+        self.renew_or_force(false, login)
+    }
+
+    /// With `force`, calls `login` even if the token is fresh. That token stays usable until the login has succeeded.
+    pub(super) fn renew_or_force(
+        &self,
+        force: bool,
+        login: impl FnOnce() -> Result<Issued, Box<Reply>>,
+    ) -> Result<(), Box<Reply>> {
         let _guard = self.login_lock.lock().unwrap_or_else(PoisonError::into_inner);
-        if !self.is_fresh() {
+        if force || !self.is_fresh() {
             let begun = Instant::now();
             let Issued { token, life } = login()?;
             *self.held() = Some((token, begun + usable_life(life)));

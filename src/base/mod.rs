@@ -2,6 +2,7 @@
 
 pub(crate) mod channel;
 pub mod clock;
+pub(crate) mod current;
 pub mod disk;
 pub(crate) mod health;
 pub mod json;

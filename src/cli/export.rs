@@ -3,7 +3,7 @@
 use super::print::{self, errln};
 use super::reach::Context;
 use crate::operations::messages::export::Exported;
-use crate::operations::{ExportMessages, ExportNumbers, Filter, Refusal};
+use crate::operations::{ExportMessages, ExportNumbers, Refusal, Selection};
 use crate::web::{Language, Spreadsheet};
 
 #[derive(clap::Args)]
@@ -19,9 +19,15 @@ pub struct CsvArgs {
     lang: Option<Language>,
 }
 
-pub fn run(context: &Context, filter: Filter, limit: Option<u32>, args: &CsvArgs) -> Result<(), Refusal> {
+pub fn run(
+    context: &Context,
+    selection: Selection,
+    limit: Option<u32>,
+    args: &CsvArgs,
+) -> Result<(), Refusal> {
     let sheet = Spreadsheet::new(&context.settings, args.lang.unwrap_or_default());
-    let mut request = ExportMessages { filter, after: None };
+    let mut request =
+        ExportMessages { filter: selection.filter, meant_before_ms: selection.meant_before_ms, after: None };
     let mut left = limit.map_or(usize::MAX, |limit| limit as usize);
     let mut exported = Exported::default();
     loop {

@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use crate::model::lifecycle::Status;
 use crate::operations::lists::BatchName;
 use crate::operations::text::moment::{Towards, moment};
-use crate::operations::{Filter, Refusal};
+use crate::operations::{Filter, Refusal, Selection};
 
 /// The same for lists and for actions.
 #[derive(clap::Args)]
@@ -31,6 +31,9 @@ pub struct Filters {
     /// Only messages queued since this time: 2h (ago), 08:00, yesterday or '2026-12-01 08:00'
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
+    /// Only messages that were due before this time: 2d (ago), 08:00 or yesterday. A scheduled message is due at its send time
+    #[arg(long, value_name = "TIME")]
+    older_than: Option<String>,
     /// Only messages that the vendor reported as undelivered
     #[arg(long)]
     undelivered: bool,
@@ -41,9 +44,10 @@ pub struct Filters {
 
 impl Filters {
     /// `source` is `--source`, which the callers declare because it also disambiguates keys.
-    pub fn build(self, source: Option<String>, zone: &TimeZone) -> Result<Filter, Refusal> {
+    pub fn build(self, source: Option<String>, zone: &TimeZone) -> Result<Selection, Refusal> {
         let since_ms = self.since.map(|text| moment(&text, Towards::Past, zone)).transpose()?;
-        Ok(Filter {
+        let meant_before_ms = self.older_than.map(|text| moment(&text, Towards::Past, zone)).transpose()?;
+        let filter = Filter {
             source,
             states: self.state,
             to: self.to,
@@ -54,7 +58,8 @@ impl Filters {
             since_ms,
             undelivered: self.undelivered,
             trouble: self.trouble,
-        })
+        };
+        Ok(Selection { filter, meant_before_ms })
     }
 }
 

@@ -30,7 +30,7 @@ pub(super) fn page(context: &Context, request: &CreateLogin) -> Result<(), Refus
             errln!("To open it from another computer, first run: ssh -L {port}:{address} THIS_SERVER");
             if !request.local {
                 errln!(
-                    "For a QR code that a phone can open, set public_url under [listen] and restart the agent."
+                    "For a QR code that a phone can open, set public_url under [listen] and run `onceward reload`."
                 );
             }
         }

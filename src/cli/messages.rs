@@ -20,7 +20,8 @@ use crate::operations::messages::queue::{Page, Summary};
 use crate::operations::messages::show::Story;
 use crate::operations::text::words;
 use crate::operations::{
-    Action, Change, ChangeOverLimit, Fate, Filter, Kind, Limit, Queue, Refusal, ReleaseRestored, Settle, Show,
+    Action, Change, ChangeOverLimit, ChangeSelection, Fate, Filter, Kind, Limit, Queue, QueueSelection,
+    Refusal, ReleaseRestored, Selection, Settle, Show,
 };
 
 /// On a terminal, a longer key is cut to its end, which usually has the order number.
@@ -55,12 +56,15 @@ pub fn queue(context: &Context, args: QueueArgs) -> Result<(), Refusal> {
         return export::run(context, filter, args.limit, &args.export);
     }
     let limit = args.limit.unwrap_or(50);
-    let mut request = Queue { filter, limit, ..Queue::default() };
-    let mut all = context.ask(&request)?;
+    // A running agent of an earlier release knows only the plain request.
+    let page = |after, limit| match filter.meant_before_ms {
+        None => context.ask(&Queue { filter: filter.filter.clone(), after, limit }),
+        Some(_) => context.ask(&QueueSelection { filter: filter.clone(), after, limit }),
+    };
+    let mut all = page(None, limit)?;
     // The agent paginates long lists.
     while let (Some(after), left @ 1..) = (all.next, limit.saturating_sub(all.messages.len() as u32)) {
-        (request.after, request.limit) = (Some(after), left);
-        let Page { messages, next, .. } = context.ask(&request)?;
+        let Page { messages, next, .. } = page(Some(after), left)?;
         all.messages.extend(messages);
         all.next = next;
     }
@@ -340,8 +344,8 @@ fn change_over_limit(
 fn change(context: &Context, action: Action, mut args: ChangeArgs, is_sure: bool) -> Result<(), Refusal> {
     args.all |= args.filters.batch.is_some() && args.messages.is_empty();
     let filter = args.filters.build(args.source.clone(), &context.settings.agent.timezone)?;
-    let is_everything = filter == Filter::default();
-    let narrows = filter != Filter { source: args.source.clone(), ..Filter::default() };
+    let is_everything = filter == Selection::default();
+    let narrows = filter != Filter { source: args.source.clone(), ..Filter::default() }.into();
     let usage = |text: &str| Err(Refusal::new(Kind::Usage, text));
     match (args.all, args.messages.is_empty(), narrows) {
         (false, true, false) => return usage("specify message ids or keys, or use --all"),
@@ -349,6 +353,11 @@ fn change(context: &Context, action: Action, mut args: ChangeArgs, is_sure: bool
         (false, false, true) => return usage("specify either ids or keys, or --all with filters"),
         _ => {}
     }
+    let Selection { filter, meant_before_ms } = filter;
+    let ask = |change: Change| match meant_before_ms {
+        None => context.ask(&change),
+        Some(_) => context.ask(&ChangeSelection { change, meant_before_ms }),
+    };
     let request = Change {
         action,
         messages: Vec::new(),
@@ -358,7 +367,7 @@ fn change(context: &Context, action: Action, mut args: ChangeArgs, is_sure: bool
         note: args.note,
     };
     if args.all && !args.dry_run && !is_sure {
-        let plan = context.ask(&Change { dry_run: true, ..request.clone() })?;
+        let plan = ask(Change { dry_run: true, ..request.clone() })?;
         if plan.may_repeat > 0 || (is_everything && plan.changed + plan.still_held > 0) {
             let text = format!(
                 "{} Review the messages with `onceward queue`, then narrow the filter, or confirm with --yes",
@@ -372,9 +381,9 @@ fn change(context: &Context, action: Action, mut args: ChangeArgs, is_sure: bool
     ids::apply(args.messages, |messages| {
         let request = Change { messages, ..request.clone() };
         if asks {
-            confirm_unverified(|| context.ask(&Change { dry_run: true, ..request.clone() }))?;
+            confirm_unverified(|| ask(Change { dry_run: true, ..request.clone() }))?;
         }
-        context.ask(&request)
+        ask(request)
     })
 }
 

@@ -26,6 +26,7 @@ mod payload;
 mod print;
 mod qr;
 pub mod reach;
+mod reload;
 mod report;
 mod reschedule;
 mod resend;
@@ -50,7 +51,7 @@ use crate::operations::{CreateLogin, Kind, Metrics, Pause, Refusal, Resume};
 
 /// The common commands, in order of use. The others appear only in the long help.
 const GROUPS: [(&str, &[&str]); 4] = [
-    ("Set up", &["init", "check", "run", "demo"]),
+    ("Set up", &["init", "check", "run", "reload", "demo"]),
     (
         "Messages",
         &[
@@ -94,6 +95,8 @@ enum Command {
     Check(check::Args),
     /// Run the agent in the foreground
     Run,
+    /// Apply changed settings, templates and secrets to the running agent
+    Reload,
     /// Run a short demonstration against the sandbox vendor
     Demo(demo::Args),
     /// Queue one message, or many from a file
@@ -212,6 +215,7 @@ impl Command {
             Self::Init(args) => init::run(path, &args),
             Self::Check(args) => check::run(path, &args),
             Self::Run => run::run(path),
+            Self::Reload => reload::run(path),
             Self::Demo(args) => demo::run(&args),
             Self::Enqueue(args) => enqueue::run(path, args),
             Self::Send(args) => lists::send(path, &args),

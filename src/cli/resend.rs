@@ -3,7 +3,7 @@
 use super::filter::Filters;
 use super::ids;
 use super::reach::Context;
-use crate::operations::{Filter, Kind, Refusal, Resend};
+use crate::operations::{Filter, Kind, Refusal, Resend, Selection};
 
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -38,10 +38,17 @@ pub(super) struct Args {
 
 pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
     let filter = args.filters.build(args.source.clone(), &context.settings.agent.timezone)?;
-    let has_filter = filter != Filter { source: args.source.clone(), ..Filter::default() };
+    let has_filter = filter != Filter { source: args.source.clone(), ..Filter::default() }.into();
+    let Selection { filter, meant_before_ms } = filter;
     let all = (args.all || has_filter).then_some(filter);
-    let request =
-        Resend { messages: Vec::new(), all, source: args.source, dry_run: args.dry_run, note: args.note };
+    let request = Resend {
+        messages: Vec::new(),
+        all,
+        meant_before_ms,
+        source: args.source,
+        dry_run: args.dry_run,
+        note: args.note,
+    };
     if args.all && !has_filter && !args.dry_run && !args.yes {
         let plan = context.ask(&Resend { dry_run: true, ..request.clone() })?;
         if plan.changed > 0 {

@@ -12,9 +12,10 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
 use super::logging;
 use crate::base::user;
-use crate::config::Settings;
+use crate::config::{Settings, SettingsError};
 use crate::operations::{GetStatus, Kind, Operator, Refusal, Request};
 use crate::service::agent::Agent;
+use crate::service::{alert, last_start};
 use crate::web::Server;
 
 /// The interval of status updates to systemd, unless its watchdog sets one.
@@ -22,18 +23,20 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(20);
 
 pub fn run(path: &Path) -> Result<(), Refusal> {
     let signal = Signal::listen()?;
-    let settings = Arc::new(Settings::load_with_secrets(path)?);
-    let _ = logging::ZONE.set(settings.agent.timezone.clone());
-    user::become_owner_of(&settings.agent.state_dir)?;
-    let agent = Agent::start(&settings, true)?;
-    let operator = Arc::new(Operator::new(settings.clone(), Some(agent.dispatcher().clone())));
-    let server = match Server::start(&settings.listen, operator.clone()) {
-        Ok(server) => server,
-        Err(error) => {
-            agent.stop();
-            return Err(error.into());
-        }
-    };
+    let settings = Settings::load_with_secrets(path).inspect_err(|error| {
+        let is_retried = matches!(error, SettingsError::Unreadable(..));
+        alert::report_failed_start(path, &error.outline(), is_retried);
+    })?;
+    let settings = Arc::new(settings);
+    let (agent, mut operator, server) = start(&settings).inspect_err(|refusal| {
+        // The unit's RestartPreventExitStatus.
+        alert::report_failed_start(
+            path,
+            &refusal.text,
+            !matches!(refusal.kind, Kind::Settings | Kind::NotFound),
+        );
+    })?;
+    last_start::record_success(&settings);
     log::info!("onceward {} is ready. Settings: {}", env!("CARGO_PKG_VERSION"), path.display());
     notify_systemd(&[NotifyState::Ready, NotifyState::Status("Started.")]);
 
@@ -44,6 +47,7 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
         // A response proves that the dispatcher is alive. Without one, the watchdog restarts the agent.
         died = agent.dispatcher().write(|_| Ok(())).is_err() && agent.has_died();
         notify_systemd(&[NotifyState::Watchdog]);
+        operator = operator.successor().map_or(operator.clone(), Arc::new);
         if std::env::var_os("NOTIFY_SOCKET").is_some()
             && let Ok(overview) = GetStatus::default().answer(&operator, "")
         {
@@ -63,6 +67,20 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
     }
     log::info!("stopped");
     Ok(())
+}
+
+fn start(settings: &Arc<Settings>) -> Result<(Agent, Arc<Operator>, Server), Refusal> {
+    let _ = logging::ZONE.set(settings.agent.timezone.clone());
+    user::become_owner_of(&settings.agent.state_dir)?;
+    let agent = Agent::start(settings, true)?;
+    let operator = Arc::new(Operator::of_agent(settings.clone(), &agent));
+    match Server::start(&settings.listen, operator.clone()) {
+        Ok(server) => Ok((agent, operator, server)),
+        Err(error) => {
+            agent.stop();
+            Err(error.into())
+        }
+    }
 }
 
 /// SIGTERM, SIGINT and SIGHUP (the terminal is gone), as bytes in a socket that can be read with a timeout.

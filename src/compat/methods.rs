@@ -21,6 +21,7 @@ use crate::operations::{Operator, Refusal};
 use crate::policy::environment::Environment;
 use crate::store::db::DbError;
 use crate::store::inbox::DestinationRow;
+use crate::store::inbox::Selection;
 use crate::store::inbox::{Arrival, Filter, Inbox, Matches, ReportsTaken, Turn};
 
 const PLAIN: Scope<'static> = Scope { is_neutral: false, secrets: &BTreeMap::new() };
@@ -78,7 +79,7 @@ impl Inbox {
 impl Filter {
     /// Up to `limit` matching messages with an id below `before`, newest first.
     pub fn find(&self, inbox: &Connection, before: i64, limit: u32) -> rusqlite::Result<Matches> {
-        self.find_in(Region::KOREA, inbox, before, limit)
+        Selection::from(self.clone()).find_in(Region::KOREA, inbox, before, limit)
     }
 }
 
@@ -140,7 +141,7 @@ impl Operator {
 impl Changes<'_> {
     /// Applies the change to all matching messages.
     pub fn all(&self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
-        self.all_where(filter, |_| true, done)
+        self.all_where(&filter.clone().into(), |_| true, done)
     }
 }
 

@@ -89,7 +89,7 @@ pub mod outbox {
 
             /// The matching rows that are not yet ingested, newest first.
             pub fn list(path: &Path, filter: &Filter, limit: u32) -> Result<Vec<Row>, DbError> {
-                list_before(Region::KOREA, path, filter, i64::MAX, limit)
+                list_before(Region::KOREA, path, &filter.clone().into(), i64::MAX, limit)
             }
         }
     }

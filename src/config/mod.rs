@@ -1,5 +1,6 @@
 //! Loads and validates the settings. The keys and their defaults are defined in `src/settings/` and `src/adapters/`.
 
+mod reread;
 mod route;
 mod sample;
 
@@ -9,6 +10,8 @@ use std::str::FromStr;
 
 use toml::de::DeTable;
 
+use self::reread::SourceText;
+use self::route::MaxAge;
 pub use self::route::{Fallback, Route};
 pub(crate) use self::sample::Preset;
 pub use self::sample::sample;
@@ -43,6 +46,7 @@ pub struct Settings {
     pub file: PathBuf,
     /// The path as it was given. If it is relative, so are the paths derived from it.
     pub(crate) file_as_named: PathBuf,
+    pub(crate) text: SourceText,
     /// `[agent]`
     pub agent: AgentSettings,
     /// `[relay]`
@@ -57,6 +61,7 @@ pub struct Settings {
     pub routes: Vec<Route>,
     /// The fallbacks of those routes that have one.
     pub fallbacks: Vec<Fallback>,
+    pub(crate) max_ages: Vec<MaxAge>,
     pub(crate) templates: Vec<crate::model::content::Template>,
     /// `[[source]]`
     pub sources: Vec<SourceSettings>,
@@ -168,7 +173,7 @@ fn read(path: &Path, text: &str, reading: Reading) -> (Settings, Vec<Problem>) {
     let (settings, problems) = read_text(text, secrets);
     // Absolute, because the agent reloads the file for `onceward check`.
     let file = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    (Settings { file, file_as_named: path.to_owned(), ..settings }, problems)
+    (Settings { file, file_as_named: path.to_owned(), text: SourceText::new(text), ..settings }, problems)
 }
 
 fn read_text(text: &str, secrets: Secrets<'_>) -> (Settings, Vec<Problem>) {
@@ -196,10 +201,11 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         names.push(name);
         destinations.extend(read);
     }
-    let (mut routes, mut fallbacks) = (Vec::new(), Vec::new());
+    let (mut routes, mut fallbacks, mut max_ages) = (Vec::new(), Vec::new(), Vec::new());
     for section in root.tables("route") {
         let route = Route::read(&section, &names, &routes);
         fallbacks.extend(Fallback::read(&section, &route, &names, &destinations));
+        max_ages.extend(MaxAge::read(&section, &route));
         routes.push(route);
     }
     let mut sources = Vec::new();
@@ -209,6 +215,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     Settings {
         file: PathBuf::new(),
         file_as_named: PathBuf::new(),
+        text: SourceText::default(),
         agent,
         relay: RelaySettings::read(root.table("relay")),
         retry: RetrySettings::read(root.table("retry")),
@@ -216,6 +223,7 @@ fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
         destinations,
         routes,
         fallbacks,
+        max_ages,
         templates: crate::settings::content::templates(&root),
         sources,
         advertising: WindowSettings::read(root.table("class").table("ADVERTISING")),

@@ -7,7 +7,7 @@ use toml::de::DeValue;
 use super::DestinationSettings;
 use crate::settings::reader::{Section, nearest, wrong};
 use crate::settings::sections::some_text;
-use crate::settings::values::duration;
+use crate::settings::values::{duration, unless_empty};
 
 /// `[[route]]`: the first one that matches decides.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,6 +28,20 @@ pub struct Fallback {
     pub destination: String,
     /// How long the route's own destination must have been down.
     pub after: Duration,
+}
+
+/// The key `max_age` of a route.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct MaxAge {
+    pub(crate) route: Route,
+    pub(crate) age: Duration,
+}
+
+impl MaxAge {
+    pub(super) fn read(section: &Section<'_>, route: &Route) -> Option<Self> {
+        let age = section.get("max_age", "''", unless_empty(duration("1s", "3650d")))?;
+        Some(Self { route: route.clone(), age })
+    }
 }
 
 impl Route {

@@ -110,6 +110,11 @@ pub struct Message {
 }
 
 impl Message {
+    /// When the message was meant to go: the later of its insertion and its send time. SQL uses `max(created_at_ms, not_before_ms)`.
+    pub(crate) fn meant_ms(&self) -> i64 {
+        self.created_at_ms.max(self.not_before_ms)
+    }
+
     /// The trace context, if it is valid W3C version 00. Applications can store any text, so an invalid value is ignored.
     pub fn trace_context(&self) -> Option<&str> {
         let text = self.traceparent.as_deref()?;

@@ -30,6 +30,8 @@ named_enum! {
         AccountTrouble = "ACCOUNT_TROUBLE",
         /// A destination is unreachable, or its requests have unknown outcomes.
         DestinationDown = "DESTINATION_DOWN",
+        /// An HTTP destination without an `accepted` rule has responded with HTML documents, as a captive portal does.
+        HtmlResponses = "HTML_RESPONSES",
         /// The vendor has asked the agent to slow down.
         Throttled = "THROTTLED",
         /// Messages of some kinds wait, because their requests had unknown outcomes.
@@ -66,10 +68,12 @@ named_enum! {
         ReportsFailing = "REPORTS_FAILING",
         /// A vendor's opt-out list cannot be fetched.
         VendorOptOutsFailing = "VENDOR_OPT_OUTS_FAILING",
-        /// Alerts do not reach a hook.
+        /// Alerts or heartbeats do not reach a hook.
         AlertHookFailing = "ALERT_HOOK_FAILING",
         /// Events do not reach the application in time.
         EventWebhookFailing = "EVENT_WEBHOOK_FAILING",
+        /// A reload has found the settings invalid, so the next start would fail.
+        SettingsInvalid = "SETTINGS_INVALID",
         /// Less than `[alert] disk_free` is free.
         DiskLow = "DISK_LOW",
         /// Another process keeps a database's write-ahead log from shrinking.
@@ -78,6 +82,8 @@ named_enum! {
         ClockUntrusted = "CLOCK_UNTRUSTED",
         /// A destination is the mock vendor.
         SandboxVendor = "SANDBOX_VENDOR",
+        /// An outage has ended within the last day.
+        OutageEnded = "OUTAGE_ENDED",
         /// No backup was made in the last two days.
         BackupMissing = "BACKUP_MISSING",
         /// A route's advertising cannot fail over.
@@ -143,6 +149,7 @@ impl Problem {
             Paused
                 | AccountTrouble
                 | DestinationDown
+                | HtmlResponses
                 | Throttled
                 | KindsWait
                 | FailingOver

@@ -15,7 +15,7 @@ named_enum! {
         EarlierMessage = "EARLIER_MESSAGE",
         /// Its outbox has to be read, repaired or asked first.
         Source = "SOURCE",
-        /// It is advertising, outside the allowed hours.
+        /// It is advertising outside the allowed hours, or a late message during the quiet hours.
         SendingHours = "SENDING_HOURS",
         /// Its destination is down, or refuses the account.
         Destination = "DESTINATION",

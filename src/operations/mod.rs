@@ -17,7 +17,7 @@ pub(crate) mod text;
 pub(crate) mod verdicts;
 
 use std::collections::HashMap;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
@@ -39,6 +39,8 @@ use self::lists::{ListBatches, PreviewList, SendList, ShowBatch};
 pub(crate) use self::maintenance::erase::Erase;
 pub(crate) use self::maintenance::migrate::{Migrate, MigrationScript};
 pub use self::maintenance::purge::{Purge, Purged};
+pub(crate) use self::maintenance::reload::Reload;
+pub(crate) use self::messages::change::ChangeSelection;
 pub use self::messages::change::{Action, Change};
 pub use self::messages::enqueue::Enqueue;
 use self::messages::enqueue::PreviewEnqueue;
@@ -46,6 +48,7 @@ pub(crate) use self::messages::events::ReadEvents;
 pub(crate) use self::messages::export::{ExportMessages, ExportNumbers};
 pub(crate) use self::messages::held::{ChangeOverLimit, Limit, ReleaseRestored};
 pub use self::messages::queue::Queue;
+pub(crate) use self::messages::queue::QueueSelection;
 pub(crate) use self::messages::reschedule::Reschedule;
 pub(crate) use self::messages::resend::Resend;
 pub use self::messages::settle::{Fate, Settle};
@@ -63,12 +66,14 @@ pub use self::sources::sharing::Reassign;
 pub use self::sources::{AddSource, ListSources, RemoveSource};
 use crate::base::health::Health;
 use crate::config::Settings;
-use crate::engine::dispatcher::{ToDispatcher, WriteError};
+use crate::engine::dispatcher::{NamesVersion, Suspension, ToDispatcher, WriteError};
+use crate::service::agent::{Agent, Reloader};
 use crate::service::problems::Survey;
 use crate::store::db::DbError;
 use crate::store::db::migrate::INBOX;
 use crate::store::db::pool::{Pool, Reader};
 pub use crate::store::inbox::Filter;
+pub(crate) use crate::store::inbox::Selection;
 use crate::store::inbox::{self, SourceKind, SourceState, Turn};
 use crate::store::outbox::shared::ReportExchange;
 
@@ -93,7 +98,11 @@ pub struct Operator {
     pub dispatcher: Option<ToDispatcher>,
     /// The agent is shutting down, and finishing requests in flight.
     pub is_stopping: AtomicBool,
-    inbox: Pool,
+    /// Set in an agent that sends.
+    reloader: Option<Reloader>,
+    /// The version of the destinations in `settings`.
+    names_version: NamesVersion,
+    inbox: Arc<Pool>,
     last_count: LastCount,
     /// For reports that arrive by webhook.
     report_exchange: ReportExchange,
@@ -124,18 +133,58 @@ requests! {
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
     Reassign ImportKeys SwitchAllServers
-    ListLogins RevokeLogins
+    ListLogins RevokeLogins Reload QueueSelection ChangeSelection
     PreviewList SendList ListBatches ShowBatch
 }
 
 impl Operator {
     /// `dispatcher` is `None` while the agent is down.
     pub fn new(settings: Arc<Settings>, dispatcher: Option<ToDispatcher>) -> Self {
-        let inbox = Pool::new(&inbox::path(&settings.agent.state_dir));
+        let inbox = Arc::new(Pool::new(&inbox::path(&settings.agent.state_dir)));
+        let names_version =
+            dispatcher.as_ref().map(|dispatcher| dispatcher.reloads.names_version()).unwrap_or_default();
         // An agent does not start if this fails, so no webhook arrives.
         let report_exchange = ReportExchange::new(&settings).unwrap_or_default();
         let (last_count, backoffs) = Default::default();
-        Self { settings, dispatcher, is_stopping: false.into(), inbox, last_count, report_exchange, backoffs }
+        Self {
+            settings,
+            dispatcher,
+            is_stopping: false.into(),
+            reloader: None,
+            names_version,
+            inbox,
+            last_count,
+            report_exchange,
+            backoffs,
+        }
+    }
+
+    /// The context of a running agent, which can reload its settings.
+    pub(crate) fn of_agent(settings: Arc<Settings>, agent: &Agent) -> Self {
+        Self {
+            reloader: Some(agent.reloader().clone()),
+            ..Self::new(settings, Some(agent.dispatcher().clone()))
+        }
+    }
+
+    /// The context for the next request, if a reload has replaced the settings of this one.
+    pub(crate) fn successor(&self) -> Option<Self> {
+        let reloads = &self.dispatcher.as_ref()?.reloads;
+        let names_version = reloads.names_version();
+        let settings = reloads.settings().filter(|settings| !Arc::ptr_eq(settings, &self.settings))?;
+        let (reloader, inbox) = (self.reloader.clone(), self.inbox.clone());
+        Some(Self { reloader, names_version, inbox, ..Self::new(settings, self.dispatcher.clone()) })
+    }
+
+    /// The settings of the last reload, or `None` before the first.
+    pub(crate) fn reloaded_settings(&self) -> Option<Arc<Settings>> {
+        self.dispatcher.as_ref()?.reloads.settings()
+    }
+
+    /// Whether the agent is shutting down.
+    pub(crate) fn is_shutting_down(&self) -> bool {
+        self.is_stopping.load(Ordering::SeqCst)
+            || self.dispatcher.as_ref().and_then(ToDispatcher::suspension) == Some(Suspension::Stopping)
     }
 
     pub(crate) fn health(&self) -> Health {
@@ -208,7 +257,7 @@ impl Operator {
         &self,
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
     ) -> Result<T, Refusal> {
-        self.running()?.write(work).map_err(|error| match error {
+        self.running()?.write_for(self.names_version, work).map_err(|error| match error {
             WriteError::NotNow(why) => Refusal::try_again(format!("cannot write to inbox.db: {why}")),
             WriteError::Refused(error) => Refusal::new(Kind::Io, error.to_string()),
         })

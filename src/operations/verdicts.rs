@@ -58,7 +58,13 @@ impl Verdicts {
             {
                 return;
             }
-            NotRunning | SourceDrift | ClockUntrusted | BalanceLow | BalanceUnknown => return,
+            NotRunning | SourceDrift | ClockUntrusted | BalanceLow | BalanceUnknown | SettingsInvalid => {
+                return;
+            }
+            HtmlResponses if problem.severity == Severity::Critical => {
+                (Grade::Bad, format!("destination {subject}"), whole)
+            }
+            OutageEnded => (Grade::Warning, "outage".into(), whole),
             ThreadFailed => (Grade::Bad, format!("{subject} thread"), explanation),
             OptOutsInvalid if problem.severity == Severity::Critical => {
                 (Grade::Bad, "opt-outs".into(), explanation)
@@ -76,7 +82,7 @@ impl Verdicts {
                 format!("sending has stopped: {explanation}"),
             ),
             Paused | Throttled | KindsWait | FailingOver | Late | ReportsFailing | VendorOptOutsFailing
-            | SandboxVendor => (Grade::Warning, format!("destination {subject}"), whole),
+            | SandboxVendor | HtmlResponses => (Grade::Warning, format!("destination {subject}"), whole),
             SourceUnusable | SourceWarning => (Grade::Warning, format!("source {subject}"), explanation),
             UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired => {
                 (Grade::Warning, "messages".into(), whole)

@@ -6,6 +6,7 @@ pub mod consent;
 pub mod environment;
 pub(crate) mod fitness;
 pub(crate) mod idempotency;
+pub(crate) mod lateness;
 pub(crate) mod opt_out_validity;
 pub mod retry;
 pub mod route;
@@ -22,7 +23,7 @@ use crate::model::message::{Class, Message};
 use crate::model::reason::ReasonCode;
 pub use crate::model::recipient::frozen as number;
 
-/// The sending rules: test environment, deadlines and advertising hours.
+/// The sending rules: test environment, deadlines, lateness and advertising hours.
 #[derive(Debug)]
 pub struct Policy {
     timezone: TimeZone,
@@ -102,17 +103,9 @@ impl Policy {
         }
         let is_scheduled = message.not_before_ms > message.created_at_ms;
         let is_advertising = message.class == Class::Advertising;
-        if (is_scheduled || is_advertising || message.expires_at_ms.is_some()) && !now.trusted {
-            return Verdict::Wait {
-                until_ms: if now.trusted_from_ms > now.ms {
-                    now.trusted_from_ms
-                } else {
-                    now.ms + CLOCK_RETRY_MS
-                },
-                reason: ReasonCode::Clock.with(
-                    "this server's clock is not synchronised, and the message depends on the time of day",
-                ),
-            };
+        let depends_on_time = is_scheduled || is_advertising || message.expires_at_ms.is_some();
+        if !now.trusted && (depends_on_time || self.is_late(message, now.ms)) {
+            return wait_for_clock(now);
         }
         let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);
         if deadline_ms < SECONDS_MAX {
@@ -122,6 +115,9 @@ impl Policy {
         }
         if deadline_ms <= now.ms {
             return Verdict::Expire(ReasonCode::Deadline.with("expires_at_ms has passed"));
+        }
+        if let Some(verdict) = self.judge_lateness(message, now.ms) {
+            return verdict;
         }
         if !is_advertising {
             return Verdict::Go(message.expires_at_ms);
@@ -140,6 +136,14 @@ impl Policy {
                 Verdict::Expire(ReasonCode::Window.with("it could not be sent on its day or the next"))
             }
         }
+    }
+}
+
+pub(crate) fn wait_for_clock(now: Now) -> Verdict {
+    Verdict::Wait {
+        until_ms: if now.trusted_from_ms > now.ms { now.trusted_from_ms } else { now.ms + CLOCK_RETRY_MS },
+        reason: ReasonCode::Clock
+            .with("this server's clock is not synchronised, and the message depends on the time of day"),
     }
 }
 

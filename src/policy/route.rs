@@ -1,6 +1,7 @@
 //! Maps a kind to a destination. The first matching route wins, and `*` matches any text.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use crate::config::{Fallback, Route, Settings};
 use crate::model::message::Message;
@@ -13,6 +14,11 @@ pub fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str> {
 pub(crate) fn fallback<'a>(settings: &'a Settings, kind: &str) -> Option<&'a Fallback> {
     let route = settings.routes.iter().find(|route| matches(&route.kind, kind))?;
     settings.fallbacks.iter().find(|fallback| fallback.route == *route)
+}
+
+pub(crate) fn max_age(settings: &Settings, kind: &str) -> Option<Duration> {
+    let route = settings.routes.iter().find(|route| matches(&route.kind, kind))?;
+    settings.max_ages.iter().find(|one| one.route == *route).map(|one| one.age)
 }
 
 /// The destinations whose vendors may have a message, if part of its history is missing. A destination that is no longer in the settings

@@ -4,5 +4,6 @@ pub mod agent;
 pub mod alert;
 pub(crate) mod event_webhook;
 pub(crate) mod last_backup;
+pub(crate) mod last_start;
 pub(crate) mod maintenance;
 pub(crate) mod problems;

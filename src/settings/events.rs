@@ -3,9 +3,10 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use super::proxy;
 use super::reader::Section;
 use super::secret::{Secret, Secrets};
-use super::values::{duration, path, proxy, safe_url, unless_empty, yes_or_no};
+use super::values::{duration, path, safe_url, unless_empty, yes_or_no};
 use crate::base::standard_webhooks::SigningKey;
 
 /// `[events]`
@@ -21,6 +22,7 @@ pub(crate) struct EventWebhookSettings {
     pub(crate) secret: Secret,
     pub(crate) timeout: Duration,
     pub(crate) proxy: Option<String>,
+    pub(crate) proxy_password: Option<Secret>,
     pub(crate) ca_file: Option<PathBuf>,
 }
 
@@ -37,13 +39,14 @@ impl EventSettings {
             );
         }
         let timeout = section.get("timeout", "'10s'", duration("1s", "1m"));
-        let proxy = section.get("proxy", "''", unless_empty(proxy));
+        let (proxy, proxy_password) = proxy::read(&section, secrets);
         let ca_file = section.get("ca_file", "''", unless_empty(path(secrets.beside)));
         let webhook = url.zip(secret).map(|(url, secret)| EventWebhookSettings {
             url: url.to_string(),
             secret,
             timeout,
             proxy,
+            proxy_password,
             ca_file,
         });
         Self { keep: section.get("keep", "'7d'", duration("1h", "3650d")), webhook }

@@ -4,6 +4,7 @@ pub(crate) mod content;
 pub(crate) mod events;
 pub(crate) mod limits;
 pub(crate) mod postgres_url;
+pub(crate) mod proxy;
 pub(crate) mod public_url;
 pub(crate) mod reader;
 pub(crate) mod secret;

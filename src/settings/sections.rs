@@ -9,11 +9,12 @@ use jiff::tz::TimeZone;
 use toml::de::DeValue;
 
 use super::postgres_url::{NOT_A_URL, PostgresUrl};
+use super::proxy;
 use super::public_url::PublicUrl;
 use super::reader::Section;
 use super::secret::{Secret, Secrets};
 use super::values::{
-    duration, list, path, proxy, size, text, time_of_day, unless_empty, url, whole, yes_or_no, zone,
+    duration, list, path, size, text, time_of_day, unless_empty, url, whole, yes_or_no, zone,
 };
 use crate::model::recipient::Region;
 
@@ -30,6 +31,8 @@ pub struct AgentSettings {
     pub timezone: TimeZone,
     /// The region of phone numbers that have no country code.
     pub region: Region,
+    /// The daily period in which late messages wait.
+    pub(crate) quiet_hours: Option<(Time, Time)>,
 }
 
 impl AgentSettings {
@@ -55,6 +58,14 @@ impl AgentSettings {
                 })
             }),
             region: section.get("region", "'KR'", |value| some_text(value)?.parse().map_err(str::to_owned)),
+            quiet_hours: section.get("quiet_hours", "[]", |value| match list(time_of_day)(value)?[..] {
+                [] => Ok(None),
+                [from, until] if from != until => Ok(Some((from, until))),
+                _ => {
+                    Err("is not a period, expected two different times like [\"21:00\", \"08:00\"], or []"
+                        .into())
+                }
+            }),
         };
         if section.are_sound(&["environment", "allowed_recipients"])
             && agent.environment != "production"
@@ -267,6 +278,10 @@ pub struct AlertSettings {
     pub webhook: Option<Secret>,
     /// Proxy for the webhook.
     pub proxy: Option<String>,
+    pub(crate) proxy_password: Option<Secret>,
+    /// The URL that is called while the agent can send.
+    pub(crate) heartbeat: Option<Secret>,
+    pub(crate) heartbeat_interval: Duration,
     /// Trusted certificates for the webhook, instead of the system's.
     pub ca_file: Option<PathBuf>,
     /// A program and its arguments.
@@ -292,9 +307,14 @@ impl AlertSettings {
             }
             words => Ok(words),
         };
+        let secret_url = || unless_empty(secrets.get(|text| url(text).map(drop)));
+        let (proxy, proxy_password) = proxy::read(&section, secrets);
         Self {
-            webhook: section.get("webhook", "''", unless_empty(secrets.get(|text| url(text).map(drop)))),
-            proxy: section.get("proxy", "''", unless_empty(proxy)),
+            webhook: section.get("webhook", "''", secret_url()),
+            heartbeat: section.get("heartbeat", "''", secret_url()),
+            heartbeat_interval: section.get("heartbeat_interval", "'1m'", duration("1s", "1d")),
+            proxy,
+            proxy_password,
             ca_file: section.get("ca_file", "''", unless_empty(path(secrets.beside))),
             command: section.get("command", "[]", command),
             command_timeout: section.get("command_timeout", "'30s'", duration("1s", "5m")),

@@ -178,14 +178,6 @@ pub(crate) fn safe_url(insecure_http: bool) -> impl Fn(&DeValue<'_>) -> Result<U
     }
 }
 
-pub(crate) fn proxy(value: &DeValue<'_>) -> Result<String, String> {
-    let uri = url(value.as_str().unwrap_or_default())?;
-    match uri.path() {
-        "" | "/" => Ok(uri.to_string()),
-        _ => Err("has a path, expected only scheme, host and port, like \"http://proxy:3128\"".into()),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

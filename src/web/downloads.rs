@@ -18,7 +18,7 @@ pub(super) struct MessageFile {
 impl MessageFile {
     pub(super) fn answer(self, operator: &Operator, who: &str) -> Result<Answer, Refusal> {
         let sheet = Spreadsheet::new(&operator.settings, self.language);
-        let mut request = ExportMessages { filter: self.filter, after: None };
+        let mut request = ExportMessages { filter: self.filter, ..ExportMessages::default() };
         let mut text = sheet.message_headings();
         let mut exported = Exported::default();
         while text.len() <= BYTES_MAX {

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use onceward_wire::{Answer, Head};
 
 use super::page;
-use crate::config::Secret;
+use crate::config::{Secret, Settings};
 
 #[derive(Clone)]
 pub struct Token {
@@ -19,8 +19,8 @@ impl Token {
         Self { address, token }
     }
 
-    /// Admits a request, or returns the error response.
-    pub fn admits(&self, head: &Head) -> Result<(), Answer> {
+    /// Admits a request, or returns the error response. After a reload, the token is that of `reloaded`.
+    pub fn admits(&self, head: &Head, reloaded: Option<&Settings>) -> Result<(), Answer> {
         // Vendors post reports through a proxy, under any host name. The adapter authenticates them.
         if head.path().starts_with("/v1/reports/") {
             return Ok(());
@@ -39,7 +39,8 @@ impl Token {
             return Ok(());
         }
         let given = head.header("Authorization").and_then(|text| text.strip_prefix("Bearer "));
-        if given.zip(self.token.as_ref()).is_some_and(|(given, token)| token.is(given)) {
+        let token = reloaded.map_or(&self.token, |settings| &settings.listen.token);
+        if given.zip(token.as_ref()).is_some_and(|(given, token)| token.is(given)) {
             return Ok(());
         }
         let text = "Authentication required. Send the header `Authorization: Bearer TOKEN`, with the token from [listen] in the settings.\n";

@@ -30,6 +30,7 @@ use rustix::net::{SocketFlags, accept_with, sockopt};
 
 use self::guard::Token;
 pub(crate) use self::page::{Language, Spreadsheet};
+use crate::base::current::Current;
 use crate::base::health::{CRASHED, Thread};
 use crate::config::ListenSettings;
 use crate::operations::Operator;
@@ -51,7 +52,7 @@ pub struct Server {
 }
 
 struct Shared {
-    operator: Arc<Operator>,
+    operator: Current<Operator>,
     waker: Waker,
     stopping: AtomicBool,
     /// Each request in flight holds a clone.
@@ -83,7 +84,7 @@ impl Server {
             listeners.push(Listener { fd: listener.into(), token, open: Arc::default() });
         }
         let shared = Arc::new(Shared {
-            operator,
+            operator: Current::new(operator),
             waker: Waker::new()?,
             stopping: AtomicBool::new(false),
             in_flight: Arc::default(),
@@ -147,7 +148,11 @@ fn accept(shared: &Arc<Shared>, listeners: &[Listener]) {
                 }
             };
             if let Err(error) = begun {
-                shared.operator.health().report(Thread::Api, format!("cannot serve a connection: {error}"));
+                shared
+                    .operator
+                    .get()
+                    .health()
+                    .report(Thread::Api, format!("cannot serve a connection: {error}"));
                 // Most likely there are no file descriptors left.
                 std::thread::sleep(Duration::from_millis(100));
             }
@@ -175,12 +180,13 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, listener: &Listener) -> io::R
                 Err(NoRequest::Bad(answer)) => return connection.refuse(&answer),
             };
             let _in_flight = shared.in_flight.clone();
-            let is_upload = uploads::is_upload(&shared.operator, &head);
+            let operator = shared.operator();
+            let is_upload = uploads::is_upload(&operator, &head);
             let slot = match shared.uploads.admit(&head, is_upload) {
                 Ok(slot) => slot,
                 Err(answer) => return connection.refuse(&answer),
             };
-            if let Err(answer) = shared.admit(&head, token.as_ref()) {
+            if let Err(answer) = admit(&operator, &head, token.as_ref()) {
                 drop(slot);
                 return connection.refuse(&answer);
             }
@@ -192,10 +198,9 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, listener: &Listener) -> io::R
                 connection.extend_deadline(uploads::TIMEOUT);
             }
             let Ok(body) = connection.body(&head) else { return };
-            let answer = shared
-                .operator
+            let answer = operator
                 .health()
-                .guard(Thread::Api, || shared.answer(&head, body, &who, token.is_none()));
+                .guard(Thread::Api, || answer(&operator, &head, body, &who, token.is_none()));
             let answer =
                 answer.unwrap_or_else(|| Answer::text(500, format!("The request failed: {CRASHED}\n")));
             // Closing the connection frees the buffer of a large body.
@@ -209,20 +214,28 @@ fn serve(shared: &Arc<Shared>, stream: UnixStream, listener: &Listener) -> io::R
 }
 
 impl Shared {
-    /// `token` is `None` on the Unix socket.
-    fn admit(&self, head: &Head, token: Option<&Token>) -> Result<(), Answer> {
-        match proxy::public_url(&self.operator, head) {
-            Some(url) => proxy::admit(url, head),
-            None => token.map_or(Ok(()), |token| token.admits(head)),
-        }
+    /// A request keeps its operator, and so its settings, even if they are reloaded meanwhile.
+    fn operator(&self) -> Arc<Operator> {
+        let operator = self.operator.get();
+        let Some(successor) = operator.successor().map(Arc::new) else { return operator };
+        self.operator.set(successor.clone());
+        successor
     }
+}
 
-    fn answer(&self, head: &Head, body: &[u8], who: &str, on_socket: bool) -> Answer {
-        let _ = crate::base::kill::point("api-before-answer");
-        match head.path().strip_prefix("/v1/ask/") {
-            Some(name) if on_socket => ask::by_name(&self.operator, name, body, who),
-            _ if page::is_at(head.path()) => page::answer(&self.operator, head, body),
-            _ => api::answer(&self.operator, head, body, who),
-        }
+/// `token` is `None` on the Unix socket.
+fn admit(operator: &Operator, head: &Head, token: Option<&Token>) -> Result<(), Answer> {
+    match proxy::public_url(operator, head) {
+        Some(url) => proxy::admit(url, head),
+        None => token.map_or(Ok(()), |token| token.admits(head, operator.reloaded_settings().as_deref())),
+    }
+}
+
+fn answer(operator: &Operator, head: &Head, body: &[u8], who: &str, on_socket: bool) -> Answer {
+    let _ = crate::base::kill::point("api-before-answer");
+    match head.path().strip_prefix("/v1/ask/") {
+        Some(name) if on_socket => ask::by_name(operator, name, body, who),
+        _ if page::is_at(head.path()) => page::answer(operator, head, body),
+        _ => api::answer(operator, head, body, who),
     }
 }

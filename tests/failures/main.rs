@@ -22,4 +22,5 @@ mod requests;
 mod restore;
 mod retention;
 mod threads;
+mod unattended;
 mod unsynchronised;

@@ -185,7 +185,7 @@ fn commands_do_the_same_whether_the_agent_runs_or_not() {
     run(&["check"], 0);
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
     world.write("onceward.toml", &format!("{settings}\n[alert]\nbacklog_age = '1h'\n"));
-    assert!(run(&["check"], 0).out.contains("Restart the agent"), "it has not read the new settings");
+    assert!(run(&["check"], 0).out.contains("onceward reload"), "it has not read the new settings");
 }
 
 #[test]

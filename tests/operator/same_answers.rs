@@ -117,7 +117,10 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 }
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that works once.
-const COMMANDS_ALONE: [&str; 10] = [
+const COMMANDS_ALONE: [&str; 13] = [
+    "reload",
+    "queue_selection",
+    "change_selection",
     "adopt_moved",
     "release_restored",
     "migrate",

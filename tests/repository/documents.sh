@@ -34,6 +34,7 @@ usermod() { :; }
 sudo() { "$@"; }
 agent=
 systemctl() {
+  if [ "$1" = reload ]; then onceward reload; return; fi
   if [ "$agent" ]; then kill "$agent"; wait "$agent"; fi
   agent=
   case $1 in

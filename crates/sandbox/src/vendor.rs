@@ -50,6 +50,13 @@ impl Vendor {
         match head.method.as_str() {
             _ if let Some(protocol) = protocol::of(head.path()) => self.call(protocol, head, body),
             "POST" => self.post(head, body),
+            "GET" if let Some(id) = head.path().strip_prefix("/messages/") => {
+                let fault = self.faults.find(head.path(), None);
+                match fault.action {
+                    Action::Status(status) => (page(status), fault),
+                    _ => (generic::look_up(self.ledger.counts(id).accepted > 0), fault),
+                }
+            }
             method => (self.look(method, head.path(), body), Fault::default()),
         }
     }
@@ -98,9 +105,6 @@ impl Vendor {
             ("PUT", "/sandbox/opt-outs") => {
                 self.account.set_opt_outs(String::from_utf8_lossy(body).split_whitespace());
                 Answer::text(200, "ok\n")
-            }
-            ("GET", path) if let Some(id) = path.strip_prefix("/messages/") => {
-                generic::look_up(self.ledger.counts(id).accepted > 0)
             }
             _ => Answer::text(404, "Not found. GET / lists the endpoints.\n"),
         }

@@ -21,6 +21,7 @@ use serde_json::Value;
 use self::codes::Class;
 use self::settings::BizPpurioSettings;
 pub(crate) use self::settings::TYPE;
+use super::link::Link;
 use super::token::{Issued, Tokens};
 use super::{DestinationSettings, Prepared, ReportSource, Unfit, Vendor, not_sent};
 use crate::model::message::{Message, NotSentKind, Outcome, Reply, Sending, Timing};
@@ -47,6 +48,7 @@ pub struct BizPpurio {
     /// For the report API, which has larger responses and must not wait for a message's connection.
     results: Client,
     tokens: Tokens,
+    link: Link,
 }
 
 pub use content::{Sized, sizes};
@@ -72,6 +74,7 @@ impl BizPpurio {
             results: Client::new(&ClientSettings { idle_max: 1, ..client.clone() })?
                 .with_answers_up_to(results::ANSWER_BYTES_MAX),
             tokens: Tokens::default(),
+            link: Link::default(),
         })
     }
 
@@ -105,11 +108,12 @@ impl Vendor for BizPpurio {
     }
 
     fn ready(&self) -> Result<(), Box<Reply>> {
-        self.tokens.renew(|| self.login())
+        self.tokens
+            .renew_or_force(self.link.is_suspect(), || self.login().inspect(|_| self.link.set_suspect(false)))
     }
 
     fn is_ready(&self) -> bool {
-        self.tokens.is_fresh()
+        self.tokens.is_fresh() && !self.link.is_suspect()
     }
 
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
@@ -133,7 +137,7 @@ impl Vendor for BizPpurio {
         headers.extend(prepared.headers.iter().map(|(name, value)| (name.as_str(), value.as_str())));
         let (exchange, timing) =
             self.client.post_before(prepared.begin_before, &self.message_url, &headers, &prepared.body);
-        super::reply(exchange, timing, |answer| {
+        self.link.reply(exchange, timing, |answer| {
             let decoded = decode::message(answer, message.message_id.as_str());
             if decoded.token_invalid {
                 self.tokens.forget(&token);
@@ -148,7 +152,7 @@ impl Vendor for BizPpurio {
 
     fn probe(&self) -> Result<String, String> {
         let connected = self.client.connect_only(&self.token_url)?;
-        match self.tokens.renew(|| self.login()) {
+        match self.ready() {
             // The login was a request, so drop the "no request" suffix.
             Ok(()) => {
                 Ok(format!("{}; login accepted", connected.trim_end_matches(crate::net::client::NO_REQUEST)))

@@ -24,14 +24,18 @@ use self::oauth2::Session;
 pub(crate) use self::registration::TYPE;
 pub use self::settings::HttpSettings;
 use self::template::ENCODED;
+use super::link::Link;
 use super::{DestinationSettings, NoReports, Prepared, Unfit, Vendor, not_sent, rest};
 use crate::base::clock;
 use crate::model::message::{Message, MessageId, NotSentKind, Outcome, Reply, Sending};
-use crate::model::reason::ReasonCode;
+use crate::model::reason::{Reason, ReasonCode};
 use crate::model::recipient::Region;
 use crate::model::reports::LookedUp;
 use crate::net::client::{Client, ClientSettings, Exchange, NO_REQUEST};
 use crate::settings::secret::Secret;
+
+/// Has the form of a generated message id, so that a receiver's validation accepts it.
+const PROBE_ID: &str = "ow-000000000000000000000000000";
 
 type Header<'a> = (&'a str, Cow<'a, str>);
 
@@ -42,6 +46,7 @@ pub struct Http {
     region: Region,
     settings: HttpSettings,
     session: Option<Session>,
+    link: Link,
 }
 
 impl Http {
@@ -57,6 +62,7 @@ impl Http {
             region: destination.region,
             settings: settings.clone(),
             session: settings.auth.iter().find_map(Scheme::as_oauth2).map(Session::new),
+            link: Link::default(),
         })
     }
 
@@ -87,26 +93,59 @@ fn borrowed<'a>(headers: &'a [Header<'_>]) -> Vec<(&'a str, &'a str)> {
     headers.iter().map(|(name, value)| (*name, value.as_ref())).collect()
 }
 
+fn login_failure(outcome: Outcome) -> String {
+    match outcome {
+        Outcome::NotSent { reason, .. } | Outcome::Unknown { reason, .. } => reason,
+        _ => ReasonCode::AccessDenied.with("login failed"),
+    }
+}
+
 impl Http {
-    /// `None` if the receiver responds but does not report having the message.
-    fn ask(&self, message_id: &MessageId) -> Result<Option<LookedUp>, NoReports> {
-        let Some(lookup) = &self.settings.lookup else { return Ok(None) };
-        let failed = |outcome| match outcome {
-            Outcome::NotSent { reason, .. } | Outcome::Unknown { reason, .. } => {
-                NoReports { reason, wait: None }
-            }
-            _ => NoReports { reason: ReasonCode::AccessDenied.with("login failed"), wait: None },
-        };
-        self.ready().map_err(|reply| failed(reply.outcome))?;
-        let encoded_id = utf8_percent_encode(message_id.as_str(), ENCODED).to_string();
+    fn log_in(&self, force: bool) -> Result<(), Box<Reply>> {
+        self.session.as_ref().map_or(Ok(()), |session| session.renew(&self.client, force))
+    }
+
+    fn get(
+        &self,
+        lookup: &LookUpSettings,
+        message_id: &str,
+        token: Option<&Secret>,
+    ) -> Result<Exchange, String> {
+        let encoded_id = utf8_percent_encode(message_id, ENCODED).to_string();
         let url = &lookup.url.replace("{message_id}", &encoded_id);
         // A receiver that deduplicates by `webhook-id` must not take the lookup for the message.
         let id = &format!("lookup-{}-{encoded_id}", clock::wall_ms());
+        let headers =
+            self.headers(&Request { method: "GET", url, id, body: b"", token }).map_err(login_failure)?;
+        Ok(self.client.get_once(url, &borrowed(&headers)).0)
+    }
+
+    /// Looks up an id that no message has. Fails only on silence or a portal's response, so that other trouble with lookups does not stop
+    /// the sending. Returns whether the lookup was answered.
+    fn test_link(&self, lookup: &LookUpSettings) -> Result<bool, String> {
+        match self.get(lookup, PROBE_ID, None)? {
+            Exchange::Answered(answer) if answer.may_be_a_portal() => {
+                Err(ReasonCode::HtmlResponse.with(format_args!(
+                    "lookup.url returned a web page or a redirect (status {}); check for a captive portal",
+                    answer.status
+                )))
+            }
+            Exchange::Answered(_) => Ok(true),
+            Exchange::Unknown { reason, .. } => {
+                let cause = Reason::parse(&reason);
+                Err(cause.code.with(format_args!("lookup.url: {}", cause.detail)))
+            }
+            Exchange::NotSent { .. } => Ok(false),
+        }
+    }
+
+    /// `None` if the receiver responds but does not report having the message.
+    fn ask(&self, message_id: &MessageId) -> Result<Option<LookedUp>, NoReports> {
+        let Some(lookup) = &self.settings.lookup else { return Ok(None) };
+        let failed = |reason| NoReports { reason, wait: None };
+        self.ready().map_err(|reply| failed(login_failure(reply.outcome)))?;
         let token = self.token();
-        let headers = self
-            .headers(&Request { method: "GET", url, id, body: b"", token: token.as_ref() })
-            .map_err(failed)?;
-        let answer = match self.client.get_once(url, &borrowed(&headers)).0 {
+        let answer = match self.get(lookup, message_id.as_str(), token.as_ref()).map_err(failed)? {
             Exchange::Answered(answer) => answer,
             Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
                 return Err(NoReports { reason, wait: None });
@@ -130,11 +169,13 @@ impl Vendor for Http {
     }
 
     fn ready(&self) -> Result<(), Box<Reply>> {
-        self.session.as_ref().map_or(Ok(()), |session| session.renew(&self.client))
+        self.log_in(false)
     }
 
     fn is_ready(&self) -> bool {
+        let can_test_link = self.session.is_some() || self.settings.lookup.is_some();
         self.session.as_ref().is_none_or(|session| session.tokens.is_fresh())
+            && !(can_test_link && self.link.is_suspect())
     }
 
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
@@ -156,7 +197,7 @@ impl Vendor for Http {
         }
         let (exchange, timing) =
             self.client.post_before(prepared.begin_before, &self.url, &headers, &prepared.body);
-        super::reply(exchange, timing, |answer| {
+        self.link.reply(exchange, timing, |answer| {
             let outcome = rules::read(&self.settings, answer);
             match (&self.session, &token) {
                 (Some(session), Some(token)) => session.review(token, answer.status, outcome),
@@ -171,12 +212,16 @@ impl Vendor for Http {
 
     fn probe(&self) -> Result<String, String> {
         let connected = self.client.connect_only(&self.url)?;
-        match self.ready().map_err(|reply| reply.outcome) {
-            Ok(()) if self.session.is_none() => Ok(connected),
-            Ok(()) => Ok(format!("{}; login accepted", connected.trim_end_matches(NO_REQUEST))),
-            Err(Outcome::NotSent { reason, .. }) => Err(reason),
-            Err(_) => Err(ReasonCode::AccessDenied.with("login failed")),
-        }
+        self.log_in(self.link.is_suspect()).map_err(|reply| login_failure(reply.outcome))?;
+        let success = match &self.settings.lookup {
+            _ if self.session.is_some() => Some("login accepted"),
+            Some(lookup) => self.test_link(lookup)?.then_some("a lookup was answered"),
+            None => None,
+        };
+        self.link.set_suspect(false);
+        Ok(success.map_or(connected.clone(), |success| {
+            format!("{}; {success}", connected.trim_end_matches(NO_REQUEST))
+        }))
     }
 
     fn deduplicates(&self) -> bool {

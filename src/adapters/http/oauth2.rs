@@ -151,8 +151,8 @@ impl Session {
         Self { settings: settings.clone(), tokens: Tokens::default(), proven: Mutex::default() }
     }
 
-    pub(super) fn renew(&self, client: &Client) -> Result<(), Box<Reply>> {
-        self.tokens.renew(|| {
+    pub(super) fn renew(&self, client: &Client, force: bool) -> Result<(), Box<Reply>> {
+        self.tokens.renew_or_force(force, || {
             let issued = self.settings.log_in(client)?;
             // A server may reissue the same token. A second 401 for it must then count as account trouble.
             self.proven

@@ -36,6 +36,7 @@ impl Adapter for HttpSettings {
                 .is_some_and(|reports| reports.has_opt_outs_by_vendor_ref()),
             lookup: self.lookup.is_some(),
             never_received_after: self.lookup.as_ref().map(|lookup| lookup.never_received_after),
+            distrusts_html: !self.has_accepted_rule,
             idempotency: Some(Idempotency {
                 header: self.idempotency_header.clone(),
                 window: self.idempotency_window,

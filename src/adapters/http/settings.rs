@@ -44,6 +44,8 @@ pub struct HttpSettings {
     pub vendor_ref: Option<String>,
     /// How to look up a message whose outcome is unknown.
     pub lookup: Option<LookUpSettings>,
+    /// False if `accepted` is the default.
+    pub(super) has_accepted_rule: bool,
     denied: Match,
     more_rules: MoreRules,
     pub(super) auth: Vec<Scheme>,
@@ -72,6 +74,7 @@ impl HttpSettings {
             idempotency_window: section.get("idempotency_window", "'5m'", duration("1s", "30d")),
             headers: headers::read(&section.table("headers"), secrets),
             accepted: more_rules.read(section, Verdict::Accepted, "['2xx']"),
+            has_accepted_rule: section.has("accepted"),
             rejected: more_rules.read(section, Verdict::Rejected, "[400, 404, 422]"),
             not_sent: more_rules.read(section, Verdict::NotSent, "[401, 403, 429]"),
             denied: read_denied(section, &mut more_rules),

@@ -1,13 +1,13 @@
 //! A destination's HTTP client: one POST per message, and GET requests for everything else.
 
 use std::fmt::Display;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use percent_encoding::utf8_percent_encode;
 
 use crate::adapters::http::template::ENCODED;
-use crate::adapters::{DestinationSettings, NoReports, not_sent, refusal_code, reply};
+use crate::adapters::link::Link;
+use crate::adapters::{DestinationSettings, NoReports, not_sent, refusal_code};
 use crate::model::message::{NotSentKind, Outcome, Reply};
 use crate::model::reason::ReasonCode;
 use crate::net::client::{Answer, Client, ClientSettings, Exchange};
@@ -21,16 +21,24 @@ const RATE_LIMIT_PAUSE: Duration = Duration::from_secs(10);
 pub(crate) struct Api {
     client: Client,
     url: String,
-    verified: AtomicBool,
+    link: Link,
 }
 
 impl Api {
     pub fn new(destination: &DestinationSettings, client: &ClientSettings) -> Result<Self, String> {
+        let link = Link::default();
+        link.set_suspect(true);
         Ok(Self {
             client: Client::new(client)?.with_answers_up_to(ANSWER_BYTES_MAX),
             url: destination.url.trim_end_matches('/').to_owned(),
-            verified: AtomicBool::new(false),
+            link,
         })
+    }
+
+    /// For a vendor whose documented response to a wrong key is a certain refusal, so that the first message needs no probe.
+    pub fn verified(self) -> Self {
+        self.link.set_suspect(false);
+        self
     }
 
     /// The destination's URL, without a trailing slash.
@@ -49,7 +57,7 @@ impl Api {
     ) -> Reply {
         let (exchange, timing) = self.client.post_before(begin_before, url, headers, body);
         let is_from_api = matches!(&exchange, Exchange::Answered(answer) if answer.status < 500);
-        let mut reply = reply(exchange, timing, |answer| match answer.status {
+        let mut reply = self.link.reply(exchange, timing, |answer| match answer.status {
             // These two ask for the same request to be made elsewhere.
             status @ (307 | 308) => {
                 let reason = ReasonCode::Misconfigured.with("the vendor redirected the request; check url");
@@ -60,7 +68,7 @@ impl Api {
         if is_from_api && matches!(reply.outcome, Outcome::Unknown { .. }) {
             match reply.http_status {
                 Some(429) => reply.pause = reply.pause.or(Some(RATE_LIMIT_PAUSE)),
-                _ => self.verified.store(false, Ordering::Relaxed),
+                _ => self.link.set_suspect(true),
             }
         }
         reply
@@ -75,16 +83,16 @@ impl Api {
         }
     }
 
-    /// Whether a probe has succeeded since the start and since the last undocumented error. That error might mean a wrong key, which
-    /// would otherwise leave one message after another in ERROR.
+    /// Whether a probe has succeeded since the start and since the last undocumented error. That error might mean a wrong key or a
+    /// broken link, which would otherwise leave one message after another in ERROR.
     pub fn is_verified(&self) -> bool {
-        self.verified.load(Ordering::Relaxed)
+        !self.link.is_suspect()
     }
 
     /// Turns an authenticated query into the result of a probe.
     pub fn probed<T>(&self, query: Result<T, NoReports>) -> Result<String, String> {
         query.map_err(|failure| failure.reason)?;
-        self.verified.store(true, Ordering::Relaxed);
+        self.link.set_suspect(false);
         Ok("the vendor accepted the credentials; no message was sent".to_owned())
     }
 }

@@ -38,6 +38,10 @@ impl Vendor for Twilio {
         encode::form(&self.settings, message).map(rest::prepared)
     }
 
+    fn is_ready(&self) -> bool {
+        self.api.is_verified()
+    }
+
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         must_be_claimed(sending, message);
         let time_left =

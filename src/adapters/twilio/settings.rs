@@ -129,7 +129,7 @@ impl Adapter for TwilioSettings {
         destination: &DestinationSettings,
         client: &ClientSettings,
     ) -> Result<Arc<dyn Queries>, String> {
-        Ok(Arc::new(Twilio { api: Api::new(destination, client)?, settings: self.clone() }))
+        Ok(Arc::new(Twilio { api: Api::new(destination, client)?.verified(), settings: self.clone() }))
     }
 
     fn opt_out_in_refusal(&self, code: &str) -> Option<OptOutScope> {

@@ -22,6 +22,8 @@ pub(crate) struct Account {
     is_reported: bool,
     reports_from_ms: i64,
     stored: AccountState,
+    /// The stored state has been loaded, so the state in memory is the more recent one.
+    pub(super) is_restored: bool,
     /// The messages that the vendor has denied, oldest first. Nearly always empty.
     denials: Vec<Denial>,
 }
@@ -40,12 +42,18 @@ impl Account {
             is_reported: false,
             reports_from_ms: 0,
             stored: AccountState::default(),
+            is_restored: false,
             denials: Vec::new(),
         }
     }
 
     /// Restores the stored state. If the account gets no delivery reports, the trouble ends as soon as the vendor accepts a trial.
     pub(super) fn restore(&mut self, state: AccountState, has_reports: bool, now: Instant) {
+        if std::mem::replace(&mut self.is_restored, true) {
+            self.is_reported &= has_reports;
+            self.stored = state;
+            return;
+        }
         (self.is_reported, self.reports_from_ms) = (state.is_reported && has_reports, state.reports_from_ms);
         match &state.trouble {
             Some(reason) if self.is_reported => self.breaker.fail(now, REPORTED, reason, now),

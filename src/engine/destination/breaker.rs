@@ -81,6 +81,12 @@ impl CircuitBreaker {
         self.trip = None;
     }
 
+    /// Allows a trial at once, and starts the backoff again.
+    pub(super) fn start_over(&mut self, now: Instant) {
+        self.try_now(now);
+        self.pause = Duration::ZERO;
+    }
+
     pub(super) fn succeed(&mut self) {
         self.trip = None;
         self.pause = Duration::ZERO;

@@ -5,6 +5,7 @@ mod account;
 mod breaker;
 mod comparison;
 mod polls;
+mod reload;
 mod unavailable;
 mod unknown;
 
@@ -55,6 +56,10 @@ pub struct Destination {
     link: CircuitBreaker,
     /// Trips after consecutive unknown outcomes. Each trial is one message, of a different kind if such a message is due.
     outcomes: CircuitBreaker,
+    /// The link may have caused the trip of `outcomes`. Once a probe succeeds, the destination counts as open, but still sends a trial first.
+    blames_link: bool,
+    /// Whether it is on record that the last response to an accepted message was no HTML document.
+    pub(crate) has_answered_plainly: bool,
     close_after_unknown: u32,
     unknown_in_a_row: u32,
     /// Kinds whose last outcome was unknown, least recently tried first. Usually empty.
@@ -90,7 +95,7 @@ pub enum State<'a> {
 }
 
 impl Destination {
-    /// The state at startup. If the destination was CLOSED when the agent stopped, it starts with one trial message.
+    /// The state at startup. If the destination was CLOSED when the agent stopped, it starts with a probe, and then one trial message.
     pub fn new(settings: &DestinationSettings, was_closed: bool, now: Instant) -> Self {
         // Space requests 2% further apart than the rate requires, so that `CATCH_UP` cannot exceed the rate in any second.
         let gap = settings.rate.map_or(Duration::ZERO, Rate::gap) * 51 / 50;
@@ -109,8 +114,10 @@ impl Destination {
             timeout: settings.timeout,
             slow_until: None,
             unavailable_since: None,
-            link: CircuitBreaker::default(),
+            link: outcomes.clone(),
             outcomes,
+            blames_link: was_closed,
+            has_answered_plainly: false,
             close_after_unknown: settings.close_after_unknown,
             unknown_in_a_row: 0,
             kinds: Vec::new(),
@@ -241,6 +248,9 @@ impl Destination {
                 | Outcome::Rejected { reason, .. },
             ) => {
                 self.link.fail(now, UNREACHABLE, reason, now);
+                // Recovery must follow the link, and not wait for the long backoff after unknown outcomes.
+                self.outcomes.start_over(now);
+                self.blames_link = true;
             }
         }
     }
@@ -256,16 +266,17 @@ impl Destination {
     }
 
     pub(crate) fn restore_account(&mut self, state: AccountState, has_reports: bool, now: Instant) {
-        if state.trouble.is_some() {
-            self.outcomes.succeed(); // it was CLOSED because of account trouble, not because of unknown outcomes
+        if state.trouble.is_some() && !self.account.is_restored {
+            // It was CLOSED because of account trouble.
+            self.link.succeed();
+            self.outcomes.succeed();
         }
         self.account.restore(state, has_reports, now);
     }
 
     /// When the outage began, if the destination is unreachable, unavailable, in account trouble, or CLOSED by unknown outcomes.
     pub(crate) fn down_since(&self) -> Option<Instant> {
-        [&self.link, &self.account.breaker, &self.outcomes]
-            .into_iter()
+        self.breakers_that_close()
             .filter_map(CircuitBreaker::tripped_since)
             .chain(self.unavailable_since)
             .min()
@@ -273,12 +284,16 @@ impl Destination {
 
     /// The current state.
     pub fn state(&self, now: Instant) -> State<'_> {
-        let breakers = [&self.link, &self.account.breaker, &self.outcomes];
-        match (breakers.into_iter().find_map(CircuitBreaker::why_tripped), &self.slow_until) {
+        match (self.breakers_that_close().find_map(CircuitBreaker::why_tripped), &self.slow_until) {
             (Some((reason, next_try)), _) => State::Closed(reason, next_try),
             (None, Some((until, reason))) if now < *until => State::Waiting(reason, *until),
             _ => State::Open,
         }
+    }
+
+    fn breakers_that_close(&self) -> impl Iterator<Item = &CircuitBreaker> {
+        let has_recovered = self.blames_link && self.link.why_tripped().is_none();
+        [&self.link, &self.account.breaker].into_iter().chain((!has_recovered).then_some(&self.outcomes))
     }
 
     fn slow_down(&mut self, pause: Duration, reason: &str, now: Instant) {

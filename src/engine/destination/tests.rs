@@ -322,12 +322,18 @@ fn close_after_unknown_0_never_closes_also_not_after_an_outage() {
 }
 
 #[test]
-fn one_that_was_closed_when_the_agent_ended_begins_with_one_message() {
+fn one_that_was_closed_when_the_agent_ended_begins_with_a_probe_and_one_message() {
     let now = Instant::now();
     let text = "[[destination]]\nname = 'd'\ntype = 'http'\nurl = 'https://d.example'\n";
     for (more, permit) in [("", Permit::OneOfAnotherKind), ("close_after_unknown = 0", Permit::Messages(5))] {
         let settings: Settings = format!("{text}{more}").parse().expect("settings");
-        assert_eq!(Destination::new(&settings.destinations[0], true, now).permit(now), permit, "{more}");
+        let mut destination = Destination::new(&settings.destinations[0], true, now);
+        if more.is_empty() {
+            assert_eq!(destination.permit(now), Permit::Probe);
+            destination.start_probe(now);
+            destination.finish_probe(Ok(()), now);
+        }
+        assert_eq!(destination.permit(now), permit, "{more}");
     }
 }
 

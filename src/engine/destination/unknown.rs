@@ -83,6 +83,7 @@ impl Destination {
         }
         self.kinds.push(known);
         if self.is_unclear() || self.unknown_in_a_row >= self.close_after_unknown {
+            self.blames_link &= self.outcomes.is_stale(began);
             self.outcomes.fail(began, UNKNOWN, reason, now);
             self.look_up_at(now); // a lookup that finds these messages at the vendor can reopen the destination
         }

@@ -69,13 +69,18 @@ impl Epoch {
         (now.ms - clock::uptime_ms(mono) - self.offset_ms).abs() > JUMP_MS
     }
 
+    /// Whether the message was ingested in this epoch.
+    pub(super) fn includes(&self, waiting: &Waiting) -> bool {
+        waiting.id > self.last_old_row
+    }
+
     /// Whether a due message may be sent although the clock is not trusted. It must be transactional, unexpired and inserted in this epoch.
     /// If the epoch `is_suspect`, its lifetime must also be at most [`SHORT_LIFE`].
     pub(super) fn vouches_for(&self, waiting: &Waiting, taken_at_ms: i64, now_ms: i64) -> bool {
         let message = &waiting.message;
         let deadline_ms = message.expires_at_ms.unwrap_or(i64::MAX);
         let inserted = self.since_ms - JUMP_MS..=taken_at_ms.saturating_add(JUMP_MS);
-        let saw_it_arrive = waiting.id > self.last_old_row && inserted.contains(&message.created_at_ms);
+        let saw_it_arrive = self.includes(waiting) && inserted.contains(&message.created_at_ms);
         let cannot_wait = deadline_ms.saturating_sub(message.created_at_ms) <= clock::ms(SHORT_LIFE);
         message.class == Class::Transactional
             && saw_it_arrive

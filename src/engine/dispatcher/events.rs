@@ -12,6 +12,7 @@ use super::failover::FailoverDemand;
 use super::feed_signal::FeedSignal;
 use super::opt_outs::OptOutSync;
 use super::pause_gate::PauseReads;
+use super::reload::Reloads;
 use super::request_gate::RequestGate;
 use crate::adapters::NoReports;
 use crate::base::health::Health;
@@ -111,6 +112,7 @@ pub struct ToDispatcher {
     pub(crate) opt_outs: Arc<OptOutSync>,
     pub(crate) pause_reads: PauseReads,
     pub(crate) requests: RequestGate,
+    pub(crate) reloads: Reloads,
     suspension: Arc<Mutex<Option<Suspension>>>,
 }
 
@@ -123,6 +125,7 @@ impl ToDispatcher {
             failover_demand: FailoverDemand::default(),
             pause_reads: PauseReads::default(),
             requests: RequestGate::default(),
+            reloads: Reloads::default(),
             feed: Arc::default(),
             suspension: Arc::default(),
         }

@@ -22,6 +22,8 @@ use crate::store::inbox::{self, Waiting, opt_outs};
 
 /// The most messages that one turn examines per `Direction`.
 const EXAMINED_MAX: usize = 256;
+/// The most messages with a close deadline that one turn examines per urgency, ahead of the queue.
+const CLOSE_DEADLINES_MAX: u32 = 32;
 /// Messages that could not be moved are examined again after this time, plus [`RESCAN_PER_SKIPPED`] for each of them. The extra time bounds
 /// the cost of a large backlog.
 const RESCAN_AFTER: Duration = Duration::from_secs(1);
@@ -74,6 +76,15 @@ impl Failover {
             }))
         };
         Self { directions: settings.fallbacks.iter().filter_map(both_directions).flatten().collect(), demand }
+    }
+
+    /// The time for which a destination has been down belongs to the destination, so it survives this.
+    pub(super) fn reconfigure(&mut self, settings: &Settings) {
+        let old = std::mem::replace(self, Self::new(settings, self.demand.clone()));
+        for new in &mut self.directions {
+            let is_same = |old: &&Direction| old.fallback == new.fallback && old.is_return == new.is_return;
+            new.has_moved = old.directions.iter().find(is_same).is_some_and(|old| old.has_moved);
+        }
     }
 
     /// Moves messages away from destinations that are down. Runs before the turn's claims.
@@ -211,6 +222,18 @@ impl Direction {
             (planner.turn, &plan.destinations[self.from].name, &plan.destinations[self.to].name);
         let mut examined = 0;
         for urgency in inbox::queue_heads(turn, from)?.into_iter().map(|head| head.urgency) {
+            let close = turn.due_by_deadline(from, urgency, CLOSE_DEADLINES_MAX)?;
+            let mut moved = 0;
+            for waiting in close {
+                if let Some(rendered) = self.render_if_movable(planner, plan, &waiting)?
+                    && self.move_one(planner, &waiting, to, &rendered)?
+                {
+                    (plan.more, moved) = (true, moved + 1);
+                }
+                if moved == capacity {
+                    return Ok(false);
+                }
+            }
             let mut position = self.skipped.get(&urgency).copied().unwrap_or_default();
             while let Some((next, waiting)) = turn.due_after(from, urgency, position)? {
                 (position, examined) = (next, examined + 1);
@@ -222,19 +245,29 @@ impl Direction {
                 }
                 match self.render_if_movable(planner, plan, &waiting)? {
                     None => self.skip(urgency, position, planner.mono),
-                    Some(_) if !planner.requests.admits(turn, &waiting)? => {}
-                    Some(rendered) => {
-                        turn.fail_over(&waiting, to, &rendered)?;
-                        plan.more = true; // start the next turn at once: if the message is SKIPPED, no request ends to trigger one
-                        if !std::mem::replace(&mut self.has_moved, true) {
-                            log::warn!(
-                                "{from} is down: neutral messages of the route {:?} go to {to}",
-                                self.fallback.route.kind
-                            );
-                        }
-                    }
+                    // Start the next turn at once: if the message is SKIPPED, no request ends to trigger one.
+                    Some(rendered) => plan.more |= self.move_one(planner, &waiting, to, &rendered)?,
                 }
             }
+        }
+        Ok(true)
+    }
+
+    /// False if the message must first wait for its outbox's requests to be read.
+    fn move_one(
+        &mut self,
+        planner: &Planner<'_>,
+        waiting: &Waiting,
+        to: &DestinationName,
+        rendered: &Rendered,
+    ) -> rusqlite::Result<bool> {
+        if !planner.requests.admits(planner.turn, waiting)? {
+            return Ok(false);
+        }
+        planner.turn.fail_over(waiting, to, rendered)?;
+        if !std::mem::replace(&mut self.has_moved, true) {
+            let (from, kind) = (&waiting.message.destination, &self.fallback.route.kind);
+            log::warn!("{from} is down: neutral messages of the route {kind:?} go to {to}");
         }
         Ok(true)
     }

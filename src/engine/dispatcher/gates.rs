@@ -9,13 +9,13 @@ use crate::ingest::render;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
-use crate::policy::{Stage, Verdict};
+use crate::policy::{Stage, Verdict, wait_for_clock};
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::recovery::adopt;
 use crate::store::inbox::{Waiting, opt_outs};
 
 /// The checks run in this order until one does not pass. `within_limits` counts the message against the limits, so it must stay last.
-const GATES: [Gate; 10] = [
+const GATES: [Gate; 11] = [
     source_not_suspended,
     lease_is_valid,
     not_cancelled_in_flight,
@@ -25,6 +25,7 @@ const GATES: [Gate; 10] = [
     can_be_rendered,
     not_opted_out,
     policy_allows_it_now,
+    age_is_known,
     within_limits,
 ];
 
@@ -108,6 +109,7 @@ impl Planner<'_> {
 
     pub(super) fn is_timed_by_arrival(&self, waiting: &Waiting) -> rusqlite::Result<bool> {
         Ok(!self.now.trusted
+            && !self.rules.policy.is_late(&waiting.message, self.now.ms)
             && self.epoch.vouches_for(waiting, self.turn.taken_at_ms(waiting.id)?, self.now.ms))
     }
 
@@ -219,7 +221,7 @@ fn not_opted_out(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqli
     })
 }
 
-/// Checks the send time, the deadline, the hours for advertising, and the allowed recipients of a test environment.
+/// Checks the send time, the deadline, lateness, the hours for advertising, and the allowed recipients of a test environment.
 fn policy_allows_it_now(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
     candidate.is_timed_by_arrival = planner.is_timed_by_arrival(&candidate.waiting)?;
     Ok(
@@ -238,6 +240,19 @@ fn policy_allows_it_now(planner: &Planner<'_>, candidate: &mut Candidate<'_>) ->
             Verdict::Expire(reason) => Decision::End(Status::Expired, reason),
         },
     )
+}
+
+/// After a reboot, a clock that has fallen behind makes an old message look fresh. With quiet hours, it waits until the clock is trusted.
+fn age_is_known(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+    let waiting = &candidate.waiting;
+    if !planner.now.trusted
+        && planner.rules.policy.has_quiet_hours(&waiting.message)
+        && !planner.epoch.includes(waiting)
+        && let Verdict::Wait { until_ms, reason } = wait_for_clock(planner.now)
+    {
+        return Ok(Decision::Postpone { until_ms, reason });
+    }
+    Ok(Decision::Pass)
 }
 
 /// Counts the message against `[limits]`, and holds it if it exceeds one.

@@ -6,9 +6,12 @@ use super::failover::Failover;
 use super::plan::{Plan, Planner};
 use crate::base::clock::{self, Now};
 use crate::config::{RetentionSettings, Settings};
+use crate::model::lifecycle::Status;
+use crate::policy::Policy;
 use crate::store::inbox::Turn;
 use crate::store::inbox::admin::inspection::{self, HEARTBEAT_EVERY};
 use crate::store::inbox::events::EventRetention;
+use crate::store::inbox::queue::sweep::SweepPosition;
 
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 const EXPIRED_MAX: u32 = 256;
@@ -20,6 +23,7 @@ pub(super) struct Housekeeping {
     last_run: Option<(Instant, Now)>,
     /// `None` in a command that runs without workers.
     next_heartbeat: Option<Instant>,
+    max_age_sweep: SweepPosition,
 }
 
 impl Housekeeping {
@@ -29,7 +33,12 @@ impl Housekeeping {
             event_retention: EventRetention::new(settings),
             last_run: None,
             next_heartbeat,
+            max_age_sweep: SweepPosition::default(),
         }
+    }
+
+    pub(super) fn reconfigure(&mut self, settings: &Settings) {
+        (self.retention, self.event_retention) = (settings.retention.clone(), EventRetention::new(settings));
     }
 
     pub(super) fn has_never_run(&self) -> bool {
@@ -52,7 +61,7 @@ impl Housekeeping {
     }
 
     /// Expires messages and deletes old data. `is_copy` means that the inbox was restored or copied, and waits for `adopt`.
-    pub(super) fn expire(&self, planner: &Planner<'_>, is_copy: bool) -> rusqlite::Result<()> {
+    pub(super) fn expire(&mut self, planner: &Planner<'_>, is_copy: bool) -> rusqlite::Result<()> {
         let turn = planner.turn;
         turn.check_can_record()?;
         if self.is_heartbeat_due(planner.mono) {
@@ -73,12 +82,26 @@ impl Housekeeping {
         // A restored or copied inbox may not know that a message was already sent, so nothing may expire until `adopt`.
         if planner.now.trusted && !is_copy {
             turn.expire(EXPIRED_MAX)?;
+            planner.attempt("apply max_age", |turn| self.expire_by_age(turn, &planner.rules.policy))?;
             planner.attempt("expire fallbacks", |turn| turn.expire_fallbacks(EXPIRED_MAX))?;
             planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
             planner.attempt("delete old events", |turn| turn.expire_events(self.event_retention))?;
         }
         if self.last_run.is_some_and(|last| has_jumped(last, (planner.mono, planner.now))) {
             turn.forget_waits()?;
+        }
+        Ok(())
+    }
+
+    /// The claim enforces `max_age`. This expires messages that are not being claimed, as during an outage.
+    fn expire_by_age(&mut self, turn: &Turn<'_>, policy: &Policy) -> rusqlite::Result<()> {
+        if policy.settings().max_ages.is_empty() {
+            return Ok(());
+        }
+        for message in turn.sweep(&mut self.max_age_sweep, EXPIRED_MAX as usize)? {
+            if let Some(reason) = policy.too_old(&message.kind, message.meant_ms, turn.now_ms) {
+                turn.move_on(message.id, Status::Pending, Status::Expired, Some(&reason))?;
+            }
         }
         Ok(())
     }

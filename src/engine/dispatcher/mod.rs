@@ -2,7 +2,7 @@
 //!
 //! Each turn writes the pending events and the next claims in one synced transaction, and only then replies and assigns jobs. Memory
 //! changes only after the commit, so any turn can be rolled back. Start with `turn.rs`. `gates.rs` lists the checks before a claim,
-//! `events.rs` has the input, and `trouble.rs` handles failed commits.
+//! `events.rs` has the input, `trouble.rs` handles failed commits, and `reload.rs` new settings.
 
 mod epoch;
 mod events;
@@ -15,6 +15,7 @@ mod outcome;
 mod pause_gate;
 mod plan;
 mod recovery;
+mod reload;
 mod request_gate;
 mod suspension;
 mod trouble;
@@ -34,6 +35,8 @@ use self::housekeeping::Housekeeping;
 use self::opt_outs::OptOutSync;
 use self::pause_gate::PauseGate;
 use self::recovery::{Recovered, clean_up};
+use self::reload::Reloaded;
+pub(crate) use self::reload::{NamesVersion, Reload};
 pub(crate) use self::request_gate::RequestProgress;
 pub(crate) use self::suspension::Suspension;
 use self::trouble::Trouble;
@@ -101,6 +104,8 @@ pub struct Dispatcher {
     epoch: Option<Epoch>,
     failover: Failover,
     pause_gate: PauseGate,
+    /// Set from a reload until the next commit.
+    reloaded: Option<Reloaded>,
     next_turn: Instant,
 }
 
@@ -156,6 +161,7 @@ impl Dispatcher {
             epoch,
             failover: Failover::new(settings, handle.failover_demand.clone()),
             pause_gate: PauseGate::new(settings.sources.iter().map(|source| source.name.clone()), mono),
+            reloaded: None,
             next_turn: mono,
         };
         handle.publish((!sends).then_some(Suspension::NoWorkers));

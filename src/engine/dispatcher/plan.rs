@@ -16,6 +16,7 @@ use crate::model::message::{LogPosition, Outcome};
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::Region;
 use crate::policy::idempotency::{Moment, NoRetry};
+use crate::policy::lateness::LATE_AFTER_MS;
 use crate::store::db;
 use crate::store::inbox::queue::limits::Limiter;
 use crate::store::inbox::{DestinationState, Turn, Waiting};
@@ -110,8 +111,9 @@ impl<'a> Planner<'a> {
 
     fn finish(&self, done: &FinishedRequest, plan: &mut Plan) -> rusqlite::Result<()> {
         let destination = &mut plan.destinations[done.destination];
-        let reply = &done.finished.reply;
-        let own_fault = destination.account.attribute(done.id, done.began, &done.finished);
+        let finished = self.review_html(destination, &done.finished)?;
+        let reply = &finished.reply;
+        let own_fault = destination.account.attribute(done.id, done.began, &finished);
         let spared = self.spare_for_failover(destination, done)?;
         let outcome = own_fault.as_ref().or(spared.as_ref()).unwrap_or(&reply.outcome);
         destination.finish_message(&done.kind, done.began, outcome, reply.pause, self.mono);
@@ -132,7 +134,7 @@ impl<'a> Planner<'a> {
             next = within_window(next, &reply.outcome, window, self.now.ms);
         }
         // An error fails the whole turn: the outcome is kept, and nothing is claimed until it is recorded.
-        self.turn.finish(&destination.name, done.id, &done.finished, &next)?;
+        self.turn.finish(&destination.name, done.id, &finished, &next)?;
         if next.status == Status::Pending {
             self.turn.apply_late_cancel(done.id)?;
         }
@@ -160,9 +162,9 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    pub(super) fn dispatch(&self, plan: &mut Plan, are_pauses_known: bool) -> rusqlite::Result<()> {
+    pub(super) fn dispatch(&self, plan: &mut Plan, may_start_jobs: bool) -> rusqlite::Result<()> {
         for at in 0..plan.destinations.len() {
-            if plan.suspension.is_none() && are_pauses_known {
+            if plan.suspension.is_none() && may_start_jobs {
                 self.assign_workers(at, plan)?;
             }
             self.store_state(at, plan)?;
@@ -183,7 +185,7 @@ impl<'a> Planner<'a> {
                     return Ok(());
                 }
                 Permit::Messages(_) if destination.account.trouble().is_some() => self.trial(destination)?,
-                Permit::Messages(limit) => self.turn.due(&destination.name, limit.min(CHECKED_MAX) as u32)?,
+                Permit::Messages(limit) => self.due(destination, limit.min(CHECKED_MAX) as u32)?,
                 Permit::OneOfAnotherKind => {
                     self.turn.due_of_another_kind(&destination.name, &destination.unclear_kinds())?
                 }
@@ -192,7 +194,7 @@ impl<'a> Planner<'a> {
                 return Ok(());
             }
             if !self.workers[at].vendor.is_ready() {
-                // The adapter must log in first. The messages stay unclaimed.
+                // The adapter must log in or test the link first. The messages stay unclaimed.
                 destination.start_probe(self.mono);
                 plan.jobs.push((at, Job::Probe));
                 return Ok(());
@@ -210,6 +212,17 @@ impl<'a> Planner<'a> {
         }
         plan.more = true;
         Ok(())
+    }
+
+    /// During the quiet hours, fresh messages go first. Otherwise they would wait until the whole backlog has been postponed.
+    fn due(&self, destination: &Destination, limit: u32) -> rusqlite::Result<Vec<Waiting>> {
+        if self.rules.policy.quiet_until(self.now.ms).is_some() {
+            let fresh = self.turn.due_since(&destination.name, self.now.ms - LATE_AFTER_MS, limit)?;
+            if !fresh.is_empty() {
+                return Ok(fresh);
+            }
+        }
+        self.turn.due(&destination.name, limit)
     }
 
     /// Runs a write that a later turn will repeat anyway. An error fails the turn only if it concerns the whole database.

@@ -1,10 +1,12 @@
-//! The first commit after a start, which cleans up what the previous run left unfinished.
+//! The first commit after a start, which cleans up what the previous run left unfinished. A reload repeats the part that
+//! depends on the settings.
 
+use super::reload::Reloaded;
 use crate::base::{clock, systemd};
 use crate::config::Settings;
 use crate::policy::{Policy, idempotency};
-use crate::store::inbox::Inbox;
 use crate::store::inbox::admin::inspection;
+use crate::store::inbox::{Inbox, Turn};
 
 pub(super) struct Recovered {
     pub(super) lost: usize,
@@ -21,23 +23,16 @@ pub(super) fn clean_up(
     policy: &Policy,
     sends: bool,
 ) -> rusqlite::Result<Recovered> {
-    let names: Vec<&str> =
-        settings.destinations.iter().map(|destination| destination.name.as_str()).collect();
     let turn = inbox.begin(now_ms, &policy.day(now_ms))?;
     systemd::extending_timeout("checking destination names", || turn.follow_renames(settings))?;
-    if settings.events.webhook.is_some() {
-        turn.subscribe_webhook()?;
-    }
+    subscribe(&turn, settings)?;
     let lost = turn.recover()?;
     turn.unblock(None)?;
-    let scope = |destination| idempotency::Receiver::new(destination, clock::boot_id()).scope;
-    let scopes: Vec<i64> = settings.destinations.iter().map(scope).collect();
-    turn.stop_retries_outside(settings.with_secrets.then_some(&scopes))?;
     turn.forget_waits()?;
-    if settings.limits.longest_window().is_none() {
-        turn.forget_admissions()?;
+    drop_obsolete(&turn, settings)?;
+    if sends {
+        turn.note_downtime()?;
     }
-    turn.park_removed(&names)?;
     let closed = turn.closed()?;
     let shared: Vec<(&str, &str)> =
         settings.sources.iter().map(|source| (source.name.as_str(), source.url.as_str())).collect();
@@ -52,4 +47,34 @@ pub(super) fn clean_up(
     }
     turn.commit()?;
     Ok(Recovered { lost, closed, shared })
+}
+
+pub(super) fn follow_reload(
+    turn: &Turn<'_>,
+    settings: &Settings,
+    reloaded: Reloaded,
+) -> rusqlite::Result<()> {
+    turn.follow_renames(settings)?;
+    subscribe(turn, settings)?;
+    if reloaded.have_hours_changed {
+        turn.forget_waits_for_hours()?;
+    }
+    drop_obsolete(turn, settings)
+}
+
+fn subscribe(turn: &Turn<'_>, settings: &Settings) -> rusqlite::Result<()> {
+    if settings.events.webhook.is_some() { turn.subscribe_webhook() } else { Ok(()) }
+}
+
+/// Ends what the settings no longer support: retries at another account, counts without limits, and messages without a destination.
+fn drop_obsolete(turn: &Turn<'_>, settings: &Settings) -> rusqlite::Result<()> {
+    let scope = |destination| idempotency::Receiver::new(destination, clock::boot_id()).scope;
+    let scopes: Vec<i64> = settings.destinations.iter().map(scope).collect();
+    turn.stop_retries_outside(settings.with_secrets.then_some(&scopes))?;
+    if settings.limits.longest_window().is_none() {
+        turn.forget_admissions()?;
+    }
+    let names: Vec<&str> =
+        settings.destinations.iter().map(|destination| destination.name.as_str()).collect();
+    turn.park_removed(&names).map(drop)
 }

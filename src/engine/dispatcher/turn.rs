@@ -6,7 +6,7 @@ use super::Suspension;
 use super::epoch::Epoch;
 use super::plan::{Claim, Plan, Planner};
 use super::trouble::UncertainCommit;
-use super::{Dispatcher, Event, FinishedRequest, Job, housekeeping, pause_gate};
+use super::{Dispatcher, Event, FinishedRequest, Job, housekeeping, pause_gate, recovery};
 use crate::base::clock;
 use crate::engine::destination::Permit;
 use crate::model::message::Sending;
@@ -76,16 +76,21 @@ impl Dispatcher {
     fn try_turn(&mut self, plan: &mut Plan, arrived: &mut [Event], mono: Instant) -> rusqlite::Result<()> {
         // Read both clocks afresh, because recovery may have waited for a lock since `mono` was read.
         let (now, read_at) = (clock::now(), clock::mono());
-        let (is_first, is_housekeeping) = (self.housekeeping.has_never_run(), self.housekeeping.is_due(mono));
+        let has_new_settings = self.housekeeping.has_never_run() || self.reloaded.is_some();
+        let (is_housekeeping, is_reloading) =
+            (self.housekeeping.is_due(mono), self.handle.reloads.is_pending());
         let turn = self.inbox.begin(now.ms, &self.rules.policy.day(now.ms))?;
-        if is_first {
+        if let Some(reloaded) = self.reloaded {
+            recovery::follow_reload(&turn, self.rules.policy.settings(), reloaded)?;
+        }
+        if has_new_settings {
             housekeeping::record_settings(&turn, self.rules.policy.settings(), plan, self.sends)?;
         }
         let epoch = Epoch::advance(self.epoch.as_ref(), &turn, now, read_at)?;
         let limiter = Limiter::new(&turn, &self.limits, Reading::at(now, read_at));
         let planner =
             Planner::new(&turn, &self.rules, &self.workers, &self.handle, &epoch, limiter, (now, mono));
-        if is_first {
+        if has_new_settings {
             planner.restore_accounts(plan)?;
         }
 
@@ -99,17 +104,20 @@ impl Dispatcher {
             self.housekeeping.expire(&planner, is_copy)?;
         }
         planner.read_pauses(plan)?;
-        self.failover.run(&planner, plan)?;
+        if !is_reloading {
+            self.failover.run(&planner, plan)?;
+        }
         if is_housekeeping {
             housekeeping::check_destinations(&turn, &self.failover, plan)?;
         }
 
         self.pause_gate.update(&self.handle.pause_reads, clock::mono());
-        planner.dispatch(plan, self.pause_gate.is_open)?;
+        planner.dispatch(plan, self.pause_gate.is_open && !is_reloading)?;
 
         plan.status_changed = turn.has_changes();
         turn.commit()?;
         self.epoch = Some(epoch);
+        self.reloaded = None;
         if is_housekeeping {
             self.housekeeping.committed(mono, now);
         }
@@ -142,7 +150,8 @@ impl Dispatcher {
         for (at, job) in plan.jobs {
             self.hand_out(at, job);
         }
-        self.next_turn = match (plan.more, may_send) {
+        let has_switched = self.switch_if_idle();
+        self.next_turn = match (plan.more || has_switched, may_send && !self.handle.reloads.is_pending()) {
             (true, _) => mono,
             (false, true) if !self.pause_gate.is_open => mono + pause_gate::RECHECK,
             (false, true) => self.next_moment(mono),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::intake::Judged;
-use super::{BATCH, CHANGES_WAIT, Link, RETRY, inbox_failed};
+use super::{BATCH, CHANGES_WAIT, Link, RETRY, inbox_failed, write_failed};
 use crate::base::{clock, disk, kill};
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
@@ -129,6 +129,9 @@ impl Link {
     ) -> Result<(), String> {
         let _ = kill::point("relay-before-handover");
         self.context.dispatcher.sync_opt_outs().map_err(|error| ReasonCode::OptOuts.with(error))?;
+        // After the rows were read, so that a row inserted after a reload gets the new routes and templates.
+        let names_version = self.context.dispatcher.reloads.names_version();
+        self.follow_reload();
         let names = Names::read(&self.inbox).map_err(inbox_failed)?;
         rows.iter_mut().for_each(|row| names.update(&mut row.message));
         let opt_outs = self
@@ -144,9 +147,13 @@ impl Link {
             .map(|(row, opt_outs)| self.context.intake.judge(row, &opt_outs, &self.context.dispatcher.health))
             .collect();
         let source = self.source.name.clone();
-        let ids = self.write(move |turn| {
-            turn.with_requests(&source, &requests, &conflict_ids, || ingest(turn, &source, &arrivals))
-        })?;
+        let ids = self
+            .context
+            .dispatcher
+            .write_for(names_version, move |turn| {
+                turn.with_requests(&source, &requests, &conflict_ids, || ingest(turn, &source, &arrivals))
+            })
+            .map_err(write_failed)?;
         kill::point("relay-after-handover").map_err(|_| "a test loses the answer")?;
         self.taken =
             places.into_iter().zip(ids).map(|(place, message_id)| Taken { place, message_id }).collect();

@@ -20,6 +20,7 @@ use rusqlite::Connection;
 pub use self::intake::Intake;
 use self::shared::Membership;
 use crate::base::clock;
+use crate::base::current::Current;
 use crate::engine::dispatcher::{ToDispatcher, WriteError};
 use crate::model::condition::SourceCondition;
 use crate::model::reason::ReasonCode;
@@ -61,6 +62,8 @@ struct Link {
     waker: Waker,
     inbox: Connection,
     context: Arc<RelayContext>,
+    /// Where a reload puts the next `context`.
+    latest_context: Current<RelayContext>,
     /// Ingested rows that are not marked PUBLISHED yet. If marking fails, they are ingested again.
     taken: Vec<Taken>,
     /// A warning for `onceward status` that does not stop the source.
@@ -93,6 +96,7 @@ impl Relay {
             outbox,
             waker,
             inbox,
+            latest_context: Current::new(context.clone()),
             context,
             taken: Vec::new(),
             notice: None,
@@ -106,6 +110,12 @@ impl Relay {
             drift: drift::DriftState::default(),
         };
         Self { link, membership }
+    }
+
+    /// Makes the relay follow reloads.
+    pub(crate) fn following(mut self, context: Current<RelayContext>) -> Self {
+        self.link.latest_context = context;
+        self
     }
 
     /// Serves the outbox until it is stopped.
@@ -135,6 +145,7 @@ impl Relay {
 
     /// Polls the outbox, writes status changes back and ingests new rows. Returns how long to wait before the next round, if at all.
     pub fn round(&mut self, stopping: bool) -> Result<Option<Duration>, String> {
+        self.link.follow_reload();
         match &mut self.membership {
             None => self.link.round(stopping),
             Some(membership) => membership.round(&mut self.link, stopping),
@@ -143,6 +154,16 @@ impl Relay {
 }
 
 impl Link {
+    fn follow_reload(&mut self) {
+        let latest = self.latest_context.get();
+        if !Arc::ptr_eq(&latest, &self.context)
+            && let Some(outbox) = self.outbox.shared()
+        {
+            outbox.reconfigure(latest.intake.policy.settings());
+        }
+        self.context = latest;
+    }
+
     /// Waits for [`RETRY`] after a failure. A stop ends the wait early, but an application's commit does not.
     fn pause(&mut self) {
         let end = clock::mono() + RETRY;
@@ -155,14 +176,18 @@ impl Link {
         &self,
         work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
     ) -> Result<T, String> {
-        self.context.dispatcher.write(work).map_err(|error| match error {
-            WriteError::NotNow(why) => {
-                ReasonCode::InboxFailed.with(format_args!("inbox.db takes nothing now: {why}"))
-            }
-            WriteError::Refused(error) => {
-                ReasonCode::InboxFailed.with(format_args!("inbox.db refuses a row: {error}"))
-            }
-        })
+        self.context.dispatcher.write(work).map_err(write_failed)
+    }
+}
+
+fn write_failed(error: WriteError) -> String {
+    match error {
+        WriteError::NotNow(why) => {
+            ReasonCode::InboxFailed.with(format_args!("inbox.db takes nothing now: {why}"))
+        }
+        WriteError::Refused(error) => {
+            ReasonCode::InboxFailed.with(format_args!("inbox.db refuses a row: {error}"))
+        }
     }
 }
 

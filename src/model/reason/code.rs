@@ -59,6 +59,10 @@ codes! {
     Deadline = "DEADLINE",
     /// Advertising is outside its sending hours.
     Window = "WINDOW",
+    /// The message is late, and would arrive during the quiet hours.
+    QuietHours = "QUIET_HOURS",
+    /// The message is older than its route's `max_age`.
+    MaxAge = "MAX_AGE",
     /// The server's clock is not trusted.
     Clock = "CLOCK",
     /// Recent messages of the same kind had unknown outcomes.
@@ -115,6 +119,8 @@ codes! {
     ConnectionLost = "CONNECTION_LOST",
     /// The response proves neither acceptance nor refusal.
     UnclearResponse = "UNCLEAR_RESPONSE",
+    /// The response was a web page, such as a captive portal's.
+    HtmlResponse = "HTML_RESPONSE",
     /// The vendor is rate limiting or overloaded.
     VendorBusy = "VENDOR_BUSY",
     /// The vendor refused the credentials, the account or the server's address.

@@ -38,7 +38,7 @@ pub(crate) const NO_REQUEST: &str = "; no request was made";
 const OWN_HEADERS: [&str; 3] = ["content-length", "transfer-encoding", "expect"];
 
 /// The settings of a destination's client.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct ClientSettings {
     /// Timeout for the whole call, from DNS to the end of the response body.
     pub timeout: Duration,
@@ -50,8 +50,15 @@ pub struct ClientSettings {
     pub idle_max: usize,
     /// CA bundle; `None` = the system's.
     pub ca_file: Option<PathBuf>,
-    /// Explicit proxy; the environment's is never used.
+    /// Explicit proxy, with any user and password; the environment's is never used.
     pub proxy: Option<String>,
+}
+
+/// Omits the proxy, whose URL may contain a password.
+impl std::fmt::Debug for ClientSettings {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("ClientSettings").field("timeout", &self.timeout).finish_non_exhaustive()
+    }
 }
 
 /// The result of one request.
@@ -94,6 +101,24 @@ impl Answer {
     /// The body as JSON. Without framing, only an object or array counts, because a number could be truncated.
     pub fn json(&self) -> Option<Value> {
         json::strict(&self.body).filter(|json| self.framed || json.is_object() || json.is_array())
+    }
+
+    /// Whether the body is an HTML document, such as a captive portal's page. The content type alone proves nothing, because PHP calls
+    /// every response `text/html`.
+    pub(crate) fn is_html(&self) -> bool {
+        let start = String::from_utf8_lossy(&self.body[..self.body.len().min(4_096)]).to_ascii_lowercase();
+        let has_any = |tags: &[&str]| tags.iter().any(|tag| start.contains(tag));
+        let is_declared = self
+            .header("content-type")
+            .is_some_and(|kind| kind.to_ascii_lowercase().starts_with("text/html"));
+        start.trim_start_matches('\u{feff}').trim_start().starts_with('<')
+            && (has_any(&["<!doctype html", "<html"])
+                || is_declared && has_any(&["<head>", "<meta", "<script", "<title"]))
+    }
+
+    /// Whether a captive portal may have answered instead of the server. RFC 6585 reserves status 511 for portals.
+    pub(crate) fn may_be_a_portal(&self) -> bool {
+        matches!(self.status, 301..=303 | 511) || self.status < 300 && self.is_html()
     }
 
     /// The first header of that name.

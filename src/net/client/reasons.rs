@@ -27,6 +27,9 @@ pub(super) fn unsent(error: &Error, name: &str, proxied: bool, connect_timeout: 
             ReasonCode::Unreachable.with(format_args!("DNS lookup of {name} failed: {why}"))
         }
         Error::Other(why) if why.is::<NoCertificates>() => ReasonCode::TlsFailed.with(why),
+        Error::ConnectProxyFailed(why) if why.contains(" 407") => ReasonCode::Unreachable.with(format_args!(
+            "no connection to {name}: {why}; check the user in `proxy`, and `proxy_password`"
+        )),
         Error::ConnectProxyFailed(why) => {
             ReasonCode::Unreachable.with(format_args!("no connection to {name}: {why}"))
         }

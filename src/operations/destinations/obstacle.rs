@@ -1,7 +1,5 @@
 //! Explains what blocks sending, for the whole agent or for one destination.
 
-use std::sync::atomic::Ordering;
-
 use super::status::DestinationStatus;
 use crate::base::clock;
 use crate::config::DestinationSettings;
@@ -57,10 +55,10 @@ impl<'a> Obstacles<'a> {
 
     /// Every reason why all sending is stopped.
     pub fn stops(&self) -> Vec<String> {
-        let stopping = self.operator.is_stopping.load(Ordering::Relaxed)
-            || self.suspension() == Some(ProblemKind::Stopping);
-        let stopping =
-            stopping.then(|| "The agent is stopping, and is waiting for requests in flight.".to_owned());
+        let stopping = self
+            .operator
+            .is_shutting_down()
+            .then(|| "The agent is stopping, and is waiting for requests in flight.".to_owned());
         let causes = self.causes().into_iter().filter_map(|(_, why)| why);
         let told = causes.map(|why| format!("Sending is suspended: {why}."));
         stopping.into_iter().chain(told).chain(self.pause(Scope::All.as_str())).collect()

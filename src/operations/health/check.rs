@@ -22,8 +22,7 @@ use crate::store::db::{DbError, Use};
 use crate::store::inbox::{self, SourceKind};
 use crate::store::outbox::sqlite;
 
-/// Tests everything with the current settings file. A running agent reloads the file itself, because only it may read some secrets, and it
-/// has to restart with them.
+/// Tests everything with the current settings file. A running agent reads the file itself, because only it may read some secrets.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Check {
@@ -39,6 +38,12 @@ impl Request for Check {
     type Answer = Verdicts;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Verdicts, Refusal> {
+        // Otherwise the login below could succeed with a corrected password that the agent does not use yet.
+        if let Some(reloader) = &operator.reloader {
+            reloader.reread_secrets(&*operator.read()?);
+        }
+        let successor = operator.successor();
+        let operator = successor.as_ref().unwrap_or(operator);
         let mut verdicts = Verdicts::default();
         let read = self.read_again(operator, &mut verdicts);
         let settings = read.as_ref().unwrap_or(&operator.settings);
@@ -54,6 +59,7 @@ impl Request for Check {
                 .for_each(|problem| verdicts.add_problem(problem));
             return Ok(verdicts);
         }
+        super::next_start::check(&mut verdicts, settings, &operator.settings);
         let state_dir = &operator.settings.agent.state_dir;
         let outbox = sqlite::own_path(state_dir);
         verdicts.tell("outbox.db", commit(&outbox, || prove_outbox(&outbox)));
@@ -121,7 +127,10 @@ impl Check {
         match Settings::load_with_secrets(&old.file_as_named) {
             Ok(new) => {
                 if is_running && new != **old {
-                    let text = "the settings or secrets have changed. Restart the agent to apply them";
+                    let text = match &new.clone().keep_fixed_keys_of(old)[..] {
+                        [] => "the settings or secrets have changed, and the agent still uses the old ones. Run `onceward reload`".to_owned(),
+                        keys => format!("the settings have changed. Restart the agent to apply {}", keys.join(", ")),
+                    };
                     verdicts.add(Grade::Warning, "agent", text);
                 }
                 return Some(new);

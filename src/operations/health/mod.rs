@@ -7,4 +7,5 @@ pub(crate) mod count;
 mod event_webhook;
 pub(crate) mod ledger;
 pub(crate) mod metrics;
+mod next_start;
 pub(crate) mod status;

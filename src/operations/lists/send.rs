@@ -1,6 +1,5 @@
 //! Previews a list, and queues it. Nothing is stored between the two: the confirmation is a digest of the previewed messages.
 
-use std::sync::atomic::Ordering;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -205,7 +204,7 @@ fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, Ref
     let (mut store, mut inserted) = (operator.batch_source(source), 0);
     let not_before_ms = plan.report.not_before_ms.unwrap_or(0);
     for chunk in plan.additions.chunks(CHUNK) {
-        if operator.is_stopping.load(Ordering::SeqCst) {
+        if operator.is_shutting_down() {
             return Err(Refusal::try_again("the agent is stopping"));
         }
         if disk::is_low(&operator.settings.agent.state_dir) {

@@ -6,5 +6,6 @@ pub(crate) mod init;
 pub(crate) mod migrate;
 pub(crate) mod moving;
 pub(crate) mod purge;
+pub(crate) mod reload;
 pub(crate) mod restore;
 pub(crate) mod rotation;

@@ -10,7 +10,8 @@ use crate::ingest::render;
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;
-use crate::operations::{Filter, Kind, Operator, Refusal};
+use crate::operations::{Kind, Operator, Refusal, Selection};
+use crate::policy::Policy;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{self, By, Move, Record, Turn};
 
@@ -101,7 +102,7 @@ impl Changes<'_> {
 
     pub(crate) fn all_where(
         &self,
-        filter: &Filter,
+        filter: &Selection,
         is_meant: impl Fn(&Record) -> bool,
         done: &mut Changed,
     ) -> Result<(), Refusal> {
@@ -133,9 +134,9 @@ impl Changes<'_> {
         let outcomes: Vec<Written> = if self.dry_run || moves.is_empty() {
             moves.iter().map(|_| Written::Done).collect()
         } else {
-            let (moves, by, settings) = (moves.clone(), self.by.clone(), self.operator.settings.clone());
+            let (moves, by, policy) = (moves.clone(), self.by.clone(), Policy::new(&self.operator.settings));
             self.operator
-                .write(move |turn| moves.iter().map(|one| one.write(turn, &by, &settings)).collect())?
+                .write(move |turn| moves.iter().map(|one| one.write(turn, &by, &policy)).collect())?
         };
         for (one, outcome) in moves.iter().zip(outcomes) {
             let id = one.change.message_id.as_str();
@@ -161,7 +162,7 @@ impl Changes<'_> {
 
 pub(super) fn for_each_match(
     operator: &Operator,
-    filter: &Filter,
+    filter: &Selection,
     mut visit: impl FnMut(Vec<Record>) -> Result<(), Refusal>,
 ) -> Result<(), Refusal> {
     let mut before = Some(i64::MAX);
@@ -192,7 +193,7 @@ enum Written {
 }
 
 impl Planned {
-    fn write(&self, turn: &Turn<'_>, by: &By, settings: &Settings) -> rusqlite::Result<Written> {
+    fn write(&self, turn: &Turn<'_>, by: &By, policy: &Policy) -> rusqlite::Result<Written> {
         let change = &self.change;
         let Some(record) = inbox::records(turn, &[change.id])?
             .pop()
@@ -201,7 +202,11 @@ impl Planned {
             return Ok(Written::Outdated);
         };
         if turn.change(change, by)? {
-            return render_again(turn, change, settings).map(|()| Written::Done);
+            // Otherwise a message that is released "to be sent now" would wait for the morning, or expire.
+            if change.at_once && policy.is_late(&record.outgoing(), turn.now_ms) {
+                turn.reschedule_to_now(change, by)?;
+            }
+            return render_again(turn, change, policy.settings()).map(|()| Written::Done);
         }
         if record.doubt != Some(Cause::Retry) || turn.retry_doubt(change.id)?.is_some() {
             return Ok(Written::Outdated);

@@ -12,7 +12,7 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::Cancellation;
-use crate::store::inbox::{self, By, Filter, Record, Turn};
+use crate::store::inbox::{self, By, Record, Selection, Turn};
 
 pub(super) struct Canceller<'a> {
     operator: &'a Operator,
@@ -67,7 +67,7 @@ impl<'a> Canceller<'a> {
     }
 
     /// Matches in flight or in ERROR cannot be cancelled, but they are not retried either.
-    pub(super) fn all(&mut self, filter: &Filter, done: &mut Changed) -> Result<(), Refusal> {
+    pub(super) fn all(&mut self, filter: &Selection, done: &mut Changed) -> Result<(), Refusal> {
         for_each_match(self.operator, filter, |records| {
             let target = |record: Record| Target {
                 name: record.message.message_id.to_string(),

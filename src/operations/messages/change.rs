@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::batch::{Changed, Changes};
 use super::cancel::Canceller;
 use super::edit_check::EditCheck;
-use super::queue::nothing_matches;
+use super::queue::nothing_selected;
 use super::stop_batch::stop_in_outbox;
 use super::vendor_check::VendorCheck;
 use crate::adapters::Unfit;
@@ -17,8 +17,8 @@ use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::{Holds, Reason, ReasonCode, damage, legacy};
 use crate::operations::text::words;
-use crate::operations::{Filter, Kind, Operator, Queue, Refusal, Request};
-use crate::policy::{fitness, number};
+use crate::operations::{Filter, Kind, Operator, QueueSelection, Refusal, Request, Selection};
+use crate::policy::{Policy, fitness, number};
 use crate::store::inbox::doubt::CANCELLED_IN_DOUBT;
 use crate::store::inbox::{self, By, Move, Record};
 
@@ -70,6 +70,29 @@ impl Request for Change {
     }
 }
 
+/// A [`Change`] whose filter also has the conditions of a [`Selection`].
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ChangeSelection {
+    pub(crate) change: Change,
+    pub(crate) meant_before_ms: Option<i64>,
+}
+
+impl Request for ChangeSelection {
+    const NAME: &'static str = "change_selection";
+    const ACTS: bool = true;
+    type Answer = Changed;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        let filter = self.change.all.clone().filter(|_| self.change.messages.is_empty());
+        let filter = filter
+            .ok_or_else(|| Refusal::new(Kind::Usage, "specify a filter, and no message IDs or keys"))?;
+        let mut run = Run::new(&self.change, operator, who, Lift::InBulk);
+        run.matching(&Selection { filter, meant_before_ms: self.meant_before_ms })?;
+        Ok(run.finish())
+    }
+}
+
 /// Which holds a release lifts.
 #[derive(Clone, Copy)]
 pub(crate) enum Lift {
@@ -100,6 +123,8 @@ pub(super) struct Run<'a> {
     vendors: VendorCheck<'a>,
     edits: EditCheck,
     canceller: Canceller<'a>,
+    /// What [`Run::matching`] was asked for.
+    selection: Option<Selection>,
     changed: Changed,
 }
 
@@ -108,7 +133,17 @@ impl<'a> Run<'a> {
         let by = By { who: who.to_owned(), did: change.action.name(), note: change.note.clone() };
         let canceller = Canceller::new(operator, by.clone(), change.dry_run);
         let (vendors, edits) = (VendorCheck::new(operator), EditCheck::default());
-        Self { change, operator, by, lift, vendors, edits, canceller, changed: Changed::default() }
+        Self {
+            change,
+            operator,
+            by,
+            lift,
+            vendors,
+            edits,
+            canceller,
+            selection: None,
+            changed: Changed::default(),
+        }
     }
 
     pub(super) fn named(&mut self, names: &[String], source: Option<&str>) -> Result<(), Refusal> {
@@ -119,8 +154,9 @@ impl<'a> Run<'a> {
     }
 
     /// Applies the action to all matching messages, in the inbox and in outboxes.
-    fn matching(&mut self, filter: &Filter) -> Result<(), Refusal> {
+    fn matching(&mut self, filter: &Selection) -> Result<(), Refusal> {
         let (change, operator) = (self.change, self.operator);
+        self.selection = Some(filter.clone());
         let wanted = |states: &[Status]| -> Vec<Status> {
             states
                 .iter()
@@ -128,7 +164,8 @@ impl<'a> Run<'a> {
                 .filter(|status| filter.states().is_none_or(|wanted| wanted.contains(status)))
                 .collect()
         };
-        let mut narrower = Filter { states: wanted(change.action.states()), ..filter.clone() };
+        let mut narrower =
+            filter.with(Filter { states: wanted(change.action.states()), ..filter.filter.clone() });
         // Outboxes first, so that a message ingested meanwhile is found in the inbox.
         match stop_in_outbox(operator, change, &narrower, &self.by)? {
             Some(stopped) => self.changed.changed = stopped,
@@ -148,10 +185,10 @@ impl<'a> Run<'a> {
             }
         }
         if filter.as_of.is_none() {
-            narrower.as_of = Some(inbox::last_change(&*operator.read()?)?);
+            narrower.filter.as_of = Some(inbox::last_change(&*operator.read()?)?);
         }
         self.changed.as_of = narrower.as_of;
-        narrower.states.extend(match change.action {
+        narrower.filter.states.extend(match change.action {
             Action::Hold => wanted(&[Status::Held]),
             Action::Cancel if filter.states().is_none() => vec![Status::Sending, Status::Error],
             _ => Vec::new(),
@@ -184,9 +221,9 @@ impl<'a> Run<'a> {
     pub(super) fn finish(mut self) -> Changed {
         self.canceller.finish(&mut self.changed);
         let Changed { changed, left, in_outboxes, still_held, .. } = self.changed;
-        match &self.change.all {
+        match &self.selection {
             Some(filter) if changed + left + in_outboxes + still_held == 0 => {
-                self.changed.text.insert_str(0, &nothing_matches(filter, self.change.action.states()));
+                self.changed.text.insert_str(0, &nothing_selected(filter, self.change.action.states()));
             }
             _ => self.change.summarize(&mut self.changed),
         }
@@ -195,12 +232,12 @@ impl<'a> Run<'a> {
 }
 
 /// Counts up to 1,000 matches in SQLite outboxes that are not ingested yet.
-fn count_in_outboxes(filter: &Filter, operator: &Operator, who: &str) -> Result<u32, Refusal> {
+fn count_in_outboxes(filter: &Selection, operator: &Operator, who: &str) -> Result<u32, Refusal> {
     if !filter.states.contains(&Status::Pending) {
         return Ok(0);
     }
-    let filter = Filter { states: vec![Status::Pending], ..filter.clone() };
-    let page = Queue { filter, after: None, limit: 1_000 }.answer(operator, who)?;
+    let filter = filter.with(Filter { states: vec![Status::Pending], ..filter.filter.clone() });
+    let page = QueueSelection { filter, after: None, limit: 1_000 }.answer(operator, who)?;
     Ok(page.messages.iter().filter(|one| one.in_outbox && !operator.is_shared(&one.source)).count() as u32)
 }
 
@@ -208,7 +245,7 @@ impl Change {
     pub(crate) fn run(&self, operator: &Operator, who: &str, lift: Lift) -> Result<Changed, Refusal> {
         let mut run = Run::new(self, operator, who, lift);
         match (&self.all, self.messages.as_slice()) {
-            (Some(filter), []) => run.matching(filter)?,
+            (Some(filter), []) => run.matching(&filter.clone().into())?,
             (None, [_, ..]) => {
                 let (mut names, source) = (self.messages.clone(), self.source.as_deref());
                 if self.stops() {
@@ -290,7 +327,8 @@ impl Change {
         if !self.action.states().contains(&record.status) {
             return Err(unfitting(self.action, record));
         }
-        if record.status == Status::Pending && record.due_ms <= clock::wall_ms() {
+        let is_late = || Policy::new(&operator.settings).is_late(&record.outgoing(), clock::wall_ms());
+        if record.status == Status::Pending && record.due_ms <= clock::wall_ms() && !is_late() {
             return Err("it is already due".into());
         }
         let change = with_holds(record, &lift.remaining(record.holds()));
@@ -365,7 +403,7 @@ fn advice(record: &Record, unfit: &Unfit) -> String {
             format!("the number {}. Cancel {REPLACE}", number::without_label(detail))
         }
         _ if crate::model::content::is_neutral(&record.message.payload) => {
-            format!("{detail}. Correct the settings and restart the agent, or cancel {REPLACE}")
+            format!("{detail}. Correct the settings and run `onceward reload`, or cancel {REPLACE}")
         }
         _ => format!("{detail}. Cancel {REPLACE}"),
     }

@@ -15,7 +15,7 @@ pub(super) struct EditCheck {
 }
 
 impl EditCheck {
-    /// Fails if the message would get another text after a restart.
+    /// Fails if the message would get another text after a reload.
     pub(super) fn allows(&self, record: &Record, running: &Settings) -> Result<(), String> {
         let input = &record.message;
         if record.status == Status::Pending || !render::is_neutral(running, input) {
@@ -23,7 +23,7 @@ impl EditCheck {
         }
         match self.on_disk.get_or_init(|| Settings::load(&running.file_as_named).ok()) {
             Some(edited) if render::render(edited, input).ok() != render::render(running, input).ok() => {
-                Err("the settings file has changed, and the running agent would still send the old text. Restart the agent first".into())
+                Err("the settings file has changed, and the running agent would still send the old text. Run `onceward reload` first".into())
             }
             None if Template::named_in(&input.payload, &running.templates).is_some() => {
                 Err("the settings file no longer loads, so its template may be out of date. See `onceward check`".into())

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::queue::Summary;
 use crate::operations::sources::store::Timeout;
 use crate::operations::text::words;
-use crate::operations::{Filter, Operator, Refusal, Request};
+use crate::operations::{Filter, Operator, Refusal, Request, Selection};
 use crate::store::inbox::{self, By, Record};
 use crate::store::outbox::shared::SharedRow;
 
@@ -47,6 +47,9 @@ impl Exported {
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct ExportMessages {
     pub filter: Filter,
+    /// Narrows `filter`, as in a [`Selection`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub meant_before_ms: Option<i64>,
     pub after: Option<Position>,
 }
 
@@ -126,6 +129,10 @@ impl Request for ExportNumbers {
 }
 
 impl ExportMessages {
+    fn selection(&self) -> Selection {
+        Selection { filter: self.filter.clone(), meant_before_ms: self.meant_before_ms }
+    }
+
     fn unmasked(&self, operator: &Operator) -> Result<ExportPage, Refusal> {
         let (first, before) = match &self.after {
             None => ("", i64::MAX),
@@ -138,7 +145,7 @@ impl ExportMessages {
         sources.sort_by_key(|source| source.state().name.clone());
         for mut source in sources {
             let before = if source.state().name == first { before } else { i64::MAX };
-            let found = source.search(&self.filter, before, OUTBOX_PAGE_ROWS)?;
+            let found = source.search(&self.selection(), before, OUTBOX_PAGE_ROWS)?;
             if !found.is_empty() {
                 return outbox_page(operator, &source.state().name, found);
             }
@@ -149,7 +156,7 @@ impl ExportMessages {
     fn inbox_page(&self, operator: &Operator, before: i64) -> Result<ExportPage, Refusal> {
         let reader = operator.read()?;
         let snapshot = reader.unchecked_transaction()?;
-        let found = self.filter.find_in(operator.settings.agent.region, &snapshot, before, PAGE_ROWS)?;
+        let found = self.selection().find_in(operator.settings.agent.region, &snapshot, before, PAGE_ROWS)?;
         let mut rows = Vec::new();
         // Records include their payloads, so only a few are in memory at a time.
         for ids in found.ids.chunks(100) {

@@ -11,7 +11,7 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::db::DbError;
 use crate::store::inbox::shared::hand_back;
-use crate::store::inbox::{self, Filter};
+use crate::store::inbox::{self, Selection};
 use crate::store::outbox::shared::{Among, SharedRow, SharedStore};
 
 const FETCH_MAX: u32 = 10_000;
@@ -23,7 +23,7 @@ type Find<'a> = dyn FnMut(&mut dyn SharedStore, &str) -> Result<Vec<SharedRow>, 
 
 impl Operator {
     /// Claims the matching messages on hold, so that no other server sends them. Returns their ids. A dry run claims nothing.
-    pub(super) fn fetch_all(&self, filter: &Filter, dry_run: bool, changed: &mut Changed) -> Vec<String> {
+    pub(super) fn fetch_all(&self, filter: &Selection, dry_run: bool, changed: &mut Changed) -> Vec<String> {
         let routes = &self.settings.routes;
         let fetched = self.fetch(filter.source.as_deref(), dry_run, changed, &mut |server, this| {
             server.search(filter, routes, this, FETCH_MAX, Among::WaitingInLine)

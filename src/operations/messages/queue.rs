@@ -15,7 +15,7 @@ use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::opt_outs::verdict;
 use crate::operations::sources::store::{SourceStore, Timeout};
 use crate::operations::text::words;
-use crate::operations::{Filter, Operator, Refusal, Request};
+use crate::operations::{Filter, Operator, Refusal, Request, Selection};
 use crate::policy::{consent, number};
 use crate::store::inbox::{self, Record, SourceKind};
 use crate::store::outbox::shared::SharedRow;
@@ -102,8 +102,27 @@ pub struct Summary {
     pub waits_for: Option<WaitReason>,
 }
 
+/// [`Queue`] for a [`Selection`].
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct QueueSelection {
+    pub(crate) filter: Selection,
+    pub(crate) after: Option<i64>,
+    pub(crate) limit: u32,
+}
+
 impl Request for Queue {
     const NAME: &'static str = "queue";
+    type Answer = Page;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Page, Refusal> {
+        QueueSelection { filter: self.filter.clone().into(), after: self.after, limit: self.limit }
+            .answer(operator, who)
+    }
+}
+
+impl Request for QueueSelection {
+    const NAME: &'static str = "queue_selection";
     type Answer = Page;
 
     fn answer(&self, operator: &Operator, _who: &str) -> Result<Page, Refusal> {
@@ -153,12 +172,12 @@ impl Request for Queue {
         recipients.extend(records.iter().map(|record| recipient_key(operator, &record.message)));
         page.recipients = recipients.len() as u32;
         if page.messages.is_empty() && page.next.is_none() && self.after.is_none() {
-            page.remarks.push(nothing_matches(&self.filter, &[]));
+            page.remarks.push(nothing_selected(&self.filter, &[]));
             page.remarks.extend(inbox::needs_adopt(&snapshot)?.map(|why| format!("{}. {MAY_MISS}.", why)));
         }
         let omits_others = !operator.settings.sources.is_empty() && !self.filter.is_specific();
         if omits_others && self.after.is_none() && (!may_wait || page.messages.is_empty()) {
-            page.remarks.push(Self::OMITS_OTHER_SERVERS.into());
+            page.remarks.push(Queue::OMITS_OTHER_SERVERS.into());
         }
         Ok(page)
     }
@@ -166,7 +185,9 @@ impl Request for Queue {
 
 impl Queue {
     pub(crate) const OMITS_OTHER_SERVERS: &str = "Messages that other servers have queued, held or sent are not listed. Run this command there, or search with --to or --key.";
+}
 
+impl QueueSelection {
     /// Adds the messages of one source that are not in the inbox.
     fn search(
         &self,
@@ -263,7 +284,11 @@ impl Summary {
 
 /// Says that nothing matches, and lists the filters. `fitting` has the states that the action applies to.
 pub fn nothing_matches(filter: &Filter, fitting: &[Status]) -> String {
-    if fitting.is_empty() && *filter == (Filter { trouble: true, ..Filter::default() }) {
+    nothing_selected(&filter.clone().into(), fitting)
+}
+
+pub(super) fn nothing_selected(filter: &Selection, fitting: &[Status]) -> String {
+    if fitting.is_empty() && *filter == (Filter { trouble: true, ..Filter::default() }).into() {
         return "Nothing needs attention.".into();
     }
     let mut narrowed = Vec::new();
@@ -276,6 +301,7 @@ pub fn nothing_matches(filter: &Filter, fitting: &[Status]) -> String {
     narrowed.extend(given.iter().filter_map(|(name, value)| Some(format!("{name} {}", value.as_ref()?))));
     narrowed.extend(filter.to.as_ref().map(|_| "this recipient".to_owned()));
     narrowed.extend(filter.since_ms.map(|_| "the given time".to_owned()));
+    narrowed.extend(filter.meant_before_ms.map(|_| "the given age".to_owned()));
     narrowed.extend(filter.undelivered.then(|| "UNDELIVERED".to_owned()));
     narrowed.extend(filter.states().map(|wanted| format!("state {}", words::any_of(&wanted))));
     let mut text = match (narrowed.as_slice(), fitting) {

@@ -10,7 +10,7 @@ use super::vendor_check::VendorCheck;
 use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;
-use crate::operations::{Filter, Kind, Operator, Refusal, Request};
+use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
 use crate::store::inbox::actions::event_group::is_superseded;
 use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::actions::resend::{Eligibility, eligibility};
@@ -23,6 +23,9 @@ pub(crate) struct Resend {
     pub(crate) messages: Vec<String>,
     /// Instead of `messages`: the failed and undelivered messages that match, except copies.
     pub(crate) all: Option<Filter>,
+    /// Narrows `all`, as in a [`Selection`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) meant_before_ms: Option<i64>,
     pub(crate) source: Option<String>,
     pub(crate) dry_run: bool,
     pub(crate) note: Option<String>,
@@ -45,7 +48,9 @@ impl Request for Resend {
             outdated: 0,
         };
         match (&self.all, self.messages.as_slice()) {
-            (Some(filter), []) => run.matching(filter)?,
+            (Some(filter), []) => {
+                run.matching(&Selection { filter: filter.clone(), meant_before_ms: self.meant_before_ms })?
+            }
             (None, [_, ..]) => run.named(&self.messages, self.source.as_deref())?,
             _ => {
                 return Err(Refusal::new(
@@ -99,14 +104,14 @@ impl Run<'_> {
     }
 
     /// Copies are made oldest first, so that those with the same `ordering_key` keep their order.
-    fn matching(&mut self, filter: &Filter) -> Result<(), Refusal> {
+    fn matching(&mut self, filter: &Selection) -> Result<(), Refusal> {
         let mut ids = Vec::new();
         for status in [Status::Failed, Status::Sent] {
-            let narrower = Filter {
+            let narrower = filter.with(Filter {
                 states: vec![status],
                 undelivered: filter.undelivered || status == Status::Sent,
-                ..filter.clone()
-            };
+                ..filter.filter.clone()
+            });
             let mut before =
                 filter.states().is_none_or(|states| states.contains(&status)).then_some(i64::MAX);
             while let Some(last) = before {

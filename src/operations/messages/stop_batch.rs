@@ -8,7 +8,7 @@ use crate::model::message::Message;
 use crate::model::reason::{ReasonCode, legacy};
 use crate::operations::lists::UPLOAD;
 use crate::operations::sources::store::OwnOutbox;
-use crate::operations::{Action, Change, Filter, Operator, Refusal};
+use crate::operations::{Action, Change, Operator, Refusal, Selection};
 use crate::store::inbox::admin::batches::PREFIX;
 use crate::store::inbox::{self, Arrival, By, InitialStatus, Move, Turn};
 use crate::store::outbox::OWN;
@@ -20,7 +20,7 @@ const ROWS_PER_TURN: usize = 256;
 pub(super) fn stop_in_outbox(
     operator: &Operator,
     change: &Change,
-    filter: &Filter,
+    filter: &Selection,
     by: &By,
 ) -> Result<Option<u32>, Refusal> {
     let is_batch = filter.key.as_ref().is_some_and(|key| key.starts_with(PREFIX));

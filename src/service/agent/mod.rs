@@ -1,23 +1,24 @@
-//! Builds, starts and stops the agent's components.
+//! Builds, starts, reloads and stops the agent's components.
 
+mod parts;
 mod relays;
+mod reload;
 mod shared;
 
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 
-use crossbeam_channel::{Sender, bounded, unbounded};
+use crossbeam_channel::{Sender, bounded};
 
+use self::parts::Parts;
 use self::relays::Relays;
-use crate::adapters;
+use self::reload::Services;
+pub(crate) use self::reload::{ReloadError, Reloader};
+use crate::base::current::Current;
 use crate::config::Settings;
-use crate::engine::dispatcher::{Dispatcher, Event, Rules, ToDispatcher, Workers};
-use crate::engine::relay::{self, Intake};
-use crate::engine::worker::{Fetcher, Worker};
-use crate::policy::Policy;
+use crate::engine::dispatcher::{Dispatcher, Event, Rules, ToDispatcher};
 use crate::service::alert::Alerts;
-use crate::service::event_webhook::{Endpoint, EventWebhook};
 use crate::service::maintenance::{Maintenance, OwnFiles};
 use crate::service::problems::Recorder;
 use crate::store::db::migrate::OUTBOX;
@@ -27,7 +28,6 @@ use crate::store::inbox::recovery::moving::Retirement;
 use crate::store::inbox::{self, Inbox, SourceKind, Witness};
 use crate::store::lock::{Lock, LockError};
 use crate::store::outbox::opt_outs::OptOutList;
-use crate::store::outbox::shared::ReportExchange;
 use crate::store::outbox::sqlite;
 use crate::store::outbox::waker::Wakers;
 
@@ -35,16 +35,12 @@ use crate::store::outbox::waker::Wakers;
 pub struct Agent {
     to_dispatcher: ToDispatcher,
     dispatcher: JoinHandle<()>,
-    workers: Vec<JoinHandle<()>>,
-    relays: JoinHandle<()>,
-    maintenance: JoinHandle<()>,
-    /// Dropping it stops the relays and the maintenance thread.
-    relays_run: Sender<()>,
-    /// None in a command that sends nothing.
-    alerts: Option<Alerts>,
-    event_webhook: Option<EventWebhook>,
-    settings: Settings,
-    readers: Pool,
+    /// The threads for relays, maintenance and secrets.
+    background: Vec<JoinHandle<()>>,
+    /// Dropping it stops the `background` threads.
+    background_runs: Sender<()>,
+    reloader: Reloader,
+    readers: Arc<Pool>,
     /// Declared last, so that it is released last.
     _lock: Lock,
 }
@@ -72,10 +68,7 @@ impl Agent {
         if sends && !settings.with_secrets {
             return Err(StartError::Settings("the settings were loaded without their secrets".into()));
         }
-        let exchange = Arc::new(
-            ReportExchange::new(settings)
-                .map_err(|error| StartError::Settings(format!("[[source]] {error}")))?,
-        );
+        let mut parts = Parts::new(settings, sends).map_err(StartError::Settings)?;
         let state_dir = &settings.agent.state_dir;
         let lock = Lock::take(state_dir)?;
         let mut inbox = open_and_migrate(state_dir)?;
@@ -87,7 +80,7 @@ impl Agent {
             suspend_drifted_sources(&inbox, state_dir)?;
             shared::prepare(&mut inbox, settings)?;
         }
-        let readers = Pool::new(&inbox::path(state_dir));
+        let readers = Arc::new(Pool::new(&inbox::path(state_dir)));
         readers.get()?; // from now on it notices a replaced file
         let files = OwnFiles::new(state_dir);
         if let Err(error) = files.erase_inherited(&mut inbox) {
@@ -95,80 +88,50 @@ impl Agent {
                 "text that release 0.1.0 deleted is not erased yet: {error}. Run `onceward purge` once that is fixed"
             );
         }
-        let policy = Arc::new(Policy::new(settings));
         let opt_outs = Arc::new(OptOutList::new(&sqlite::own_path(state_dir)));
         opt_outs.head()?;
-        let mut to_workers = Vec::new();
-        let mut jobs = Vec::new();
-        let mut fetchers = Vec::new();
-        let mut vendors = Vec::new();
-        for destination in &settings.destinations {
-            let queries = adapters::build(destination).map_err(|why| {
-                StartError::Settings(format!("[[destination]] {}: {why}", destination.name))
-            })?;
-            fetchers.push(Arc::new(Fetcher::with_queries(destination, queries.clone(), exchange.clone())));
-            let vendor: Arc<dyn adapters::Vendor> = queries;
-            let (sender, receiver) = unbounded();
-            to_workers.push(Workers { vendor: vendor.clone(), jobs: Some(sender) });
-            vendors.push((destination.name.clone(), vendor));
-            jobs.push(receiver);
-        }
         let wakers = Wakers::default();
         let rules =
-            Rules { policy: policy.clone(), opt_outs: opt_outs.clone(), retry: settings.retry.clone() };
+            Rules { policy: parts.policy.clone(), opt_outs: opt_outs.clone(), retry: settings.retry.clone() };
+        let queues = std::mem::take(&mut parts.queues);
         let (dispatcher, to_dispatcher) =
-            Dispatcher::start(inbox, settings, rules, to_workers, sends, wakers.clone())?;
-        let event_webhook = if sends { start_event_webhook(settings, &to_dispatcher)? } else { None };
-        let mut workers = Vec::new();
-        for (at, destination) in settings.destinations.iter().enumerate().filter(|_| sends) {
-            for _ in 0..destination.threads {
-                let worker = Worker {
-                    destination: at,
-                    vendor: vendors[at].1.clone(),
-                    jobs: jobs[at].clone(),
-                    dispatcher: to_dispatcher.clone(),
-                    policy: policy.clone(),
-                    opt_outs: opt_outs.clone(),
-                    reports: fetchers[at].clone(),
-                };
-                workers.push(spawn(&destination.name, || worker.run())?);
-            }
-        }
-        let context = relay::RelayContext {
-            intake: Intake { routes: settings.routes.clone(), vendors, policy, opt_outs },
-            dispatcher: to_dispatcher.clone(),
-            state_dir: state_dir.clone(),
-            wiped_after: settings.retention.bodies,
-            poll: settings.relay.poll,
-            enough: settings.destinations.iter().map(|one| (one.name.clone(), one.soon())).collect(),
-        };
-        let relays = Relays::new(settings, context, wakers)?;
+            Dispatcher::start(inbox, settings, rules, queues, sends, wakers.clone())?;
+        let workers = if sends { parts.start_workers(&to_dispatcher, &opt_outs)? } else { Vec::new() };
+        let mut services =
+            Services { settings: Arc::new(settings.clone()), workers, alerts: None, event_webhook: None };
+        services.set_event_endpoint(parts.endpoint.take(), &to_dispatcher)?;
+        let relay_context = Current::new(parts.relay_context(&to_dispatcher, &opt_outs));
+        let relays = Relays::new(settings, relay_context.clone(), wakers)?;
         let (gate, outbox_files) = (to_dispatcher.requests.clone(), relays.files());
-        let (relays_run, stop_relays) = bounded(0);
-        let (maintenance, stop) = (Maintenance::new(files, to_dispatcher.clone())?, stop_relays.clone());
-        let maintenance = spawn("maintenance", move || maintenance.run(&stop))?;
-        let relays = spawn("relays", move || relays.run(&stop_relays))?;
+        let (background_runs, stop) = bounded(0);
+        let (maintenance, stop_maintenance, stop_relays) =
+            (Maintenance::new(files, to_dispatcher.clone())?, stop.clone(), stop.clone());
+        let mut background = vec![
+            spawn("maintenance", move || maintenance.run(&stop_maintenance))?,
+            spawn("relays", move || relays.run(&stop_relays))?,
+        ];
         let dispatcher = spawn("dispatcher", move || {
             gate.wait_for_first_reports(&outbox_files);
             dispatcher.run();
         })?;
-        let alerts = sends
+        services.alerts = sends
             .then(|| Alerts::start(settings, &to_dispatcher))
             .transpose()
             .map_err(StartError::Settings)?;
-        Ok(Self {
-            to_dispatcher,
-            dispatcher,
-            workers,
-            relays,
-            maintenance,
-            relays_run,
-            alerts,
-            event_webhook,
-            settings: settings.clone(),
-            readers,
-            _lock: lock,
-        })
+        let reloader = Reloader {
+            dispatcher: to_dispatcher.clone(),
+            relay_context,
+            services: Arc::new(Mutex::new(services)),
+        };
+        if sends {
+            let (reloader, readers) = (reloader.clone(), readers.clone());
+            background.push(spawn("secrets", move || reloader.watch_secrets(&readers, &stop))?);
+        }
+        Ok(Self { to_dispatcher, dispatcher, background, background_runs, reloader, readers, _lock: lock })
+    }
+
+    pub(crate) fn reloader(&self) -> &Reloader {
+        &self.reloader
     }
 
     /// The dispatcher's handle.
@@ -182,20 +145,24 @@ impl Agent {
     }
 
     /// Starts no new requests, waits for those in flight, and records their outcomes.
-    pub fn stop(mut self) {
-        self.alerts.iter_mut().for_each(Alerts::stop);
+    pub fn stop(self) {
+        // From here on every reload is refused, so the lock below is soon free.
         self.to_dispatcher.send(Event::Stop);
-        self.workers.into_iter().for_each(|worker| drop(worker.join()));
+        let mut services = self.reloader.services();
+        let (settings, workers) = (services.settings.clone(), std::mem::take(&mut services.workers));
+        let (mut alerts, event_webhook) = (services.alerts.take(), services.event_webhook.take());
+        drop(services);
+        alerts.iter_mut().for_each(Alerts::stop);
+        workers.into_iter().for_each(|worker| drop(worker.join()));
         // Commits the last outcomes before the relays' final write-back.
         let _ = self.to_dispatcher.write(|_| Ok(()));
-        drop(self.relays_run);
-        let _ = self.relays.join();
-        let _ = self.maintenance.join();
-        drop(self.alerts);
-        if let Some(webhook) = self.event_webhook {
+        drop(self.background_runs);
+        self.background.into_iter().for_each(|thread| drop(thread.join()));
+        drop(alerts);
+        if let Some(webhook) = event_webhook {
             webhook.stop();
         }
-        if let Err(error) = Recorder::record_stop(&self.settings, &self.readers, &self.to_dispatcher) {
+        if let Err(error) = Recorder::record_stop(&settings, &self.readers, &self.to_dispatcher) {
             log::debug!("v_problem is not up to date: {error}");
         }
         drop(self.readers); // the dispatcher's connection must close last, to checkpoint the WAL
@@ -203,16 +170,6 @@ impl Agent {
         self.to_dispatcher.send(Event::End);
         let _ = self.dispatcher.join();
     }
-}
-
-fn start_event_webhook(
-    settings: &Settings,
-    dispatcher: &ToDispatcher,
-) -> Result<Option<EventWebhook>, StartError> {
-    let Some(webhook) = &settings.events.webhook else { return Ok(None) };
-    let endpoint = Endpoint::new(webhook).map_err(|why| StartError::Settings(format!("[events]: {why}")))?;
-    let inbox = Inbox::open_reader(&inbox::path(&settings.agent.state_dir))?;
-    Ok(Some(EventWebhook::start(endpoint, inbox, dispatcher.clone())?))
 }
 
 /// Migrates `inbox.db` and `outbox.db`, or neither if one is too new.

@@ -2,7 +2,6 @@
 //! take effect without a restart.
 
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -10,6 +9,7 @@ use crossbeam_channel::{Receiver, RecvTimeoutError};
 use rusqlite::Connection;
 
 use super::{StartError, spawn};
+use crate::base::current::Current;
 use crate::base::health::{CRASHED, Thread};
 use crate::config::Settings;
 use crate::engine::dispatcher::ToDispatcher;
@@ -28,8 +28,8 @@ pub(super) struct Relays {
     state_dir: PathBuf,
     inbox_place: FilePlace,
     inbox: Connection,
-    settings: Settings,
-    context: Arc<RelayContext>,
+    context: Current<RelayContext>,
+    dispatcher: ToDispatcher,
     wakers: Wakers,
     running: Vec<Running>,
 }
@@ -43,17 +43,16 @@ struct Running {
 impl Relays {
     pub(super) fn new(
         settings: &Settings,
-        context: RelayContext,
+        context: Current<RelayContext>,
         wakers: Wakers,
     ) -> Result<Self, StartError> {
         let state_dir = settings.agent.state_dir.clone();
         let inbox = Inbox::open_reader(&inbox::path(&state_dir))?;
-        let (settings, context) = (settings.clone(), Arc::new(context));
         Ok(Self {
             inbox_place: FilePlace::of(&inbox::path(&state_dir)),
             state_dir,
             inbox,
-            settings,
+            dispatcher: context.get().dispatcher.clone(),
             context,
             wakers,
             running: Vec::new(),
@@ -62,7 +61,7 @@ impl Relays {
 
     /// Runs until the sender of `stop` is dropped. Each relay then writes back its last changes.
     pub(super) fn run(mut self, stop: &Receiver<()>) {
-        let health = self.context.dispatcher.health.clone();
+        let health = self.dispatcher.health.clone();
         loop {
             if let Some(Err(error)) = health.guard(Thread::Relay, || self.follow()) {
                 health.report(Thread::Relay, format!("cannot start or stop relays: {error}"));
@@ -94,7 +93,7 @@ impl Relays {
                 match self.start(source.clone(), &agent) {
                     Ok(relay) => self.running.push(relay),
                     Err(error) => {
-                        let dispatcher = &self.context.dispatcher;
+                        let dispatcher = &self.dispatcher;
                         dispatcher.health.report(
                             Thread::Relay,
                             format!("cannot start for source {}: {error}", source.name),
@@ -123,23 +122,32 @@ impl Relays {
 
     /// A command loads no secrets, so it cannot serve shared outboxes.
     fn can_serve(&self, source: &Source) -> bool {
-        let is_listed = self.settings.sources.iter().any(|listed| listed.name == source.name);
-        source.kind() == SourceKind::File || self.settings.with_secrets && is_listed
+        let context = self.context.get();
+        let settings = context.intake.policy.settings();
+        let is_listed = settings.sources.iter().any(|listed| listed.name == source.name);
+        source.kind() == SourceKind::File || settings.with_secrets && is_listed
     }
 
-    fn open(&self, source: &Source, agent: &str, waker: &Waker) -> Result<Box<dyn Outbox>, StartError> {
-        if let Some(shared) = self.settings.sources.iter().find(|shared| shared.name == source.name) {
-            return Ok(outbox::shared::connect(shared)?.into_outbox(agent, &self.settings, waker.clone()));
+    fn open(
+        settings: &Settings,
+        source: &Source,
+        agent: &str,
+        waker: &Waker,
+    ) -> Result<Box<dyn Outbox>, StartError> {
+        if let Some(shared) = settings.sources.iter().find(|shared| shared.name == source.name) {
+            return Ok(outbox::shared::connect(shared)?.into_outbox(agent, settings, waker.clone()));
         }
         Ok(Box::new(SqliteOutbox::new(source.clone(), agent, waker.clone())))
     }
 
     fn start(&self, source: Source, agent: &str) -> Result<Running, StartError> {
         let waker = self.wakers.add()?;
-        let outbox = self.open(&source, agent, &waker)?;
+        let context = self.context.get();
+        let outbox = Self::open(context.intake.policy.settings(), &source, agent, &waker)?;
         let inbox = Inbox::reopen_reader(&inbox::path(&self.state_dir), &self.inbox_place)?;
-        let relay = Relay::new(source.clone(), outbox, waker.clone(), inbox, self.context.clone());
-        let (dispatcher, name) = (self.context.dispatcher.clone(), source.name.clone());
+        let relay =
+            Relay::new(source.clone(), outbox, waker.clone(), inbox, context).following(self.context.clone());
+        let (dispatcher, name) = (self.dispatcher.clone(), source.name.clone());
         let thread = spawn("relay", move || {
             if dispatcher.health.guard(Thread::Relay, || relay.run()).is_none() {
                 show_failure(&dispatcher, name, CRASHED);

@@ -9,10 +9,11 @@ use crossbeam_channel::{Receiver, RecvTimeoutError};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::base::clock;
-use crate::config::{Secret, Settings};
+use crate::config::{AlertSettings, Secret};
 use crate::model::reason;
 use crate::net::client::{Answer, Client, ClientSettings, Exchange};
 use crate::net::pace;
+use crate::settings::proxy;
 
 const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_EVERY: Duration = Duration::from_millis(50);
@@ -77,19 +78,10 @@ pub enum Hook {
 
 impl Hook {
     /// The log and the configured hooks.
-    pub fn all(settings: &Settings) -> Result<Vec<Self>, String> {
-        let alert = &settings.alert;
+    pub fn all(alert: &AlertSettings) -> Result<Vec<Self>, String> {
         let mut all = vec![Self::Log];
         if let Some(url) = &alert.webhook {
-            let client = Client::new(&ClientSettings {
-                timeout: WEBHOOK_TIMEOUT,
-                connect_timeout: WEBHOOK_TIMEOUT / 2,
-                keep_alive: Duration::ZERO,
-                idle_max: 0,
-                ca_file: alert.ca_file.clone(),
-                proxy: alert.proxy.clone(),
-            })?;
-            all.push(Self::Webhook(Box::new(client), url.clone()));
+            all.push(Self::Webhook(Box::new(client(alert)?), url.clone()));
         }
         if !alert.command.is_empty() {
             all.push(Self::Command(alert.command.clone(), alert.command_timeout));
@@ -123,6 +115,18 @@ impl Hook {
             }
         }
     }
+}
+
+/// The client for the webhook and the heartbeat.
+pub(super) fn client(alert: &AlertSettings) -> Result<Client, String> {
+    Client::new(&ClientSettings {
+        timeout: WEBHOOK_TIMEOUT,
+        connect_timeout: WEBHOOK_TIMEOUT / 2,
+        keep_alive: Duration::ZERO,
+        idle_max: 0,
+        ca_file: alert.ca_file.clone(),
+        proxy: proxy::with_password(alert.proxy.as_deref(), alert.proxy_password.as_ref()),
+    })
 }
 
 fn post(client: &Client, url: &str, text: &str) -> Result<(), DeliveryError> {

@@ -1,5 +1,5 @@
-//! Deduplicates a hook's alerts. A problem is reported at once, then at most once per interval, and its resolution once. An alert stays
-//! pending until it is delivered.
+//! Deduplicates a hook's alerts. A problem is reported when it begins, daily while it lasts, and when it is resolved, but at most once per
+//! interval. An alert stays pending until it is delivered.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -10,6 +10,10 @@ use crate::base::clock::ms;
 
 /// Delay before "Resolved", because a problem can briefly disappear after a restart.
 const RESOLVED_AFTER: Duration = Duration::from_secs(60);
+pub const REPEAT_EVERY: Duration = Duration::from_secs(24 * 3_600);
+/// The name under which summaries of outages are remembered.
+const OUTAGE: &str = "outage";
+const SUMMARIES_MAX: usize = 10;
 
 /// An ongoing problem.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -34,6 +38,12 @@ pub struct Memory {
     #[serde(default)]
     pub rejected: usize,
     known: BTreeMap<String, Known>,
+    /// When the last outage that was added began, in UTC milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    last_outage_ms: Option<i64>,
+    /// Summaries of outages that are not delivered yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    summaries: Vec<String>,
     /// When each unreported start or end of a problem was first seen.
     #[serde(skip)]
     differs: BTreeMap<String, Instant>,
@@ -64,6 +74,13 @@ impl Memory {
         self.known.entry(what).or_default().untold += messages;
     }
 
+    /// Adds the summary of an outage, unless that outage has been added before.
+    pub fn add_summary(&mut self, began_ms: i64, line: String) {
+        if self.last_outage_ms.replace(began_ms) != Some(began_ms) && self.summaries.len() < SUMMARIES_MAX {
+            self.summaries.push(line);
+        }
+    }
+
     /// The alerts that are due. `lasting` must list every ongoing problem.
     pub fn news(&mut self, lasting: &[Lasting], interval: Duration, now: Instant, now_ms: i64) -> Vec<News> {
         let mut news = Vec::new();
@@ -80,6 +97,13 @@ impl Memory {
                 lasts: false,
             });
         }
+        if is_quiet(self.known.get(OUTAGE)) {
+            news.extend(self.summaries.iter().map(|line| News {
+                what: OUTAGE.into(),
+                line: line.clone(),
+                lasts: false,
+            }));
+        }
         let known_to_last = self.known.iter().filter(|(_, known)| known.lasts).map(|(what, _)| what);
         let all: BTreeSet<String> =
             known_to_last.chain(lasting.iter().map(|one| &one.what)).cloned().collect();
@@ -88,6 +112,11 @@ impl Memory {
             let (known, lasts) = (self.known.get(&what), lasting.iter().find(|one| one.what == what));
             if known.is_some_and(|known| known.lasts) == lasts.is_some() {
                 self.differs.remove(&what);
+                let silent_ms =
+                    known.and_then(|known| known.told_ms).map_or(0, |told_ms| (now_ms - told_ms).abs());
+                if let Some(one) = lasts.filter(|_| silent_ms >= ms(REPEAT_EVERY.max(interval))) {
+                    news.push(News { line: format!("Not resolved: {what}: {}", one.why), what, lasts: true });
+                }
                 continue;
             }
             let since = *self.differs.entry(what.clone()).or_insert(now);
@@ -107,6 +136,9 @@ impl Memory {
 
     /// Records that these alerts were delivered.
     pub fn heard(&mut self, news: &[News], interval: Duration, now_ms: i64) {
+        if news.iter().any(|one| one.what == OUTAGE) {
+            self.summaries.clear();
+        }
         for one in news {
             let known = self.known.entry(one.what.clone()).or_default();
             let is_over = known.lasts && !one.lasts;
@@ -152,6 +184,9 @@ mod tests {
             (1_060, 0, true, true, &[]),
             (1_100, 0, true, true, &[]), // reported only 160 s ago
             (1_840, 1, true, true, &["ERROR: 1 message", "gateway is closed: no connection"]),
+            (88_239, 0, true, true, &[]),
+            (88_240, 0, true, true, &["Not resolved: gateway is closed: no connection"]), // a day later
+            (88_245, 0, true, true, &[]),
         ] {
             if messages > 0 {
                 memory.add("ERROR".into(), messages);

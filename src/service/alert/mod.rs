@@ -3,6 +3,8 @@
 //! Each hook has its own thread and history, so one that hangs blocks no other, and undelivered alerts are retried. An alert that a webhook
 //! rejects permanently is logged instead, and the hook is reported as failing.
 
+mod failed_start;
+mod heartbeat;
 mod hook;
 mod memory;
 mod ongoing;
@@ -14,15 +16,17 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded};
 use rusqlite::Connection;
 
+pub(crate) use self::failed_start::report_failed_start;
+use self::heartbeat::{Heartbeat, Monitor};
 use self::hook::{DeliveryError, Hook};
 use self::memory::{Lasting, Memory, News};
 use crate::base::clock;
 use crate::base::health::Thread;
-use crate::config::Settings;
+use crate::config::{AlertSettings, Settings};
 use crate::engine::dispatcher::ToDispatcher;
 use crate::model::lifecycle::Status;
 use crate::model::problem::{Problem, ProblemKind};
-use crate::service::problems::{Recorder, Survey};
+use crate::service::problems::{OutageTracker, Recorder, Survey};
 use crate::store::db::DbError;
 use crate::store::db::pool::Pool;
 use crate::store::inbox::{self, NewTrouble};
@@ -44,7 +48,7 @@ impl Alerts {
         let (stop, stopped) = bounded(0);
         let inbox = Arc::new(Pool::new(&inbox::path(&settings.agent.state_dir)));
         let mut notifiers = Vec::new();
-        for hook in Hook::all(&settings)? {
+        for hook in Hook::all(&settings.alert)? {
             notifiers.push(Notifier {
                 settings: settings.clone(),
                 dispatcher: dispatcher.clone(),
@@ -54,6 +58,7 @@ impl Alerts {
                 stored: None,
                 problems: Vec::new(),
                 recorder: matches!(hook, Hook::Log).then(Recorder::new),
+                outages: matches!(hook, Hook::Log).then(OutageTracker::new),
                 backoff: Duration::ZERO,
                 next_try: clock::mono(),
                 was_rejected: false,
@@ -70,7 +75,23 @@ impl Alerts {
             let thread = std::thread::Builder::new().name("alert".into()).spawn(|| notifier.run());
             threads.push(thread.map_err(|error| error.to_string())?);
         }
+        if let Some(monitor) = Monitor::new(&settings.alert)? {
+            let heartbeat = Heartbeat {
+                monitor: Arc::new(monitor),
+                settings,
+                dispatcher: dispatcher.clone(),
+                inbox,
+                stop: stopped,
+            };
+            let thread = std::thread::Builder::new().name("alert".into()).spawn(|| heartbeat.run());
+            threads.push(thread.map_err(|error| error.to_string())?);
+        }
         Ok(Self { stop: Some(stop), threads })
+    }
+
+    /// Fails if these settings would make [`Alerts::start`] fail, for example because of an unreadable CA file.
+    pub(crate) fn validate(alert: &AlertSettings) -> Result<(), String> {
+        Hook::all(alert).and_then(|_| Monitor::new(alert)).map(drop).map_err(|why| format!("[alert]: {why}"))
     }
 
     /// Asks the threads to stop. Dropping `self` waits for them.
@@ -96,8 +117,9 @@ struct Notifier {
     /// `memory` as stored in `inbox.db`. `None` until it is loaded.
     stored: Option<String>,
     problems: Vec<Lasting>,
-    /// Only the log, which every agent has, stores the list for SQL.
+    /// Only the log, which every agent has, stores the list for SQL and follows outages.
     recorder: Option<Recorder>,
+    outages: Option<OutageTracker>,
     backoff: Duration,
     next_try: Instant,
     /// The last request of this run failed permanently, so only a new alert causes another.
@@ -163,8 +185,14 @@ impl Notifier {
             for trouble in troubles.into_iter().filter(is_wanted) {
                 self.memory.add(in_words(&self.settings, &trouble), trouble.count);
             }
+            if let Some(outages) = &mut self.outages {
+                outages.follow(&self.settings, &inbox, &self.dispatcher)?;
+            }
             let problems =
                 Survey::new(&self.settings, &inbox, Some(&self.dispatcher)).all(&inbox::sources(&inbox)?)?;
+            if let Some(summary) = problems.iter().find(|one| one.kind == ProblemKind::OutageEnded) {
+                self.memory.add_summary(summary.since_ms, format!("{}. {}", summary.what(), summary.action));
+            }
             let is_this_hook =
                 |one: &&Problem| one.kind == ProblemKind::AlertHookFailing && one.subject == self.hook.name();
             self.problems =
@@ -212,7 +240,7 @@ impl Notifier {
             }
             self.memory.heard(news, self.settings.alert.interval, now_ms);
             self.memory.rejected += news.len();
-            "Rejected alerts are in the log. Fix the webhook, then restart the agent"
+            "Rejected alerts are in the log. Fix the webhook, then run `onceward reload`"
         } else {
             if self.backoff.is_zero() || self.was_rejected {
                 log::warn!("[alert] {name}: {reason}. Delivery will be retried");
@@ -251,12 +279,15 @@ fn in_words(settings: &Settings, trouble: &NewTrouble) -> String {
     if cause.is_empty() { format!("{status}{place}") } else { format!("{status}{place}, {cause}") }
 }
 
-/// Sends a test alert to every hook, and passes each result to `found`.
+/// Sends a test alert to every hook and calls the heartbeat, and passes each result to `found`.
 pub fn try_hooks(settings: &Settings, mut found: impl FnMut(&str, Result<(), String>)) -> Result<(), String> {
     let (_stop, stopped) = bounded(0);
-    for hook in Hook::all(settings)? {
+    for hook in Hook::all(&settings.alert)? {
         let result = hook.tell(&["This is a test alert. No action is needed"], &stopped);
         found(hook.name(), result.map_err(|error| error.reason));
+    }
+    if let Some(monitor) = Monitor::new(&settings.alert)? {
+        found(heartbeat::NAME, monitor.call());
     }
     Ok(())
 }

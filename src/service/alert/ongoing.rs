@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use super::POLL_EVERY;
-use super::memory::Lasting;
+use super::memory::{Lasting, REPEAT_EVERY};
+use crate::base::clock;
 use crate::model::problem::{Problem, ProblemKind};
 
 /// Brief outages of vendors, outboxes and hooks are normal.
 const GRACE: Duration = Duration::from_secs(30);
-/// Longer than the ten minutes after which an unsynchronised clock is trusted, and than an ordinary backup or report reads.
+/// Longer than the ten minutes after which an unsynchronised clock is trusted, than an ordinary backup or report reads, and
+/// than it takes to correct a typo.
 const SLOW: Duration = Duration::from_secs(15 * 60);
 /// Vendors keep reports and opt-outs for some days.
 const POLLS: Duration = Duration::from_secs(3_600);
@@ -18,13 +20,23 @@ pub(super) fn alert(problem: &Problem) -> Option<Lasting> {
     use ProblemKind::*;
     let after = match problem.kind {
         NeedsAdopt | DiskFull | DiskLow | ThreadFailed | AccountTrouble | KindsWait | FailingOver | Late
-        | SourceDrift | OptOutsInvalid | BalanceLow => Duration::ZERO,
+        | HtmlResponses | SourceDrift | OptOutsInvalid | BalanceLow => Duration::ZERO,
         InboxUnwritable | OutboxMoved => POLL_EVERY,
         DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing | EventWebhookFailing => GRACE,
-        ClockUntrusted | WalBlocked => SLOW,
+        ClockUntrusted | WalBlocked | SettingsInvalid => SLOW,
         ReportsFailing | BalanceUnknown | VendorOptOutsFailing => POLLS,
-        // Each new message is counted by its cause instead.
+        // Each new message is counted by its cause instead. Those that need a decision are recalled after a day.
+        UnknownOutcome | Held | Parked if clock::wall_ms() - problem.since_ms >= clock::ms(REPEAT_EVERY) => {
+            let what = format!("Messages have needed attention for over a day ({})", problem.kind.as_str());
+            return Some(Lasting {
+                what,
+                why: format!("{}. {}", problem.headline, problem.action),
+                after: Duration::ZERO,
+            });
+        }
         UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired => return None,
+        // Reported once, as a summary.
+        OutageEnded => return None,
         // An operator has caused these, or they end without one.
         Stopping | NotRunning | Paused | Throttled | SandboxVendor => return None,
         BackupMissing | FallbackIncomplete | ErasureIncomplete => return None,

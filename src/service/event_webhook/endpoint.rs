@@ -8,6 +8,7 @@ use crate::config::EventWebhookSettings;
 use crate::model::reason;
 use crate::net::client::{Client, ClientSettings, Exchange};
 use crate::net::pace;
+use crate::settings::proxy;
 use crate::store::inbox::events::ResultEvent;
 
 /// Shorter than the idle timeout of common application servers.
@@ -39,7 +40,7 @@ impl Endpoint {
             keep_alive: KEEP_ALIVE,
             idle_max: 1,
             ca_file: settings.ca_file.clone(),
-            proxy: settings.proxy.clone(),
+            proxy: proxy::with_password(settings.proxy.as_deref(), settings.proxy_password.as_ref()),
         })?;
         Ok(Self { client, url: settings.url.clone(), key: SigningKey::parse(settings.secret.reveal())? })
     }

@@ -13,6 +13,7 @@ use rusqlite::Connection;
 
 pub(crate) use self::endpoint::Endpoint;
 use self::endpoint::PushError;
+use crate::base::current::Current;
 use crate::base::health::{CRASHED, Thread};
 use crate::base::{clock, kill};
 use crate::engine::dispatcher::ToDispatcher;
@@ -26,6 +27,8 @@ const BACKOFF_MIN: Duration = Duration::from_secs(1);
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
 
 pub(crate) struct EventWebhook {
+    /// A reload can replace it.
+    pub(crate) endpoint: Current<Endpoint>,
     tracker: Arc<Tracker>,
     /// Dropping it stops the thread.
     running: Sender<()>,
@@ -42,9 +45,16 @@ impl EventWebhook {
         let state = State { current: progress.clone(), stored: progress, stored_at: Instant::now() };
         let tracker = Arc::new(Tracker { state: Mutex::new(state), dispatcher });
         let (running, stop) = bounded(0);
-        let pusher = Pusher { endpoint, inbox, tracker: tracker.clone(), stop, backoff: Duration::ZERO };
+        let endpoint = Current::new(Arc::new(endpoint));
+        let pusher = Pusher {
+            endpoint: endpoint.clone(),
+            inbox,
+            tracker: tracker.clone(),
+            stop,
+            backoff: Duration::ZERO,
+        };
         std::thread::Builder::new().name("events".into()).spawn(|| pusher.run())?;
-        Ok(Self { tracker, running })
+        Ok(Self { endpoint, tracker, running })
     }
 
     /// Call this while the dispatcher still runs.
@@ -107,7 +117,7 @@ impl Tracker {
 }
 
 struct Pusher {
-    endpoint: Endpoint,
+    endpoint: Current<Endpoint>,
     inbox: Connection,
     tracker: Arc<Tracker>,
     stop: Receiver<()>,
@@ -144,7 +154,7 @@ impl Pusher {
             if self.is_stopped() {
                 break;
             }
-            self.endpoint.post(&entry.event)?;
+            self.endpoint.get().post(&entry.event)?;
             let _ = kill::point("event-after-push");
             self.backoff = Duration::ZERO;
             self.tracker.acknowledge(entry.position.seq);

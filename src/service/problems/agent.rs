@@ -13,6 +13,7 @@ use crate::model::problem::Problem;
 use crate::model::problem::ProblemKind::*;
 use crate::model::problem::Severity::{Critical, Notice, Warning};
 use crate::service::last_backup;
+use crate::service::last_start::Failure;
 use crate::store::db;
 use crate::store::inbox::queries::overview::wait_for_clock_up_to;
 use crate::store::inbox::queries::views::COUNT_MAX;
@@ -28,7 +29,8 @@ const WAL_BYTES_MAX: u64 = 32 << 20;
 /// The alert hooks that the settings have, besides the log.
 pub(crate) fn hook_names(settings: &Settings) -> impl Iterator<Item = &'static str> {
     let webhook = settings.alert.webhook.is_some().then_some("webhook");
-    webhook.into_iter().chain((!settings.alert.command.is_empty()).then_some("command"))
+    let command = (!settings.alert.command.is_empty()).then_some("command");
+    [webhook, command, settings.alert.heartbeat.is_some().then_some("heartbeat")].into_iter().flatten()
 }
 
 /// The part of a hook's stored history that says why its last delivery failed.
@@ -88,6 +90,13 @@ impl Survey<'_> {
             }
             None | Some(Suspension::NoWorkers | Suspension::DiskFull | Suspension::NeedsAdopt) => {}
         }
+        if let Some(why) = dispatcher.reloads.settings_error() {
+            add(&mut found, SettingsInvalid, Warning, "", "The settings file is invalid")
+                .because(format!(
+                    "{why}. The agent runs with its earlier settings, but could not start again"
+                ))
+                .advise("Correct what `onceward check` lists, then run `onceward reload`");
+        }
         for failure in dispatcher.health.failures() {
             add(&mut found, ThreadFailed, Critical, failure.thread.name(), failure.headline())
                 .because(failure.cause)
@@ -107,6 +116,9 @@ impl Survey<'_> {
                 .map_or((Retirement::EXPLANATION, String::new()), |(why, action)| (why, action.into())),
             false => ("the agent is not running", format!("Start it with `{start}`")),
         };
+        let failure = Failure::read(&self.settings.agent.state_dir);
+        let why = failure
+            .map_or(why.to_owned(), |failure| format!("{why}. Its last start failed: {}", failure.why));
         let seen_ms = inbox::admin::inspection::last_seen_ms(self.inbox)?;
         self.add(NotRunning, Critical, "", "Sending is suspended").because(why).since(seen_ms).advise(action);
         Ok(())

@@ -5,14 +5,16 @@ use rusqlite::Connection;
 use super::Survey;
 use crate::base::clock;
 use crate::base::text::format;
-use crate::config::Settings;
+use crate::config::{DestinationSettings, Settings};
 use crate::model::condition::{DestinationCondition, Scope};
 use crate::model::message::DestinationName;
 use crate::model::problem::ProblemKind::*;
 use crate::model::problem::Severity::{Critical, Notice, Warning};
 use crate::model::reason::{self, ReasonCode};
 use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::queries::views::COUNT_MAX;
 use crate::store::inbox::queue::failover::ActiveFailover;
+use crate::store::inbox::results::html;
 use crate::store::inbox::shared::pauses::applied;
 use crate::store::inbox::{self, AccountFacts, DestinationRow};
 
@@ -139,7 +141,28 @@ impl Survey<'_> {
             if let Some((what, action)) = PRACTICE.split_once(". ").filter(|_| destination.is_practice()) {
                 self.add(SandboxVendor, Warning, name, format!("{name} is {what}")).advise(action);
             }
+            self.html_responses(destination)?;
             self.lateness(name)?;
+        }
+        Ok(())
+    }
+
+    fn html_responses(&mut self, destination: &DestinationSettings) -> rusqlite::Result<()> {
+        if destination.capabilities().distrusts_html
+            && let Some(series) = html::HtmlResponses::read(self.inbox, destination, self.now_ms)?
+        {
+            let (name, count) = (&destination.name, format::count(series.count, "message", "messages"));
+            let severity = if series.ended_ms.is_none() { Critical } else { Warning };
+            let since = format::time(series.since_ms, self.now_ms, &self.settings.agent.timezone);
+            let fate = match series.sent {
+                0 => "Their outcome is unknown".to_owned(),
+                sent => format!("{sent} of them count as SENT, but may never have reached the vendor"),
+            };
+            self.add(HtmlResponses, severity, name, format!("{name} has responded with web pages"))
+                .because(format!("{count} since {since} got an HTML document, as from a captive portal. {fate}"))
+                .since(Some(series.since_ms))
+                .advise("Check the network and the vendor's history. If the vendor does respond with HTML, set `accepted` for the destination")
+                .count = Some(series.count.min(COUNT_MAX));
         }
         Ok(())
     }

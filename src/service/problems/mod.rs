@@ -6,6 +6,7 @@
 mod agent;
 mod data;
 mod destinations;
+mod outages;
 mod recorder;
 
 use rusqlite::Connection;
@@ -13,6 +14,7 @@ use rusqlite::Connection;
 pub(crate) use self::agent::hook_names;
 pub use self::destinations::PRACTICE;
 pub(crate) use self::destinations::is_paused_everywhere;
+pub(crate) use self::outages::OutageTracker;
 pub(crate) use self::recorder::Recorder;
 use crate::base::clock;
 use crate::config::Settings;
@@ -61,6 +63,7 @@ impl<'a> Survey<'a> {
         self.opt_outs()?;
         self.notifications()?;
         self.host()?;
+        self.last_outage()?;
         self.finish()
     }
 

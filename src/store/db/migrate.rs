@@ -26,6 +26,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0010_wiped_opt_outs.sql"),
         include_str!("migrations/inbox/0011_doubt_cause.sql"),
         include_str!("migrations/inbox/0012_inspection.sql"),
+        include_str!("migrations/inbox/0013_outages.sql"),
     ]),
 };
 

@@ -38,6 +38,7 @@ pub(crate) use self::privacy::remnants::Erasure;
 pub(crate) use self::privacy::retention::is_retained;
 pub use self::privacy::retention::{Aged, forgotten_before_ms};
 pub use self::queries::counters::taken_over;
+pub(crate) use self::queries::filter::Selection;
 pub use self::queries::filter::{Filter, Matches, has_key, named};
 pub use self::queries::ledger;
 pub use self::queries::overview::{

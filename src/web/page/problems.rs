@@ -251,6 +251,25 @@ impl Words {
                 ),
                 None,
             ),
+            HtmlResponses => ask_admin(say!(
+                self,
+                "Messages for {name} may not be reaching the vendor: a web page answered instead",
+                "{name} 채널의 메시지가 발송 업체에 전달되지 않았을 수 있습니다. 업체 대신 웹 페이지가 응답했습니다"
+            )),
+            SettingsInvalid => ask_admin(say!(
+                self,
+                "The server's settings file has an error",
+                "서버의 설정 파일에 오류가 있습니다"
+            )),
+            OutageEnded => (
+                say!(self, "Sending was interrupted, and has resumed", "발송이 중단되었다가 재개되었습니다"),
+                say!(
+                    self,
+                    "Some messages were delayed or have expired.",
+                    "일부 메시지가 늦어졌거나 발송 기한이 지났습니다."
+                ),
+                None,
+            ),
             BackupMissing => ask_admin(say!(self, "There is no recent backup", "최근 백업이 없습니다")),
             FallbackIncomplete => ask_admin(say!(
                 self,

@@ -26,6 +26,8 @@ const SCENES: &[Scene] = &[
     ("send", Branch::send),
     ("kill", Branch::kill_while_sending),
     ("failover", Branch::fail_over),
+    ("reload", Branch::reload_while_sending),
+    ("long outage", Branch::stay_offline),
     ("hold", Branch::hold_for_a_wrong_price),
     ("correction", Branch::correct),
     ("resend", Branch::resend),
@@ -200,6 +202,29 @@ impl Branch {
         });
         self.pause();
         self.world.vendor.refuse(false).expect("open");
+    }
+
+    fn reload_while_sending(&mut self) {
+        self.world.exits(0, &["resume"]);
+        self.world.exits(0, &["reload"]);
+    }
+
+    /// No vendor is reachable for three hours, and the operator cancels what is oldest.
+    fn stay_offline(&mut self) {
+        let set_offline = |this: &Self, is_offline| {
+            [&this.world.vendor, &this.fallback].map(|vendor| vendor.refuse(is_offline).expect("switched"))
+        };
+        set_offline(self, true);
+        self.world.exits(0, &["resume"]);
+        self.world.skip(Duration::from_secs(3 * 3_600));
+        self.world.exits(0, &["reload"]);
+        self.pause();
+        let event = self.pick(&[Fate::Delivered]);
+        let cancel = ["cancel", "--all", "--older-than", "1h", "--key", &event.key(), "--yes"];
+        if self.run(&cancel).out.contains("cancelled") {
+            self.stopped(&event, Version::Original, "cancelled as too old");
+        }
+        set_offline(self, false);
     }
 
     /// One of the events of the last few scenes.

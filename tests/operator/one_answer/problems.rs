@@ -12,6 +12,7 @@ use super::{
     HANGS, SOLAPI, Scene, TEXT, documented, has_korean, in_an_hour, move_outbox, side_by_side, slowly,
 };
 use crate::postgres::Server;
+use crate::scripted_server::{self, Security, Step};
 use crate::support::{World, programs};
 
 const BIZPPURIO: &str =
@@ -86,6 +87,33 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
         ThreadFailed => Scene::start_with(World::new(), &[("PANIC_AT", "maintenance-before-round:1:1000")]),
         AccountTrouble => Scene::after_fault("", "status=401"),
         DestinationDown | Late => Scene::unreachable(World::new()).reaches("PENDING"),
+        HtmlResponses => {
+            let page = "HTTP/1.1 200 OK\r\nContent-Length: 13\r\n\r\n<html></html>";
+            let portal = scripted_server::Server::start(
+                Security::Plain,
+                vec![vec![Step::Request, Step::Say(page.into())]],
+            );
+            let destination =
+                format!("[[destination]]\nname = 'portal'\ntype = 'http'\nurl = 'http://{}'", portal.address);
+            with_message(&destination, &[("destination", "'portal'")]).keeping(portal)
+        }
+        SettingsInvalid => {
+            let scene = start("");
+            scene.world.configure("ca_file = 'missing.pem'");
+            scene.world.exits(78, &["reload"]);
+            scene
+        }
+        OutageEnded => {
+            let scene = Scene::unreachable(World::new());
+            slowly("it is noticed", || scene.sql("SELECT count(*) FROM meta WHERE key = 'outage'") == "1");
+            scene.world.skip(Duration::from_secs(600));
+            scene.world.vendor.refuse(false).expect("open");
+            slowly("it is summed up", || {
+                scene.world.skip(Duration::from_secs(5));
+                scene.sql("SELECT count(*) FROM meta WHERE key = 'last outage'") == "1"
+            });
+            scene
+        }
         Throttled => Scene::after_fault("", "status=429,retry_after=600"),
         KindsWait => one_kind_fails(),
         FailingOver => {
@@ -270,7 +298,7 @@ fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
         DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing | EventWebhookFailing => {
             (headline, 30)
         }
-        ClockUntrusted | WalBlocked => (headline, 15 * 60),
+        ClockUntrusted | WalBlocked | SettingsInvalid => (headline, 15 * 60),
         ReportsFailing | BalanceUnknown | VendorOptOutsFailing => (headline, 3_600),
         _ => (headline, 0),
     })
@@ -283,6 +311,7 @@ fn verdict(kind: ProblemKind, action: &str) -> &str {
         SourceDrift => "onceward migrate",
         SourceUnusable => "source shop",
         ClockUntrusted => "not synchronised",
+        SettingsInvalid => "missing.pem",
         BalanceLow => "is low",
         BalanceUnknown => "responded to a query with HTTP 500",
         _ => action,

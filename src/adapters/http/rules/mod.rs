@@ -45,6 +45,15 @@ pub fn read(settings: &HttpSettings, answer: &Answer) -> Outcome {
             {
                 unknown("the response matches both denied and accepted; correct the rules")
             }
+            Matched::Yes { code }
+                if rules.verdict == Verdict::Accepted && !settings.has_accepted_rule && answer.is_html() =>
+            {
+                Outcome::Unknown {
+                    code: Some(code),
+                    reason: ReasonCode::HtmlResponse
+                        .with(format_args!("status {status} with a web page; check for a captive portal")),
+                }
+            }
             Matched::Yes { code } => outcome(settings, rules.verdict, code, answer, json),
         };
     }

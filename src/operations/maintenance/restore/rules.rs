@@ -122,7 +122,8 @@ pub(super) const INBOX: &[Table] = &[
     // destination that has another name in the backup.
     table("vendor_account", Rule::UnionAndNewer(
         "INSERT OR IGNORE INTO main.vendor_account (destination, account) SELECT destination, account FROM replaced.vendor_account",
-        "UPDATE main.vendor_account SET trouble = r.trouble, is_reported = r.is_reported, reports_from_ms = r.reports_from_ms
+        "UPDATE main.vendor_account SET trouble = r.trouble, is_reported = r.is_reported, reports_from_ms = r.reports_from_ms,
+                answers_plainly = max(vendor_account.answers_plainly, r.answers_plainly), html_responses = r.html_responses
            FROM replaced.vendor_account AS r WHERE (r.destination, r.account) = (vendor_account.destination, vendor_account.account)",
     )),
     // Its hashes and times depend on the file's own key and clock, so two tables cannot be mixed.

@@ -8,7 +8,7 @@ use super::{SourceStore, Unreadable};
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::operations::verdicts::{Grade, Verdicts};
-use crate::operations::{Filter, Operator, Refusal};
+use crate::operations::{Operator, Refusal, Selection};
 use crate::store::db::migrate::{Migrations, OUTBOX};
 use crate::store::db::{DbError, Use};
 use crate::store::inbox::admin::batches::{Member, MemberQuery};
@@ -82,7 +82,12 @@ impl SourceStore for FileSource<'_> {
         Ok(waiting::named(self.path(), name)?.map(|row| self.unowned(row)))
     }
 
-    fn search(&mut self, filter: &Filter, before: i64, limit: u32) -> Result<Vec<(i64, SharedRow)>, Refusal> {
+    fn search(
+        &mut self,
+        filter: &Selection,
+        before: i64,
+        limit: u32,
+    ) -> Result<Vec<(i64, SharedRow)>, Refusal> {
         if !filter.can_match_waiting() {
             return Ok(Vec::new());
         }

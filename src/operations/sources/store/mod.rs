@@ -12,7 +12,7 @@ pub(crate) use self::file::OwnOutbox;
 pub(crate) use self::shared::SharedSource;
 use crate::model::message::Message;
 use crate::operations::verdicts::Verdicts;
-use crate::operations::{Filter, Operator, Refusal};
+use crate::operations::{Operator, Refusal, Selection};
 use crate::store::db::migrate::Migrations;
 use crate::store::inbox::admin::batches::{Member, MemberQuery};
 use crate::store::inbox::{self, Load, SourceKind, SourceState};
@@ -32,7 +32,12 @@ pub(crate) trait SourceStore {
     /// The message with this id or key. A file has only the waiting ones; a shared outbox also has other agents' messages.
     fn find(&mut self, name: &str) -> Result<Option<SharedRow>, Refusal>;
     /// The matching messages that this agent has not ingested, newest first, each with its row id. Returns only ids below `before`.
-    fn search(&mut self, filter: &Filter, before: i64, limit: u32) -> Result<Vec<(i64, SharedRow)>, Refusal>;
+    fn search(
+        &mut self,
+        filter: &Selection,
+        before: i64,
+        limit: u32,
+    ) -> Result<Vec<(i64, SharedRow)>, Refusal>;
     /// The next rows that this agent is responsible for, finished or not.
     fn page(&mut self, after: i64, limit: u32) -> Result<OutboxPage, Refusal>;
     fn check(&mut self, verdicts: &mut Verdicts);

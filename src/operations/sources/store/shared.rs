@@ -11,7 +11,7 @@ use crate::operations::sources::sharing::BULK_TIMEOUT;
 use crate::operations::sources::status::COUNT_LIMIT;
 use crate::operations::sources::status::may_be_stale;
 use crate::operations::verdicts::{Grade, Verdicts};
-use crate::operations::{Filter, Kind, Operator, Refusal};
+use crate::operations::{Kind, Operator, Refusal, Selection};
 use crate::store::db::DbError;
 use crate::store::db::migrate::Migrations;
 use crate::store::inbox::admin::batches::{Member, MemberQuery};
@@ -88,7 +88,12 @@ impl SourceStore for SharedSource<'_> {
         Ok(self.run(|store, this| store.find(name, this))?.map(|row| self.operator.routed(row)))
     }
 
-    fn search(&mut self, filter: &Filter, before: i64, limit: u32) -> Result<Vec<(i64, SharedRow)>, Refusal> {
+    fn search(
+        &mut self,
+        filter: &Selection,
+        before: i64,
+        limit: u32,
+    ) -> Result<Vec<(i64, SharedRow)>, Refusal> {
         let (operator, among) =
             (self.operator, if filter.is_specific() { Among::All } else { Among::Waiting });
         let page = SearchPage { among, before, limit };

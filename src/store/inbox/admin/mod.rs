@@ -7,4 +7,5 @@ pub(crate) mod drift;
 pub(crate) mod inspection;
 pub(crate) mod logins;
 pub(crate) mod names;
+pub(crate) mod outages;
 pub(super) mod sources;

@@ -4,7 +4,7 @@
 //! Doubt ends with a result, or when an operator overrules it by requeueing the message. [`objection`] decides if it may be sent.
 
 mod objection;
-pub(super) mod retries;
+pub(crate) mod retries;
 pub(crate) mod trace;
 
 use rusqlite::Connection;

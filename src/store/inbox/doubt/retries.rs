@@ -1,7 +1,7 @@
 //! Messages that wait for a retry although they may have been sent. Such a message ends as SENT or ERROR, never in a status that says
 //! "not sent". [`crate::policy::idempotency`] decides when the retry is safe.
 
-use rusqlite::{OptionalExtension, Params, params};
+use rusqlite::{Connection, OptionalExtension, Params, params};
 
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
@@ -13,6 +13,23 @@ pub(in crate::store::inbox) fn reason(cause: Option<&str>) -> String {
     let cause = cause.map(|cause| format!(" ({cause})")).unwrap_or_default();
     ReasonCode::InDoubt
         .with(format_args!("a request had an unknown outcome, and retries have stopped{cause}"))
+}
+
+/// The ids of the messages that may be retried although they are in doubt.
+pub(crate) fn waiting(inbox: &Connection) -> rusqlite::Result<Vec<i64>> {
+    inbox
+        .prepare_cached("SELECT message FROM doubt WHERE until_uptime_ms IS NOT NULL")?
+        .query_map([], |row| row.get(0))?
+        .collect()
+}
+
+/// How many of these messages have become ERROR.
+pub(crate) fn count_stopped(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<u32> {
+    inbox
+        .prepare_cached(
+            "SELECT count(*) FROM json_each(?1) CROSS JOIN inbox ON inbox.id = value WHERE status = 'ERROR'",
+        )?
+        .query_row([serde_json::Value::from(ids).to_string()], |row| row.get(0))
 }
 
 impl Turn<'_> {

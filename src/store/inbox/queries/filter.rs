@@ -1,6 +1,7 @@
 //! The message filter for listings and actions. Most searches use an index and take milliseconds among millions of messages.
 //! Others, such as by kind among SENT messages, return partial pages.
 
+use std::ops::Deref;
 use std::time::Duration;
 
 use rusqlite::functions::FunctionFlags;
@@ -49,6 +50,28 @@ pub struct Filter {
     /// Only ERROR, HELD and PARKED messages. If `states` is empty, also those reported as undelivered in the last week.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub trouble: bool,
+}
+
+/// A [`Filter`] with the conditions that were added after its fields became part of the public API.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Selection {
+    pub(crate) filter: Filter,
+    /// Only messages that were meant to go before this time, UTC milliseconds.
+    pub(crate) meant_before_ms: Option<i64>,
+}
+
+impl From<Filter> for Selection {
+    fn from(filter: Filter) -> Self {
+        Self { filter, meant_before_ms: None }
+    }
+}
+
+impl Deref for Selection {
+    type Target = Filter;
+    fn deref(&self) -> &Filter {
+        &self.filter
+    }
 }
 
 /// One page of matches.
@@ -107,13 +130,20 @@ impl Filter {
         self.to.as_ref().map(|to| RecipientSearch::new(to, region))
     }
 
-    /// Defines the SQL function that [`Filter::conditions`] uses for the recipient.
+    /// Defines the SQL function that [`Selection::conditions`] uses for the recipient.
     pub(crate) fn prepare(&self, connection: &Connection, region: Region) -> rusqlite::Result<()> {
         let Some(search) = self.recipient(region) else { return Ok(()) };
         connection.create_scalar_function("is_wanted_recipient", 2, FunctionFlags::SQLITE_UTF8, move |call| {
             let text = |index| String::from_utf8_lossy(call.get_raw(index).as_bytes().unwrap_or_default());
             Ok(search.matches(&text(0), &text(1)))
         })
+    }
+}
+
+impl Selection {
+    /// The same selection with another filter.
+    pub(crate) fn with(&self, filter: Filter) -> Self {
+        Self { filter, meant_before_ms: self.meant_before_ms }
     }
 
     /// SQL conditions, each beginning with AND, on columns that `inbox` and `outbox` share. Appends their parameters to `values`.
@@ -141,6 +171,9 @@ impl Filter {
                     and(&format!("{column} GLOB ?"), pattern.replace('[', "[[]").replace('?', "[?]"));
                 }
             }
+        }
+        if let Some(before_ms) = self.meant_before_ms {
+            sql.push_str(&format!(" AND max(created_at_ms, ifnull(not_before_ms, 0)) < {before_ms}"));
         }
         if self.to.is_some() {
             sql.push_str(" AND is_wanted_recipient(recipient, payload)");

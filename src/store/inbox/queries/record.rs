@@ -10,6 +10,7 @@ use crate::model::reason::{self, Reason, ReasonCode};
 use crate::store::db::{Lossy, NamedRow, from_row};
 use crate::store::inbox::doubt::{self, Cause};
 use crate::store::inbox::queue::behind::Behind::EarlierMessage;
+use crate::store::inbox::queue::due::CLOSE_DEADLINE_MS;
 use crate::store::inbox::queue::rendered;
 use crate::store::inbox::{MESSAGE, message};
 
@@ -219,11 +220,13 @@ pub fn first_in_line(inbox: &Connection, record: &Record) -> rusqlite::Result<Op
 
 /// How many due messages precede this one at its destination.
 pub fn ahead(inbox: &Connection, record: &Record, now_ms: i64) -> rusqlite::Result<u32> {
+    let deadline_ms = now_ms + CLOSE_DEADLINE_MS;
     inbox
         .prepare_cached(
             "SELECT count(*) FROM inbox
               WHERE status = 'PENDING' AND behind = 0 AND destination = ?1 AND due_ms <= ?3
-                AND (urgency, due_ms) < (SELECT urgency, due_ms FROM inbox WHERE id = ?2)",
+                AND (urgency, min(ifnull(expires_at_ms, ?4), ?4), due_ms)
+                  < (SELECT urgency, min(ifnull(expires_at_ms, ?4), ?4), due_ms FROM inbox WHERE id = ?2)",
         )?
-        .query_row((&record.message.destination, record.id, now_ms), |row| row.lossy(0))
+        .query_row((&record.message.destination, record.id, now_ms, deadline_ms), |row| row.lossy(0))
 }

@@ -1,7 +1,9 @@
-//! Finds due messages, ordered by *urgency* (derived from priority and class, lowest first) and then by time. These queries run in every
-//! turn, so they seek from one urgency to the next: a list of all urgencies would make SQLite build a temporary table.
+//! Finds due messages, ordered by *urgency* (derived from priority and class, lowest first) and then by time. Within an urgency, close
+//! deadlines go first. These queries run in every turn, so they seek from one urgency to the next: a list of all urgencies would make SQLite
+//! build a temporary table.
 
 use std::ops::RangeInclusive;
+use std::sync::LazyLock;
 
 use rusqlite::{Connection, OptionalExtension, Row, ToSql, params, params_from_iter};
 
@@ -13,6 +15,12 @@ use crate::store::db::{Lossy, NamedRow};
 use crate::store::inbox::{MESSAGE, Turn, message};
 
 pub(in crate::store::inbox) const VALID_URGENCIES: RangeInclusive<i64> = 0..=19;
+/// Priority 0 has the urgencies 0 and 1.
+const PRIORITY_0: RangeInclusive<i64> = 0..=1;
+/// A message goes ahead of its equals if its deadline is at most this far away.
+pub(crate) const CLOSE_DEADLINE_MS: i64 = 300_000;
+/// Bounds the index entries that a search for close deadlines passes over because their messages are not due.
+pub(crate) const DEADLINES_EXAMINED_MAX: i64 = 1_000;
 
 /// A message that is due.
 #[derive(Clone, Debug)]
@@ -28,6 +36,20 @@ pub struct Waiting {
     /// The source's name.
     pub source: String,
 }
+
+/// A message, and the name of a damaged column if it has one.
+type DueRow = (Waiting, Option<String>);
+
+static BY_DEADLINE: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT {} FROM (SELECT id AS close_id, due_ms AS close_due_ms FROM inbox INDEXED BY inbox_close_deadline
+                          WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency = ?2
+                            AND expires_at_ms > ?3 AND expires_at_ms <= ?3 + {CLOSE_DEADLINE_MS}
+                          ORDER BY expires_at_ms LIMIT {DEADLINES_EXAMINED_MAX})
+          CROSS JOIN inbox ON id = close_id WHERE close_due_ms <= ?3",
+        waiting_columns()
+    )
+});
 
 pub(crate) struct QueueHead {
     pub(crate) urgency: i64,
@@ -62,7 +84,29 @@ pub fn next_due_ms(inbox: &Connection, destination: &DestinationName) -> rusqlit
 impl Turn<'_> {
     /// A destination's due messages, in sending order. Parks damaged rows.
     pub fn due(&self, destination: &DestinationName, limit: u32) -> rusqlite::Result<Vec<Waiting>> {
-        self.due_where(destination, limit, "", &[])
+        self.due_where(destination, limit, i64::MIN, "", &[])
+    }
+
+    /// Like [`Turn::due`], but passes over the messages that were due before `since_ms`, unless they have priority 0 or a close deadline.
+    pub(crate) fn due_since(
+        &self,
+        destination: &DestinationName,
+        since_ms: i64,
+        limit: u32,
+    ) -> rusqlite::Result<Vec<Waiting>> {
+        self.due_where(destination, limit, since_ms, "", &[])
+    }
+
+    /// The due messages of one urgency that have a close deadline, earliest first.
+    pub(crate) fn due_by_deadline(
+        &self,
+        destination: &DestinationName,
+        urgency: i64,
+        limit: u32,
+    ) -> rusqlite::Result<Vec<Waiting>> {
+        let mut rows = Vec::new();
+        self.read_due(&BY_DEADLINE, params![destination, urgency, self.now_ms], limit, &mut rows)?;
+        self.without_damaged(rows)
     }
 
     /// The next due message whose kind is not in `kinds`. If there is none, tries each of `kinds` in order until one has a due message.
@@ -72,11 +116,16 @@ impl Turn<'_> {
         kinds: &[String],
     ) -> rusqlite::Result<Vec<Waiting>> {
         let list = serde_json::to_string(kinds).unwrap_or_default();
-        let mut found =
-            self.due_where(destination, 1, "AND kind NOT IN (SELECT value FROM json_each(?5))", &[&list])?;
+        let mut found = self.due_where(
+            destination,
+            1,
+            i64::MIN,
+            "AND kind NOT IN (SELECT value FROM json_each(?5))",
+            &[&list],
+        )?;
         for kind in kinds {
             if found.is_empty() {
-                found = self.due_where(destination, 1, "AND kind = ?5", &[kind])?;
+                found = self.due_where(destination, 1, i64::MIN, "AND kind = ?5", &[kind])?;
             }
         }
         Ok(found)
@@ -86,24 +135,55 @@ impl Turn<'_> {
         &self,
         destination: &DestinationName,
         limit: u32,
+        since_ms: i64,
         condition: &str,
         values: &[&dyn ToSql],
     ) -> rusqlite::Result<Vec<Waiting>> {
         let mut rows = Vec::new();
         for head in queue_heads(self, destination)?.iter().filter(|head| head.due_ms <= self.now_ms) {
-            let mut select = self.prepare_cached(&format!(
-                "SELECT {} FROM inbox
-                  WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency = ?2 AND due_ms <= ?3 {condition}
-                  ORDER BY due_ms LIMIT ?4",
+            let since_ms = if PRIORITY_0.contains(&head.urgency) { i64::MIN } else { since_ms };
+            let values = [params![destination, head.urgency, self.now_ms, since_ms], values].concat();
+            if condition.is_empty() {
+                self.read_due(&BY_DEADLINE, &values, limit, &mut rows)?;
+            }
+            let by_time = format!(
+                "SELECT {} FROM inbox INDEXED BY inbox_due
+                  WHERE status = 'PENDING' AND destination = ?1 AND behind = 0 AND urgency = ?2 AND due_ms BETWEEN ?4 AND ?3 {condition}
+                  ORDER BY due_ms",
                 waiting_columns()
-            ))?;
-            let common = params![destination, head.urgency, self.now_ms, limit - rows.len() as u32];
-            let mut found = select.query(params_from_iter(common.iter().chain(values)))?;
-            while let Some(row) = found.next()? {
-                let row = NamedRow::new(row)?;
-                rows.push((read_waiting(&row)?, damaged_column(&row)?));
+            );
+            self.read_due(&by_time, &values, limit, &mut rows)?;
+        }
+        self.without_damaged(rows)
+    }
+
+    /// Appends the query's messages that are not in `rows` yet, until there are `limit`.
+    fn read_due(
+        &self,
+        sql: &str,
+        values: &[&dyn ToSql],
+        limit: u32,
+        rows: &mut Vec<DueRow>,
+    ) -> rusqlite::Result<()> {
+        if rows.len() >= limit as usize {
+            return Ok(());
+        }
+        let mut select = self.prepare_cached(sql)?;
+        let values = &values[..select.parameter_count()];
+        let mut found = select.query(params_from_iter(values))?;
+        while rows.len() < limit as usize
+            && let Some(row) = found.next()?
+        {
+            let row = NamedRow::new(row)?;
+            let waiting = read_waiting(&row)?;
+            if rows.iter().all(|(known, _)| known.id != waiting.id) {
+                rows.push((waiting, damaged_column(&row)?));
             }
         }
+        Ok(())
+    }
+
+    fn without_damaged(&self, rows: Vec<DueRow>) -> rusqlite::Result<Vec<Waiting>> {
         let mut intact = Vec::with_capacity(rows.len());
         for (waiting, damage) in rows {
             match damage {

@@ -11,9 +11,9 @@ use crate::store::inbox::{By, Move, Turn};
 /// SQL: whether a message is scheduled. Otherwise `not_before_ms` only reflects the application's clock, and means "at once".
 const IS_SCHEDULED: &str = "not_before_ms > created_at_ms";
 
-/// SQL that clears the agent's delays. `unscheduled` is the SQL for an unscheduled message's due time.
-fn reset_due(unscheduled: &str) -> String {
-    format!("due_ms = iif({IS_SCHEDULED}, not_before_ms, {unscheduled})")
+/// SQL that clears the agent's delays, which gives a message its place in the queue back. `now` is the parameter with the current time.
+fn reset_due(now: &str) -> String {
+    format!("due_ms = iif({IS_SCHEDULED}, not_before_ms, min(created_at_ms, {now}))")
 }
 
 impl Turn<'_> {
@@ -26,6 +26,16 @@ impl Turn<'_> {
             ),
             [self.now_ms],
         )
+    }
+
+    /// Clears the delays that the sending hours have caused, after those have changed.
+    pub(crate) fn forget_waits_for_hours(&self) -> Result<()> {
+        let sql = format!(
+            "UPDATE inbox SET {}, reason = NULL WHERE status = 'PENDING' AND (reason GLOB ?2 || ':*' OR reason GLOB ?3 || ':*')",
+            reset_due("?1")
+        );
+        self.execute(&sql, params![self.now_ms, ReasonCode::Window.as_str(), ReasonCode::QuietHours.as_str()])
+            .map(drop)
     }
 
     /// Clears the delays with this reason code in one source.
@@ -41,19 +51,28 @@ impl Turn<'_> {
     pub(in crate::store::inbox) fn schedule_release(&self, release: &Move, by: &By) -> Result<()> {
         let is_early = format!("SELECT 1 FROM inbox WHERE id = ?1 AND {IS_SCHEDULED} AND not_before_ms > ?2");
         if release.at_once && self.prepare_cached(&is_early)?.exists([release.id, self.now_ms])? {
-            self.set_send_time(release.id, self.now_ms)?;
-            // The change number and audit entry make the relay write the new time back.
-            self.prepare_cached("UPDATE inbox SET change = ?2, updated_at_ms = ?3 WHERE id = ?1")?
-                .execute([release.id, self.next_change(), self.now_ms])?;
-            let by = By { who: by.who.clone(), did: RESCHEDULE, note: None };
-            self.audit(&by, release.message_id.as_str(), None, None)?;
+            self.reschedule_to_now(release, by)?;
         }
-        self.prepare_cached(&format!(
-            "UPDATE inbox SET {} WHERE id = ?1",
-            reset_due("min(created_at_ms, ?2)")
-        ))?
-        .execute([release.id, self.now_ms])
-        .map(drop)
+        self.prepare_cached(&format!("UPDATE inbox SET {} WHERE id = ?1", reset_due("?2")))?
+            .execute([release.id, self.now_ms])
+            .map(drop)
+    }
+
+    /// Makes now the send time, from which the message's age counts.
+    pub(crate) fn reschedule_to_now(&self, release: &Move, by: &By) -> Result<()> {
+        self.set_send_time(release.id, self.now_ms)?;
+        // The change number and audit entry make the relay write the new time back.
+        self.prepare_cached("UPDATE inbox SET change = ?2, updated_at_ms = ?3 WHERE id = ?1")?.execute([
+            release.id,
+            self.next_change(),
+            self.now_ms,
+        ])?;
+        self.audit(
+            &By { who: by.who.clone(), did: RESCHEDULE, note: None },
+            release.message_id.as_str(),
+            None,
+            None,
+        )
     }
 
     /// Sets the send time that a reschedule requests. A past time means "send at once", but advertising expires on the day after its send

@@ -1,6 +1,7 @@
 //! What vendors say after a request: delivery reports, lookups and the state of the account.
 
 pub(super) mod account;
+pub(crate) mod html;
 pub(super) mod lookups;
 pub(super) mod reports;
 pub(crate) mod vendor_list;

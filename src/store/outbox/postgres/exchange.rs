@@ -6,6 +6,7 @@ use super::{BEGIN, IS_KNOWN, MESSAGE, PostgresOutbox, patterns, read};
 use crate::model::message::MessageId;
 use crate::store::db::DbError;
 use crate::store::inbox::StatusChange;
+use crate::store::inbox::queue::due::{CLOSE_DEADLINE_MS, DEADLINES_EXAMINED_MAX};
 use crate::store::outbox::{Row, Taken, Wanted};
 
 impl PostgresOutbox {
@@ -165,6 +166,55 @@ async fn claim(
                 (&kinds, Type::TEXT_ARRAY),
                 (&destinations, Type::TEXT_ARRAY),
                 (&wanted.busy, Type::TEXT_ARRAY),
+            ],
+        )
+        .await?;
+    let mut rows: Vec<Row> = rows.iter().map(read).collect::<Result<_, _>>()?;
+    // Only a full claim leaves a backlog behind. A larger one repeats claims that are not ingested yet, and must not grow.
+    if rows.len() == wanted.most as usize {
+        let priority = rows.iter().map(|row| i64::from(row.message.priority)).max();
+        rows.extend(claim_close_deadlines(client, agent, wanted, priority).await?);
+    }
+    Ok(rows)
+}
+
+/// Also claims the rows of at least this priority that could expire behind the backlog, so that the inbox can send them first. Call it
+/// after `onceward.claim`, whose lock serializes claims.
+async fn claim_close_deadlines(
+    client: &tokio_postgres::Client,
+    agent: &String,
+    wanted: &Wanted<'_>,
+    priority: Option<i64>,
+) -> Result<Vec<Row>, tokio_postgres::Error> {
+    let (kinds, destinations) = patterns(wanted.routes);
+    let sql = format!(
+        "WITH now AS MATERIALIZED (SELECT onceward.now_ms() AS ms WHERE onceward.all_known()),
+         close AS MATERIALIZED (
+           SELECT id FROM onceward.outbox
+            WHERE status = 'PENDING' AND expires_at_ms > (TABLE now) AND expires_at_ms <= (TABLE now) + {CLOSE_DEADLINE_MS}
+            ORDER BY expires_at_ms LIMIT {DEADLINES_EXAMINED_MAX}),
+         chosen AS MATERIALIZED (
+           SELECT id FROM onceward.outbox
+            WHERE id = ANY (ARRAY(TABLE close)) AND status = 'PENDING' AND priority <= $7 AND coalesce(not_before_ms, 0) <= (TABLE now)
+              AND ($3 OR class <> 'ADVERTISING') AND onceward.goes_to(destination, kind, $4, $5) <> ALL ($6)
+              AND (ordering_key IS NULL OR id = onceward.first_of(ordering_key))
+            ORDER BY priority, expires_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED),
+         claimed AS (
+           UPDATE onceward.outbox SET status = 'PUBLISHING', claimed_by = $1, claimed_at_ms = (TABLE now), is_aside = false
+            WHERE id = ANY (ARRAY(TABLE chosen)) RETURNING *)
+         SELECT {MESSAGE} FROM claimed ORDER BY id"
+    );
+    let rows = client
+        .query_typed(
+            &sql,
+            &[
+                (agent, Type::TEXT),
+                (&i64::from(wanted.most), Type::INT8),
+                (&wanted.advertising, Type::BOOL),
+                (&kinds, Type::TEXT_ARRAY),
+                (&destinations, Type::TEXT_ARRAY),
+                (&wanted.busy, Type::TEXT_ARRAY),
+                (&priority, Type::INT8),
             ],
         )
         .await?;

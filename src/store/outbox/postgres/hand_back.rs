@@ -7,6 +7,7 @@ use tokio_postgres::{Client, Error};
 
 use super::compare::{Comparing, Found};
 use super::{BEGIN, IS_KNOWN, PostgresOutbox};
+use crate::config::Settings;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::store::db::DbError;
@@ -31,6 +32,14 @@ const PASS_ON: [&str; 2] = [
 ];
 
 impl SharedOutbox for PostgresOutbox {
+    fn reconfigure(&mut self, settings: &Settings) {
+        self.key_retention = settings.retention.keys;
+        if let Some(source) = settings.sources.iter().find(|source| source.name == self.server.settings.name)
+        {
+            self.server.settings.password.clone_from(&source.password);
+        }
+    }
+
     fn session(&mut self) -> Session<'_> {
         Session { store: &mut self.server, this: &self.agent, opt_outs: &mut self.opt_outs }
     }

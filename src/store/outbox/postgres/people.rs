@@ -8,9 +8,11 @@ use crate::config::Route;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{self, ReasonCode};
 use crate::store::db::DbError;
+use crate::store::inbox::Selection;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{Filter, Load, Record};
 use crate::store::outbox::shared::SearchPage;
+use crate::store::outbox::shared::SharedStore;
 pub use crate::store::outbox::shared::{Among, Reassigned, SharedRow, SharingAgent};
 use crate::store::outbox::sqlite::waiting::OutboxPage;
 
@@ -91,13 +93,12 @@ impl Server {
         limit: u32,
         among: Among,
     ) -> Result<Vec<SharedRow>, DbError> {
-        let rows = self.search_page(filter, routes, this, SearchPage { among, before: i64::MAX, limit })?;
-        Ok(rows.into_iter().map(|(_, row)| row).collect())
+        SharedStore::search(self, &filter.clone().into(), routes, this, limit, among)
     }
 
     pub(crate) fn search_page(
         &mut self,
-        filter: &Filter,
+        filter: &Selection,
         routes: &[Route],
         this: &str,
         page: SearchPage,
@@ -125,7 +126,8 @@ impl Server {
              AND (dedup_key LIKE $4 OR dedup_key LIKE $5) AND kind LIKE $6 AND (created_at_ms < $7) IS NOT TRUE
              AND {STATUS} = ANY ($8) AND (NOT $10 OR reason LIKE 'UNDELIVERED:%')
              AND ($11 = '' OR onceward.goes_to(destination, kind, $12, $13) = $11)
-             AND (claimed_by IS DISTINCT FROM $1 OR status = 'PUBLISHING') AND id < $14 ORDER BY {order} LIMIT $9"),
+             AND (claimed_by IS DISTINCT FROM $1 OR status = 'PUBLISHING') AND id < $14
+             AND ($15 IS NULL OR greatest(created_at_ms, not_before_ms) < $15) ORDER BY {order} LIMIT $9"),
             &[
                 (&this, Type::TEXT),
                 (&tail, Type::TEXT),
@@ -141,6 +143,7 @@ impl Server {
                 (&kinds, Type::TEXT_ARRAY),
                 (&destinations, Type::TEXT_ARRAY),
                 (&before, Type::INT8),
+                (&filter.meant_before_ms, Type::INT8),
             ],
             this,
         )?;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::{OptOutReplica, SharedStore};
+use crate::config::Settings;
 use crate::store::db::DbError;
 
 /// A relay's connection, the name of its agent in the outbox, and its copy of the shared opt-outs.
@@ -20,4 +21,6 @@ pub trait SharedOutbox {
     fn prepare_to_stop(&mut self, timeout: Duration);
     /// Passes on the rows that this agent has claimed but not ingested, and ends its lease. Call it after the last reconciliation.
     fn leave(&mut self) -> Result<(), DbError>;
+    /// Applies reloaded settings, such as a new password for the next connection.
+    fn reconfigure(&mut self, _settings: &Settings) {}
 }

@@ -18,7 +18,7 @@ use crate::store::inbox::admin::batches::{Member, MemberQuery};
 use crate::store::inbox::opt_outs::OptOutRow;
 use crate::store::inbox::shared::pauses::PauseOrder;
 use crate::store::inbox::shared::report_exchange::{ReportPage, SharedReport};
-use crate::store::inbox::{Filter, Load, Record};
+use crate::store::inbox::{Load, Record, Selection};
 use crate::store::outbox::Outbox;
 use crate::store::outbox::drift::Drift;
 use crate::store::outbox::sqlite::waiting::OutboxPage;
@@ -67,16 +67,19 @@ pub(crate) trait SharedStore: Send {
     /// Up to `limit` matching messages that `this` agent does not own, or is still ingesting.
     fn search(
         &mut self,
-        filter: &Filter,
+        filter: &Selection,
         routes: &[Route],
         this: &str,
         limit: u32,
         among: Among,
-    ) -> Result<Vec<SharedRow>, DbError>;
+    ) -> Result<Vec<SharedRow>, DbError> {
+        let rows = self.search_page(filter, routes, this, SearchPage { among, before: i64::MAX, limit })?;
+        Ok(rows.into_iter().map(|(_, row)| row).collect())
+    }
     /// One page of [`Self::search`], with the id of each row.
     fn search_page(
         &mut self,
-        filter: &Filter,
+        filter: &Selection,
         routes: &[Route],
         this: &str,
         page: SearchPage,

@@ -7,7 +7,7 @@ use super::{MESSAGE, read};
 use crate::model::message::Message;
 use crate::model::recipient::Region;
 use crate::store::db::Lossy;
-use crate::store::inbox::Filter;
+use crate::store::inbox::Selection;
 use crate::store::inbox::admin::batches::{Member, MemberQuery};
 use crate::store::outbox::batches::Definition;
 use crate::store::outbox::{Place, Row};
@@ -77,7 +77,7 @@ pub(crate) fn insert(outbox: &mut Connection, messages: &[Message]) -> rusqlite:
 /// The ids of the matching rows that the agent may not have ingested yet.
 pub(crate) fn waiting_ids(
     outbox: &Connection,
-    filter: &Filter,
+    filter: &Selection,
     region: Region,
 ) -> rusqlite::Result<Vec<i64>> {
     filter.prepare(outbox, region)?;

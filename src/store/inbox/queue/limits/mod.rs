@@ -1,7 +1,8 @@
 //! `[limits]`: counts each message once, in the turn that first claims it, and holds those that exceed a limit.
 //!
-//! A counted message is an *admission*. Admissions are numbered, overall and per recipient. A quota of N is used up if the Nth latest
-//! admission is within the quota's window, so each limit costs one index lookup.
+//! A counted message is an *admission*. `total` counts them by the time of the claim: they are numbered, and a quota of N is used up if
+//! the Nth latest is within its window. `same_text` and `per_recipient` count them by when they were meant to go, so that a backlog is not
+//! taken for a runaway job.
 
 mod recent;
 mod repeats;
@@ -22,8 +23,10 @@ use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::{Region, without_origin};
-use crate::policy::consent;
+use crate::policy::{consent, lateness};
+use crate::settings::limits::Quota;
 use crate::store::db::Lossy;
+use crate::store::inbox::admin::outages;
 use crate::store::inbox::{Turn, Waiting, meta, set_meta};
 
 const CLOCK_KEY: &str = "limits clock";
@@ -42,15 +45,10 @@ const EXPIRY_BATCH: u32 = 1_000;
 struct Admission {
     at_ms: i64,
     recipient: i64,
-    recipient_seq: i64,
     content: i64,
-    scheduled_ms: Option<i64>,
-}
-
-impl Admission {
-    fn due_ms(&self) -> i64 {
-        self.scheduled_ms.unwrap_or(self.at_ms)
-    }
+    /// When the message was meant to go.
+    due_ms: i64,
+    is_scheduled: bool,
 }
 
 struct Hashes {
@@ -116,7 +114,11 @@ impl<'a> Limiter<'a> {
         Ok(exceeded.is_none())
     }
 
+    /// Deletes old admissions, except while the backlog of an outage may still have to be compared with them.
     pub(crate) fn expire(&self) -> rusqlite::Result<()> {
+        if outages::has_backlog(self.turn)? {
+            return Ok(());
+        }
         let before_ms = self.steady_ms()? / EXPIRY_STEP_MS * EXPIRY_STEP_MS - ms(self.longest_window);
         self.turn
             .prepare_cached(
@@ -140,14 +142,8 @@ impl<'a> Limiter<'a> {
     }
 
     fn exceeded_quota(&self, admission: &Admission) -> rusqlite::Result<Option<String>> {
-        let Admission { at_ms, recipient, recipient_seq, .. } = *admission;
         if let Some(quota) = self.limits.per_recipient
-            && self
-                .turn
-                .prepare_cached(
-                    "SELECT 1 FROM admission WHERE recipient = ?1 AND recipient_seq = ?2 - ?3 AND at_ms > ?4",
-                )?
-                .exists(params![recipient, recipient_seq, quota.messages, at_ms - ms(quota.window)])?
+            && self.fills(admission, quota)?
         {
             return Ok(Some(
                 ReasonCode::LimitPerRecipient
@@ -158,18 +154,34 @@ impl<'a> Limiter<'a> {
             && self
                 .turn
                 .prepare_cached("SELECT 1 FROM admission WHERE seq = (SELECT max(seq) FROM admission) + 1 - ?1 AND at_ms > ?2")?
-                .exists(params![quota.messages, at_ms - ms(quota.window)])?
+                .exists(params![quota.messages, admission.at_ms - ms(quota.window)])?
         {
             return Ok(Some(ReasonCode::LimitTotal.with(format_args!("it exceeds [limits] total = {quota}"))));
         }
         Ok(None)
     }
 
-    /// Whether `same_text` is violated. Compares scheduled times, so that reminders for different days are not repeats when an outage makes
-    /// them due together.
+    /// Whether some window around the message already has the recipient's whole quota. That can be a later window, because a fresh message
+    /// may overtake late ones. Reads at most twice the quota.
+    fn fills(&self, admission: &Admission, quota: Quota) -> rusqlite::Result<bool> {
+        let (due_ms, window_ms) = (admission.due_ms, ms(quota.window));
+        let nearest: Vec<i64> = self
+            .turn
+            .prepare_cached(
+                "SELECT * FROM (SELECT due_ms FROM admission WHERE recipient = ?1 AND due_ms > ?2 - ?3 AND due_ms <= ?2 ORDER BY due_ms DESC LIMIT ?4)
+                  UNION ALL
+                 SELECT * FROM (SELECT due_ms FROM admission WHERE recipient = ?1 AND due_ms > ?2 AND due_ms < ?2 + ?3 ORDER BY due_ms LIMIT ?4)",
+            )?
+            .query_map(params![admission.recipient, due_ms, window_ms, quota.messages], |row| row.get(0))?
+            .collect::<rusqlite::Result<_>>()?;
+        let mut times = [nearest, vec![due_ms]].concat();
+        times.sort_unstable();
+        Ok(times.windows(quota.messages as usize + 1).any(|run| run[run.len() - 1] - run[0] < window_ms))
+    }
+
     fn is_repeat(&self, admission: &Admission, window: Duration) -> rusqlite::Result<bool> {
-        let window = if admission.scheduled_ms.is_some() { window.min(SCHEDULED_WINDOW_MAX) } else { window };
-        let found = repeats::find(self.turn, admission.content, admission.due_ms(), window)?;
+        let window = if admission.is_scheduled { window.min(SCHEDULED_WINDOW_MAX) } else { window };
+        let found = repeats::find(self.turn, admission.content, admission.due_ms, window)?;
         repeats::forget(self.turn, &found.unsent)?;
         Ok(found.is_repeat)
     }
@@ -177,20 +189,21 @@ impl<'a> Limiter<'a> {
     fn admission(&self, message: &Message, region: Region) -> rusqlite::Result<Admission> {
         let (key, at_ms) = (self.turn.hash_key(HASH_KEY)?, self.steady_ms()?);
         let Hashes { recipient, content } = Hashes::of(&key, message, region);
-        let recipient_seq = self
-            .turn
-            .prepare_cached("SELECT ifnull(max(recipient_seq), 0) + 1 FROM admission WHERE recipient = ?1")?
-            .query_row([recipient], |row| row.get(0))?;
-        let overdue_ms = self.reading.wall.ms.saturating_sub(message.not_before_ms);
-        let scheduled_ms = (message.not_before_ms > message.created_at_ms).then(|| at_ms - overdue_ms.max(0));
-        Ok(Admission { at_ms, recipient, recipient_seq, content, scheduled_ms })
+        let due_ms = at_ms - lateness::age_ms(message.meant_ms(), self.reading.wall.ms);
+        Ok(Admission {
+            at_ms,
+            recipient,
+            content,
+            due_ms,
+            is_scheduled: message.not_before_ms > message.created_at_ms,
+        })
     }
 
     fn insert(&self, admission: &Admission, message: &Message) -> rusqlite::Result<()> {
-        let Admission { at_ms, recipient, recipient_seq, content, .. } = *admission;
+        let Admission { at_ms, recipient, content, .. } = *admission;
         self.turn
-            .prepare_cached("INSERT INTO admission (at_ms, recipient, recipient_seq, content, due_ms, message_id) VALUES (?1, ?2, ?3, ?4, ?5, ?6)")?
-            .execute(params![at_ms, recipient, recipient_seq, content, admission.due_ms(), message.message_id])
+            .prepare_cached("INSERT INTO admission (at_ms, recipient, content, due_ms, message_id) VALUES (?1, ?2, ?3, ?4, ?5)")?
+            .execute(params![at_ms, recipient, content, admission.due_ms, message.message_id])
             .map(drop)
     }
 

@@ -1,0 +1,154 @@
+//! Switches the dispatcher to new settings.
+//!
+//! While a reload is pending, no job starts. Once all workers are idle and their outcomes are committed, the dispatcher replaces its
+//! settings in memory. The next turn that commits brings `inbox.db` into line before it does anything else, so a reload cannot half fail.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use crossbeam_channel::{Sender, bounded};
+
+use super::{Dispatcher, Suspension, ToDispatcher, Workers, WriteError};
+use crate::base::clock;
+use crate::config::Settings;
+use crate::engine::destination::Destination;
+use crate::policy::Policy;
+use crate::store::inbox::{DestinationState, Turn};
+
+const RECHECK_EVERY: Duration = Duration::from_millis(200);
+
+/// New settings, with everything that could fail already built.
+pub(crate) struct Reload {
+    pub(crate) settings: Arc<Settings>,
+    pub(crate) policy: Arc<Policy>,
+    pub(crate) workers: Vec<Workers>,
+    /// Runs between two turns, at the moment of the switch.
+    pub(crate) on_switch: Box<dyn FnOnce() + Send>,
+}
+
+/// The work that the first turn after a reload has to do.
+#[derive(Clone, Copy)]
+pub(super) struct Reloaded {
+    pub(super) have_hours_changed: bool,
+}
+
+/// What other threads need to know about reloads.
+#[derive(Clone, Default)]
+pub(crate) struct Reloads(Arc<Mutex<State>>);
+
+#[derive(Default)]
+struct State {
+    pending: Option<(Reload, Sender<()>)>,
+    settings: Option<Arc<Settings>>,
+    names_version: NamesVersion,
+    settings_error: Option<String>,
+}
+
+/// Changes when a reload adds, removes or renames a destination, or gives one another account.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct NamesVersion(u64);
+
+impl Reloads {
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn is_pending(&self) -> bool {
+        self.lock().pending.is_some()
+    }
+
+    /// The settings of the last reload, or `None` before the first.
+    pub(crate) fn settings(&self) -> Option<Arc<Settings>> {
+        self.lock().settings.clone()
+    }
+
+    /// Read this before the settings that it is meant to describe.
+    pub(crate) fn names_version(&self) -> NamesVersion {
+        self.lock().names_version
+    }
+
+    /// Why the last reload found the settings invalid.
+    pub(crate) fn settings_error(&self) -> Option<String> {
+        self.lock().settings_error.clone()
+    }
+
+    pub(crate) fn set_settings_error(&self, why: Option<String>) {
+        self.lock().settings_error = why;
+    }
+}
+
+impl ToDispatcher {
+    /// Waits for the requests in flight, and switches to the new settings. After an error, the old ones stay in force.
+    pub(crate) fn reload(&self, reload: Reload) -> Result<(), String> {
+        let (switch, switched) = bounded(1);
+        self.reloads.lock().pending = Some((reload, switch));
+        loop {
+            let obstacle = match self.write(|_| Ok(())) {
+                Err(error) => {
+                    Some(format!("inbox.db cannot be written, so outcomes may be unrecorded: {error}"))
+                }
+                Ok(()) => {
+                    (self.suspension() == Some(Suspension::Stopping)).then(|| "the agent is stopping".into())
+                }
+            };
+            if let Some(why) = obstacle
+                && self.reloads.lock().pending.take().is_some()
+            {
+                return Err(why);
+            }
+            if !switched.recv_timeout(RECHECK_EVERY).is_err_and(|error| error.is_timeout()) {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Like [`ToDispatcher::write`], for work that has chosen destinations by the settings. Fails if a reload has changed the destinations
+    /// since `version`, because a message for a name that is gone would wait forever.
+    pub(crate) fn write_for<T: Send + 'static>(
+        &self,
+        version: NamesVersion,
+        mut work: impl FnMut(&Turn<'_>) -> rusqlite::Result<T> + Send + 'static,
+    ) -> Result<T, WriteError> {
+        let reloads = self.reloads.clone();
+        self.write(move |turn| (reloads.names_version() == version).then(|| work(turn)).transpose())?
+            .ok_or_else(|| WriteError::NotNow("a reload has just changed the destinations".into()))
+    }
+}
+
+impl Dispatcher {
+    /// Call this after a commit. Returns whether the settings were replaced.
+    pub(super) fn switch_if_idle(&mut self) -> bool {
+        if self.stopping || !self.destinations.iter().all(Destination::is_idle) {
+            return false;
+        }
+        let Some((Reload { settings, policy, workers, on_switch }, switch)) =
+            self.handle.reloads.lock().pending.take()
+        else {
+            return false;
+        };
+        let old = self.rules.policy.settings();
+        let names = |settings: &Settings| {
+            Vec::from_iter(settings.destinations.iter().map(|one| (one.name.clone(), one.account())))
+        };
+        let have_names_changed = names(old) != names(&settings);
+        let hours = |settings: &Settings| {
+            (settings.agent.timezone.clone(), settings.agent.quiet_hours, settings.advertising.clone())
+        };
+        self.reloaded = Some(Reloaded { have_hours_changed: hours(old) != hours(&settings) });
+
+        self.destinations = Destination::reloaded(&self.destinations, &settings, clock::mono());
+        self.stored_states = vec![DestinationState::default(); workers.len()];
+        self.workers = workers; // the old workers exit, because their queues close
+        (self.rules.policy, self.rules.retry, self.limits) =
+            (policy, settings.retry.clone(), settings.limits);
+        self.housekeeping.reconfigure(&settings);
+        self.failover.reconfigure(&settings);
+
+        on_switch();
+        let mut shared = self.handle.reloads.lock();
+        shared.settings = Some(settings);
+        shared.names_version.0 += u64::from(have_names_changed);
+        let _ = switch.send(());
+        true
+    }
+}

@@ -1,0 +1,73 @@
+//! The alert about a start that has failed. It uses the last settings that worked, because the current ones may be the cause.
+
+use std::path::Path;
+use std::time::Duration;
+
+use crossbeam_channel::bounded;
+
+use super::POLL_EVERY;
+use super::hook::Hook;
+use super::memory::REPEAT_EVERY;
+use crate::base::{clock, systemd, user};
+use crate::config::{AlertSettings, Settings};
+use crate::service::last_start::{self, Failure};
+use crate::store::lock::{Lock, LockError};
+
+/// At boot, the network may come up after the agent.
+const RETRY_FOR: Duration = Duration::from_secs(30);
+
+/// `why` must quote no value from the settings. `is_retried` means that systemd will start the agent again within seconds.
+pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
+    let current = Settings::salvage(path);
+    let state_dir = &current.agent.state_dir;
+    // The service's user can write the copy of the settings, so root must not run its command or read its secrets.
+    if user::become_owner_of(state_dir).is_err()
+        || matches!(Lock::take(state_dir), Err(LockError::InUse { .. }))
+    {
+        return;
+    }
+    let now_ms = clock::wall_ms();
+    let is_recent = |told_ms: i64| (now_ms - told_ms).abs() < clock::ms(REPEAT_EVERY);
+    if Failure::read(state_dir).is_some_and(|known| known.why == why && known.told_ms.is_some_and(is_recent))
+    {
+        return;
+    }
+    let record = |told_ms| Failure { why: why.to_owned(), told_ms }.write(state_dir);
+    if record(None).is_err() && is_retried {
+        return; // without a record, every attempt would raise an alert
+    }
+    let text = last_start::working_settings(state_dir, &current.file);
+    let alert = AlertSettings::from_text(path, text.as_deref().unwrap_or(current.text.as_str()));
+    let line = format!("The agent cannot start, so nothing is sent: {why}. Run `onceward check`");
+    if systemd::extending_timeout("reporting a failed start", || tell(&alert, &line)) {
+        let _ = record(Some(now_ms));
+    }
+}
+
+/// Returns whether a hook has accepted the alert.
+fn tell(alert: &AlertSettings, line: &str) -> bool {
+    // A webhook with an unreadable CA file must not silence the command.
+    let mut hooks = Hook::all(alert)
+        .or_else(|_| Hook::all(&AlertSettings { webhook: None, ..alert.clone() }))
+        .unwrap_or_default();
+    hooks.retain(|hook| !matches!(hook, Hook::Log));
+    let ((_running, stop), mut is_told) = (bounded(0), false);
+    let end =
+        clock::mono() + if std::env::var_os("NOTIFY_SOCKET").is_some() { RETRY_FOR } else { Duration::ZERO };
+    loop {
+        hooks.retain(|hook| match hook.tell(&[line], &stop) {
+            Ok(()) => {
+                is_told = true;
+                false
+            }
+            Err(error) => {
+                log::warn!("[alert] {}: {}", hook.name(), error.reason);
+                !error.is_permanent
+            }
+        });
+        if hooks.is_empty() || clock::mono() >= end {
+            return is_told;
+        }
+        std::thread::sleep(POLL_EVERY);
+    }
+}

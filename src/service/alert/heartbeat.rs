@@ -1,0 +1,132 @@
+//! Calls `[alert] heartbeat` as long as the agent can send, so that a monitor elsewhere notices a dead or cut-off server.
+
+use std::sync::Arc;
+
+use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, select};
+
+use super::{POLL_EVERY, hook};
+use crate::base::clock;
+use crate::base::health::Thread;
+use crate::config::{AlertSettings, Secret, Settings};
+use crate::engine::dispatcher::ToDispatcher;
+use crate::model::condition::Scope;
+use crate::model::problem::{Problem, ProblemKind, Severity};
+use crate::model::reason;
+use crate::net::client::{Client, Exchange};
+use crate::service::problems::Survey;
+use crate::store::db::pool::Pool;
+use crate::store::inbox;
+
+/// The hook's name in `inbox.db` and in the list of problems.
+pub(super) const NAME: &str = "heartbeat";
+
+pub(super) struct Monitor {
+    client: Client,
+    url: Secret,
+}
+
+impl Monitor {
+    /// `None` without a heartbeat in the settings.
+    pub(super) fn new(alert: &AlertSettings) -> Result<Option<Self>, String> {
+        alert.heartbeat.clone().map(|url| Ok(Self { client: hook::client(alert)?, url })).transpose()
+    }
+
+    /// Makes one GET request, which is what both Healthchecks and Uptime Kuma accept. An error never quotes the URL.
+    pub(super) fn call(&self) -> Result<(), String> {
+        if self.url.reveal().is_empty() {
+            return Err("its URL is a secret that only a running agent can read. Start the agent".into());
+        }
+        let answer = match self.client.get_once(self.url.reveal(), &[]).0 {
+            Exchange::Answered(answer) => answer,
+            Exchange::NotSent { reason, .. } | Exchange::Unknown { reason, .. } => {
+                return Err(reason::detail(&reason).to_owned());
+            }
+        };
+        // Healthchecks ignores a call with status 200 and one of these bodies.
+        match (answer.status, answer.body.trim_ascii()) {
+            (200, b"OK (not found)") => Err("the monitor does not know this URL".into()),
+            (200, b"OK (rate limited)") => {
+                Err("the monitor limits the rate of calls; raise heartbeat_interval".into())
+            }
+            (200..300, _) if answer.is_html() => {
+                Err("the response is a web page; check the URL and the network".into())
+            }
+            (200..300, _) => Ok(()),
+            (status, _) => Err(format!("the monitor returned status {status}")),
+        }
+    }
+}
+
+pub(super) struct Heartbeat {
+    pub(super) monitor: Arc<Monitor>,
+    pub(super) settings: Arc<Settings>,
+    pub(super) dispatcher: ToDispatcher,
+    pub(super) inbox: Arc<Pool>,
+    pub(super) stop: Receiver<()>,
+}
+
+impl Heartbeat {
+    pub(super) fn run(self) {
+        let (interval, mut next) = (self.settings.alert.heartbeat_interval, clock::mono());
+        loop {
+            let now = clock::mono();
+            if next <= now {
+                // While the agent cannot send, look again soon, so that the monitor learns of the recovery.
+                let has_called = self.dispatcher.health.guard(Thread::Alert, || self.beat());
+                next = now + if has_called == Some(true) { interval } else { interval.min(POLL_EVERY) };
+            }
+            let wait = next.saturating_duration_since(clock::mono()).min(POLL_EVERY);
+            if self.stop.recv_timeout(wait) != Err(RecvTimeoutError::Timeout) {
+                return;
+            }
+        }
+    }
+
+    fn beat(&self) -> bool {
+        if !self.can_send() {
+            return false;
+        }
+        // The call has its own thread, so that a monitor that hangs delays neither a stop nor a reload.
+        let ((done, result), monitor) = (bounded(1), self.monitor.clone());
+        let _ = std::thread::Builder::new().name(NAME.into()).spawn(move || done.send(monitor.call()));
+        select! {
+            recv(result) -> result => self.record(result.unwrap_or_else(|_| Err("the call could not be made".into()))),
+            recv(self.stop) -> _ => {}
+        }
+        true
+    }
+
+    /// Waits for a turn, so a stuck dispatcher stops the heartbeat.
+    fn can_send(&self) -> bool {
+        let problems = || {
+            let inbox = self.inbox.get().ok()?;
+            Survey::new(&self.settings, &inbox, Some(&self.dispatcher))
+                .all(&inbox::sources(&inbox).ok()?)
+                .ok()
+        };
+        self.dispatcher.write(|_| Ok(())).is_ok()
+            && problems().is_some_and(|problems| allow_sending(&problems, &self.settings))
+    }
+
+    /// Stores a failure, or its end, for the list of problems.
+    fn record(&self, result: Result<(), String>) {
+        let history = serde_json::json!({ "failure": result.as_ref().err() }).to_string();
+        let stored = self.inbox.get().ok().and_then(|inbox| inbox::heard(&inbox, NAME).ok()).flatten();
+        if stored.as_ref() != Some(&history) && (stored.is_some() || result.is_err()) {
+            let _ = self.dispatcher.write(move |turn| turn.note_heard(NAME, &history));
+        }
+    }
+}
+
+fn allow_sending(problems: &[Problem], settings: &Settings) -> bool {
+    use ProblemKind::{FailingOver, OptOutsInvalid, Paused};
+    let has = |kind, name: &str| {
+        problems.iter().any(|one| one.kind == kind && Scope::parse(&one.subject).covers(name))
+    };
+    let stops_messages = |problem: &Problem| {
+        problem.severity == Severity::Critical
+            && problem.kind != OptOutsInvalid
+            && !problem.destination().is_some_and(|name| has(FailingOver, name) || has(Paused, name))
+    };
+    !problems.iter().any(stops_messages) && !settings.destinations.iter().all(|one| has(Paused, &one.name))
+}

@@ -1,0 +1,66 @@
+//! Two files in the state directory that describe the last start: the settings that worked, or why it failed. They are no part of a
+//! database, because a start can fail before it opens one.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use crate::config::Settings;
+
+/// A copy of the settings file, which has only references to secrets.
+const SETTINGS: &str = "last-settings.toml";
+const FAILURE: &str = "failed-start.json";
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Failure {
+    /// Quotes no value from the settings.
+    pub(crate) why: String,
+    /// When an alert about it was delivered, in UTC milliseconds.
+    pub(crate) told_ms: Option<i64>,
+}
+
+impl Failure {
+    pub(crate) fn read(state_dir: &Path) -> Option<Self> {
+        serde_json::from_slice(&fs::read(state_dir.join(FAILURE)).ok()?).ok()
+    }
+
+    pub(crate) fn write(&self, state_dir: &Path) -> io::Result<()> {
+        replace(&state_dir.join(FAILURE), &serde_json::to_string(self)?)
+    }
+}
+
+/// Records that the agent runs with these settings.
+pub(crate) fn record_success(settings: &Settings) {
+    let state_dir = &settings.agent.state_dir;
+    let _ = fs::remove_file(state_dir.join(FAILURE));
+    let text = settings.text.as_str();
+    if working_settings(state_dir, &settings.file).as_deref() != Some(text)
+        && let Err(error) = replace(&state_dir.join(SETTINGS), &(heading(&settings.file) + text))
+    {
+        log::warn!(
+            "cannot keep a copy of the settings in {}: {error}. A failed start may raise no alert",
+            state_dir.display()
+        );
+    }
+}
+
+/// The text that `file` had when the agent last started or reloaded with it.
+pub(crate) fn working_settings(state_dir: &Path, file: &Path) -> Option<String> {
+    Some(fs::read_to_string(state_dir.join(SETTINGS)).ok()?.strip_prefix(&heading(file))?.to_owned())
+}
+
+fn heading(file: &Path) -> String {
+    format!("# The last version of {file:?} that worked. Its [alert] section reports a failed start.\n")
+}
+
+fn replace(path: &Path, text: &str) -> io::Result<()> {
+    let new = path.with_extension("new");
+    let _ = fs::remove_file(&new);
+    let mut file = File::options().write(true).create_new(true).mode(0o600).open(&new)?;
+    file.write_all(text.as_bytes())?;
+    file.sync_all()?;
+    fs::rename(&new, path)
+}

@@ -1,0 +1,148 @@
+//! Follows an outage, and sums it up once its backlog has been dealt with. Alerts about the outage itself may never have got through.
+
+use std::time::{Duration, Instant};
+
+use rusqlite::Connection;
+
+use super::Survey;
+use crate::base::clock;
+use crate::base::text::format;
+use crate::config::Settings;
+use crate::engine::dispatcher::ToDispatcher;
+use crate::model::condition::{DestinationCondition, Scope};
+use crate::model::message::DestinationName;
+use crate::model::problem::{ProblemKind, Severity};
+use crate::store::inbox::admin::outages::{Counts, Outage, Summary};
+use crate::store::inbox::{self, DestinationRow};
+
+/// A link that fails again within this time has had one outage, not two. A shorter outage gets no summary.
+const SETTLED_MS: i64 = 30_000;
+/// While messages of the last outage still wait, as for the morning, its summary is updated this often.
+const RECOUNT_EVERY: Duration = Duration::from_secs(300);
+
+pub(crate) struct OutageTracker {
+    next_recount: Instant,
+}
+
+impl OutageTracker {
+    pub(crate) fn new() -> Self {
+        Self { next_recount: clock::mono() }
+    }
+
+    /// If a write fails, the next call repeats it.
+    pub(crate) fn follow(
+        &mut self,
+        settings: &Settings,
+        inbox: &Connection,
+        dispatcher: &ToDispatcher,
+    ) -> rusqlite::Result<()> {
+        let (now, rows, stored) = (clock::now(), inbox::destinations(inbox)?, Outage::current(inbox)?);
+        let mut outage = stored.clone();
+        let is_closed = |row: &&DestinationRow| {
+            row.condition() == Some(DestinationCondition::Closed) && settings.destination(&row.name).is_some()
+        };
+        let mut closed = rows.iter().filter(is_closed).peekable();
+        if let Some(outage) = outage.as_mut().filter(|_| closed.peek().is_none()) {
+            outage.ended_ms.get_or_insert(now.ms);
+        }
+        for row in closed {
+            let outage = outage
+                .get_or_insert(Outage { began_ms: row.since_ms.unwrap_or(now.ms), ..Outage::default() });
+            outage.destinations.insert(row.name.clone());
+            outage.ended_ms = None;
+        }
+        match outage {
+            _ if outage != stored => drop(dispatcher.write(move |turn| turn.store_outage(outage.as_ref()))),
+            Some(outage) if now.trusted && is_dealt_with(&outage, settings, &rows, inbox, now.ms)? => {
+                let summary = Summary { counts: outage.count(inbox)?, outage };
+                let matters = summary.counts != Counts::default()
+                    && summary.ended_ms() - summary.outage.began_ms >= SETTLED_MS;
+                self.next_recount = clock::mono() + RECOUNT_EVERY;
+                let _ = dispatcher.write(move |turn| {
+                    turn.store_outage(None)?;
+                    if matters { turn.store_outage_summary(&summary) } else { Ok(()) }
+                });
+            }
+            Some(_) => {}
+            None => self.recount(inbox, dispatcher, now.ms)?,
+        }
+        Ok(())
+    }
+
+    fn recount(
+        &mut self,
+        inbox: &Connection,
+        dispatcher: &ToDispatcher,
+        now_ms: i64,
+    ) -> rusqlite::Result<()> {
+        if self.next_recount <= clock::mono()
+            && let Some(old) = Summary::recent(inbox, now_ms)?.filter(|summary| summary.counts.waiting > 0)
+        {
+            let new = Summary { counts: old.outage.count(inbox)?, outage: old.outage.clone() };
+            // A message in flight is in none of the counts.
+            if !old.outage.has_requests_in_flight(inbox)? {
+                self.next_recount = clock::mono() + RECOUNT_EVERY;
+                if new != old {
+                    let _ = dispatcher.write(move |turn| turn.store_outage_summary(&new));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether every message from before the outage's end has been sent, has ended, or waits for something other than its turn.
+fn is_dealt_with(
+    outage: &Outage,
+    settings: &Settings,
+    rows: &[DestinationRow],
+    inbox: &Connection,
+    now_ms: i64,
+) -> rusqlite::Result<bool> {
+    let Some(ended_ms) = outage.ended_ms.filter(|ended_ms| (now_ms - ended_ms).abs() >= SETTLED_MS) else {
+        return Ok(false);
+    };
+    let is_paused = |name: &str| {
+        rows.iter().any(|row| row.paused_at_ms.is_some() && Scope::parse(&row.name).covers(name))
+    };
+    for destination in settings.destinations.iter().filter(|one| !is_paused(&one.name)) {
+        if inbox::next_due_ms(inbox, &DestinationName::new(&destination.name))?
+            .is_some_and(|due_ms| due_ms <= ended_ms.min(now_ms))
+        {
+            return Ok(false);
+        }
+    }
+    Ok(!outage.has_requests_in_flight(inbox)?)
+}
+
+impl Survey<'_> {
+    pub(super) fn last_outage(&mut self) -> rusqlite::Result<()> {
+        let Some(summary) = Summary::recent(self.inbox, self.now_ms)? else { return Ok(()) };
+        let (Outage { began_ms, destinations, was_agent_down, .. }, ended_ms) =
+            (&summary.outage, summary.ended_ms());
+        let Counts { sent_late, expired, held, unknown, waiting } = summary.counts;
+        let closed = destinations.iter().map(|name| format!("{name} was closed"));
+        let causes: Vec<String> =
+            closed.chain(was_agent_down.then(|| "the agent was not running".into())).collect();
+        let at = |ms| clock::local(ms, &self.settings.agent.timezone).strftime("%Y-%m-%d %H:%M").to_string();
+        let detail = format!(
+            "{}, between {} and {}. Messages: {sent_late} sent late, {expired} expired, {held} held, {unknown} unknown, {waiting} still waiting",
+            causes.join(" and "),
+            at(*began_ms),
+            at(ended_ms)
+        );
+        let action = match (waiting, expired + held + unknown) {
+            (1.., _) => {
+                "`onceward queue --state PENDING` says what they wait for, and `onceward cancel --all --older-than 1d` drops the oldest"
+            }
+            (0, 1..) => "See `onceward queue --state EXPIRED,HELD,ERROR`",
+            (0, 0) => "No action is needed",
+        };
+        let headline = format!("An outage of {} has ended", format::span(ended_ms - began_ms));
+        self.add(ProblemKind::OutageEnded, Severity::Notice, "", headline)
+            .because(detail)
+            .since(Some(*began_ms))
+            .advise(action);
+        Ok(())
+    }
+}

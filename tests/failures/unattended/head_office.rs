@@ -1,0 +1,69 @@
+//! The shipped settings for Prometheus, with two real ones: an agent at the branch, and a server at the head office.
+
+use std::process::Command;
+
+use super::*;
+use crate::support::{Agent, ports, programs};
+
+fn prometheus(world: &World, name: &str, address: SocketAddr, settings: &str, flags: &[&str]) -> Agent {
+    world.write(name, settings);
+    let mut command = Command::new(programs::find("prometheus"));
+    command
+        .current_dir(world.folder.path())
+        .arg(format!("--config.file={name}"))
+        .arg(format!("--web.listen-address={address}"))
+        .args(flags);
+    world.spawn(command)
+}
+
+fn has_result(server: SocketAddr, query: &str) -> bool {
+    let mut curl = Command::new(programs::find("curl"));
+    curl.args([
+        "--silent",
+        "--noproxy",
+        "*",
+        "--data-urlencode",
+        &format!("query={query}"),
+        &format!("http://{server}/api/v1/query"),
+    ]);
+    std::thread::sleep(Duration::from_millis(200));
+    String::from_utf8_lossy(&curl.output().expect("curl runs").stdout).contains(r#""value":["#)
+}
+
+#[test]
+#[ignore = "needs Prometheus and curl"]
+fn the_head_office_gets_a_branchs_metrics_and_notices_when_it_vanishes() {
+    let [listen, office_address, branch_address] = [(); 3].map(|()| ports::reserve());
+    let world = World::new();
+    edit(&world, "[listen]", &format!("[listen]\nhttp = '{listen}'\ntoken = 'file:onceward.token'"));
+    write_secret(&world, "onceward.token", "a-sufficiently-long-token");
+    write_secret(&world, "head-office.password", "secret");
+    let _agent = world.start();
+    world.ends(&world.insert("it"), "SENT", 1);
+
+    let rules = concat!(env!("CARGO_MANIFEST_DIR"), "/monitoring/alerts.yml");
+    let settings = format!("global: {{evaluation_interval: 1s}}\nrule_files: ['{rules}']");
+    let flags =
+        ["--web.enable-remote-write-receiver", "--storage.tsdb.path=office", "--query.lookback-delta=15s"];
+    let _office = prometheus(&world, "office.yml", office_address, &settings, &flags);
+    let settings = include_str!("../../../monitoring/branch-agent.yml")
+        .replace("scrape_interval: 1m", "scrape_interval: 1s")
+        .replace("/etc/prometheus/", "")
+        .replace("127.0.0.1:7780", &listen.to_string())
+        .replace("https://prometheus.example.com", &format!("http://{office_address}"));
+    assert!(!settings.contains("https://"), "the test must stay on loopback");
+    let branch = prometheus(
+        &world,
+        "branch.yml",
+        branch_address,
+        &settings,
+        &["--enable-feature=agent", "--storage.agent.path=branch"],
+    );
+
+    let sent = r#"onceward_messages_finished_total{instance="branch-01",outcome="sent"} == 1"#;
+    let vanished = r#"ALERTS{alertname="OncewardBranchVanished",instance="branch-01"}"#;
+    wait("the metrics arrive", || has_result(office_address, sent));
+    assert!(!has_result(office_address, vanished));
+    branch.kill();
+    wait("the rule notices", || has_result(office_address, vanished));
+}

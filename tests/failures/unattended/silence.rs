@@ -1,0 +1,170 @@
+//! A branch that stops sending is noticed: heartbeats, failed starts, and repeated alerts.
+
+use super::*;
+
+fn monitored(monitor: &Receiver, path: &str) -> World {
+    let world = World::with("[alert]\nheartbeat = 'file:heartbeat'\nheartbeat_interval = '1s'");
+    write_secret(&world, "heartbeat", &monitor.url(path));
+    world
+}
+
+/// Gives the heartbeat three intervals, after one for a call that was under way.
+#[track_caller]
+fn is_silent(monitor: &Receiver) {
+    std::thread::sleep(Duration::from_millis(1_500));
+    let calls = monitor.with("").len();
+    std::thread::sleep(Duration::from_secs(3));
+    assert_eq!(monitor.with("").len(), calls);
+}
+
+#[track_caller]
+fn beats(monitor: &Receiver) {
+    let calls = monitor.with("").len();
+    wait("two more calls", || monitor.with("").len() >= calls + 2);
+}
+
+#[test]
+fn the_heartbeat_stops_while_the_agent_cannot_send() {
+    const KUMA: &str = "/api/push/hunter2?status=up&msg=OK&ping=";
+    let monitor = Receiver::start();
+    monitor.respond(Some((200, r#"{"ok":true}"#)));
+    let world = monitored(&monitor, KUMA);
+    let _agent = world.start();
+    beats(&monitor);
+    assert!(monitor.with("")[0].starts_with(&format!("GET {KUMA} HTTP/1.1")));
+
+    world.vendor.refuse(true).expect("closed");
+    world.insert("it");
+    wait("it closes", || state(&world, "gateway") == "CLOSED");
+    is_silent(&monitor);
+    world.vendor.refuse(false).expect("open");
+    beats(&monitor);
+
+    world.exits(0, &["pause"]);
+    is_silent(&monitor);
+    world.exits(0, &["resume"]);
+    beats(&monitor);
+}
+
+#[test]
+fn a_stuck_dispatcher_stops_the_heartbeat() {
+    let monitor = Receiver::start();
+    let world = monitored(&monitor, "/ping");
+    world.write("gate", "");
+    let _agent =
+        world.start_with(&[("WAIT_AT", &format!("turn-before-commit:{}", world.path("gate").display()))]);
+    beats(&monitor);
+    std::fs::remove_file(world.path("gate")).expect("removed");
+    let id = world.insert("it");
+    wait("the relay has it", || world.told(&id) == "PUBLISHING");
+    is_silent(&monitor);
+    world.write("gate", "");
+    beats(&monitor);
+}
+
+#[test]
+fn a_dead_monitor_changes_nothing_but_is_reported() {
+    let monitor = Receiver::start();
+    monitor.respond(Some((200, "OK (not found)")));
+    let world = monitored(&monitor, "/hunter2");
+    let agent = world.start();
+    let is_failing =
+        || world.command(&["metrics"]).out.contains("onceward_alert_hook_ok{hook=\"heartbeat\"} 0");
+    wait("it is reported", is_failing);
+    let said = world.exits(1, &["check", "--alerts"]) + &world.command(&["status"]).text() + &agent.log();
+    assert!(said.contains("does not know this URL") && !said.contains("hunter2"), "{said}");
+    monitor.respond(Some((201, "Created")));
+    wait("it recovers", || !is_failing());
+
+    monitor.respond(None);
+    let calls = monitor.with("").len();
+    wait("a call hangs", || monitor.with("").len() > calls);
+    world.ends(&world.insert("it"), "SENT", 1);
+    world.exits(0, &["reload"]);
+    agent.stop();
+}
+
+#[test]
+fn a_failed_start_is_reported_through_the_last_settings_that_worked() {
+    let hook = Receiver::start();
+    let world = World::with("[alert]\nwebhook = 'file:hook'");
+    write_secret(&world, "hook", &hook.url("/hook"));
+    world.start().stop();
+    edit(&world, "webhook = ", "interval = '010-1234-5678'\nwebhok = ");
+    let alerts = || hook.with("cannot start");
+    world.exits(78, &["run"]);
+    world.exits(78, &["run"]);
+    assert!(
+        matches!(&alerts()[..], [one] if one.contains("[alert].webhok") && !one.contains("5678")),
+        "{:?}",
+        alerts()
+    );
+    assert!(world.command(&["status"]).out.contains("Its last start failed"));
+    world.skip(25 * HOUR);
+    world.exits(78, &["run"]);
+    assert_eq!(alerts().len(), 2);
+
+    edit(&world, "interval = '010-1234-5678'\nwebhok = ", "webhook = ");
+    world.start().stop();
+    assert!(!world.command(&["status"]).out.contains("Its last start failed"));
+}
+
+#[test]
+fn check_finds_what_would_stop_the_next_start() {
+    let (hook, other_program) = (Receiver::start(), Receiver::start());
+    let world = World::with("[alert]\nwebhook = 'file:hook'");
+    write_secret(&world, "hook", &hook.url("/hook"));
+    let own = format!("http = '127.0.0.1:{}'", crate::support::ports::reserve().port());
+    edit(&world, "[listen]", &format!("[listen]\n{own}"));
+    world.exits(0, &["check"]);
+    let agent = world.start();
+    world.exits(0, &["check"]);
+    for (old, new, finding) in [
+        ("[alert]", "[alert]\nca_file = 'missing.pem'", "missing.pem"),
+        ("state_dir = 'state'", "state_dir = 'stat'", "does not exist"),
+    ] {
+        edit(&world, old, new);
+        assert!(world.exits(1, &["check"]).contains(finding));
+        edit(&world, new, old);
+    }
+    edit(&world, &own, &format!("http = '{}'", other_program.address));
+    assert!(world.exits(1, &["check"]).contains("cannot listen on"));
+    agent.stop();
+    assert!(world.exits(1, &["check"]).contains("cannot listen on"));
+
+    // systemd repeats this start every five seconds.
+    (0..3).for_each(|_| drop(world.exits(74, &["run"])));
+    assert_eq!(hook.with("cannot start").len(), 1);
+}
+
+#[test]
+fn a_lasting_problem_is_repeated_daily() {
+    let world = World::new();
+    world.faults(&["status=500,first=1", "status=401"]);
+    let agent = world.start();
+    world.ends(&world.insert("unknown"), "ERROR", 1);
+    world.insert("refused");
+    let count = |text| agent.log().matches(text).count();
+    wait("the alert", || count("alert: gateway is closed") == 1);
+    for day in 1..=2 {
+        world.skip(24 * HOUR);
+        wait("the repeat", || {
+            count("alert: Not resolved: gateway is closed") == day
+                && count("over a day (UNKNOWN_OUTCOME)") == day
+        });
+    }
+}
+
+#[test]
+fn messages_that_a_power_cut_has_delayed_are_summed_up() {
+    let world = World::new();
+    let id = world.insert_with("it", &[("not_before_ms", &(world.now_ms() + HOUR_MS).to_string())]);
+    world.start().kill();
+    world.skip(5 * HOUR);
+    let agent = world.start();
+    world.ends(&id, "SENT", 1);
+    hurry(&world, "the summary", || {
+        agent.log().contains("alert: An outage of 5 h has ended: the agent was not running")
+    });
+    assert!(agent.log().contains("1 sent late, 0 expired"));
+}
