@@ -3,6 +3,7 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::SocketAddr;
 use std::os::unix::net::UnixStream;
+use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -146,11 +147,16 @@ impl Folder {
     }
 
     pub fn agent(&self) -> Agent {
+        self.agent_with(&[])
+    }
+
+    pub fn agent_with(&self, variables: &[(&str, PathBuf)]) -> Agent {
         let mut child = Command::new(&self.program)
             .arg("--config")
             .arg(self.dir.path().join("onceward.toml"))
             .arg("run")
             .env("RUST_LOG", "info")
+            .envs(variables.iter().cloned())
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::piped())
@@ -181,10 +187,18 @@ impl Agent {
             .split_whitespace()
             .map(|word| word.parse().unwrap_or(0.0))
             .collect();
-        let status = read("status");
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("memory");
-        let kilobytes: f64 = peak.trim().trim_end_matches(" kB").parse().expect("a number");
-        ((fields[11] + fields[12]) / 100.0, kilobytes / 1024.0)
+        ((fields[11] + fields[12]) / 100.0, self.megabytes("VmHWM:"))
+    }
+
+    /// A line of `/proc/PID/status`.
+    pub fn megabytes(&self, name: &str) -> f64 {
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.0.id())).expect("alive");
+        let line = status.lines().find_map(|line| line.strip_prefix(name)).expect("memory");
+        line.trim().trim_end_matches(" kB").parse::<f64>().expect("a number") / 1024.0
+    }
+
+    pub fn descriptors(&self) -> usize {
+        std::fs::read_dir(format!("/proc/{}/fd", self.0.id())).expect("alive").count()
     }
 
     /// How often its threads went to sleep.

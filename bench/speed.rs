@@ -16,6 +16,7 @@ mod postgres;
 mod programs;
 mod shared;
 mod sink;
+mod soak;
 
 /// For the PostgreSQL of the tests.
 mod support {
@@ -306,6 +307,9 @@ fn main() {
         ("opt-outs", opt_outs::run),
         ("shared", shared::run),
     ];
+    if wanted == ["soak"] {
+        return soak::run();
+    }
     for (name, part) in parts {
         if wanted.is_empty() || wanted.iter().any(|one| one == name) {
             part();
