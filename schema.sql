@@ -290,7 +290,9 @@ WHEN OLD.status <> NEW.status AND NOT (
   OR (OLD.status = 'ERROR' AND (NEW.status = 'SENT' OR NEW.status = 'FAILED' OR NEW.status = 'CANCELLED' OR (NEW.status = 'PENDING' AND NEW.reason IS NOT OLD.reason)))
   OR (OLD.status = 'FAILED' AND NEW.status = 'SENT')
   OR (OLD.status = 'CANCELLED' AND (NEW.status = 'SENT' OR NEW.status = 'FAILED' OR NEW.status = 'ERROR')
-      AND EXISTS (SELECT 1 FROM doubt WHERE message = OLD.id)))
+      AND EXISTS (SELECT 1 FROM doubt WHERE message = OLD.id))
+  OR (OLD.status = 'CANCELLED' AND NEW.status = 'PENDING' AND ifnull(OLD.reason, '') GLOB 'ROW_REMOVED:*' AND OLD.fingerprint IS NULL
+      AND NOT EXISTS (SELECT 1 FROM doubt WHERE message = OLD.id)))
 BEGIN
   SELECT RAISE(ABORT, 'onceward: this change of status is not allowed; use onceward hold, release, cancel or settle');
 END;
@@ -516,6 +518,16 @@ CREATE TABLE request (
 ) STRICT;
 CREATE INDEX request_message ON request (message_id);
 
+-- What a list's sheet says about each of its messages. A row is deleted when its message is wiped.
+CREATE TABLE sheet_row (
+  dedup_key TEXT PRIMARY KEY,
+  number    INTEGER,                          -- as the spreadsheet numbers it; NULL if the latest update no longer had the row
+  key_cell  TEXT,
+  name      TEXT,
+  due_ms    INTEGER NOT NULL                  -- retention counts from here if the message never reaches this inbox
+) STRICT, WITHOUT ROWID;
+CREATE INDEX sheet_row_due ON sheet_row (due_ms);
+
 -- Logins for the web page: single-use links from `onceward page`, and browser sessions.
 CREATE TABLE page_login (
   digest   TEXT PRIMARY KEY,                  -- hash of the link code or session cookie; cannot be used to log in
@@ -614,7 +626,7 @@ INSERT INTO opt_out_cursor VALUES (0, 0);
 -- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts),
 -- seen (the agent's last heartbeat), running (absent after a clean stop), outage (the current one) and last outage (its summary).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '13');
+INSERT INTO meta (key, value) VALUES ('schema', '14');
 
 -- The stable SQL interface, described in docs/operators/sql.md. These views must work in a stock sqlite3 3.37.
 

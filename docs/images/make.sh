@@ -59,7 +59,19 @@ preview() { # LANGUAGE BATCH HEADINGS NAME VISIT TEXT
   { echo "$3"; for n in $(seq 1 120) 42; do printf '%s%d,010-2000-%04d,%s\n' "$4" "$n" "$n" "$5"; done; } >list.csv
   fetch "http://127.0.0.1:7781/send?lang=$1" -F "token=$token" -F file=@list.csv -F "batch=$2" -F "text=$6" -F destination=sms -F 'at=tomorrow 09:00' |
     sed 's,/style.css,style.css,' >preview.html
-  browser --user-data-dir="$(profile "$1")" --window-size=1200,920 --screenshot="$out/list-$1.png" "file://$work/preview.html"
+  browser --user-data-dir="$(profile "$1")" --window-size=1200,1240 --screenshot="$out/list-$1.png" "file://$work/preview.html"
 }
 preview en eye-tests Name,Phone,Visit 'Customer ' '5 Jan at 10:30' '#{Name}, your eye test is on #{Visit}. Please bring your glasses.'
 preview ko 시력검사 이름,휴대폰,예약일 고객 '1월 5일 10:30' '#{이름}님, #{예약일} 시력 검사 예약이 있습니다. 쓰시던 안경을 가져와 주세요.'
+
+# An update of a week's reminders, on a phone.
+week() { # NUMBER:DAYS...
+  echo 예약번호,이름,휴대폰,예약일시
+  for row; do printf 'R%s,고객%s,010-3000-000%s,%s 14:30\n' "${row%:*}" "${row%:*}" "${row%:*}" "$(date -d "+${row#*:} days" +%F)"; done
+}
+text='#{이름}님, #{예약일시} 시력 검사 예약이 있습니다.'
+week 1:3 2:3 3:4 4:4 5:5 | "$program" send - --batch 예약 --text "$text" --key-column A --at-column D --before 1d --at 10:00 --dest sms --yes >/dev/null
+week 1:3 2:5 4:4 5:5 6:5 >week.csv
+fetch 'http://127.0.0.1:7781/send?lang=ko' -F "token=$token" -F file=@week.csv -F batch=예약 -F "text=$text" -F update=on |
+  sed 's,/style.css,style.css,' >preview.html
+browser --user-data-dir="$(profile ko)" --window-size=390,844 --screenshot="$out/update-ko.png" "file://$work/preview.html"

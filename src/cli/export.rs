@@ -4,7 +4,9 @@ use super::print::{self, errln};
 use super::reach::Context;
 use crate::operations::messages::export::Exported;
 use crate::operations::{ExportMessages, ExportNumbers, Refusal, Selection};
-use crate::web::{Language, Spreadsheet};
+use crate::web::{Language, ListResults, Spreadsheet};
+
+const MORE_MATCH: &str = "More messages match. Omit --limit to export them all.";
 
 #[derive(clap::Args)]
 pub struct CsvArgs {
@@ -29,7 +31,7 @@ pub fn run(
     let mut request =
         ExportMessages { filter: selection.filter, meant_before_ms: selection.meant_before_ms, after: None };
     let mut left = limit.map_or(usize::MAX, |limit| limit as usize);
-    let mut exported = Exported::default();
+    let (mut exported, mut results) = (Exported::default(), ListResults::default());
     loop {
         let mut page = if args.reveal {
             context.ask(&ExportNumbers(request.clone()))?
@@ -37,12 +39,23 @@ pub fn run(
             context.ask(&request)?
         };
         exported.drop_repeats(&mut page);
+        if request.is_of_batch() {
+            results.add(&sheet, &page.rows);
+            request.after = page.next;
+            if request.after.is_some() {
+                continue;
+            }
+            if results.len() > left {
+                errln!("{MORE_MATCH}");
+            }
+            return print::csv(&results.into_file(&sheet, left));
+        }
         if request.after.is_none() {
             print::csv(&sheet.message_headings())?;
         }
         print::csv(&sheet.messages(&page.rows[..page.rows.len().min(left)]))?;
         if page.rows.len() > left {
-            errln!("More messages match. Omit --limit to export them all.");
+            errln!("{MORE_MATCH}");
             return Ok(());
         }
         if page.next.is_none() {

@@ -10,6 +10,7 @@ use crate::config::{DestinationSettings, Settings};
 use crate::ingest::list::{Entry, Finding, List, Options};
 use crate::ingest::table;
 use crate::model::recipient::{self, RecipientError};
+use crate::operations::lists::explain;
 use crate::operations::opt_outs::{Covers, ImportOptOuts};
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
@@ -35,6 +36,12 @@ pub struct Args {
     /// Read only this sheet of a workbook [default: all sheets]
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
+    /// Import only the rows with this value, or with != those without it; can be repeated
+    #[arg(long = "where", value_name = "COLUMN=VALUE")]
+    conditions: Vec<String>,
+    /// Disregard this column, even if it looks like consent or phone numbers; can be repeated
+    #[arg(long = "ignore-column", value_name = "COLUMN")]
+    ignored: Vec<String>,
     /// Check the file and print the summary without changing anything
     #[arg(long)]
     dry_run: bool,
@@ -54,12 +61,15 @@ pub fn run(settings: &Path, args: Args) -> Result<(), Refusal> {
         columns: &args.columns,
         sheet: args.sheet.as_deref(),
         accepts_ids: accepts_ids(&context.settings, &args.covers),
+        conditions: &args.conditions,
+        ignored: &args.ignored,
     };
     let sheets = table::read(reader).map_err(|error| unreadable(&name, &error))?;
     let list = List::new(&sheets, &options).map_err(|error| {
         Refusal::new(Kind::BadData, format!("{}: {error}. Nothing was imported.", name.display()))
     })?;
     list.notes.iter().for_each(|note| errln!("{note}"));
+    list.warnings().iter().for_each(|warning| errln!("Warning: {}.", explain(warning)));
 
     let request =
         ImportOptOuts { recipients: Vec::new(), covers: args.covers, note: args.note, dry_run: args.dry_run };
@@ -90,6 +100,7 @@ struct Import {
     added: u32,
     known: u32,
     rejected: u32,
+    excluded: u32,
 }
 
 impl Import {
@@ -97,6 +108,7 @@ impl Import {
         let key = |text: &str| recipient::keys(text, context.settings.agent.region).swap_remove(0);
         match finding {
             Finding::Skipped => errln!("{place}: skipped as a title, heading or total"),
+            Finding::Excluded => self.excluded += 1,
             Finding::Rejected(reason) => self.reject(&place, &reason),
             Finding::Recipient(text) if text.len() > BATCH_BYTES => {
                 self.reject(&place, &RecipientError::TooLong.to_string())
@@ -137,6 +149,9 @@ impl Import {
 
     fn print_summary(&self) {
         self.warnings.iter().for_each(|warning| errln!("{warning}"));
+        if self.excluded > 0 {
+            errln!("{} left out by --where.", words::count(self.excluded, "row", "rows"));
+        }
         let added = words::count(self.added, "opt-out", "opt-outs");
         let verb = if self.request.dry_run { "would be added" } else { "added" };
         outln!("{added} {verb}, {} already known, {} rejected.", self.known, self.rejected);

@@ -11,7 +11,8 @@ use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::base::text::limits;
 use crate::operations::lists::{
-    ListBatches, ListOptions, ListReport, PreviewList, RowRemark, SendList, ShowBatch,
+    ListBatches, ListOptions, ListReport, PreviewList, RowAction, RowChange, RowRemark, SendList, ShowBatch,
+    explain,
 };
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
@@ -21,6 +22,8 @@ use crate::operations::{Kind, Refusal};
 #[command(after_help = "\
 Examples:
   onceward send patients.xlsx --batch flu-2027 --template reminder --at 'tomorrow 09:00'
+  onceward send next-week.xlsx --batch week-2 --template reminder --key-column Booking \\
+      --at-column Visit --before 1d --at 10:00 --update
   onceward send members.csv --batch closed-may-5 --text '#{name}, we are closed on 5 May.' --yes
 
 To queue a single message, use `onceward enqueue`.")]
@@ -46,10 +49,11 @@ pub(super) struct SendArgs {
 pub(super) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> {
     let Input { reader, name, .. } = Input::open(&args.file)?;
     let file = FileBytes(limits::UPLOAD.read(reader).map_err(|error| unreadable(&name, &error))?);
-    let (context, list) = (Context::load(path)?, PreviewList { file, options: args.options.clone() });
+    let (context, mut list) = (Context::load(path)?, PreviewList { file, options: args.options.clone() });
+    let zone = &context.settings.agent.timezone;
     let confirmation = match &args.confirm {
         Some(code) => Some(code.clone()),
-        None => review(&context.ask(&list)?, args, &context.settings.agent.timezone)?,
+        None => review(&context.ask(&list)?, args, &mut list.options, zone)?,
     };
     let Some(confirmation) = confirmation else { return Ok(()) };
     let report = context.ask(&SendList { list, confirmation })?;
@@ -59,13 +63,23 @@ pub(super) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> {
     if args.json {
         return print::json(&report);
     }
+    if let Some(update) = &report.update {
+        let to_call = Vec::from_iter(update.changes.iter().filter(|change| change.action == RowAction::Call));
+        print_changes("Call these customers", &to_call, zone);
+        outln!("Updated {}, brought back {}, cancelled {}.", update.updated, update.returned, update.removed);
+    }
     let queued = words::count(report.queued.unwrap_or(0), "row", "rows");
     outln!("Added {queued} to the batch. Follow it with `onceward batch {}`.", report.batch);
     Ok(())
 }
 
 /// Shows the preview, and returns its confirmation if the list is to be queued.
-fn review(report: &ListReport, args: &SendArgs, zone: &TimeZone) -> Result<Option<String>, Refusal> {
+fn review(
+    report: &ListReport,
+    args: &SendArgs,
+    options: &mut ListOptions,
+    zone: &TimeZone,
+) -> Result<Option<String>, Refusal> {
     if !args.json {
         print_preview(report, zone);
     } else if !args.yes || report.confirmation.is_none() {
@@ -78,9 +92,13 @@ fn review(report: &ListReport, args: &SendArgs, zone: &TimeZone) -> Result<Optio
             format!("nothing was queued. Fix {rows} and run the command again"),
         ));
     };
-    let has_additions = report.new + report.opted_out > 0;
+    let has_additions = report.has_work();
     let can_ask = !args.dry_run && !args.json && stdin().is_terminal() && stdout().is_terminal();
-    if args.yes || (has_additions && can_ask && agrees(report.new)?) {
+    if args.yes {
+        return Ok(Some(code.clone()));
+    }
+    if has_additions && can_ask && agrees(report)? {
+        options.cancel_most = true;
         return Ok(Some(code.clone()));
     }
     if has_additions {
@@ -90,29 +108,101 @@ fn review(report: &ListReport, args: &SendArgs, zone: &TimeZone) -> Result<Optio
     if has_additions && !args.dry_run { Err(Refusal::new(Kind::No, "")) } else { Ok(None) }
 }
 
-fn agrees(count: u32) -> Result<bool, Refusal> {
-    outln!("Queue {}? [y/N]", words::count(count, "message", "messages"));
+fn agrees(report: &ListReport) -> Result<bool, Refusal> {
+    match &report.update {
+        None => outln!("Queue {}? [y/N]", words::count(report.new, "message", "messages")),
+        Some(update) => {
+            if update.cancels_most {
+                outln!(
+                    "This cancels most of the waiting messages: {}. Is it the right file? [y/N]",
+                    update.removed
+                );
+                if !input::reads_yes()? {
+                    return Ok(false);
+                }
+            }
+            outln!("Apply {}? [y/N]", words::count(report.new + update.total(), "change", "changes"));
+        }
+    }
     input::reads_yes()
 }
 
 fn print_preview(report: &ListReport, zone: &TimeZone) {
     let types: Vec<_> = report.types.iter().map(|(name, count)| format!("{count} {name}")).collect();
+    let has_row_times = report.columns.iter().any(|column| column.roles.iter().any(|role| role == "time"));
     print::facts(&[
         ("Batch", Some(format!("{} in {}", report.batch, words::outbox(&report.source)))),
+        ("Sheet", report.sheet.clone()),
         ("Phone column", Some(report.phone_column.clone())),
         ("Key column", report.key_column.clone()),
         ("Destination", Some(report.destination.clone())),
-        ("Send time", Some(report.not_before_ms.map_or("now".to_owned(), |ms| print::time(ms, zone)))),
+        ("Send time", (!has_row_times).then(|| when(report.not_before_ms, zone))),
+        ("Deadline", report.expires_at_ms.map(|ms| print::time(ms, zone))),
         ("To send", (report.new > 0).then(|| types.join(", "))),
     ]);
+    outln!("\nColumns:");
+    report.columns.iter().for_each(|one| outln!("  {}: {}", one.column, one.roles.join(", ")));
+    if !report.days.is_empty() {
+        outln!("\nMessages per day:");
+        report.days.iter().for_each(|(day, count)| outln!("  {day}: {count}"));
+    }
     for sample in &report.samples {
         sample.texts.iter().for_each(|text| outln!("\nRow {}, to {}: {text}", sample.row, sample.recipient));
+    }
+    if let Some(update) = &report.update {
+        print_changes("Changes", &Vec::from_iter(&update.changes), zone);
     }
     print_rows("Left out", &report.left_out);
     print_rows("Problems", &report.problems);
     outln!();
-    report.warnings.iter().for_each(|warning| outln!("Warning: {}.", warning.text));
+    report.warnings.iter().for_each(|warning| outln!("Warning: {}.", explain(warning)));
     outln!("{}", summary(report));
+    if let Some(update) = report.update.as_ref().filter(|update| update.removed + update.to_call > 0) {
+        let most = if update.cancels_most {
+            " That is most of the waiting messages, and needs --cancel-most."
+        } else {
+            ""
+        };
+        outln!("Customers to call: {}. Messages to cancel: {}.{most}", update.to_call, update.removed);
+    }
+}
+
+fn when(time_ms: Option<i64>, zone: &TimeZone) -> String {
+    time_ms.map_or("now".to_owned(), |time_ms| print::time(time_ms, zone))
+}
+
+fn print_changes(title: &str, changes: &[&RowChange], zone: &TimeZone) {
+    if !changes.is_empty() {
+        outln!("\n{title}:");
+    }
+    for RowChange { action, row, recipient, status, from_ms, to_ms, has_new_text, .. } in changes {
+        let number = row.number.map(|number| format!("row {number}"));
+        let who = Vec::from_iter(
+            [&number, &row.name, &row.key_cell].into_iter().flatten().chain([recipient]).map(String::as_str),
+        );
+        let (from, to) = (when(*from_ms, zone), when(*to_ms, zone));
+        let what = match action {
+            RowAction::Call => {
+                let (change, status) = (
+                    if number.is_some() { "changed" } else { "removed" },
+                    status.map_or("not queued", |status| status.as_str()),
+                );
+                format!(
+                    "{change}, but the earlier message is {status} and is not sent again. Call the customer"
+                )
+            }
+            RowAction::Remove => "cancelled".to_owned(),
+            RowAction::Update if from_ms != to_ms => {
+                format!("moves from {from} to {to}{}", if *has_new_text { ", with a new text" } else { "" })
+            }
+            RowAction::Update => {
+                (if *has_new_text { "new text" } else { "new deadline or class" }).to_owned()
+            }
+            RowAction::Return => format!("returns, to be sent {to}"),
+            RowAction::Add => format!("new, to be sent {to}"),
+        };
+        outln!("  {}: {what}", who.join(", "));
+    }
 }
 
 fn print_rows(title: &str, rows: &[RowRemark]) {
@@ -132,9 +222,13 @@ fn summary(report: &ListReport) -> String {
         (report.known.held, "on hold"),
         (report.known.not_sent, "ended unsent"),
         (report.known.unknown, "possibly sent"),
+        (report.update.as_ref().map_or(0, |update| update.updated), "updated"),
+        (report.update.as_ref().map_or(0, |update| update.returned), "returning"),
         (report.changed, "changed"),
         (report.repeated, "repeated"),
         (report.opted_out, "opted out"),
+        (report.too_late, "too late"),
+        (report.file_rows() - report.rows, "left out"),
         (report.invalid, "invalid"),
     ];
     let parts: String = counts
@@ -142,7 +236,7 @@ fn summary(report: &ListReport) -> String {
         .filter(|(count, _)| *count > 0)
         .map(|(count, what)| format!("{count} {what}, "))
         .collect();
-    format!("{}: {parts}{} new.", words::count(report.rows, "row", "rows"), report.new)
+    format!("{}: {parts}{} new.", words::count(report.file_rows(), "row", "rows"), report.new)
 }
 
 #[derive(clap::Args)]
@@ -160,16 +254,35 @@ pub(super) fn batch(context: &Context, args: BatchArgs) -> Result<(), Refusal> {
     if args.json {
         return print::json(&progress);
     }
-    outln!("{}: {} of {} sent.", progress.batch.name, progress.counts.sent, progress.total);
+    let (name, sent, total) = (&progress.batch.name, progress.counts.sent, progress.total);
+    match (progress.delivered, progress.undelivered) {
+        (0, 0) => outln!("{name}: {sent} of {total} sent."),
+        (delivered, _) => outln!("{name}: {delivered} delivered, {sent} of {total} sent."),
+    }
+    let can_resend = progress.undelivered > 0 || progress.states.contains_key("FAILED");
+    let period = |(first_ms, last_ms)| match (
+        when(Some(first_ms).filter(|ms| *ms > 0), zone),
+        print::time(last_ms, zone),
+    ) {
+        (first, last) if first == last => first,
+        (first, last) => format!("{first} to {last}"),
+    };
     print::facts(&[
         ("Key column", progress.batch.key_column),
-        ("Send time", progress.not_before_ms.map(|ms| print::time(ms, zone))),
+        ("Send time", progress.due_ms.map(period)),
         ("Undelivered", (progress.undelivered > 0).then(|| progress.undelivered.to_string())),
     ]);
     print::table(
         &["STATUS", "MESSAGES"],
         progress.states.into_iter().map(|(status, count)| vec![status, count.to_string()]),
     );
+    progress.reasons.iter().for_each(|(reason, count)| outln!("{count} x {reason}"));
+    if can_resend {
+        print::command(
+            "Once the cause is fixed",
+            &format!("onceward resend --batch {}", progress.batch.name),
+        );
+    }
     Ok(())
 }
 

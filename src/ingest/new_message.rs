@@ -79,7 +79,7 @@ impl NewMessage {
         self.to_message(clock::wall_ms()).map(drop).map_err(|error| error.to_string())
     }
 
-    fn to_message(&self, now_ms: i64) -> Result<Message, FieldError> {
+    pub(crate) fn to_message(&self, now_ms: i64) -> Result<Message, FieldError> {
         validate::name("dedup_key", &self.dedup_key)?;
         let message = Message {
             message_id: MessageId::new("ow-000000000000000000000000000"), // the outbox makes one of this length
@@ -105,6 +105,12 @@ impl NewMessage {
         let mut message = self.to_message(now_ms)?;
         if self.expires_at_ms.is_some_and(|ms| ms <= now_ms) {
             return Err(bad("expires_at_ms", "is in the past".into()));
+        }
+        if self.expires_at_ms.is_some_and(|ms| ms <= message.not_before_ms) {
+            return Err(bad(
+                "expires_at_ms",
+                "is not after the send time, so the message could never be sent".into(),
+            ));
         }
         let given = message.destination.clone();
         route::assign(&mut message, &settings.routes);

@@ -96,7 +96,8 @@ impl Status {
     }
 }
 
-/// The legal transitions: from, to, cause. A message that was CANCELLED in doubt can also become SENT, FAILED or ERROR.
+/// The legal transitions: from, to, cause. A message that was CANCELLED in doubt can also become SENT, FAILED or ERROR, and
+/// one that an update of its list has removed can become PENDING again.
 pub const MOVES: &[(Status, &[Status], &str)] = &[
     (Pending, &[Sending], "claimed for a free worker, in a synced commit"),
     (Pending, &[Skipped, Expired, Parked], "no longer allowed; too late; its destination was removed"),

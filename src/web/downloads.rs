@@ -2,7 +2,7 @@
 
 use onceward_wire::Answer;
 
-use super::{Language, Spreadsheet};
+use super::{Language, ListResults, Spreadsheet};
 use crate::operations::messages::export::Exported;
 use crate::operations::{ExportMessages, ExportNumbers, Filter, Kind, Operator, Refusal, Request};
 
@@ -20,17 +20,24 @@ impl MessageFile {
         let sheet = Spreadsheet::new(&operator.settings, self.language);
         let mut request = ExportMessages { filter: self.filter, ..ExportMessages::default() };
         let mut text = sheet.message_headings();
-        let mut exported = Exported::default();
-        while text.len() <= BYTES_MAX {
+        let (mut exported, mut results) = (Exported::default(), ListResults::default());
+        while text.len() + results.bytes <= BYTES_MAX {
             let mut page = match self.reveal {
                 true => ExportNumbers(request.clone()).answer(operator, who)?,
                 false => request.answer(operator, who)?,
             };
             exported.drop_repeats(&mut page);
-            text += &sheet.messages(&page.rows);
+            if request.is_of_batch() {
+                results.add(&sheet, &page.rows);
+            } else {
+                text += &sheet.messages(&page.rows);
+            }
             request.after = page.next;
             if request.after.is_none() {
-                return Ok(attachment("messages", text));
+                return Ok(attachment(
+                    "messages",
+                    if request.is_of_batch() { results.into_file(&sheet, usize::MAX) } else { text },
+                ));
             }
         }
         let text = match self.language {

@@ -29,7 +29,7 @@ use rustix::io::Errno;
 use rustix::net::{SocketFlags, accept_with, sockopt};
 
 use self::guard::Token;
-pub(crate) use self::page::{Language, Spreadsheet};
+pub(crate) use self::page::{Language, ListResults, Spreadsheet};
 use crate::base::current::Current;
 use crate::base::health::{CRASHED, Thread};
 use crate::config::ListenSettings;

@@ -10,6 +10,16 @@ macro_rules! captures {
 }
 pub(crate) use captures;
 
+/// Whether a regular expression matches. It is compiled on first use.
+macro_rules! is_match {
+    ($pattern:expr, $text:expr) => {{
+        static PATTERN: std::sync::LazyLock<regex_lite::Regex> =
+            std::sync::LazyLock::new(|| regex_lite::Regex::new($pattern).expect("a valid pattern"));
+        regex_lite::Regex::is_match(&PATTERN, $text)
+    }};
+}
+pub(crate) use is_match;
+
 /// The number in a capture group, or zero if the group did not match.
 pub(super) fn number<T: std::str::FromStr + Default>(found: &regex_lite::Captures<'_>, group: usize) -> T {
     found.get(group).and_then(|digits| digits.as_str().parse().ok()).unwrap_or_default()

@@ -6,9 +6,10 @@ use crate::base::{clock, kill};
 use crate::engine::dispatcher::RequestProgress;
 use crate::store::db::DbError;
 use crate::store::inbox::actions::requests::{Answer, OutboxRequest, revision};
+use crate::store::inbox::admin::batches;
 use crate::store::inbox::{self, StatusChange};
 use crate::store::outbox::requests::{RequestTable, Selection};
-use crate::store::outbox::{Look, Row};
+use crate::store::outbox::{Look, OWN, Row};
 
 const BATCH: u32 = 256;
 
@@ -109,10 +110,17 @@ impl Link {
         self.request_table(|table| table.unanswered(Selection::Keys(&keys)))
     }
 
-    /// Writes back the send times that an operator has changed, or that a restored outbox has lost.
+    /// Writes back the send times and texts that an operator has changed, or that a restored outbox has lost.
     pub(super) fn write_send_times(&mut self, changes: &[StatusChange]) -> Result<(), String> {
-        let waiting = changes.iter().filter(|change| !change.status.is_finished());
-        self.write_back(&[], waiting.map(|change| &change.dedup_key)).map(drop)
+        // The row of a list may have been updated just before it was sent.
+        let is_list_row = |change: &StatusChange| {
+            change.dedup_key.starts_with(batches::PREFIX) && change.fingerprint.is_none()
+        };
+        let waiting = changes
+            .iter()
+            .filter(|change| !change.status.is_finished() || self.source.name == OWN && is_list_row(change));
+        let waiting = Vec::from_iter(waiting);
+        self.write_back(&[], waiting.into_iter().map(|change| &change.dedup_key)).map(drop)
     }
 
     fn write_back<'a>(

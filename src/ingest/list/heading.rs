@@ -1,7 +1,7 @@
 //! Recognises Korean and English column headings.
 
 use crate::base::text::normalize;
-use crate::base::text::pattern::captures;
+use crate::base::text::pattern::{captures, is_match};
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Heading {
@@ -17,19 +17,23 @@ pub(super) enum Heading {
 impl Heading {
     pub(super) fn of(text: &str) -> Option<Self> {
         let text = comparable(text.split(['(', '[']).find(|part| !part.is_empty())?);
-        if captures!(r"(전화|폰|연락처|모바일|phone|^(mobile|cell|tel|hp|msisdn))(번호|numbers?|no|s)?\d?$|수신(자|거부)?번호$", &text)
-            .is_some()
-        {
+        if is_match!(
+            r"(전화|폰|연락처|모바일|phone|^(mobile|cell|tel|hp|msisdn))(번호|numbers?|no|s)?\d?$|수신(자|거부)?번호$",
+            &text
+        ) {
             Some(Self::Phone)
-        } else if captures!(r"^(recipients?|to|email(address)?|수신자|이메일)$", &text).is_some() {
+        } else if is_match!(r"^(recipients?|to|email(address)?|수신자|이메일)$", &text) {
             Some(Self::Recipient)
-        } else if captures!(r"(회원|차트|주문|환자|등록|계좌|사업자|우편)번호$|^(member|customer|user|store|order)?id$|^(amount|금액|사번)$", &text)
-            .is_some()
-        {
+        } else if is_match!(
+            r"(회원|차트|주문|환자|등록|계좌|사업자|우편)번호$|^(member|customer|user|store|order)?id$|^(amount|금액|사번)$",
+            &text
+        ) {
             Some(Self::OtherNumber)
-} else if captures!(r"^((country|calling|dial)(code)?|국가(번호|코드)?)$", &text).is_some() { Some(Self::CountryCode)
+        } else if is_match!(r"^((country|calling|dial)(code)?|국가(번호|코드)?)$", &text) {
+            Some(Self::CountryCode)
         } else {
-            captures!(r"^((full|first|last|customer)?name|이름|성명|성함|고객명|환자명|회원명)$", &text).map(|_| Self::Name)
+            captures!(r"^((full|first|last|customer)?name|이름|성명|성함|고객명|환자명|회원명)$", &text)
+                .map(|_| Self::Name)
         }
     }
 }
@@ -41,5 +45,48 @@ pub(super) fn comparable(text: &str) -> String {
 
 /// Whether a row that starts with this cell is a comment, a rule or a total.
 pub(super) fn is_annotation(text: &str) -> bool {
-    captures!(r"(?i)^(#( |$)|//|※|[-=]{3}|(grand |sub)?total\b|합 ?계|총 ?계|소 ?계|총 ?\d)", text).is_some()
+    is_match!(r"(?i)^(#( |$)|//|※|[-=]{3}|(grand |sub)?total\b|합 ?계|총 ?계|소 ?계|총 ?\d)", text)
+}
+
+/// Whether a row that starts with this cell is about the sender, even if it has a phone number.
+pub(super) fn is_footer(text: &str) -> bool {
+    is_match!(
+        concat!(
+            r"(?i)^(※|[*＊#] |//|[-=]{3}|(grand |sub)?total( ?[:\d]|$)|합 ?계|총 ?계|소 ?계|총 ?\d",
+            r"|[\[(<*▶■●☎ ]*((예약 ?)?문의(처|전화|사항)?|대표 ?(번호|전화)|고객 ?센터|담당자?|작성(자|일시?)|출력(자|일시?)|비고|참고",
+            r"|contact( us)?|questions|[ei]nquiries|notes?|(printed|generated|exported|prepared) (on|by|at))\s*([:：?\])>]|$))"
+        ),
+        text
+    )
+}
+
+/// Whether a column seems to say who may get messages.
+pub(super) fn is_consent(title: &str) -> bool {
+    let text = comparable(title);
+    is_match!(
+        concat!(
+            "동의|거부|차단|철회|금지|수신(여부|허용|가능|상태|설정)|(광고|문자|sms|알림톡?|메시지)(수신|허용|여부)|^(수신|마케팅|광고|dnc|dnd|stop)$",
+            "|마케팅(수신|활용|여부)|consent|opt(ed)?(in|out)|subscri(be|ption)|donot|no(sms|text|contact)|agree|permission|blocked|blacklist",
+            "|marketing(ok|yn|allowed)?$|(allow|accept|receive)s?(sms|text)|(sms|text)(ok|yn|allowed)|ok(to|for)|suppress"
+        ),
+        &text
+    ) && Heading::of(title) != Some(Heading::Phone)
+}
+
+/// Whether a column has the names of the recipients.
+pub(super) fn is_name(title: &str) -> bool {
+    Heading::of(title) == Some(Heading::Name)
+        || is_match!(
+            "^(환자|고객|회원|예약자|수신자|수진자|학생|받는(분|사람))(명|이름|성명|성함)?$|^(patient|customer|client|member|guest)s?(name)?$|^(sur|given|family)name$",
+            &comparable(title)
+        )
+}
+
+/// Whether a cell says that its row no longer applies.
+pub(super) fn is_void(text: &str) -> bool {
+    text.len() < 30
+        && is_match!(
+            "^(예약|접수|진료|주문|환자)?(취소|삭제|탈퇴|무효|사망|해지)(됨|함|완료)?$|^(발송|문자)?(제외|금지)$|^(cancell?ed|cancel|void(ed)?|deleted|deceased|donotsend)$",
+            &comparable(text)
+        )
 }

@@ -1,9 +1,10 @@
 //! Finds the heading row of a sheet and the columns that hold recipients.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::cell::{Content, has_words, is_date};
 use super::heading::{Heading, comparable};
+use crate::base::text::remark::{Remark, remark};
 use crate::ingest::table::{Row, Sheet, column_name};
 use crate::model::recipient::{Confidence, Region};
 
@@ -15,6 +16,8 @@ pub(super) struct Layout<'a> {
     /// The number of the heading row, or zero. Rows above it are titles.
     pub(super) heading_row: u32,
     pub(super) columns: BTreeMap<u32, Column<'a>>,
+    /// Columns that the user has dismissed.
+    pub(super) ignored: BTreeSet<u32>,
 }
 
 /// A column's heading, and how many cells of each kind are below it.
@@ -22,11 +25,13 @@ pub(super) struct Layout<'a> {
 pub(super) struct Column<'a> {
     pub(super) title: Option<&'a str>,
     pub(super) heading: Option<Heading>,
-    cells: usize,
+    pub(super) cells: usize,
     /// Anything that may be meant as a phone number.
     pub(super) numbers: usize,
     pub(super) phones: usize,
-    phones_without_words: usize,
+    pub(super) phones_without_words: usize,
+    /// Written as phone numbers, and not as bare digits that could be ids.
+    pub(super) certain_phones: usize,
     emails: usize,
     identifiers: usize,
 }
@@ -53,6 +58,7 @@ impl Column<'_> {
         match content {
             Content::Phones { confidence, .. } if self.is_phone(confidence) => {
                 self.phones += 1;
+                self.certain_phones += usize::from(confidence == Confidence::Certain);
                 self.phones_without_words += usize::from(!has_words(text));
             }
             Content::Email => self.emails += 1,
@@ -81,7 +87,7 @@ impl<'a> Layout<'a> {
     }
 
     pub(super) fn of_first_rows(sheet: &'a Sheet, region: Region, count: usize) -> Self {
-        let mut layout = Self { sheet, heading_row: 0, columns: BTreeMap::new() };
+        let mut layout = Self { sheet, heading_row: 0, columns: BTreeMap::new(), ignored: BTreeSet::new() };
         if let Some(row) = heading_row(sheet, region).or_else(|| guess_heading_row(sheet, region)) {
             layout.heading_row = row.number;
             for cell in row.cells {
@@ -103,9 +109,13 @@ impl<'a> Layout<'a> {
 
     /// The columns with the best evidence. More than one means that the sheet is ambiguous.
     pub(super) fn candidates(&self, accepts_ids: bool) -> Vec<u32> {
-        let evidence = |index: &u32| self.columns[index].evidence(*index == 0, accepts_ids);
+        let evidence = |index: &u32| {
+            self.columns[index].evidence(*index == 0, accepts_ids).filter(|_| !self.ignored.contains(index))
+        };
         let Some(best) = self.columns.keys().filter_map(evidence).max() else { return Vec::new() };
-        let starts_with_ids = accepts_ids && self.columns.get(&0).is_some_and(|first| first.identifiers > 0);
+        let starts_with_ids = accepts_ids
+            && !self.ignored.contains(&0)
+            && self.columns.get(&0).is_some_and(|first| first.identifiers > 0);
         let is_candidate = |index: &u32| evidence(index) == Some(best) || (*index == 0 && starts_with_ids);
         self.columns.keys().copied().filter(is_candidate).collect()
     }
@@ -125,8 +135,31 @@ impl<'a> Layout<'a> {
         }
     }
 
+    pub(super) fn only_column(&self, name: &str, found: &[u32]) -> Result<u32, Remark> {
+        match found {
+            [only] => Ok(*only),
+            [] => {
+                let names = self.describe_all(&Vec::from_iter(self.columns.keys().copied()));
+                Err(remark!(
+                    "MISSING_COLUMN",
+                    "the file needs a column called {name:?}. Its columns are {names}",
+                    "파일에 {name:?} 열이 필요합니다. 지금 있는 열: {names}"
+                ))
+            }
+            _ => Err(remark!(
+                "REPEATED_COLUMN",
+                "several columns are called {name:?}. Rename all but one",
+                "{name:?} 열이 여러 개입니다. 하나만 남기고 제목을 바꿔 주세요"
+            )),
+        }
+    }
+
+    pub(super) fn describe_all(&self, columns: &[u32]) -> String {
+        columns.iter().take(30).map(|column| self.describe(*column)).collect::<Vec<_>>().join(", ")
+    }
+
     pub(super) fn describe(&self, index: u32) -> String {
-        match self.columns[&index].title {
+        match self.columns.get(&index).and_then(|column| column.title) {
             Some(title) => format!("{} ({:.40})", column_name(index), title.replace('\n', " ")),
             None => column_name(index),
         }

@@ -2,45 +2,111 @@
 //! narrowly, because a wrong guess would send a message to a stranger.
 
 use super::cell::Content;
-use super::heading::{Heading, comparable, is_annotation};
+use super::filter::{Condition, RowFilter};
+use super::heading::{self, Heading, comparable, is_annotation};
 use super::layout::Layout;
-use crate::base::text::pattern::captures;
+use super::phone_column;
+pub(crate) use super::value::{check_readable, value};
 use crate::base::text::remark::{Remark, remark};
 use crate::ingest::table::{Row, Sheet, column_name};
 use crate::model::content::Number;
 use crate::model::recipient::{Recipient, RecipientError, Region};
 
-/// The phone column is detected from this many rows.
-const SAMPLE_ROWS: usize = 200;
+/// What the user says about the file.
+pub(crate) struct Choices<'a> {
+    pub(crate) sheet: Option<&'a str>,
+    pub(crate) column: Option<&'a str>,
+    pub(crate) conditions: &'a [String],
+    pub(crate) ignored: &'a [String],
+}
 
 pub(crate) struct Mailing<'a> {
     layout: Layout<'a>,
     pub(crate) phone_column: u32,
+    pub(crate) filter: RowFilter,
     region: Region,
 }
 
 impl<'a> Mailing<'a> {
-    /// Without a sheet or a phone column, there must be exactly one candidate.
-    pub(crate) fn new(
-        sheets: &'a [Sheet],
-        sheet: Option<&str>,
-        column: Option<&str>,
-        region: Region,
-    ) -> Result<Self, Remark> {
-        let layout = choose_sheet(sheets, sheet, region)?;
-        let phone_column = match (column, &layout.candidates(false)[..]) {
-            (Some(name), _) => only_column(&layout, name, &layout.resolve(name))?,
-            (None, [only]) => *only,
-            (None, several) => {
-                let names = describe_all(&layout, several);
-                return Err(remark!(
-                    "SEVERAL_PHONE_COLUMNS",
-                    "several columns have phone numbers: {names}. Choose the phone column",
-                    "전화번호가 있는 열이 여러 개입니다: {names}. 전화번호 열을 지정해 주세요"
-                ));
-            }
+    pub(crate) fn new(sheets: &'a [Sheet], choices: &Choices<'_>, region: Region) -> Result<Self, Remark> {
+        let mut layout = phone_column::choose_sheet(sheets, choices.sheet, region)?;
+        let named = |layout: &Layout<'_>, name: &str| layout.only_column(name, &layout.resolve(name));
+        layout.ignored = choices.ignored.iter().map(|name| named(&layout, name)).collect::<Result<_, _>>()?;
+        let mut filter = RowFilter::default();
+        for condition in choices.conditions {
+            let condition = Condition::parse(condition)?;
+            filter.add(named(&layout, condition.column)?, &condition);
+        }
+        let phone_column =
+            choices.column.map_or_else(|| phone_column::detect(&layout), |name| named(&layout, name))?;
+        Ok(Self { layout, phone_column, filter, region })
+    }
+
+    /// Refuses a column that is both used and dismissed, and a column of consent that is neither.
+    pub(crate) fn check_columns(&self, used: &[u32]) -> Result<(), Remark> {
+        if let Some(column) = used.iter().find(|column| self.layout.ignored.contains(column)) {
+            let name = self.describe(*column);
+            return Err(remark!(
+                "IGNORED_COLUMN",
+                "column {name} is needed, so it cannot be ignored",
+                "{name} 열은 발송에 쓰이므로 무시할 수 없습니다"
+            ));
+        }
+        let Some(column) =
+            self.filter.unused_consent(&self.layout).into_iter().find(|column| !used.contains(column))
+        else {
+            return Ok(());
         };
-        Ok(Self { layout, phone_column, region })
+        let (name, title) = (self.describe(column), self.name_of(column));
+        Err(remark!(
+            "CONSENT_COLUMN",
+            "column {name} seems to say who wants messages. Select the rows to send with a condition such as {title}=VALUE, or ignore the column",
+            "{name} 열은 수신 동의 여부로 보입니다. ‘보낼 행의 조건’에 ‘{title}=값’을 적거나, ‘무시할 열’에 이 열을 적어 주세요"
+        ))
+    }
+
+    pub(crate) fn filter_warnings(&self) -> Vec<Remark> {
+        self.filter.warnings(&self.layout)
+    }
+
+    /// The columns with a heading, or with content in the first rows.
+    pub(crate) fn columns(&self) -> impl Iterator<Item = u32> {
+        self.layout.columns.keys().copied()
+    }
+
+    /// More than one if first and last names are apart.
+    pub(crate) fn name_columns(&self) -> Vec<u32> {
+        let is_name = |column: &u32| {
+            self.title(*column).is_some_and(heading::is_name) && self.layout.columns[column].numbers == 0
+        };
+        self.columns()
+            .filter(is_name)
+            .filter(|column| !self.layout.ignored.contains(column))
+            .take(2)
+            .collect()
+    }
+
+    /// Whether a cell such as `cancelled` is in a column about which the user has said nothing.
+    pub(crate) fn says_void(&self, row: &Row<'_>, used: &[u32]) -> bool {
+        let is_open = |column| !used.contains(column) && !self.layout.ignored.contains(column);
+        row.cells.iter().any(|cell| is_open(&cell.column) && heading::is_void(cell.text))
+    }
+
+    pub(crate) fn is_footer(&self, row: &Row<'_>) -> bool {
+        row.cells.iter().find(|cell| cell.column != self.phone_column).is_some_and(|first| {
+            heading::is_footer(first.text)
+                && (first.column == row.cells[0].column
+                    || self.phone_column == 0 && first.text.starts_with('※'))
+        })
+    }
+
+    /// Whether a CSV row has fewer fields than there are headings. The missing one may be any of them.
+    pub(crate) fn is_short(&self, row: &Row<'_>) -> bool {
+        self.last_heading().zip(self.sheet().width(row.number)).is_some_and(|(last, fields)| fields <= last)
+    }
+
+    fn last_heading(&self) -> Option<u32> {
+        self.layout.columns.keys().copied().rfind(|column| self.title(*column).is_some())
     }
 
     pub(crate) fn sheet(&self) -> &'a Sheet {
@@ -49,14 +115,14 @@ impl<'a> Mailing<'a> {
 
     /// The column with this heading, letter or position.
     pub(crate) fn column(&self, name: &str) -> Result<u32, Remark> {
-        only_column(&self.layout, name, &self.layout.resolve(name))
+        self.layout.only_column(name, &self.layout.resolve(name))
     }
 
     /// The column with this heading, ignoring case, spaces and punctuation.
     pub(crate) fn column_titled(&self, name: &str) -> Result<u32, Remark> {
         let mut found = self.layout.resolve(name);
         found.retain(|column| self.title(*column).is_some_and(|title| comparable(title) == comparable(name)));
-        only_column(&self.layout, name, &found)
+        self.layout.only_column(name, &found)
     }
 
     fn title(&self, column: u32) -> Option<&'a str> {
@@ -76,7 +142,7 @@ impl<'a> Mailing<'a> {
         self.sheet().rows_from(self.layout.heading_row + 1)
     }
 
-    /// The rows above the headings.
+    /// The rows above the headings. Hidden ones are not among them.
     pub(crate) fn titles(&self) -> impl Iterator<Item = Row<'a>> {
         self.sheet().rows().take_while(|row| row.number < self.layout.heading_row)
     }
@@ -111,13 +177,22 @@ impl<'a> Mailing<'a> {
         Ok(())
     }
 
-    /// An unquoted separator, as in `12,000`, moves the rest of a CSV row into the wrong columns.
-    pub(crate) fn check_width(&self, row: &Row<'_>) -> Result<(), Remark> {
-        let last_heading = self.layout.columns.keys().rfind(|column| self.title(**column).is_some());
+    /// An unquoted separator, as in `12,000`, or a missing one moves the rest of a CSV row into the wrong columns. The columns up to
+    /// the phone column are in place if the number is valid.
+    pub(crate) fn check_width(&self, row: &Row<'_>, used: &[u32]) -> Result<(), Remark> {
+        if self.is_short(row) && used.iter().any(|column| *column > self.phone_column) {
+            return Err(remark!(
+                "MISSING_CELLS",
+                "the row has fewer cells than there are headings, so its values may be in the wrong columns. Add the missing separators",
+                "열 제목보다 칸이 적어 값이 다른 열로 밀렸을 수 있습니다. 빠진 칸을 채워 주세요"
+            ));
+        }
         let has_more_fields = self.sheet().width(row.number) > self.sheet().width(self.layout.heading_row);
-        let is_wider = last_heading
-            .is_some_and(|last| has_more_fields || row.cells.iter().any(|cell| cell.column > *last));
-        if is_wider && self.sheet().name.is_empty() {
+        let is_wider = self
+            .last_heading()
+            .is_some_and(|last| has_more_fields || row.cells.iter().any(|cell| cell.column > last));
+        if is_wider && used.iter().any(|column| *column != self.phone_column) && self.sheet().name.is_empty()
+        {
             return Err(remark!(
                 "EXTRA_CELLS",
                 "the row has more cells than there are headings. Quote values that contain a comma, or add a heading",
@@ -128,7 +203,10 @@ impl<'a> Mailing<'a> {
     }
 
     pub(crate) fn number(&self, row: &Row<'_>, region: Region) -> Result<Number, Remark> {
-        let text = value(row, self.phone_column)?;
+        let text = match value(row, self.phone_column) {
+            Err(remark) if remark.code == "DIGITS_LOST" => row.text_in(self.phone_column).unwrap_or_default(),
+            text => text?,
+        };
         let number = Number::parse(text, region).map_err(|_| explain_number(text, region))?;
         let columns =
             self.layout.columns.iter().filter(|(_, column)| column.heading == Some(Heading::CountryCode));
@@ -142,30 +220,6 @@ impl<'a> Mailing<'a> {
         }
         Ok(number)
     }
-}
-
-/// The text of a cell, if a customer could be shown it.
-pub(crate) fn value<'a>(row: &Row<'a>, column: u32) -> Result<&'a str, Remark> {
-    let is_error =
-        |text: &str| text.starts_with('#') && captures!(r"^#(##+|N/A|[A-Z/0]+[!?])$", text).is_some();
-    match row.text_in(column) {
-        None => Err(remark!("EMPTY_CELL", "the cell is empty", "칸이 비어 있습니다")),
-        Some(text) if text.contains(is_unreadable) => Err(remark!(
-            "UNREADABLE_CELL",
-            "the cell has unreadable characters. Retype it, or save the file as xlsx or CSV (UTF-8)",
-            "읽을 수 없는 글자가 있습니다. 다시 입력하거나 xlsx나 CSV(UTF-8)로 저장해 주세요"
-        )),
-        Some(text) if is_error(text) => Err(remark!(
-            "UNREADABLE_CELL",
-            "the cell shows {text}. Correct its formula or its format",
-            "칸에 {text} 오류가 있습니다. 수식이나 표시 형식을 고쳐 주세요"
-        )),
-        Some(text) => Ok(text),
-    }
-}
-
-fn is_unreadable(character: char) -> bool {
-    character == char::REPLACEMENT_CHARACTER || (character.is_control() && !character.is_whitespace())
 }
 
 fn explain_number(text: &str, region: Region) -> Remark {
@@ -186,47 +240,4 @@ fn explain_number(text: &str, region: Region) -> Remark {
             "올바른 전화번호가 아닙니다. 자릿수를 확인하고 번호만 적어 주세요"
         ),
     }
-}
-
-fn choose_sheet<'a>(sheets: &'a [Sheet], name: Option<&str>, region: Region) -> Result<Layout<'a>, Remark> {
-    let layouts = sheets.iter().map(|sheet| Layout::of_first_rows(sheet, region, SAMPLE_ROWS));
-    let mut layouts: Vec<_> = layouts.filter(|layout| !layout.candidates(false).is_empty()).collect();
-    if layouts.is_empty() {
-        return Err(remark!("NO_NUMBERS", "the file has no phone numbers", "파일에 전화번호가 없습니다"));
-    }
-    let names = layouts.iter().map(|layout| layout.sheet.name.as_str()).collect::<Vec<_>>().join(", ");
-    // A CSV file has one sheet without a name.
-    layouts.retain(|layout| {
-        names.is_empty() || name.is_none_or(|name| comparable(name) == comparable(&layout.sheet.name))
-    });
-    layouts.pop().filter(|_| layouts.is_empty()).ok_or_else(|| {
-        remark!(
-            "CHOOSE_SHEET",
-            "choose one of the sheets that have phone numbers: {names}",
-            "전화번호가 있는 시트 중 하나를 지정해 주세요: {names}"
-        )
-    })
-}
-
-fn only_column(layout: &Layout<'_>, name: &str, found: &[u32]) -> Result<u32, Remark> {
-    match found {
-        [only] => Ok(*only),
-        [] => {
-            let names = describe_all(layout, &Vec::from_iter(layout.columns.keys().copied()));
-            Err(remark!(
-                "MISSING_COLUMN",
-                "the file needs a column called {name:?}. Its columns are {names}",
-                "파일에 {name:?} 열이 필요합니다. 지금 있는 열: {names}"
-            ))
-        }
-        _ => Err(remark!(
-            "REPEATED_COLUMN",
-            "several columns are called {name:?}. Rename all but one",
-            "{name:?} 열이 여러 개입니다. 하나만 남기고 제목을 바꿔 주세요"
-        )),
-    }
-}
-
-fn describe_all(layout: &Layout<'_>, columns: &[u32]) -> String {
-    columns.iter().take(30).map(|column| layout.describe(*column)).collect::<Vec<_>>().join(", ")
 }

@@ -1,18 +1,23 @@
 //! Finds the recipients in a table. Every cell is examined, and every phone number is either returned or reported.
 
 mod cell;
+pub(crate) mod filter;
 mod heading;
 mod layout;
 pub(crate) mod mailing;
+mod phone_column;
 mod select;
+mod value;
 
 use self::cell::{Content, has_words};
+use self::filter::RowFilter;
 use self::heading::{Heading, comparable, is_annotation};
 use self::layout::Layout;
 use self::select::Selection;
 pub(crate) use self::select::{ListError, Options};
 use super::table::{Cell, Row, Sheet, column_name};
 use crate::base::text::lines::LineError;
+use crate::base::text::remark::{Remark, remark};
 use crate::model::recipient::{self, Confidence, RecipientError};
 
 pub(crate) struct List<'a> {
@@ -32,6 +37,8 @@ pub(crate) enum Finding {
     Recipient(String),
     /// A title, heading, comment or total.
     Skipped,
+    /// The row does not meet the user's conditions.
+    Excluded,
     /// The reason never repeats the cell.
     Rejected(String),
 }
@@ -40,11 +47,12 @@ impl<'a> List<'a> {
     pub(crate) fn new(sheets: &'a [Sheet], options: &'a Options<'a>) -> Result<Self, ListError> {
         let is_wanted =
             |sheet: &&Sheet| options.sheet.is_none_or(|name| comparable(name) == comparable(&sheet.name));
-        let layouts: Vec<_> =
+        let mut layouts: Vec<_> =
             sheets.iter().filter(is_wanted).map(|sheet| Layout::of(sheet, options.region)).collect();
         if let (Some(name), []) = (options.sheet, &layouts[..]) {
             return Err(ListError::NoSuchSheet(name.to_owned()));
         }
+        let filters = select::filters(&mut layouts, options)?;
         let selections = match select::select(&layouts, options) {
             // The numbers may be in the overlong rows, which are reported as entries.
             Err(ListError::NoNumbers) if !sheets.iter().all(|sheet| sheet.overlong_rows.is_empty()) => {
@@ -55,7 +63,8 @@ impl<'a> List<'a> {
         let sheets: Vec<_> = layouts
             .into_iter()
             .zip(selections)
-            .map(|(layout, selection)| SelectedSheet { layout, selection, options })
+            .zip(filters)
+            .map(|((layout, selection), filter)| SelectedSheet { layout, selection, filter, options })
             .collect();
         let list = Self { notes: sheets.iter().flat_map(SelectedSheet::notes).collect(), sheets };
         if list.entries().all(|entry| entry.finding == Finding::Skipped) {
@@ -64,13 +73,32 @@ impl<'a> List<'a> {
         Ok(list)
     }
 
+    /// Reasons to think that the file also has customers who have not opted out, or that the conditions miss some who have.
+    pub(crate) fn warnings(&self) -> Vec<Remark> {
+        let of_sheet = |SelectedSheet { layout, selection, filter, .. }: &SelectedSheet<'_>| {
+            let consent = filter
+                .unused_consent(layout)
+                .into_iter()
+                .filter(|column| !selection.columns.contains(column));
+            let consent = consent.filter(|_| !selection.columns.is_empty()).map(|column| {
+                let name = layout.locate(&layout.describe(column));
+                remark!(
+                    "CONSENT_COLUMN",
+                    "column {name} seems to say who has opted out, but every row is imported. Select rows with a condition, or ignore the column",
+                    "{name} 열은 수신 거부 여부로 보이지만 모든 행을 등록합니다. 등록할 행의 조건을 적어 다시 올릴 수 있습니다"
+                )
+            });
+            consent.chain(filter.warnings(layout)).collect::<Vec<_>>()
+        };
+        self.sheets.iter().flat_map(of_sheet).collect()
+    }
+
     /// Whether a column that is not read may hold phone numbers.
     pub(crate) fn has_unread_numbers(&self) -> bool {
         self.sheets.iter().any(|SelectedSheet { layout, selection, .. }| {
-            layout
-                .columns
-                .iter()
-                .any(|(index, column)| column.numbers > 0 && !selection.columns.contains(index))
+            layout.columns.iter().any(|(index, column)| {
+                column.numbers > 0 && !selection.columns.contains(index) && !layout.ignored.contains(index)
+            })
         })
     }
 
@@ -93,6 +121,7 @@ impl<'a> List<'a> {
 struct SelectedSheet<'a> {
     layout: Layout<'a>,
     selection: Selection,
+    filter: RowFilter,
     options: &'a Options<'a>,
 }
 
@@ -112,7 +141,9 @@ impl SelectedSheet<'_> {
                 (true, _) if layout.columns.len() > 1 || !layout.sheet.name.is_empty() => {
                     "read as recipients".to_owned()
                 }
-                (false, count @ 1..) => format!("not read; cells that may hold phone numbers: {count}"),
+                (false, count @ 1..) if !layout.ignored.contains(index) => {
+                    format!("not read; cells that may hold phone numbers: {count}")
+                }
                 _ => continue,
             };
             notes.push(layout.locate(&format!("column {}: {note}", layout.describe(*index))));
@@ -126,6 +157,14 @@ impl SelectedSheet<'_> {
 
     fn read_row(&self, row: &Row<'_>) -> Vec<Entry> {
         let is_title = row.number <= self.layout.heading_row;
+        // A cell that is not known, such as a formula without a result, must not excuse its row.
+        let is_known = |column: &u32| {
+            row.text_in(*column)
+                .is_none_or(|text| !text.starts_with('=') && !text.contains(char::REPLACEMENT_CHARACTER))
+        };
+        if !is_title && self.filter.excludes(row).filter(is_known).is_some() {
+            return vec![self.row_entry(row.number, Finding::Excluded)];
+        }
         let mut entries = Vec::new();
         let mut has_number = false;
         for cell in &row.cells {
@@ -209,7 +248,7 @@ impl SelectedSheet<'_> {
         // Bare digits in a remark are usually an order number. The column's note counts them.
         let is_phone = self.layout.columns[&cell.column].is_phone(confidence)
             && (confidence == Confidence::Certain || !has_words(cell.text));
-        (is_phone && !self.selection.is_explicit).then(|| {
+        (is_phone && !self.selection.is_explicit && !self.layout.ignored.contains(&cell.column)).then(|| {
             rejected("has a phone number outside the phone column. Choose the columns to read with --column")
         })
     }

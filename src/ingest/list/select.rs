@@ -1,6 +1,7 @@
 //! Decides which columns of which sheets are read.
 
 use super::cell::Content;
+use super::filter::{Condition, RowFilter};
 use super::heading::Heading;
 use super::layout::Layout;
 use crate::model::recipient::{Confidence, Region};
@@ -14,6 +15,9 @@ pub(crate) struct Options<'a> {
     pub(crate) sheet: Option<&'a str>,
     /// Recipients need not be phone numbers.
     pub(crate) accepts_ids: bool,
+    /// `COLUMN=VALUE` or `COLUMN!=VALUE`. A sheet without the column is read whole.
+    pub(crate) conditions: &'a [String],
+    pub(crate) ignored: &'a [String],
 }
 
 #[derive(Debug, PartialEq, thiserror::Error)]
@@ -26,6 +30,8 @@ pub(crate) enum ListError {
     Ambiguous(String),
     #[error("there is no column {0:?}. Use a heading, a letter or a position")]
     NoSuchColumn(String),
+    #[error("write the condition {0:?} as COLUMN=VALUE or COLUMN!=VALUE")]
+    InvalidCondition(String),
     #[error("the chosen column has no phone numbers")]
     WrongColumn,
     #[error("there is no sheet {0:?}")]
@@ -41,6 +47,30 @@ pub(super) struct Selection {
     pub(super) is_explicit: bool,
     /// Any text in these columns is a recipient.
     pub(super) holds_ids: bool,
+}
+
+/// Marks the ignored columns, and returns the filter of each sheet.
+pub(super) fn filters(
+    layouts: &mut [Layout<'_>],
+    options: &Options<'_>,
+) -> Result<Vec<RowFilter>, ListError> {
+    let parse = |text| Condition::parse(text).map_err(|_| ListError::InvalidCondition(text.to_owned()));
+    let conditions: Vec<_> =
+        options.conditions.iter().map(String::as_str).map(parse).collect::<Result<_, _>>()?;
+    let mut names =
+        conditions.iter().map(|condition| condition.column).chain(options.ignored.iter().map(String::as_str));
+    if let Some(name) = names.find(|name| layouts.iter().all(|layout| layout.resolve(name).is_empty())) {
+        return Err(ListError::NoSuchColumn(name.to_owned()));
+    }
+    let filter_of = |layout: &mut Layout<'_>| {
+        layout.ignored = options.ignored.iter().flat_map(|name| layout.resolve(name)).collect();
+        let mut filter = RowFilter::default();
+        for condition in &conditions {
+            layout.resolve(condition.column).into_iter().for_each(|column| filter.add(column, condition));
+        }
+        filter
+    };
+    Ok(layouts.iter_mut().map(filter_of).collect())
 }
 
 pub(super) fn select(layouts: &[Layout<'_>], options: &Options<'_>) -> Result<Vec<Selection>, ListError> {

@@ -10,7 +10,7 @@ fn read(bytes: &[u8], columns: &str) -> Result<String, ListError> {
     let sheets = table::read(bytes).unwrap();
     let show = |entry: Entry| match entry.finding {
         Finding::Recipient(text) => recipient::keys(&text, Region::KOREA)[0].replace("+82100000", ""),
-        Finding::Skipped => "-".to_owned(),
+        Finding::Skipped | Finding::Excluded => "-".to_owned(),
         Finding::Rejected(_) => "!".to_owned(),
     };
     Ok(List::new(&sheets, &options)?.entries().map(show).collect::<Vec<_>>().join(" "))

@@ -1,5 +1,6 @@
 //! CSV and its relatives.
 
+use std::borrow::Cow;
 use std::io::{self, Read};
 
 use csv::{ReaderBuilder, StringRecord};
@@ -23,11 +24,13 @@ pub(super) fn read(input: impl Read) -> io::Result<Sheet> {
     {
         return Err(not_a_table());
     }
-    let (separator, mut rest) = match text.as_bytes() {
+    let (separator, body) = match text.as_bytes() {
         // Excel does not show this line as a row.
-        [b's', b'e', b'p', b'=', separator, b'\n', ..] => (*separator, &text[6..]),
+        [b's', b'e', b'p', b'=', separator, b'\n', ..] if separator.is_ascii() => (*separator, &text[6..]),
         _ => (detect_separator(&text), &text[..]),
     };
+    let body = without_spaces_before_quotes(body, separator);
+    let mut rest = &*body;
     let mut parser = Parser { separator, row: 0, sheet: Sheet::default(), usage: Usage::default() };
     for _ in 0..=UNCLOSED_QUOTES_MAX {
         rest = parser.read_records(rest)?;
@@ -85,6 +88,41 @@ fn detect_separator(text: &str) -> u8 {
         .filter(|separator| lines_with(separator) > 0)
         .max_by_key(lines_with)
         .unwrap_or(b',')
+}
+
+/// In `"a", "b"` the library would take the second pair of quotes for text, and split the field at any separator inside.
+fn without_spaces_before_quotes(text: &str, separator: u8) -> Cow<'_, str> {
+    if !text.contains(" \"") {
+        return text.into();
+    }
+    let is_end = |c: char| c == char::from(separator) || c == '\n';
+    let (mut result, mut rest) = (String::with_capacity(text.len()), text);
+    while !rest.is_empty() {
+        let trimmed = rest.trim_start_matches(' ');
+        let is_whole_field = |length: &usize| {
+            trimmed[*length..].trim_start_matches(' ').starts_with(is_end)
+                && !trimmed[..*length].contains('\n')
+        };
+        let quoted =
+            quoted_length(trimmed).filter(|length| trimmed.len() == rest.len() || is_whole_field(length));
+        let (field, start) = quoted.map_or((rest, 0), |length| (trimmed, length));
+        let end = field[start..].find(is_end).map_or(field.len(), |at| start + at + 1);
+        result += &field[..end];
+        rest = &field[end..];
+    }
+    result.into()
+}
+
+/// The length of the quoted part with which a text begins.
+fn quoted_length(text: &str) -> Option<usize> {
+    let mut rest = text.strip_prefix('"')?;
+    loop {
+        rest = rest.split_once('"')?.1;
+        match rest.strip_prefix('"') {
+            Some(after_doubled) => rest = after_doubled,
+            None => return Some(text.len() - rest.len()),
+        }
+    }
 }
 
 /// Two ditto marks make valid CSV: one cell that holds the rows between them. Unlike a multi-line note, such a record has a long number in

@@ -8,7 +8,7 @@ mod workbook;
 
 use std::io::{self, Read};
 
-pub(crate) use self::sheet::{Cell, Row, Sheet, column_name};
+pub(crate) use self::sheet::{Cell, Flaw, Row, Sheet, column_name};
 use crate::base::text::limits;
 
 const XLSX: &[u8] = b"PK\x03\x04";

@@ -1,8 +1,7 @@
 //! A sheet in memory. Only cells with content are stored, so one cell in a far corner costs nothing extra.
 
-use std::collections::BTreeSet;
 use std::io;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
 use crate::base::text::limits::{self, Limit, invalid};
 
@@ -12,20 +11,47 @@ pub(crate) struct Sheet {
     pub(crate) name: String,
     /// Rows that were dropped because they exceed the line limit.
     pub(crate) overlong_rows: Vec<u32>,
-    /// Hidden rows with content, if the reader has left them out.
-    pub(crate) hidden_rows: BTreeSet<u32>,
+    pub(crate) hidden_columns: Vec<RangeInclusive<u32>>,
+    /// A conditional format may strike cells through. Its conditions are not evaluated.
+    pub(crate) strikes_conditionally: bool,
     /// Rows of a text file in which a pair of stray quotes seems to enclose further rows, in ascending order.
     pub(crate) joined_rows: Vec<u32>,
     /// Each row of a text file at which the number of fields changes, with the new number.
     widths: Vec<(u32, u32)>,
     text: String,
     cells: Vec<StoredCell>,
+    /// The cells of hidden rows, if the reader tells those apart.
+    hidden_cells: Vec<StoredCell>,
 }
 
 struct StoredCell {
     row: u32,
     column: u32,
     text: Range<u32>,
+    /// The length of [`Cell::time`], which follows the text.
+    time_len: u8,
+    flaw: Option<Flaw>,
+    is_struck: bool,
+}
+
+/// Why a cell's text may not be what the person sees.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Flaw {
+    UnsupportedFormat,
+    /// A formula that no spreadsheet has calculated.
+    Uncalculated,
+    GuessedEncoding,
+    PartlyStruck,
+}
+
+/// A cell as a reader finds it.
+#[derive(Default)]
+pub(super) struct Shown {
+    pub(super) text: String,
+    pub(super) time: Option<String>,
+    pub(super) flaw: Option<Flaw>,
+    pub(super) is_struck: bool,
+    pub(super) is_hidden: bool,
 }
 
 /// Has at least one cell.
@@ -37,7 +63,11 @@ pub(crate) struct Row<'a> {
 
 impl<'a> Row<'a> {
     pub(crate) fn text_in(&self, column: u32) -> Option<&'a str> {
-        self.cells.iter().find(|cell| cell.column == column).map(|cell| cell.text)
+        self.cell_in(column).map(|cell| cell.text)
+    }
+
+    pub(crate) fn cell_in(&self, column: u32) -> Option<&Cell<'a>> {
+        self.cells.iter().find(|cell| cell.column == column)
     }
 }
 
@@ -47,6 +77,10 @@ pub(crate) struct Cell<'a> {
     pub(crate) column: u32,
     /// Trimmed and not empty. U+FFFD stands for undecodable bytes, so check for it before using the text.
     pub(crate) text: &'a str,
+    /// For a workbook's date or time: the parts that its format shows, in ISO order and with the year.
+    pub(crate) time: Option<&'a str>,
+    pub(crate) flaw: Option<Flaw>,
+    pub(crate) is_struck: bool,
 }
 
 pub(super) struct Usage {
@@ -94,8 +128,36 @@ impl Sheet {
         usage.add(1, text.len())?;
         let start = self.text.len() as u32;
         self.text.push_str(text);
-        self.cells.push(StoredCell { row, column, text: start..self.text.len() as u32 });
+        let text = start..self.text.len() as u32;
+        self.cells.push(StoredCell { row, column, text, time_len: 0, flaw: None, is_struck: false });
         Ok(())
+    }
+
+    pub(super) fn push_shown(
+        &mut self,
+        row: u32,
+        column: u32,
+        shown: &Shown,
+        usage: &mut Usage,
+    ) -> io::Result<()> {
+        let count = self.cells.len();
+        // A cell whose content is unknown must not pass for an empty one.
+        let text = if shown.flaw.is_some() && shown.text.trim().is_empty() { "?" } else { &shown.text };
+        self.push(row, column, text, usage)?;
+        let Some(cell) = self.cells.get_mut(count) else { return Ok(()) };
+        let time = shown.time.as_deref().unwrap_or_default();
+        self.text.push_str(time);
+        (cell.time_len, cell.flaw, cell.is_struck) = (time.len() as u8, shown.flaw, shown.is_struck);
+        if shown.is_hidden {
+            self.hidden_cells.extend(self.cells.pop());
+        }
+        Ok(())
+    }
+
+    pub(super) fn find_flaws(&mut self, flaw_of: impl Fn(&str) -> Option<Flaw>) {
+        for cell in &mut self.cells {
+            cell.flaw = flaw_of(&self.text[cell.text.start as usize..cell.text.end as usize]);
+        }
     }
 
     pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'_>> {
@@ -120,11 +182,25 @@ impl Sheet {
 
     pub(crate) fn rows_from(&self, number: u32) -> impl Iterator<Item = Row<'_>> {
         let start = self.cells.partition_point(|cell| cell.row < number);
-        let cell = |stored: &StoredCell| Cell {
-            column: stored.column,
-            text: &self.text[stored.text.start as usize..stored.text.end as usize],
+        self.rows_of(&self.cells[start..])
+    }
+
+    pub(crate) fn hidden_rows(&self) -> impl Iterator<Item = Row<'_>> {
+        self.rows_of(&self.hidden_cells)
+    }
+
+    fn rows_of<'a>(&'a self, cells: &'a [StoredCell]) -> impl Iterator<Item = Row<'a>> {
+        let cell = |stored: &StoredCell| {
+            let (start, end) = (stored.text.start as usize, stored.text.end as usize);
+            Cell {
+                column: stored.column,
+                text: &self.text[start..end],
+                time: (stored.time_len > 0).then(|| &self.text[end..end + usize::from(stored.time_len)]),
+                flaw: stored.flaw,
+                is_struck: stored.is_struck,
+            }
         };
-        let rows = self.cells[start..].chunk_by(|a, b| a.row == b.row);
+        let rows = cells.chunk_by(|a, b| a.row == b.row);
         rows.map(move |cells| Row { number: cells[0].row, cells: cells.iter().map(cell).collect() })
     }
 }

@@ -38,6 +38,16 @@ impl Number {
         format!("{}{}", if self.is_korean() { "0" } else { "" }, &self.e164[self.national_at..])
     }
 
+    /// In Korea the national form, which people and Korean gateways expect. Otherwise E.164.
+    pub(crate) fn for_region(&self, region: Region) -> String {
+        if self.is_korean() && region == Region::KOREA { self.national() } else { self.e164.clone() }
+    }
+
+    /// Known only for Korea. Its 050 numbers forward to mobile phones.
+    pub(crate) fn is_landline(&self) -> bool {
+        self.is_korean() && !["+821", "+8250"].iter().any(|prefix| self.e164.starts_with(prefix))
+    }
+
     pub(crate) fn is_korean(&self) -> bool {
         self.country() == "82"
     }

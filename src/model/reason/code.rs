@@ -163,6 +163,8 @@ codes! {
     // Cancelling and rescheduling
     /// The application cancelled the message.
     Withdrawn = "WITHDRAWN",
+    /// An update of its list no longer has the message's row. A later update can bring it back.
+    RowRemoved = "ROW_REMOVED",
 /// A copy from `resend` was cancelled, because its original was delivered after all.
 OriginalDelivered = "ORIGINAL_DELIVERED",
     /// A request to cancel or reschedule came after the message was, or may have been, passed to the vendor.

@@ -56,6 +56,11 @@ impl RecipientSearch {
         Ok(search)
     }
 
+    /// The normalised forms, such as E.164.
+    pub(crate) fn keys(&self) -> &[String] {
+        &self.keys
+    }
+
     /// `payload` is the message's, which may name the country or region of the number.
     pub(crate) fn matches(&self, recipient: &str, payload: &str) -> bool {
         if recipient.is_empty() || !folded(recipient).contains(&self.needle) {

@@ -4,8 +4,10 @@
 use ring::hmac;
 
 use super::key::RowKey;
+use super::schedule::{Common, RowTimes};
 use super::{ListError, ListOptions, RowRemark};
 use crate::base::text::normalize;
+use crate::base::text::pattern::captures;
 use crate::base::text::remark::{Remark, remark};
 use crate::config::Settings;
 use crate::ingest::list::mailing::{self, Mailing};
@@ -17,15 +19,22 @@ use crate::model::recipient::Region;
 use crate::operations::Refusal;
 use crate::policy::route;
 use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::admin::sheet_rows::SheetRow;
 use crate::store::outbox::batches::Definition;
 
 pub(crate) const DEFAULT_KIND: &str = "LIST";
 /// The lowest, so that a list never delays other messages.
 const PRIORITY: u8 = 9;
+/// Of a name or key cell that is kept for the results.
+const KEPT_CHARS_MAX: usize = 100;
 
 pub(super) struct Composer<'a> {
     pub(super) mailing: Mailing<'a>,
     pub(super) key_column: Option<u32>,
+    pub(super) row_times: Option<RowTimes>,
+    /// Every column that decides whether, when or what a row is sent.
+    pub(super) used: Vec<u32>,
+    name_columns: Vec<u32>,
     template: Template,
     /// Each variable with its column.
     variables: Vec<(String, u32)>,
@@ -41,10 +50,12 @@ impl<'a> Composer<'a> {
         mailing: Mailing<'a>,
         options: &ListOptions,
         batch: &Definition,
+        times: Common,
         names: &Names,
         settings: &Settings,
     ) -> Result<Self, ListError> {
-        let template = template(options, settings)?;
+        let template =
+            template(options.template.as_ref(), options.text.as_ref(), options.subject.as_ref(), settings)?;
         let with_column = |name: String| mailing.column_titled(&name).map(|column| (name, column));
         let kind = options.kind.as_deref().or(batch.kind.as_deref()).unwrap_or(DEFAULT_KIND);
         validate::name("kind", kind).map_err(Refusal::from)?;
@@ -69,14 +80,26 @@ impl<'a> Composer<'a> {
             payload: String::new(),
             ordering_key: None,
             priority: PRIORITY,
-            not_before_ms: 0,
-            expires_at_ms: None,
+            not_before_ms: times.not_before_ms.unwrap_or(0),
+            expires_at_ms: times.expires_at_ms,
             created_at_ms: crate::base::clock::wall_ms(),
             traceparent: None,
         };
+        let variables: Vec<_> =
+            template.variable_names().into_iter().map(with_column).collect::<Result<_, _>>()?;
+        let key_column = key_column(&mailing, options, batch)?;
+        let row_times = RowTimes::new(options, &mailing, &settings.agent.timezone)?;
+        let mut used = Vec::from_iter(
+            variables.iter().map(|(_, column)| *column).chain(key_column).chain(mailing.filter.columns()),
+        );
+        used.extend(row_times.iter().flat_map(|times| &times.columns).chain([&mailing.phone_column]));
+        mailing.check_columns(&used)?;
         Ok(Self {
-            variables: template.variable_names().into_iter().map(with_column).collect::<Result<_, _>>()?,
-            key_column: key_column(&mailing, options, batch)?,
+            name_columns: mailing.name_columns(),
+            variables,
+            key_column,
+            row_times,
+            used,
             secret: hmac::Key::new(hmac::HMAC_SHA256, batch.secret.as_bytes()),
             region: settings.agent.region,
             first_region: batch.region.parse().unwrap_or_default(),
@@ -86,12 +109,64 @@ impl<'a> Composer<'a> {
         })
     }
 
+    /// What a column is used for.
+    pub(super) fn roles(&self, column: u32) -> Vec<&'static str> {
+        let roles = [
+            ("recipient", column == self.mailing.phone_column),
+            ("variable", self.variables.iter().any(|(_, used)| *used == column)),
+            ("time", self.row_times.as_ref().is_some_and(|times| times.columns.contains(&column))),
+            ("key", self.key_column == Some(column)),
+            ("filter", self.mailing.filter.columns().any(|used| used == column)),
+            ("name", self.name_columns.contains(&column)),
+        ];
+        let roles = Vec::from_iter(roles.into_iter().filter_map(|(role, applies)| applies.then_some(role)));
+        if roles.is_empty() { vec!["ignored"] } else { roles }
+    }
+
+    pub(super) fn sheet_row(&self, row: &Row<'_>) -> SheetRow {
+        let kept = |text: &str| text.chars().take(KEPT_CHARS_MAX).collect::<String>();
+        let name =
+            Vec::from_iter(self.name_columns.iter().filter_map(|column| mailing::value(row, *column).ok()))
+                .join(" ");
+        SheetRow {
+            number: Some(row.number),
+            key_cell: self.key_column.and_then(|column| row.text_in(column)).map(kept),
+            name: (!name.is_empty()).then(|| kept(&name)),
+        }
+    }
+
+    pub(super) fn dedup_key(&self, key: RowKey) -> String {
+        format!("{}:{key}", self.blank.dedup_key)
+    }
+
+    /// The key of a row that is not sent, whatever its other cells have.
+    pub(super) fn key_of(&self, row: &Row<'_>) -> Option<RowKey> {
+        let key_cell = self.key_column.map(|column| row.text_in(column).unwrap_or_default());
+        Some(RowKey::new(&self.secret, self.number(row).ok()?.e164(), key_cell))
+    }
+
+    /// Says which cell and character make a text unfit, if the reason is a character.
+    pub(super) fn locate(&self, row: &Row<'_>, reason: &str) -> RowRemark {
+        let Some(character) = character_in(reason) else {
+            return RowRemark::from_reason(row.number, reason);
+        };
+        let has_it = |column: &u32| {
+            row.text_in(*column).is_some_and(|text| normalize::for_unicode(text).contains(character))
+        };
+        let column = self.variables.iter().map(|(_, column)| *column).find(has_it);
+        RowRemark {
+            row: row.number,
+            column: column.map(|column| self.mailing.describe(column)),
+            remark: unfit_character(character),
+        }
+    }
+
     /// The row's key and message, or all problems in its cells.
     pub(super) fn compose(&self, row: &Row<'_>) -> Result<(RowKey, Message), Vec<RowRemark>> {
         self.mailing.check_structure(row).map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
-        if !self.variables.is_empty() {
-            self.mailing.check_width(row).map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
-        }
+        self.mailing
+            .check_width(row, &self.used)
+            .map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
         let mut problems = std::collections::BTreeMap::new();
         let number =
             self.number(row).map_err(|remark| problems.insert(self.mailing.phone_column, remark)).ok();
@@ -104,6 +179,13 @@ impl<'a> Composer<'a> {
             .map(|(name, column)| (name.clone(), normalize::for_unicode(cell(*column))))
             .collect();
         let key_cell = self.key_column.map(cell);
+        let timing = self
+            .row_times
+            .as_ref()
+            .and_then(|times| times.of(row).map_err(|problem| problems.extend([problem])).ok());
+        for cell in self.mailing.filter.columns().filter_map(|column| row.cell_in(column)) {
+            problems.extend(mailing::check_readable(cell).err().map(|remark| (cell.column, remark)));
+        }
         let Some(number) = number.filter(|_| problems.is_empty()) else {
             let in_cell = |(column, remark)| RowRemark {
                 row: row.number,
@@ -116,13 +198,18 @@ impl<'a> Composer<'a> {
             .template
             .fill(&values)
             .map_err(|error| vec![RowRemark::from_reason(row.number, &error.reason)])?;
-        // The national form is what people and Korean gateways expect. The region keeps its meaning on every server.
-        let is_national = number.is_korean() && self.region == Region::KOREA;
+        // The region keeps the meaning of a national number on every server.
         content.region = number.is_korean().then(|| Region::KOREA.to_string());
         let key = RowKey::new(&self.secret, number.e164(), key_cell);
         let message = Message {
-            dedup_key: format!("{}:{key}", self.blank.dedup_key),
-            recipient: if is_national { number.national() } else { number.e164().to_owned() },
+            dedup_key: self.dedup_key(key),
+            not_before_ms: timing.map_or(self.blank.not_before_ms, |timing| timing.not_before_ms),
+            expires_at_ms: timing
+                .and_then(|timing| timing.expires_at_ms)
+                .into_iter()
+                .chain(self.blank.expires_at_ms)
+                .min(),
+            recipient: number.for_region(self.region),
             payload: serde_json::to_string(&content).expect("the content consists of strings"),
             ..self.blank.clone()
         };
@@ -142,9 +229,28 @@ impl<'a> Composer<'a> {
     }
 }
 
-fn template(options: &ListOptions, settings: &Settings) -> Result<Template, Remark> {
-    match (&options.template, &options.text) {
-        (Some(name), None) if options.subject.is_none() => {
+/// The character that a reason names as `U+1F600`.
+pub(super) fn character_in(reason: &str) -> Option<char> {
+    char::from_u32(u32::from_str_radix(&captures!(r"U\+([0-9A-F]+)", reason)?[1], 16).ok()?)
+}
+
+pub(super) fn unfit_character(character: char) -> Remark {
+    let (shown, code) = (if character.is_control() { ' ' } else { character }, u32::from(character));
+    remark!(
+        "INVALID_CHARACTER",
+        "the text has {shown} (U+{code:04X}), which a Korean text message cannot carry. Remove it",
+        "문자로 보낼 수 없는 글자 ‘{shown}’(U+{code:04X})이(가) 있습니다. 지워 주세요"
+    )
+}
+
+pub(super) fn template(
+    name: Option<&String>,
+    text: Option<&String>,
+    subject: Option<&String>,
+    settings: &Settings,
+) -> Result<Template, Remark> {
+    match (name, text) {
+        (Some(name), None) if subject.is_none() => {
             let found =
                 settings.templates.iter().find(|template| template.name == normalize::for_unicode(name));
             found.cloned().ok_or_else(|| {
@@ -156,7 +262,7 @@ fn template(options: &ListOptions, settings: &Settings) -> Result<Template, Rema
             })
         }
         (None, Some(text)) => {
-            if options.subject.iter().chain([text]).any(|text| variables::names(text).is_err()) {
+            if subject.into_iter().chain([text]).any(|text| variables::names(text).is_err()) {
                 return Err(remark!(
                     "INVALID_TEXT",
                     "a placeholder is empty or not closed. Write it as #{{name}}",
@@ -165,7 +271,7 @@ fn template(options: &ListOptions, settings: &Settings) -> Result<Template, Rema
             }
             // Browsers send line breaks as CR LF.
             let text = Some(text.replace("\r\n", "\n"));
-            let content = Neutral { text, subject: options.subject.clone(), alimtalk: None, region: None };
+            let content = Neutral { text, subject: subject.cloned(), alimtalk: None, region: None };
             Ok(Template { name: String::new(), class: Class::Transactional, content })
         }
         _ => Err(remark!(
@@ -176,7 +282,11 @@ fn template(options: &ListOptions, settings: &Settings) -> Result<Template, Rema
     }
 }
 
-fn destination(named: Option<&str>, kind: &str, settings: &Settings) -> Result<DestinationName, Remark> {
+pub(super) fn destination(
+    named: Option<&str>,
+    kind: &str,
+    settings: &Settings,
+) -> Result<DestinationName, Remark> {
     match named.or_else(|| route::destination(&settings.routes, kind)) {
         Some(name) if settings.neutral_destination(name).is_some() => Ok(DestinationName::new(name)),
         Some(name) => Err(remark!(

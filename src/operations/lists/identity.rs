@@ -10,7 +10,7 @@ use crate::operations::{Operator, Refusal};
 use crate::store::inbox;
 use crate::store::inbox::admin::batches::MemberQuery;
 use crate::store::outbox::OWN;
-use crate::store::outbox::batches::Definition;
+use crate::store::outbox::batches::{Definition, Written};
 
 pub(super) struct Batch {
     pub(super) definition: Definition,
@@ -28,6 +28,9 @@ impl Batch {
         let is_new = stored.is_none();
         let definition = stored.unwrap_or_else(|| new_definition(operator, &name, options));
         check_usable(operator, &definition).map_err(ListError::Conflict)?;
+        if options.update {
+            check_updatable(operator, &definition)?;
+        }
         let members = members::load(
             operator,
             &definition.source,
@@ -66,8 +69,12 @@ pub(super) fn save(operator: &Operator, batch: &mut Definition, stage: Stage) ->
 
 pub(super) fn local_definitions(operator: &Operator) -> Result<Vec<Definition>, Refusal> {
     let mut all = operator.batch_source(OWN).batches()?;
-    all.extend(Definition::parse_all(&inbox::admin::batches::definitions(&*operator.read()?)?));
+    all.extend(definitions_in_inbox(&*operator.read()?)?);
     Ok(all)
+}
+
+pub(super) fn definitions_in_inbox(inbox: &rusqlite::Connection) -> rusqlite::Result<Vec<Definition>> {
+    Ok(Definition::parse_all(&inbox::admin::batches::definitions(inbox)?))
 }
 
 /// Includes the local batches of other servers, whose source is [`OWN`].
@@ -135,6 +142,9 @@ fn new_definition(operator: &Operator, name: &BatchName, options: &ListOptions) 
         not_before_ms: None,
         created_at_ms: clock::wall_ms(),
         revision: 0,
+        expires_at_ms: None,
+        written: Written::default(),
+        last_update: None,
     }
 }
 
@@ -153,6 +163,26 @@ fn check_usable(operator: &Operator, batch: &Definition) -> Result<(), Remark> {
             "this batch is older than [retention] keys, so its recipients are no longer known. Use a new name",
             "보관 기간이 지나 누구에게 보냈는지 알 수 없는 발송입니다. 새 이름을 사용해 주세요"
         ));
+    }
+    Ok(())
+}
+
+/// Only this agent's inbox can tell, in the same step as the change, that a message has not been claimed.
+fn check_updatable(operator: &Operator, batch: &Definition) -> Result<(), ListError> {
+    if batch.source != OWN {
+        return Err(ListError::Conflict(remark!(
+            "SHARED_BATCH",
+            "a batch in a shared outbox cannot be updated, because other servers send it too. Cancel the messages that are out of date, \
+             and send their rows under a new name",
+            "여러 서버가 함께 보내는 명단은 고쳐 올릴 수 없습니다. 바뀐 메시지를 취소하고 그 행만 새 이름으로 보내 주세요"
+        )));
+    }
+    if inbox::needs_adopt(&*operator.read()?).map_err(Refusal::from)?.is_some() {
+        return Err(ListError::Conflict(remark!(
+            "NEEDS_ADOPT",
+            "the data was restored or moved, so it is not yet known what was sent. Run `onceward adopt` first",
+            "복원하거나 옮긴 데이터라 발송 여부를 아직 알 수 없습니다. 서버 담당자에게 알려 주세요"
+        )));
     }
     Ok(())
 }

@@ -13,12 +13,12 @@ use crate::store::inbox::admin::batches::PREFIX;
 
 const NAME_CHARS_MAX: usize = 60;
 
-/// In lower case and with hyphens for spaces, so that `Flu 2027` and `flu-2027` are one batch.
+/// In lower case and with hyphens for spaces, slashes and the like, so that `Flu 2027` and `flu-2027` are one batch.
 pub(crate) struct BatchName(String);
 
 impl BatchName {
     pub(crate) fn parse(text: &str) -> Result<Self, Remark> {
-        let name = fold(text);
+        let name = fold(&text.replace(['/', '(', ')', ',', '~'], " "));
         let is_allowed = |character: char| character.is_alphanumeric() || "-_.".contains(character);
         if name.starts_with(char::is_alphanumeric)
             && name.chars().count() <= NAME_CHARS_MAX
@@ -28,8 +28,8 @@ impl BatchName {
         }
         Err(remark!(
             "INVALID_NAME",
-            "a batch name has up to {NAME_CHARS_MAX} letters, digits, spaces, dots, - and _, and starts with a letter or digit",
-            "발송 이름은 글자나 숫자로 시작하고, 글자, 숫자, 공백, 마침표, -, _만 {NAME_CHARS_MAX}자까지 쓸 수 있습니다"
+            "a batch name has up to {NAME_CHARS_MAX} letters, digits, spaces and . , - _ / ~ ( ), and starts with a letter or digit",
+            "발송 이름은 글자나 숫자로 시작하고, 글자, 숫자, 공백과 . , - _ / ~ ( )만 {NAME_CHARS_MAX}자까지 쓸 수 있습니다"
         ))
     }
 

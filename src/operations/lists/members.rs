@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hasher};
 
 use super::key::RowKey;
+use super::schedule::Timing;
 use crate::model::lifecycle::Status;
+use crate::model::reason::{self, ReasonCode};
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::actions::event_group::version_key;
 use crate::store::inbox::admin::batches::{self, Member, MemberQuery};
@@ -16,7 +18,14 @@ pub(super) type Members = BTreeMap<RowKey, Known>;
 pub(super) struct Known {
     pub(super) status: Option<Status>,
     pub(super) content: Option<u64>,
-    pub(super) not_before_ms: i64,
+    pub(super) timing: Timing,
+    /// Only for a message that has not arrived and will not go by itself.
+    pub(super) reason: Option<Box<str>>,
+    /// An update has cancelled it, and may bring it back.
+    pub(super) may_return: bool,
+    /// A request for it, or for a copy, has or may have reached a vendor.
+    pub(super) was_requested: bool,
+    pub(super) is_delivered: bool,
     pub(super) is_undelivered: bool,
     pub(super) is_in_doubt: bool,
 }
@@ -25,29 +34,48 @@ impl Known {
     pub(super) fn may_still_go(&self) -> bool {
         matches!(self.status, Some(Status::Pending | Status::Held | Status::Parked))
     }
+
+    pub(super) fn is_changeable(&self) -> bool {
+        self.may_still_go() && !self.was_requested
+    }
 }
 
 pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) -> Result<Members, Refusal> {
     let mut members = Members::new();
     // By row and generation. A later store replaces what an earlier one said.
     let (mut copies, mut delivered) = (BTreeMap::new(), BTreeSet::new());
-    let mut add =
-        |Member { key, status, payload, not_before_ms, is_undelivered, is_delivered, is_in_doubt }| {
-            let Some(row) = RowKey::parse(version_key(&key)) else { return };
-            let content = payload.as_deref().map(content_hash);
-            let known = Known {
-                status,
-                content,
-                not_before_ms: not_before_ms.unwrap_or(0),
-                is_undelivered,
-                is_in_doubt,
-            };
-            match key.len() - version_key(&key).len() {
-                0 => members.insert(row, known),
-                generation => copies.insert((row, generation), known),
-            };
-            delivered.extend(is_delivered.then_some(row));
+    let mut add = |member: Member| {
+        let Member { key, status, payload, is_undelivered, is_delivered, is_in_doubt, has_doubt, .. } =
+            member;
+        let Some(row) = RowKey::parse(version_key(&key)) else { return };
+        let is_removed = reason::code(member.reason.as_deref()) == Some(ReasonCode::RowRemoved);
+        let has_trouble =
+            is_undelivered || !matches!(status, Some(Status::Pending | Status::Sending | Status::Sent));
+        let known = Known {
+            status,
+            content: payload.as_deref().map(content_hash),
+            timing: Timing {
+                not_before_ms: member.not_before_ms.unwrap_or(0),
+                expires_at_ms: member.expires_at_ms,
+            },
+            reason: member.reason.filter(|_| has_trouble).map(Into::into),
+            may_return: status == Some(Status::Cancelled) && is_removed && !has_doubt && payload.is_some(),
+            was_requested: has_doubt
+                || key != version_key(&key)
+                || matches!(
+                    status,
+                    None | Some(Status::Sending | Status::Sent | Status::Failed | Status::Error)
+                ),
+            is_delivered,
+            is_undelivered,
+            is_in_doubt,
         };
+        match key.len() - version_key(&key).len() {
+            0 => members.insert(row, known),
+            generation => copies.insert((row, generation), known),
+        };
+        delivered.extend(is_delivered.then_some(row));
+    };
     if source != OWN {
         operator.batch_source(source).batch_members(query, &mut add)?;
     }
@@ -60,15 +88,14 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
             && !copy.is_in_doubt;
         match members.get_mut(&row) {
             Some(_) if is_unsent => {}
-            Some(known) => {
-                *known = Known { content: known.content, not_before_ms: known.not_before_ms, ..copy }
-            }
+            Some(known) => *known = Known { content: known.content, timing: known.timing, ..copy },
             None => drop(members.insert(row, copy)),
         }
     }
     for row in delivered {
         members.entry(row).and_modify(|known| {
             (known.status, known.is_undelivered, known.is_in_doubt) = (Some(Status::Sent), false, false);
+            (known.is_delivered, known.reason) = (true, None);
         });
     }
     Ok(members)
@@ -85,7 +112,7 @@ pub(super) fn content_hash(payload: &str) -> u64 {
 pub(super) fn usual_time(members: &Members) -> Option<i64> {
     let mut counts = BTreeMap::<i64, u32>::new();
     for known in members.values().filter(|known| known.may_still_go()) {
-        *counts.entry(known.not_before_ms).or_default() += 1;
+        *counts.entry(known.timing.not_before_ms).or_default() += 1;
     }
     counts.into_iter().max_by_key(|(_, count)| *count).map(|(time_ms, _)| time_ms)
 }

@@ -1,24 +1,33 @@
-//! Sending to a list. `compose.rs` turns a row into a message, `plan.rs` compares the file with its batch, and `send.rs` queues
-//! the new rows. `identity.rs` makes sure that every upload of a batch derives the same keys.
+//! Sending to a list. `compose.rs` turns a row into a message, `plan.rs` compares the file with its batch, `send.rs` queues
+//! the new rows and `update.rs` changes the earlier ones. `identity.rs` makes sure that every upload of a batch derives the same keys.
 
 mod compose;
+mod confirmation;
+mod doubts;
 mod identity;
 mod key;
 mod members;
+mod options;
 mod plan;
 mod progress;
 mod report;
 mod schedule;
 mod send;
+mod sheet_rows;
+mod single;
+mod update;
 mod warnings;
 pub(crate) mod witness;
 
 pub(crate) use self::compose::DEFAULT_KIND;
 pub(crate) use self::key::BatchName;
-pub(crate) use self::progress::{Batches, ListBatches, Progress, ShowBatch};
-pub(crate) use self::report::{ListReport, RowRemark};
+pub(crate) use self::options::ListOptions;
+pub(crate) use self::progress::{BatchRow, Batches, ListBatches, Progress, ShowBatch};
+pub(crate) use self::report::{ListReport, RowAction, RowChange, RowRemark};
 pub(super) use self::send::UPLOAD;
-pub(crate) use self::send::{ListOptions, PreviewList, SendList};
+pub(crate) use self::send::{PreviewList, SendList};
+pub(super) use self::sheet_rows::erase_sheet_rows;
+pub(crate) use self::single::SingleMessage;
 use super::{Kind, Refusal};
 use crate::base::text::remark::Remark;
 
@@ -46,9 +55,21 @@ impl From<Refusal> for ListError {
 impl From<ListError> for Refusal {
     fn from(error: ListError) -> Self {
         match error {
-            ListError::Input(remark) => Self::new(Kind::BadData, remark.text),
-            ListError::Conflict(remark) => Self::new(Kind::Conflict, remark.text),
+            ListError::Input(remark) => Self::new(Kind::BadData, explain(&remark)),
+            ListError::Conflict(remark) => Self::new(Kind::Conflict, explain(&remark)),
             ListError::Other(refusal) => refusal,
         }
     }
+}
+
+/// A remark with the options that answer it. The page has fields instead.
+pub(crate) fn explain(remark: &Remark) -> String {
+    let options = match remark.code.as_str() {
+        "CONSENT_COLUMN" => " (--where 'COLUMN=VALUE' or --ignore-column COLUMN)",
+        "SEVERAL_PHONE_COLUMNS" | "UNCERTAIN_PHONE_COLUMN" => " with --column",
+        "NOT_IN_FILE" | "OTHER_TIME" => ". To make the batch follow the file, add --update",
+        "CANCELS_MOST" => " with --cancel-most",
+        _ => "",
+    };
+    format!("{}{options}", remark.text)
 }

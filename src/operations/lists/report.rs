@@ -9,10 +9,12 @@ use crate::base::text::remark::Remark;
 use crate::model::content::FinalText;
 use crate::model::lifecycle::Status;
 use crate::model::reason::Reason;
+use crate::store::inbox::admin::sheet_rows::SheetRow;
 
 const LISTED_MAX: usize = 200;
 
-/// Every row counts in exactly one of `new`, `opted_out`, `known`, `changed`, `repeated` and `invalid`.
+/// Every row of the file counts in `skipped` or in `rows`. Each of `rows` counts in exactly one of `new`, `opted_out`, `known`, `changed`,
+/// `repeated`, `too_late`, `invalid`, `update.updated` and `update.returned`.
 #[derive(Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct ListReport {
     pub(crate) batch: String,
@@ -20,8 +22,21 @@ pub(crate) struct ListReport {
     pub(crate) destination: String,
     pub(crate) phone_column: String,
     pub(crate) key_column: Option<String>,
-    /// The send time of the new rows. `None`: immediately.
+    /// The sheet of a workbook.
+    #[serde(default)]
+    pub(crate) sheet: Option<String>,
+    #[serde(default)]
+    pub(crate) columns: Vec<ColumnRoles>,
+    /// The send time of the new rows. `None`: immediately, or at the times in `days`.
     pub(crate) not_before_ms: Option<i64>,
+    #[serde(default)]
+    pub(crate) expires_at_ms: Option<i64>,
+    /// With a time for each row: the waiting messages of this file by the local day on which they go.
+    #[serde(default)]
+    pub(crate) days: BTreeMap<String, u32>,
+    /// Rows that are no customers to send to, by the code of the reason.
+    #[serde(default)]
+    pub(crate) skipped: BTreeMap<String, u32>,
     pub(crate) rows: u32,
     pub(crate) new: u32,
     /// The new rows by message type.
@@ -31,10 +46,15 @@ pub(crate) struct ListReport {
     pub(crate) known: Counts,
     pub(crate) changed: u32,
     pub(crate) repeated: u32,
+    #[serde(default)]
+    pub(crate) too_late: u32,
     pub(crate) invalid: u32,
+    /// Only in an update.
+    #[serde(default)]
+    pub(crate) update: Option<UpdateReport>,
     /// Why rows are invalid. One problem stops the whole file.
     pub(crate) problems: Vec<RowRemark>,
-    /// Changed and repeated rows, and totals.
+    /// The first 200 rows that are neither sent nor invalid, nor already in the batch.
     pub(crate) left_out: Vec<RowRemark>,
     pub(crate) warnings: Vec<Remark>,
     /// The first new message and the longest one.
@@ -45,7 +65,82 @@ pub(crate) struct ListReport {
     pub(crate) queued: Option<u32>,
 }
 
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct ColumnRoles {
+    pub(crate) column: String,
+    /// `recipient`, `variable`, `time`, `key`, `filter` and `name` (kept for the results), or `ignored`.
+    pub(crate) roles: Vec<String>,
+}
+
+/// What an update does to the messages of earlier uploads.
+#[derive(Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct UpdateReport {
+    /// Waiting messages that get another time or text.
+    pub(crate) updated: u32,
+    /// Messages that an earlier update cancelled, and that are queued again.
+    pub(crate) returned: u32,
+    /// Waiting messages that are cancelled, because their rows are gone or too late.
+    pub(crate) removed: u32,
+    /// Messages that are out of date, and that may have been sent or can no longer be. Somebody should call these customers.
+    pub(crate) to_call: u32,
+    /// More than half of the waiting messages are cancelled, which needs `cancel_most`.
+    pub(crate) cancels_most: bool,
+    /// The first 2,000, beginning with the customers to call.
+    pub(crate) changes: Vec<RowChange>,
+}
+
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema,
+)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum RowAction {
+    Call,
+    Remove,
+    Update,
+    Return,
+    Add,
+}
+
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct RowChange {
+    pub(crate) action: RowAction,
+    pub(crate) dedup_key: String,
+    /// Its number is null if the file does not have the row.
+    pub(crate) row: SheetRow,
+    /// Masked.
+    pub(crate) recipient: String,
+    /// The message's status before the update.
+    pub(crate) status: Option<Status>,
+    /// The send time until now, and from now on. Null: immediately, or none.
+    pub(crate) from_ms: Option<i64>,
+    pub(crate) to_ms: Option<i64>,
+    pub(crate) has_new_text: bool,
+}
+
+impl UpdateReport {
+    pub(super) const LISTED_MAX: usize = 2_000;
+
+    pub(crate) fn total(&self) -> u32 {
+        self.updated + self.returned + self.removed + self.to_call
+    }
+}
+
 impl ListReport {
+    /// Whether confirming it would write anything.
+    pub(crate) fn has_work(&self) -> bool {
+        self.new + self.opted_out + self.update.as_ref().map_or(0, UpdateReport::total) > 0
+    }
+
+    /// All rows of the file that have content, except the headings.
+    pub(crate) fn file_rows(&self) -> u32 {
+        self.rows + self.skipped.values().sum::<u32>()
+    }
+
+    pub(super) fn skip(&mut self, row: u32, remark: Remark) {
+        *self.skipped.entry(remark.code.clone()).or_default() += 1;
+        self.leave_out(row, remark);
+    }
+
     pub(super) fn reject(&mut self, problems: Vec<RowRemark>) {
         self.invalid += 1;
         self.problems.extend(problems);

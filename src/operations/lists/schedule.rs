@@ -1,46 +1,214 @@
-//! The send time of an upload's new rows. `tomorrow 09:00` means another time each day, so it is resolved once per batch.
+//! The send times and deadlines of an upload's rows. `tomorrow 09:00` means another time each day, so it is resolved once per batch.
 
+use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
+use jiff::{Span, ToSpan, ZonedDateTime};
 
 use super::identity::Batch;
-use super::members;
+use super::{ListOptions, members};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::base::text::time::{self, Towards};
+use crate::ingest::list::mailing::{self, Mailing};
+use crate::ingest::table::Row;
 
 /// A send time may pass while somebody reads the preview.
 const GRACE_MS: i64 = 5 * 60_000;
 
-/// `None`: immediately.
-pub(super) fn resolve(at: Option<&str>, batch: &Batch, zone: &TimeZone) -> Result<Option<i64>, Remark> {
-    let now_ms = clock::wall_ms();
-    let first_ms = batch.definition.not_before_ms;
-    let upcoming_ms = members::usual_time(&batch.members).or(first_ms).filter(|time_ms| *time_ms > now_ms);
-    match at {
-        None => Ok(upcoming_ms),
-        Some(text) if text.eq_ignore_ascii_case("now") => Ok(None),
-        Some(_) if !batch.is_new && at == batch.definition.at.as_deref() => Ok(upcoming_ms.or(first_ms)),
-        Some(text) => match time::parse(text, Towards::Future, &clock::local(now_ms, zone)) {
-            Ok(time) => Ok(Some(time.as_millisecond())),
-            Err(error) => Err(remark!(
-                "INVALID_TIME",
-                "the send time {text:?} {error}",
-                "발송 시각 {text:?}을(를) 읽을 수 없습니다. ‘내일 09:00’처럼 적어 주세요"
-            )),
-        },
+/// The times that all rows share.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Common {
+    /// `None`: immediately, or at each row's own time.
+    pub(super) not_before_ms: Option<i64>,
+    pub(super) expires_at_ms: Option<i64>,
+}
+
+/// The times of one message.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) struct Timing {
+    /// Zero: immediately.
+    pub(super) not_before_ms: i64,
+    pub(super) expires_at_ms: Option<i64>,
+}
+
+impl Timing {
+    pub(super) fn is_too_late(self, now_ms: i64) -> bool {
+        self.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= self.not_before_ms.max(now_ms))
+    }
+
+    /// All send times in the past mean "immediately".
+    pub(super) fn is_like(self, other: Self, now_ms: i64) -> bool {
+        (self.not_before_ms.max(now_ms), self.expires_at_ms)
+            == (other.not_before_ms.max(now_ms), other.expires_at_ms)
     }
 }
 
-pub(super) fn require_upcoming(time_ms: Option<i64>, zone: &TimeZone) -> Result<(), Remark> {
-    let Some(time_ms) = time_ms.filter(|time_ms| *time_ms < clock::wall_ms() - GRACE_MS) else {
-        return Ok(());
-    };
-    let time = describe(time_ms, zone);
-    Err(remark!(
-        "TIME_PASSED",
-        "the send time of this batch, {time}, has passed. Give a date and time for the new rows, or none to send them now",
-        "발송 시각({time})이 지났습니다. 날짜와 시각을 새로 적거나, 바로 보내려면 비워 주세요"
-    ))
+impl Common {
+    pub(super) fn resolve(options: &ListOptions, batch: &Batch, zone: &TimeZone) -> Result<Self, Remark> {
+        let (now_ms, known) = (clock::wall_ms(), &batch.definition);
+        let upcoming_ms =
+            members::usual_time(&batch.members).or(known.not_before_ms).filter(|time_ms| *time_ms > now_ms);
+        let not_before_ms = match options.at.as_deref() {
+            _ if !options.at_columns.is_empty() => None,
+            None => upcoming_ms,
+            Some(text) if text.eq_ignore_ascii_case("now") => None,
+            Some(_) if !batch.is_new && options.at == known.at => upcoming_ms.or(known.not_before_ms),
+            Some(text) => Some(parse(text, zone)?),
+        };
+        let expires_at_ms = match options.expires.as_deref() {
+            Some(text) if options.expires != known.written.expires => Some(parse(text, zone)?),
+            _ => known.expires_at_ms,
+        };
+        Ok(Self { not_before_ms, expires_at_ms })
+    }
+
+    pub(super) fn require_upcoming(self, zone: &TimeZone) -> Result<(), Remark> {
+        let now_ms = clock::wall_ms();
+        if let Some(time_ms) = self.not_before_ms.filter(|time_ms| *time_ms < now_ms - GRACE_MS) {
+            let time = describe(time_ms, zone);
+            return Err(remark!(
+                "TIME_PASSED",
+                "the send time of this batch, {time}, has passed. Give a date and time for the new rows, or none to send them now",
+                "발송 시각({time})이 지났습니다. 날짜와 시각을 새로 적거나, 바로 보내려면 비워 주세요"
+            ));
+        }
+        let Some(deadline_ms) =
+            self.expires_at_ms.filter(|ms| *ms <= self.not_before_ms.unwrap_or(0).max(now_ms))
+        else {
+            return Ok(());
+        };
+        let time = describe(deadline_ms, zone);
+        Err(remark!(
+            "PAST_DEADLINE",
+            "the deadline, {time}, is not after the send time, so the messages could never be sent. Give a later one",
+            "발송 기한({time})이 발송 시각보다 빨라 보낼 수 없습니다. 기한을 더 늦게 적어 주세요"
+        ))
+    }
+}
+
+pub(super) fn parse(text: &str, zone: &TimeZone) -> Result<i64, Remark> {
+    match time::parse(text, Towards::Future, &clock::local(clock::wall_ms(), zone)) {
+        Ok(time) => Ok(time.as_millisecond()),
+        Err(error) => Err(remark!(
+            "INVALID_TIME",
+            "the time {text:?} {error}",
+            "시각 {text:?}을(를) 읽을 수 없습니다. ‘내일 09:00’처럼 적어 주세요"
+        )),
+    }
+}
+
+/// `--at-column`: a time for each row.
+pub(super) struct RowTimes {
+    /// The date, and the time of day if it is apart.
+    pub(super) columns: Vec<u32>,
+    /// With it the cell is an appointment, and without it the send time.
+    before: Option<Span>,
+    time_of_day: Option<Time>,
+    now: ZonedDateTime,
+}
+
+impl RowTimes {
+    pub(super) fn new(
+        options: &ListOptions,
+        mailing: &Mailing<'_>,
+        zone: &TimeZone,
+    ) -> Result<Option<Self>, Remark> {
+        let names: Vec<&str> = match &options.at_columns[..] {
+            [both] if mailing.column(both).is_err() => both.split([',', '+']).map(str::trim).collect(),
+            names => names.iter().map(String::as_str).collect(),
+        };
+        if names.is_empty() && options.before.is_none() {
+            return Ok(None);
+        }
+        if !(1..=2).contains(&names.len()) {
+            return Err(remark!(
+                "INVALID_TIME",
+                "a time for each row needs one time column, or a date column and a time column",
+                "예약 일시 열을 적어 주세요. 날짜와 시각이 따로 있으면 두 열을 쉼표로 이어 적습니다"
+            ));
+        }
+        let before = options.before.as_deref().map(|text| {
+            time::lead_time(text).ok_or_else(|| {
+                remark!(
+                    "INVALID_TIME",
+                    "{text:?} is not a time before the appointment, such as 1d or 2h",
+                    "{text:?}을(를) 읽을 수 없습니다. ‘1일 전’이나 ‘2시간 전’처럼 적어 주세요"
+                )
+            })
+        });
+        let time_of_day = options.at.as_deref().map(|text| {
+            time::time_of_day(text).ok_or_else(|| {
+                remark!(
+                    "INVALID_TIME",
+                    "with a time column, the send time is a time of day such as 10:00, and {text:?} is none",
+                    "예약 일시 열을 쓸 때는 발송 시각을 ‘10:00’처럼 시각만 적어 주세요: {text:?}"
+                )
+            })
+        });
+        let (before, time_of_day) = (before.transpose()?, time_of_day.transpose()?);
+        let has_hours = |span: Span| (span.get_hours(), span.get_minutes(), span.get_seconds()) != (0, 0, 0);
+        if time_of_day.is_some() && before.is_some_and(has_hours) {
+            return Err(remark!(
+                "INVALID_TIME",
+                "a time of day goes only with whole days before the appointment, such as 1d",
+                "발송 시각을 적을 때는 ‘1일 전’처럼 날짜 단위로 적어 주세요"
+            ));
+        }
+        let columns = names.into_iter().map(|name| mailing.column(name)).collect::<Result<_, _>>()?;
+        Ok(Some(Self { columns, before, time_of_day, now: clock::local(clock::wall_ms(), zone) }))
+    }
+
+    /// The row's times, or the column that is wrong.
+    pub(super) fn of(&self, row: &Row<'_>) -> Result<Timing, (u32, Remark)> {
+        let cell = |column: &u32| {
+            let text = mailing::value(row, *column).map_err(|remark| (*column, remark))?;
+            Ok(row.cell_in(*column).and_then(|cell| cell.time).unwrap_or(text))
+        };
+        let texts: Vec<&str> = self.columns.iter().map(cell).collect::<Result<_, _>>()?;
+        let invalid = |column: u32, error: &dyn std::fmt::Display| {
+            let remark = remark!(
+                "INVALID_TIME",
+                "the cell {error}",
+                "날짜나 시각을 읽을 수 없습니다. ‘2027-01-05 14:30’처럼 적고, 요일이 맞는지 확인해 주세요"
+            );
+            (column, remark)
+        };
+        time::in_cell(texts[0], None, &self.now).map_err(|error| invalid(self.columns[0], &error))?;
+        let last = self.columns[texts.len() - 1];
+        let (day, time) = time::in_cell(texts[0], texts.get(1).copied(), &self.now)
+            .map_err(|error| invalid(last, &error))?;
+        self.timing(day.to_datetime(time.unwrap_or(Time::MIN)), time.is_some())
+            .map_err(|_| invalid(last, &"is out of range"))
+    }
+
+    fn timing(&self, written: DateTime, has_time: bool) -> Result<Timing, jiff::Error> {
+        let zone = self.now.time_zone();
+        let ms = |time: DateTime| {
+            Ok::<_, jiff::Error>(time.to_zoned_datetime(zone.clone())?.timestamp().as_millisecond())
+        };
+        let earlier = written.checked_sub(self.before.unwrap_or_default())?;
+        let send_time = self.time_of_day.map_or(earlier, |time| earlier.date().to_datetime(time));
+        // An appointment without a time may begin at any hour, so only a reminder that is meant for its day may go on that day.
+        let is_open_all_day = !has_time && send_time.date() == written.date();
+        let deadline = if is_open_all_day { written.checked_add(1.day())? } else { written };
+        Ok(Timing {
+            not_before_ms: ms(send_time)?,
+            expires_at_ms: self.before.map(|_| ms(deadline)).transpose()?,
+        })
+    }
+
+    /// Whether a send time in the past still means "as soon as possible". Without an appointment, nothing says until when.
+    pub(super) fn catches_up(&self) -> bool {
+        self.before.is_some()
+    }
+}
+
+pub(super) fn has_passed(time_ms: i64, now_ms: i64) -> bool {
+    time_ms < now_ms - GRACE_MS
+}
+
+pub(super) fn is_at_night(time_ms: i64, zone: &TimeZone) -> bool {
+    !(8..21).contains(&clock::local(time_ms, zone).hour())
 }
 
 pub(super) fn describe(time_ms: i64, zone: &TimeZone) -> String {

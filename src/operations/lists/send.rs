@@ -8,8 +8,11 @@ use serde::{Deserialize, Serialize};
 use super::compose::Composer;
 use super::identity::{self, Batch};
 use super::plan::Plan;
+use super::report::ColumnRoles;
+use super::schedule::Common;
+use super::update::Update;
 use super::witness::Stage;
-use super::{ListError, ListReport, schedule};
+use super::{ListError, ListOptions, ListReport, confirmation};
 use crate::base::text::remark::remark;
 use crate::base::{disk, kill};
 use crate::ingest::list::mailing::Mailing;
@@ -19,7 +22,7 @@ use crate::operations::text::file::FileBytes;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::By;
 use crate::store::inbox::admin::names::Names;
-use crate::store::outbox::batches::Definition;
+use crate::store::outbox::batches::{Definition, Written};
 
 /// Rows per transaction. Applications wait for its lock.
 const CHUNK: usize = 200;
@@ -29,44 +32,6 @@ const FILE_ORDER_MAX: usize = 2_000;
 
 /// One file at a time bounds the agent's memory, and lets a double click see the result of the first.
 pub(crate) static UPLOAD: Mutex<()> = Mutex::new(());
-
-#[derive(Clone, Default, Serialize, Deserialize, clap::Args)]
-#[serde(default, deny_unknown_fields)]
-pub(crate) struct ListOptions {
-    /// Name of this mailing; uploads under the same name never send a row twice
-    #[arg(long, value_name = "NAME")]
-    pub(crate) batch: String,
-    /// Template from the settings; columns fill its variables
-    #[arg(long, value_name = "NAME", required_unless_present = "text", conflicts_with_all = ["text", "subject"])]
-    pub(crate) template: Option<String>,
-    /// Message text, in which #{heading} stands for a column
-    #[arg(long)]
-    pub(crate) text: Option<String>,
-    /// Subject for --text
-    #[arg(long)]
-    pub(crate) subject: Option<String>,
-    /// Send time, such as 'tomorrow 09:00' (default: that of the batch, or now)
-    #[arg(long, value_name = "TIME")]
-    pub(crate) at: Option<String>,
-    /// Column that tells apart several rows with the same number
-    #[arg(long, value_name = "COLUMN")]
-    pub(crate) key_column: Option<String>,
-    /// Phone column, if there are several: a heading, a letter or a position
-    #[arg(long)]
-    pub(crate) column: Option<String>,
-    /// Sheet to read, if several have phone numbers
-    #[arg(long, value_name = "NAME")]
-    pub(crate) sheet: Option<String>,
-    /// Send as advertising, with its marks, hours and opt-outs
-    #[arg(long)]
-    pub(crate) advertising: bool,
-    /// Kind of the messages, for routes and reports (default: that of the batch, or LIST)
-    #[arg(long)]
-    pub(crate) kind: Option<String>,
-    /// Destination (default: that of the batch, or selected by the routes)
-    #[arg(long = "dest", value_name = "NAME")]
-    pub(crate) destination: Option<String>,
-}
 
 /// Checks a list without queueing anything.
 #[derive(Serialize, Deserialize)]
@@ -104,7 +69,7 @@ impl Request for SendList {
 }
 
 impl ListOptions {
-    /// Checks a file. With the confirmation from its preview, also queues the new rows.
+    /// Checks a file. With the confirmation from its preview, also queues the new rows and applies an update.
     pub(crate) fn upload(
         &self,
         operator: &Operator,
@@ -121,25 +86,45 @@ impl ListOptions {
                 "파일을 읽을 수 없거나 너무 큽니다. 필요한 열만 남기고 암호 없이 xlsx나 CSV로 저장해 주세요"
             )
         })?;
-        let mailing = Mailing::new(&sheets, self.sheet.as_deref(), self.column.as_deref(), agent.region)?;
+        let mailing = Mailing::new(&sheets, &self.choices(), agent.region)?;
         let batch = Batch::open(operator, self)?;
-        let time_ms = match confirmation {
-            Some(confirmation) => confirmed_time(confirmation),
-            None => schedule::resolve(self.at.as_deref(), &batch, &agent.timezone)?,
+        let options = &self.continuing(&batch.definition);
+        let times = match confirmation {
+            Some(code) => confirmation::times(code),
+            None => Common::resolve(options, &batch, &agent.timezone)?,
         };
         let names = Names::under(&*operator.read()?, &operator.settings).map_err(Refusal::from)?;
-        let composer = Composer::new(mailing, self, &batch.definition, &names, &operator.settings)?;
-        let mut plan = Plan::new(operator, &composer, &batch.members, time_ms)?;
-        self.describe(&mut plan, &batch.definition, time_ms);
+        let composer = Composer::new(mailing, options, &batch.definition, times, &names, &operator.settings)?;
+        let becomes_advertising =
+            composer.blank.class == Class::Advertising && !batch.definition.is_advertising;
+        let update = self.update.then(|| Update::new(becomes_advertising));
+        let mut plan = Plan::new(operator, &composer, &batch.members, options, update)?;
+        plan.report_update(operator)?;
+        describe(&mut plan, &batch.definition, times, confirmation);
         if confirmation.is_some() && confirmation != plan.report.confirmation.as_deref() {
             return Err(ListError::Conflict(remark!(
                 "PREVIEW_OUTDATED",
-                "the file, the options or the settings have changed since the preview. Nothing was queued; check the file again",
+                "the file, the options, the batch or the settings have changed since the preview. Nothing was queued; check the file again",
                 "미리 보기 이후 파일이나 설정이 바뀌어 등록하지 않았습니다. 파일을 다시 확인해 주세요"
             )));
         }
-        if !plan.additions.is_empty() {
-            schedule::require_upcoming(time_ms, &agent.timezone)?;
+        let update = plan.report.update.as_ref();
+        if !plan.additions.is_empty()
+            || update.is_some_and(|update| {
+                update.returned > 0 || update.updated > 0 && (self.at.is_some() || self.expires.is_some())
+            })
+        {
+            times.require_upcoming(&agent.timezone)?;
+        }
+        if let Some(update) =
+            update.filter(|update| confirmation.is_some() && update.cancels_most && !self.cancel_most)
+        {
+            let count = update.removed;
+            return Err(ListError::Conflict(remark!(
+                "CANCELS_MOST",
+                "this file would cancel most of the waiting messages: {count}. Nothing was changed. If it is the right file, confirm that",
+                "이 파일은 대기 중인 메시지 대부분({count}건)을 취소합니다. 아무것도 바꾸지 않았습니다. 맞는 파일이면 확인란을 선택해 주세요"
+            )));
         }
         plan.report.warnings = plan.warnings(&*operator.read()?).map_err(Refusal::from)?;
         if confirmation.is_some() {
@@ -147,51 +132,79 @@ impl ListOptions {
         }
         Ok(plan.report)
     }
-
-    fn describe(&self, plan: &mut Plan<'_>, batch: &Definition, time_ms: Option<i64>) {
-        let (report, mailing) = (&mut plan.report, &plan.composer.mailing);
-        report.batch.clone_from(&batch.name);
-        report.source.clone_from(&batch.source);
-        report.destination = plan.composer.blank.destination.to_string();
-        report.phone_column = mailing.describe(mailing.phone_column);
-        report.key_column = plan.composer.key_column.map(|column| mailing.name_of(column));
-        let mut digest = plan.digest.clone();
-        digest.update(serde_json::json!([batch.name, self.kind, self.at, time_ms]).to_string().as_bytes());
-        let time = time_ms.map_or("now".to_owned(), |time_ms| time_ms.to_string());
-        report.confirmation =
-            (report.invalid == 0).then(|| format!("{time}.{:.32}", hex::encode(digest.finish())));
-    }
 }
 
-/// The time that the preview showed. A relative time would be later by now.
-fn confirmed_time(confirmation: &str) -> Option<i64> {
-    confirmation.split_once('.')?.0.parse().ok()
+fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: Option<&str>) {
+    let (report, composer, options) = (&mut plan.report, plan.composer, plan.options);
+    let mailing = &composer.mailing;
+    report.batch.clone_from(&batch.name);
+    report.source.clone_from(&batch.source);
+    report.destination = composer.blank.destination.to_string();
+    report.sheet = Some(mailing.sheet().name.clone()).filter(|name| !name.is_empty());
+    report.phone_column = mailing.describe(mailing.phone_column);
+    report.key_column = composer.key_column.map(|column| mailing.name_of(column));
+    let roles = |column| ColumnRoles {
+        column: mailing.describe(column),
+        roles: composer.roles(column).into_iter().map(Into::into).collect(),
+    };
+    report.columns = mailing.columns().map(roles).collect();
+    let mut digest = plan.digest.clone();
+    digest.update(
+        serde_json::json!([batch.name, options.kind, options.at, times.not_before_ms]).to_string().as_bytes(),
+    );
+    if options.update {
+        plan.kept.keys().for_each(|key| digest.update(key.to_string().as_bytes()));
+    }
+    let revision = options.update.then(|| confirmation::revision(given_code, batch));
+    report.confirmation = (report.invalid == 0).then(|| confirmation::code(times, digest, revision));
+}
+
+/// The batch's definition after this upload.
+fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
+    let (mut definition, options) = (batch.definition.clone(), plan.options);
+    definition.last_update = plan.report.confirmation.clone().filter(|_| options.update);
+    if batch.is_new {
+        definition.key_column.clone_from(&plan.report.key_column);
+    }
+    if batch.is_new || options.update {
+        definition.is_advertising = plan.composer.blank.class == Class::Advertising;
+        definition.template.clone_from(&options.template);
+        definition.expires_at_ms = plan.report.expires_at_ms;
+        let expires = options.expires.clone().or(definition.written.expires);
+        definition.written = Written { expires, ..options.to_remember(plan.composer) };
+        if batch.is_new || options.at.is_some() || !options.at_columns.is_empty() {
+            (definition.at, definition.not_before_ms) = (options.at.clone(), plan.report.not_before_ms);
+        }
+    }
+    definition
 }
 
 fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> Result<u32, Refusal> {
-    let count = plan.additions.len();
-    if count == 0 {
+    if !plan.report.has_work() {
         return Ok(0);
     }
+    let count = plan.additions.len();
     if count > FILE_ORDER_MAX {
         plan.additions.sort_unstable_by_key(|row| row.key);
     }
-    let mut definition = batch.definition.clone();
-    if batch.is_new {
-        definition.key_column.clone_from(&plan.report.key_column);
-        definition.is_advertising = plan.composer.blank.class == Class::Advertising;
-        definition.not_before_ms = plan.report.not_before_ms;
-    }
+    let mut definition = redefine(plan, batch);
     identity::save(operator, &mut definition, Stage::Started(batch.members.len()))?;
     let (by, target) =
         (By { who: who.to_owned(), did: "SEND_LIST", note: Some(format!("{count} rows")) }, definition.key());
     operator.write(move |turn| turn.audit(&by, &target, None, None))?;
-    let inserted = insert(operator, plan, &definition.source).and_then(|inserted| {
+    let mut write = || -> Result<u32, Refusal> {
+        plan.apply_update(operator, who)?;
+        plan.store_sheet_rows(operator)?;
+        let inserted = insert(operator, plan, &definition.source)?;
         // A backup that was made meanwhile has only some of the keys.
-        identity::save(operator, &mut definition, Stage::Finished(batch.members.len() + count))?;
+        identity::save(
+            operator,
+            &mut definition,
+            Stage::Finished(batch.members.len() + plan.additions.len()),
+        )?;
         Ok(inserted)
-    });
-    inserted.map_err(|refusal| Refusal {
+    };
+    write().map_err(|refusal| Refusal {
         text: format!(
             "{}. Some rows may be queued. Upload the file again under the same name to add the rest",
             refusal.text
@@ -202,7 +215,6 @@ fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> 
 
 fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, Refusal> {
     let (mut store, mut inserted) = (operator.batch_source(source), 0);
-    let not_before_ms = plan.report.not_before_ms.unwrap_or(0);
     for chunk in plan.additions.chunks(CHUNK) {
         if operator.is_shutting_down() {
             return Err(Refusal::try_again("the agent is stopping"));
@@ -210,10 +222,8 @@ fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, Ref
         if disk::is_low(&operator.settings.agent.state_dir) {
             return Err(Refusal::try_again("the disk is nearly full"));
         }
-        let messages: Vec<_> = chunk
-            .iter()
-            .map(|row| Message { not_before_ms, class: row.class, ..plan.message(row.row) })
-            .collect();
+        let messages: Vec<_> =
+            chunk.iter().map(|row| Message { class: row.class, ..plan.message(row.row) }).collect();
         let started = Instant::now();
         inserted += store.insert_into_batch(&messages)?;
         let _ = kill::point("list-after-chunk");

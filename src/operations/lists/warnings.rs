@@ -7,6 +7,7 @@ use rusqlite::Connection;
 use super::plan::{Checked, Plan};
 use super::{members, schedule};
 use crate::base::clock::{self, Now};
+use crate::base::text::pattern::captures;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
@@ -17,10 +18,16 @@ const RESTORE_WARNING_MS: i64 = 30 * 86_400_000;
 
 impl Plan<'_> {
     pub(super) fn warnings(&self, inbox: &Connection) -> rusqlite::Result<Vec<Remark>> {
-        let mut all = vec![self.hidden_rows(), self.missing_rows(), self.other_time()];
+        let mut all = vec![self.hidden_rows()];
+        if self.update.is_none() {
+            all.extend([self.missing_rows(), self.other_time()]);
+        }
+        all.extend(self.doubts.warnings().chain(self.composer.mailing.filter_warnings()).map(Some));
+        if !self.report.samples.is_empty() {
+            all.extend([self.hidden_columns(), self.conditional_strike(), self.unfilled_placeholder()]);
+        }
         if self.report.new > 0 {
             all.extend([
-                self.unfilled_placeholder(),
                 self.on_hold(),
                 self.total_limit(inbox)?,
                 self.recipient_limit(),
@@ -35,11 +42,33 @@ impl Plan<'_> {
     }
 
     fn send_time_ms(&self) -> i64 {
-        self.report.not_before_ms.unwrap_or_else(clock::wall_ms)
+        self.report.not_before_ms.unwrap_or(self.now_ms)
+    }
+
+    fn hidden_columns(&self) -> Option<Remark> {
+        let mailing = &self.composer.mailing;
+        let is_hidden =
+            |column: &&u32| mailing.sheet().hidden_columns.iter().any(|range| range.contains(column));
+        let name = mailing.describe(*self.composer.used.iter().find(is_hidden)?);
+        Some(remark!(
+            "HIDDEN_COLUMN",
+            "column {name} is used, although it is hidden",
+            "숨겨진 {name} 열의 값을 사용합니다"
+        ))
+    }
+
+    fn conditional_strike(&self) -> Option<Remark> {
+        self.composer.mailing.sheet().strikes_conditionally.then(|| {
+            remark!(
+                "CONDITIONAL_STRIKE",
+                "rows that only a conditional format strikes through will be sent. Leave them out with a condition",
+                "조건부 서식으로만 취소선이 그어진 행은 그대로 발송됩니다. 보낼 행의 조건을 적어 제외해 주세요"
+            )
+        })
     }
 
     fn hidden_rows(&self) -> Option<Remark> {
-        let count = self.composer.mailing.sheet().hidden_rows.len();
+        let count = self.composer.mailing.sheet().hidden_rows().count();
         (count > 0).then(|| {
             remark!(
                 "HIDDEN_ROWS",
@@ -50,11 +79,7 @@ impl Plan<'_> {
     }
 
     fn missing_rows(&self) -> Option<Remark> {
-        let count = self
-            .members
-            .iter()
-            .filter(|(key, known)| known.may_still_go() && !self.in_file.contains_key(key))
-            .count();
+        let count = self.missing().filter(|(_, known)| known.may_still_go()).count();
         (count > 0 && self.report.invalid == 0).then(|| {
             remark!(
                 "NOT_IN_FILE",
@@ -66,7 +91,7 @@ impl Plan<'_> {
 
     fn other_time(&self) -> Option<Remark> {
         let upcoming = |time_ms: Option<i64>| time_ms.filter(|time_ms| *time_ms > clock::wall_ms());
-        let usual_ms = members::usual_time(self.members)?;
+        let usual_ms = members::usual_time(self.members).filter(|_| self.composer.row_times.is_none())?;
         (upcoming(Some(usual_ms)) != upcoming(self.report.not_before_ms)).then(|| {
             remark!(
                 "OTHER_TIME",
@@ -76,18 +101,17 @@ impl Plan<'_> {
         })
     }
 
-    /// Finds `{Name}`, `{{Name}}` or `${Name}`, where `Name` is a column.
     fn unfilled_placeholder(&self) -> Option<Remark> {
-        let payload = self.message(self.to_send().next()?.row).payload;
-        let (_, name) =
-            payload.split('}').filter_map(|part| part.rsplit_once('{')).find(|(before, name)| {
-                !before.ends_with('#') && self.composer.mailing.column_titled(name).is_ok()
-            })?;
-        Some(remark!(
-            "NOT_A_PLACEHOLDER",
-            "{{{name}}} will be sent as it is written. To insert the column, write #{{{name}}}",
-            "{{{name}}} 부분이 그대로 발송됩니다. 열의 값을 넣으려면 #{{{name}}}처럼 적어 주세요"
-        ))
+        let texts = self
+            .report
+            .samples
+            .first()?
+            .texts
+            .iter()
+            .flat_map(|text| text.subject.iter().chain([&text.text]));
+        texts.into_iter().find_map(|text| {
+            foreign_placeholder(text, |name| self.composer.mailing.column_titled(name).is_ok())
+        })
     }
 
     fn on_hold(&self) -> Option<Remark> {
@@ -106,7 +130,10 @@ impl Plan<'_> {
             inbox::queue::limits::admitted_since(inbox, self.send_time_ms() - clock::ms(quota.window))?;
         let waiting =
             self.members.values().filter(|known| known.status == Some(Status::Pending)).count() as u32;
-        let count = self.report.new.saturating_sub(quota.messages.saturating_sub(used + waiting));
+        let count = match self.report.days.values().max() {
+            Some(busiest_day) => busiest_day.saturating_sub(quota.messages),
+            None => self.report.new.saturating_sub(quota.messages.saturating_sub(used + waiting)),
+        };
         Ok((count > 0).then(|| {
             remark!(
                 "LIMIT_TOTAL",
@@ -119,7 +146,9 @@ impl Plan<'_> {
 
     fn recipient_limit(&self) -> Option<Remark> {
         let quota = self.settings.limits.per_recipient?;
-        let count = self.excess(quota.messages, |row| row.key.recipient)?;
+        let count = self.excess(quota.messages, |row| {
+            (row.key.recipient, row.timing.not_before_ms / clock::ms(quota.window).max(1))
+        })?;
         Some(remark!(
             "LIMIT_PER_RECIPIENT",
             "messages above the limit of {quota} per recipient will be put on hold: {count}",
@@ -150,8 +179,12 @@ impl Plan<'_> {
 
     fn policy(&self) -> Option<Remark> {
         let row = self.to_send().max_by_key(|row| row.class == Class::Advertising)?;
-        let message =
-            Message { class: row.class, not_before_ms: self.send_time_ms(), ..self.message(row.row) };
+        let not_before_ms = if self.composer.row_times.is_some() {
+            row.timing.not_before_ms.max(self.now_ms)
+        } else {
+            self.send_time_ms()
+        };
+        let message = Message { class: row.class, not_before_ms, ..self.message(row.row) };
         match Policy::new(self.settings).judge(&message, Stage::Claim, Now::sure(message.not_before_ms)) {
             Verdict::Wait { until_ms, .. } => {
                 let time = schedule::describe(until_ms, &self.settings.agent.timezone);
@@ -168,6 +201,33 @@ impl Plan<'_> {
             )),
             Verdict::Go(_) | Verdict::Expire(_) => None,
         }
+    }
+}
+
+/// Finds a placeholder in another tool's notation, such as `{Name}`, `%Name%` or `[*Name*]`. Ordinary brackets count only around a heading.
+pub(super) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool) -> Option<Remark> {
+    let mut rest = text;
+    loop {
+        let found = captures!(
+            r"([$＃#*]?[{｛\[(<«%|@_$#]+\*?) ?([^ \n{}｛｝\[\]()<>«»%|@$#*_][^\n{}｛｝\[\]()<>«»%|@$#*]*?) ?(\*?[}｝\])>»%|@$#]+\*?|__|$)",
+            rest
+        )?;
+        let (written, open, name, close) = (found[0].trim_end(), &found[1], &found[2], &found[3]);
+        let is_unmistakable = ["{{", "${", "[*", "*|", "«", "%%"].contains(&open) && !close.is_empty();
+        let word = name.split(|c: char| !c.is_alphanumeric()).next().unwrap_or_default();
+        let (written, name) = if open == "$" && is_heading(word) {
+            (&written[..1 + word.len()], word)
+        } else {
+            (written, name)
+        };
+        if is_unmistakable || is_heading(name) && (open == "$" || open != "(" && !close.is_empty()) {
+            return Some(remark!(
+                "NOT_A_PLACEHOLDER",
+                "{written} will be sent as it is written. To insert a column, write #{{{name}}}",
+                "{written} 부분이 그대로 발송됩니다. 열의 값을 넣으려면 #{{{name}}}처럼 적어 주세요"
+            ));
+        }
+        rest = &rest[found.get(2)?.end()..];
     }
 }
 

@@ -10,6 +10,7 @@ use super::queue::Summary;
 use crate::operations::sources::store::Timeout;
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal, Request, Selection};
+use crate::store::inbox::admin::batches::PREFIX;
 use crate::store::inbox::{self, By, Record};
 use crate::store::outbox::shared::SharedRow;
 
@@ -133,7 +134,18 @@ impl ExportMessages {
         Selection { filter: self.filter.clone(), meant_before_ms: self.meant_before_ms }
     }
 
+    /// Whether the export is the result of one list. It then has the columns and the order of its sheet.
+    pub(crate) fn is_of_batch(&self) -> bool {
+        self.filter.key.as_ref().is_some_and(|key| key.starts_with(PREFIX) && key.ends_with(":*"))
+    }
+
     fn unmasked(&self, operator: &Operator) -> Result<ExportPage, Refusal> {
+        let (mut page, reader) = (self.next_page(operator)?, operator.read()?);
+        page.rows.iter_mut().try_for_each(|row| row.message.add_sheet_row(&reader))?;
+        Ok(page)
+    }
+
+    fn next_page(&self, operator: &Operator) -> Result<ExportPage, Refusal> {
         let (first, before) = match &self.after {
             None => ("", i64::MAX),
             Some(Position::Outbox { source, before }) => (source.as_str(), *before),

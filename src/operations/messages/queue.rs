@@ -17,6 +17,7 @@ use crate::operations::sources::store::{SourceStore, Timeout};
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal, Request, Selection};
 use crate::policy::{consent, number};
+use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
 use crate::store::inbox::{self, Record, SourceKind};
 use crate::store::outbox::shared::SharedRow;
 
@@ -100,6 +101,9 @@ pub struct Summary {
     /// What it waits for, such as SCHEDULED or DESTINATION. Null once it needs nothing more.
     #[serde(default)]
     pub waits_for: Option<WaitReason>,
+    /// For a message from a list, until its text is wiped.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sheet_row: Option<SheetRow>,
 }
 
 /// [`Queue`] for a [`Selection`].
@@ -166,6 +170,7 @@ impl Request for QueueSelection {
         let outgoing: Vec<Message> = records.iter().map(Record::outgoing).collect();
         page.messages.extend(with_opt_outs(operator, records.iter().map(Summary::from).zip(&outgoing)));
         page.messages.iter_mut().try_for_each(|message| message.explain_wait(&snapshot, &obstacles))?;
+        page.messages.iter_mut().try_for_each(|message| message.add_sheet_row(&snapshot))?;
         if !others.is_empty() {
             page.messages.sort_by_key(|message| Reverse(message.created_at_ms));
         }
@@ -251,6 +256,7 @@ impl From<&Record> for Summary {
             agent: None,
             opted_out: false,
             waits_for: None,
+            sheet_row: None,
         }
     }
 }
@@ -272,6 +278,16 @@ pub(super) fn with_opt_outs<'a>(
 }
 
 impl Summary {
+    pub(super) fn add_sheet_row(&mut self, inbox: &rusqlite::Connection) -> rusqlite::Result<()> {
+        self.sheet_row = sheet_rows::of_key(inbox, &self.dedup_key)?;
+        Ok(())
+    }
+
+    /// The name of the batch, for a message from a list.
+    pub(crate) fn batch(&self) -> Option<&str> {
+        Some(self.dedup_key.strip_prefix(inbox::admin::batches::PREFIX)?.split_once(':')?.0)
+    }
+
     pub(super) fn of_row(SharedRow { record, agent }: &SharedRow) -> Self {
         Self { in_outbox: agent.is_none(), agent: agent.clone(), ..Self::from(record) }
     }

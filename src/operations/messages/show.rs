@@ -191,6 +191,7 @@ impl Request for Show {
             }
         };
         story.message.explain_wait(&reader, &obstacles)?;
+        story.message.add_sheet_row(&reader)?;
         if story.message.opted_out {
             story.explain_opt_out();
         }

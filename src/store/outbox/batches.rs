@@ -11,7 +11,7 @@ use crate::store::db::{self, Use};
 use crate::store::inbox;
 use crate::store::inbox::admin::batches::PREFIX;
 
-/// The settings of a batch, fixed by its first upload. Has no personal data, and is never deleted.
+/// The settings of a batch, from its first upload or its last update. Has no personal data, and is never deleted.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Definition {
     pub(crate) name: String,
@@ -33,6 +33,30 @@ pub(crate) struct Definition {
     pub(crate) created_at_ms: i64,
     /// Increases before and after each upload, to detect a restore.
     pub(crate) revision: u64,
+    #[serde(default)]
+    pub(crate) expires_at_ms: Option<i64>,
+    #[serde(default)]
+    pub(crate) written: Written,
+    /// The confirmation of the last update, which may be repeated although that update has changed the batch.
+    #[serde(default)]
+    pub(crate) last_update: Option<String>,
+}
+
+/// Further options as they were written, for the next upload.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Written {
+    pub(crate) at_columns: Vec<String>,
+    pub(crate) before: Option<String>,
+    pub(crate) expires: Option<String>,
+    /// Only a text with variables. One without may be about a person.
+    pub(crate) text: Option<String>,
+    pub(crate) subject: Option<String>,
+    pub(crate) column: Option<String>,
+    pub(crate) sheet: Option<String>,
+    /// Not those on a name, number or key.
+    pub(crate) conditions: Vec<String>,
+    pub(crate) ignored: Vec<String>,
 }
 
 impl Definition {

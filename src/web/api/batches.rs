@@ -59,8 +59,24 @@ fn upload_route() -> Route {
         .parameter::<String>("text", "The text, in which `#{heading}` stands for a column.")
         .parameter::<String>("subject", "The subject for `text`.")
         .parameter::<String>("at", "The send time, such as `tomorrow 09:00`.")
+        .parameter::<String>(
+            "at_column",
+            "The column with each row's appointment or send time. Repeat it for a date and a time.",
+        )
+        .parameter::<String>(
+            "before",
+            "How long before the appointment to send, such as `1d`. `at` is then the time of day.",
+        )
+        .parameter::<String>("expires", "The deadline, in the same formats as `at`.")
+        .parameter::<bool>(
+            "update",
+            "Change the waiting messages of changed rows, and cancel those of removed rows.",
+        )
+        .parameter::<bool>("cancel_most", "Confirms an update that cancels most of the waiting messages.")
+        .parameter::<String>("where", "`COLUMN=VALUE` or `COLUMN!=VALUE`: selects rows. Can be repeated.")
+        .parameter::<String>("ignore_column", "A column to disregard. Can be repeated.")
         .parameter::<String>("key_column", "The column that tells apart rows with the same number.")
-        .parameter::<String>("column", "The phone column, if there are several.")
+        .parameter::<String>("column", "The phone column, if it is not certain.")
         .parameter::<String>("sheet", "The sheet, if several have phone numbers.")
         .parameter::<bool>("advertising", "Send as advertising.")
         .parameter::<String>("kind", "The kind of the messages: `LIST` by default.")
@@ -89,6 +105,13 @@ fn upload(call: &Call<'_>) -> Result<Answer, Refusal> {
             "text" => options.text = text,
             "subject" => options.subject = text,
             "at" => options.at = text,
+            "at_column" => options.at_columns.extend(text),
+            "before" => options.before = text,
+            "expires" => options.expires = text,
+            "update" => options.update = call.flag(&name)?,
+            "cancel_most" => options.cancel_most = call.flag(&name)?,
+            "where" => options.conditions.extend(text),
+            "ignore_column" => options.ignored.extend(text),
             "key_column" => options.key_column = text,
             "column" => options.column = text,
             "sheet" => options.sheet = text,

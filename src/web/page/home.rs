@@ -135,7 +135,7 @@ impl Visit<'_> {
                     cause.rows.push(Row {
                         time: words.at(message.created_at_ms),
                         is_conflict: is_conflict(&message),
-                        kind: message.kind,
+                        kind: super::words::kind(&message).to_owned(),
                         id: message.message_id,
                         to: message.recipient,
                         can_go,

@@ -1,17 +1,21 @@
 //! The message list: a search by number or key, headed by whether the customer was notified, or all messages in some state.
 
-use minijinja::context;
+use minijinja::{Value, context};
 use onceward_wire::Answer;
 
-use super::words::{full_stop, say};
+use super::words::{self, full_stop, say};
 use super::{Visit, redirect, url_encode};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
+use crate::model::reason::Reason;
 use crate::model::recipient;
 use crate::operations::lists::BatchName;
 use crate::operations::messages::queue::Summary;
 use crate::operations::{Filter, Queue, Refusal, Request};
 use crate::policy::number;
+use crate::store::inbox;
+use crate::store::inbox::actions::event_group::COPY_SUFFIX;
 
 const PAGE_SIZE: u32 = 100;
 
@@ -39,6 +43,7 @@ impl Visit<'_> {
         };
         let open = match states_of(show).as_slice() {
             [status] if status.needs_a_person() => "needs",
+            [Status::Sent] => "sent",
             _ => show,
         };
         let names = [
@@ -53,13 +58,10 @@ impl Visit<'_> {
         });
         let tabs: Vec<_> = tabs.collect();
         let rows = page.messages.iter().filter(|one| states.is_empty() || states.contains(&one.status));
-        let rows = rows.map(|one| {
-            let (icon, state) = words.state(one.status, one.delivery.as_deref());
-            context! { url => self.message_url(&one.message_id), time => words.day_at(one.created_at_ms), icon, state, kind => one.kind.as_str(),
-                       to => one.recipient.as_str(), calls => one.status.needs_a_person(),
-                       happened => words.happened(one, &self.overview) }
-        });
-        let rows: Vec<_> = rows.collect();
+        let rows = rows.filter(|one| show != "delivered" || one.delivery.as_deref() == Some("DELIVERED"));
+        let rows: Vec<_> = rows.map(|one| self.list_row(one)).collect::<Result<_, _>>()?;
+        let may_resend =
+            matches!(show.to_ascii_uppercase().as_str(), "UNDELIVERED" | "FAILED") && rows.len() > 1;
         let many_go = matches!(show.to_ascii_uppercase().as_str(), "HELD" | "PARKED") && rows.len() > 1;
         let is_one = page.recipients == 1 && !q.is_empty();
         let number = page.messages.first().filter(|_| is_one).map(|one| one.recipient.as_str());
@@ -74,6 +76,7 @@ impl Visit<'_> {
         let (first, second) = match q {
             _ if let Some((first, _)) = &missing => ((*first).to_owned(), None),
             "" if destination.is_some() => (self.field("to").unwrap_or_default().to_owned(), None),
+            "" if show == "delivered" => (words.state(Status::Sent, Some("DELIVERED")).1.to_owned(), None),
             "" if show == "undelivered" => (
                 words.say("These messages were not delivered.", "도착하지 않은 메시지입니다.").to_owned(),
                 None,
@@ -111,12 +114,38 @@ impl Visit<'_> {
         Ok(self.render(
             "list.html",
             context! { title => first, batch => self.field("batch"), second, tabs, rows, number, next, days, hint => missing.map(|(_, hint)| hint), remarks,
+            may_resend, has_download => show != "delivered",
             query => self.meant("", show), many => many_go.then(|| self.meant("", show)), is_shared => is_number && page.recipients > 1,
             destination => destination.map(|one| {
                 context! { name => one.name.as_str(), state => full_stop(&words.destination(one).1),
                            is_stopped => one.is_stopped_alone(), exists => one.condition() != Some(DestinationCondition::Removed) }
             }) },
         ))
+    }
+
+    fn list_row(&self, one: &Summary) -> Result<Value, Refusal> {
+        let (words, reader) = (self.words, self.operator.read()?);
+        let (icon, state) = words.state(one.status, one.delivery.as_deref());
+        let mut happened = words.happened(one, &self.overview);
+        let is_undelivered = one.delivery.as_deref() == Some("UNDELIVERED");
+        if is_undelivered {
+            let report = inbox::reports(&reader, &MessageId::new(&one.message_id))?
+                .into_iter()
+                .rfind(|report| report.delivery == one.delivery);
+            if let Some((code, detail)) = report.and_then(|report| report.reason_code.zip(report.text)) {
+                happened = format!("{happened}. {}", words.explain(Reason { code, detail: &detail }));
+            }
+        }
+        if (is_undelivered || one.status == Status::Failed)
+            && inbox::has_key(&reader, &one.source, &format!("{}{COPY_SUFFIX}", one.dedup_key))?
+        {
+            happened = say!(words, "Sent again since. {happened}", "재발송함. {happened}");
+        }
+        Ok(context! {
+            url => self.message_url(&one.message_id), time => words.day_at(one.created_at_ms), icon, state, kind => words::kind(one),
+            to => one.recipient.as_str(), name => one.sheet_row.as_ref().and_then(|row| row.name.as_deref()),
+            calls => one.status.needs_a_person(), happened
+        })
     }
 
     pub(super) fn filter(&self) -> Filter {
@@ -165,6 +194,7 @@ impl Visit<'_> {
         let count = |fits: fn(&Summary) -> bool| messages.iter().filter(|one| fits(one)).count();
         let went = count(|one| one.status == Status::Sent && one.delivery.as_deref() != Some("UNDELIVERED"));
         let waits = count(|one| matches!(one.status, Status::Pending | Status::Sending));
+        let undelivered = count(|one| one.delivery.as_deref() == Some("UNDELIVERED"));
         let unknown = count(|one| one.status == Status::Error);
         let kept = count(|one| matches!(one.status, Status::Held | Status::Parked));
         let all = format!("{}{}", messages.len(), if more { "+" } else { "" });
@@ -182,6 +212,11 @@ impl Visit<'_> {
                 say!(words, "{went} of {all} sent{waiting}.", "{all}건 중 {went}건 발송{waiting}.")
             }
             _ if unknown > 0 => words.say("Not known yet.", "아직 알 수 없습니다.").into(),
+            _ if undelivered > 0 => say!(
+                words,
+                "{undelivered} of {all} not delivered{waiting}.",
+                "{all}건 중 {undelivered}건 미도착{waiting}."
+            ),
             _ if waits + kept > 0 => words.say("Not yet.", "아직 보내지 않았습니다.").into(),
             _ if is_whole => words.say("No, nothing was sent.", "아니요, 발송되지 않았습니다.").into(),
             _ => words.say("Not as far as we know.", "확인된 발송이 없습니다.").into(),
@@ -202,6 +237,7 @@ pub(super) fn states_of(show: &str) -> Vec<Status> {
     match show {
         "needs" => Status::ALL.into_iter().filter(|status| status.needs_a_person()).collect(),
         "waiting" => vec![Status::Pending, Status::Sending],
+        "delivered" => vec![Status::Sent],
         show => Status::parse(show).into_iter().collect(),
     }
 }

@@ -28,7 +28,7 @@ impl Visit<'_> {
         let Changed { changed: count, left, may_repeat, conflicts, as_of, still_held, .. } = counted;
         let first = Queue { filter: self.held_filter(action)?, after: None, limit: STEP }
             .answer(self.operator, who)?;
-        let kinds: BTreeSet<&str> = first.messages.iter().map(|one| one.kind.as_str()).collect();
+        let kinds: BTreeSet<&str> = first.messages.iter().map(super::words::kind).collect();
         let more = if kinds.len() > 3 { ", ..." } else { "" };
         let kinds = kinds.into_iter().take(3).collect::<Vec<_>>().join(", ") + more;
         let then = self.words.all_stopped(&self.overview).map(full_stop);

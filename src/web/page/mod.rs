@@ -28,14 +28,17 @@ use minijinja::value::{Serde, Value};
 use minijinja::{Environment, HtmlEscape, State, context};
 use onceward_wire::{Answer, Head};
 
-pub(crate) use self::spreadsheets::{Language, Spreadsheet};
+pub(crate) use self::spreadsheets::{Language, ListResults, Spreadsheet};
 pub(super) use self::upload::is_upload;
 use self::words::Words;
 use super::proxy;
 use crate::base::clock;
+use crate::base::text::remark::Remark;
 use crate::model::condition::Scope;
+use crate::model::reason::Reason;
 use crate::operations::access::page::digest_of;
 use crate::operations::health::status::Overview;
+use crate::operations::text::words::sentence;
 use crate::operations::{Action, GetStatus, Kind, Operator, Refusal, Request};
 use crate::store::inbox::StoredLogin;
 
@@ -63,6 +66,7 @@ const PAGES: &[(&str, Handler, Handler)] = &[
     ("/opt-outs/import", |visit| visit.opt_out_form(true), |visit| visit.import_opt_outs()),
     ("/download", |visit| visit.download(false), |visit| visit.download(true)),
     ("/send", |visit| visit.ask_for_list(), |visit| visit.send_list()),
+    ("/compose", |visit| visit.ask_for_message(), |visit| visit.send_message()),
     ("/batches", |visit| visit.batches(), |visit| visit.change_batch()),
     ("/message", |visit| visit.story(false), |visit| visit.story(true)),
     ("/settle", |visit| visit.ask(), |visit| visit.settle()),
@@ -73,7 +77,7 @@ const PAGES: &[(&str, Handler, Handler)] = &[
     ("/start", |visit| visit.ask_to_start(), |visit| visit.start()),
     ("/hold", |visit| visit.ask(), |visit| visit.change(Action::Hold)),
     ("/release", |visit| visit.ask(), |visit| visit.change(Action::Release)),
-    ("/resend", |visit| visit.ask(), |visit| visit.resend()),
+    ("/resend", |visit| visit.ask_to_resend(), |visit| visit.resend()),
     ("/now", |visit| visit.ask(), |visit| visit.change(Action::ReleaseNow)),
     ("/cancel", |visit| visit.ask(), |visit| visit.change(Action::Cancel)),
     ("/reschedule", |visit| visit.reschedule_form(None), |visit| visit.reschedule()),
@@ -192,6 +196,23 @@ impl<'a> Visit<'a> {
         Some(found.1.trim()).filter(|value| !value.is_empty())
     }
 
+    /// The lines of a field that takes a list, however often it is given.
+    fn lines(&self, name: &str) -> Vec<String> {
+        let values =
+            self.fields.iter().filter(|(known, _)| known == name).flat_map(|(_, value)| value.lines());
+        values.map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect()
+    }
+
+    fn remark(&self, Remark { code, text, korean }: &Remark) -> String {
+        match self.words.ko {
+            false => sentence(text),
+            true if korean.is_empty() => {
+                format!("{}.", self.words.explain(Reason::parse(&format!("{code}: {text}"))))
+            }
+            true => format!("{korean}."),
+        }
+    }
+
     fn answer(&self) -> Result<Answer, Refusal> {
         let acts = self.head.method == "POST";
         if acts {
@@ -255,6 +276,7 @@ impl<'a> Visit<'a> {
             host => display_host_name(),
             zone => self.words.zone(),
             version => env!("CARGO_PKG_VERSION"),
+            at_path => path,
             here => format!("{path}?{query}lang="),
             ..values
         };
@@ -322,6 +344,11 @@ fn render(template: &str, words: &Words, values: Value) -> String {
             ("lists/batch.html", include_str!("lists/batch.html")),
             ("lists/batches.html", include_str!("lists/batches.html")),
             ("lists/change.html", include_str!("lists/change.html")),
+            ("lists/changes.html", include_str!("lists/changes.html")),
+            ("lists/compose.html", include_str!("lists/compose.html")),
+            ("lists/compose_preview.html", include_str!("lists/compose_preview.html")),
+            ("lists/text.html", include_str!("lists/text.html")),
+            ("resend.html", include_str!("resend.html")),
             ("lists/preview.html", include_str!("lists/preview.html")),
             ("lists/rows.html", include_str!("lists/rows.html")),
             ("lists/send.html", include_str!("lists/send.html")),

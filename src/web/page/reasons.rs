@@ -94,6 +94,7 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         Hold => ("A staff member put it on hold", "담당자가 확인 대기로 돌렸습니다"),
         Cancel => ("A staff member cancelled it", "담당자가 발송을 취소했습니다"),
         OriginalDelivered => ("The first message arrived after all", "처음 보낸 메시지가 뒤늦게 도착했습니다"),
+        RowRemoved => ("Its row was removed from the list", "명단에서 빠져 취소했습니다"),
         Withdrawn => ("The application cancelled it", "요청한 프로그램에서 취소했습니다"),
         AlreadyStarted => ("It may already have been sent", "이미 발송되었을 수 있습니다"),
         AlreadyEnded => ("It is no longer waiting to be sent", "더 이상 발송 대기 중인 메시지가 아닙니다"),

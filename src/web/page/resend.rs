@@ -1,10 +1,14 @@
-//! Sends a copy of a message that provably did not reach the customer.
+//! Sends a copy of a message that provably did not reach the customer, or of all such messages in a list.
 
+use minijinja::{Value, context};
 use onceward_wire::Answer;
 
-use super::{Visit, redirect};
+use super::words::full_stop;
+use super::{Visit, redirect, url_encode};
+use crate::operations::messages::batch::Changed;
 use crate::operations::messages::show::Story;
-use crate::operations::{Kind, Refusal, Request, Resend, Show};
+use crate::operations::{Filter, Kind, Refusal, Request, Resend, Show};
+use crate::store::inbox;
 
 pub(super) fn copy_id(story: &Story) -> Option<&str> {
     story.audit.iter().find(|entry| entry.did == "RESEND")?.after.as_deref()
@@ -15,8 +19,43 @@ pub(super) fn original_id(story: &Story) -> Option<&str> {
 }
 
 impl Visit<'_> {
+    pub(super) fn ask_to_resend(&self) -> Result<Answer, Refusal> {
+        if self.field("id").is_some() {
+            return self.ask();
+        }
+        // The action covers only what had failed when the question was asked.
+        let as_of = inbox::last_change(&*self.operator.read()?)?;
+        let planned = self.resend_all(as_of, true)?;
+        Ok(self.render(
+            "resend.html",
+            context! { fields => vec![("as_of", as_of)], ..self.resend_facts(&planned) },
+        ))
+    }
+
+    fn resend_all(&self, as_of: i64, dry_run: bool) -> Result<Changed, Refusal> {
+        let all = Some(Filter { as_of: Some(as_of), ..self.filter() });
+        Resend { all, dry_run, ..Resend::default() }.answer(self.operator, &self.login.who)
+    }
+
+    fn resend_facts(&self, changed: &Changed) -> Value {
+        let back = match self.field("batch") {
+            Some(batch) => format!("/batches?batch={}", url_encode(batch)),
+            None => format!("/list?{}", self.meant("", self.shown())),
+        };
+        let stopped = self.words.all_stopped(&self.overview).map(full_stop);
+        context! { count => changed.changed, left => changed.left, batch => self.field("batch"), stopped, back }
+    }
+
     /// Redirects to the copy, even if an earlier click created it.
     pub(super) fn resend(&self) -> Result<Answer, Refusal> {
+        if let (None, Some(as_of)) =
+            (self.field("id"), self.field("as_of").and_then(|as_of| as_of.parse().ok()))
+        {
+            let changed = self.resend_all(as_of, false)?;
+            return Ok(
+                self.render("resend.html", context! { is_done => true, ..self.resend_facts(&changed) })
+            );
+        }
         let (id, who) = (self.field("id").unwrap_or_default(), &self.login.who);
         let changed =
             Resend { messages: vec![id.to_owned()], ..Resend::default() }.answer(self.operator, who)?;

@@ -9,6 +9,7 @@ use crate::model::recipient::{self, Region};
 use crate::operations::messages::export::ExportRow;
 use crate::operations::messages::usage::{Usage, UsageRow};
 use crate::operations::text::words::host;
+use crate::store::inbox::admin::sheet_rows::SheetRow;
 
 const MESSAGE_HEADINGS: [(&str, &str); 15] = [
     ("Created", "등록 시각"),
@@ -27,6 +28,9 @@ const MESSAGE_HEADINGS: [(&str, &str); 15] = [
     ("Key", "키"),
     ("Source", "출처"),
 ];
+
+/// Follow the others in the results of a list.
+const SHEET_HEADINGS: [(&str, &str); 3] = [("Row", "행"), ("Key cell", "구분 값"), ("Name", "이름")];
 
 const USAGE_HEADINGS: [(&str, &str); 9] = [
     ("Day", "날짜"),
@@ -50,6 +54,39 @@ pub(crate) enum Language {
 pub(crate) struct Spreadsheet {
     words: Words,
     region: Region,
+}
+
+/// The lines of a list's results, which can be put in the order of its sheet only when all are known.
+#[derive(Default)]
+pub(crate) struct ListResults {
+    lines: Vec<(u32, i64, String)>,
+    pub(crate) bytes: usize,
+}
+
+impl ListResults {
+    pub(crate) fn add(&mut self, sheet: &Spreadsheet, rows: &[ExportRow]) {
+        for row in rows {
+            let SheetRow { number, key_cell, name } = row.message.sheet_row.clone().unwrap_or_default();
+            let mut cells = sheet.message(row);
+            cells.push(Cell::Value(number.map(|number| number.to_string()).unwrap_or_default()));
+            cells.extend([key_cell, name].map(|text| Cell::Text(text.unwrap_or_default())));
+            let line = lines([cells]);
+            self.bytes += line.len();
+            self.lines.push((number.unwrap_or(u32::MAX), row.message.created_at_ms, line));
+        }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.lines.len()
+    }
+
+    /// A whole file with the first `limit` lines. A copy follows its original, and rows without a number come last.
+    pub(crate) fn into_file(mut self, sheet: &Spreadsheet, limit: usize) -> String {
+        self.lines.reverse(); // pages are newest first
+        self.lines.sort_by_key(|(number, created_at_ms, _)| (*number, *created_at_ms));
+        let headings = sheet.headings(&[&MESSAGE_HEADINGS[..], &SHEET_HEADINGS].concat());
+        self.lines.iter().take(limit).fold(headings, |file, (.., line)| file + line)
+    }
 }
 
 impl Spreadsheet {

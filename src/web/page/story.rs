@@ -33,7 +33,7 @@ impl Visit<'_> {
             "story.html",
             context! {
                 id => one.message_id.as_str(), meant => self.meant(&one.message_id, self.shown()),
-                message => Serde(one), details => Serde(&story.details),
+                batch => one.batch(), message => Serde(one), details => Serde(&story.details),
                 why => full_stop(&words.reason(one.reason.as_deref())), waits => full_stop(&words.waits(one, &self.overview)),
                 elsewhere => one.agent.as_deref().map(|agent| words.elsewhere(agent)),
                 delivered_at => delivered.map(|report| words.at(report.at_ms)).unwrap_or_default(),
@@ -160,6 +160,9 @@ impl Visit<'_> {
             OVERRULE => {
                 say!(words, "accepted that it may have been sent before", "이미 발송되었을 수 있음을 확인")
             }
+            "UPDATE_ROW" => say!(words, "updated it from a new file", "명단을 다시 올려 내용 반영"),
+            "REMOVE_ROW" => say!(words, "removed its row from the list", "명단에서 빠져 취소"),
+            "SEND_ONE" => say!(words, "wrote this message", "메시지 작성"),
             "RESCHEDULE" => say!(words, "changed the time", "발송 시각 변경"),
             "SETTLE" | "LOOKUP" => {
                 say!(words, "recorded the vendor’s answer: {answer}", "업체 답변 기록: {answer}")

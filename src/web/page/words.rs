@@ -32,9 +32,18 @@ pub fn full_stop(text: &str) -> String {
 
 /// Distinguishes a message from others to the same customer. Most keys begin with the kind.
 pub fn label(message: &Summary) -> String {
+    if let Some(batch) = message.batch() {
+        let row = message.sheet_row.iter().flat_map(|row| [&row.name, &row.key_cell]).flatten();
+        return Vec::from_iter(row.map(String::as_str).chain([batch])).join(" · ");
+    }
     let Summary { kind, dedup_key, .. } = message;
     let dedup_key = original_key(dedup_key).unwrap_or(dedup_key);
     if dedup_key.starts_with(kind.as_str()) { dedup_key.to_owned() } else { format!("{kind} {dedup_key}") }
+}
+
+/// What a message is about: its list, or else its kind.
+pub fn kind(message: &Summary) -> &str {
+    message.batch().unwrap_or(&message.kind)
 }
 
 /// The language, time zone and current time of a request.

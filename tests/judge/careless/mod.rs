@@ -5,6 +5,7 @@
 
 mod books;
 mod recovery;
+mod reminders;
 mod views;
 
 use std::time::Duration;
@@ -33,6 +34,7 @@ const SCENES: &[Scene] = &[
     ("resend", Branch::resend),
     ("resend, then cancel", Branch::resend_and_cancel),
     ("erase", Branch::erase),
+    ("update a list", Branch::update_reminders),
     ("backup", Branch::back_up),
     ("restore", Branch::restore),
     ("dead disk", Branch::lose_disk),
@@ -49,6 +51,7 @@ pub struct Branch {
     backups: Vec<recovery::Backup>,
     /// Whether the application's own database is a source yet.
     has_shop: bool,
+    sheet: reminders::Sheet,
 }
 
 pub fn round(dice: Rng) {
@@ -67,6 +70,7 @@ pub fn round(dice: Rng) {
     branch.send();
     branch.resend();
     branch.stop();
+    branch.check_reminders();
     let violations = branch.books.violations(&branch.world, &branch.fallback);
     assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
@@ -89,7 +93,16 @@ impl Branch {
         world.write("onceward.toml", &settings.replace("[[route]]", route));
         world.faults(FAULTS);
         let agent = Some(world.start());
-        Self { agent, world, fallback, dice, books: Books::default(), backups: Vec::new(), has_shop: false }
+        Self {
+            agent,
+            world,
+            fallback,
+            dice,
+            books: Books::default(),
+            backups: Vec::new(),
+            has_shop: false,
+            sheet: reminders::Sheet::default(),
+        }
     }
 
     fn run(&self, arguments: &[&str]) -> Done {

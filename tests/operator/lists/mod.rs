@@ -1,11 +1,15 @@
 //! Sending to a list, on the real program.
 
 mod durability;
+mod formats;
+mod guesses;
 mod mistakes;
+mod reminders;
 mod results;
 mod shared;
 mod uploads;
 mod workbooks;
+mod xlsx;
 
 use std::ops::Range;
 
@@ -21,7 +25,9 @@ text = 'Hello #{name}'
 "#;
 
 fn clinic(more_settings: &str) -> World {
-    World::with(&format!("{SETTINGS}{more_settings}"))
+    let world = World::with(&format!("{SETTINGS}{more_settings}"));
+    world.set_time_of_day(10); // at night, every preview has a warning
+    world
 }
 
 fn patients(numbers: Range<u32>) -> String {

@@ -7,6 +7,7 @@ use crate::support::{Agent, World, wait};
 fn start_both(worlds: &[World; 2], server: &Server) -> [Agent; 2] {
     let agents = worlds.each_ref().map(|world| {
         world.configure(&format!("{SETTINGS}{}", Server::settings(server.port)));
+        world.set_clock_off(0); // as the database's
         world.start()
     });
     wait("both have reconciled", || {

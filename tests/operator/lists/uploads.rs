@@ -54,7 +54,11 @@ fn a_resorted_and_corrected_file_adds_only_its_new_rows() {
     send(&world, &patients(0..3), &[]);
     wait_until_sent(&world, 3);
     let csv = "Patients\n\nmobile;NAME\n+82 10 2000 0002;P2\n1020000001;P1\n01020000000;Renamed\n01020000003;P3\n010 2000 0003;P3\n";
-    says(&upload(&world, csv, &["--yes"]), 0, "5 rows: 2 already sent, 1 changed, 1 repeated, 1 new.");
+    says(
+        &upload(&world, csv, &["--yes"]),
+        0,
+        "6 rows: 2 already sent, 1 changed, 1 repeated, 1 left out, 1 new.",
+    );
     wait_until_sent(&world, 4);
     assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox WHERE priority = 9"), Some(4));
     says(&world.command(&["batch", "FLU"]), 0, "4 of 4 sent");

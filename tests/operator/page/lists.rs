@@ -1,5 +1,6 @@
 //! A clinic sends its reminders from a spreadsheet, in Korean and on a small phone.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde_json::json;
@@ -103,7 +104,7 @@ fn a_clinic_reminds_299_of_300_patients() {
     wait("the reminders are sent", || world.count("SENT") == 299);
     world.insert_with("not in the batch", &[("not_before_ms", "4102412400000")]);
     open("/batches");
-    go(&browser, ".entries a", &["300건 중 299건 발송"]);
+    go(&browser, ".entries a", &["300건 중 299건 발송", "환자1"]);
     let results = browser.download("[action^='/download'] button");
     let lines_with = |text: &str| results.lines().filter(|line| line.contains(text)).collect::<Vec<_>>();
     assert_eq!((results.lines().count(), lines_with("독감-2027").len()), (301, 300));
@@ -112,4 +113,175 @@ fn a_clinic_reminds_299_of_300_patients() {
         "{results}"
     );
     assert_eq!(world.vendor.ledger().totals().accepted, 299);
+}
+
+fn on_a_phone() -> (Page, Browser) {
+    // The sandbox keeps this vendor's requests.
+    let with_solapi = |world: &World| {
+        clinic(world);
+        let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("settings");
+        let settings = settings.replace("account = 'clinic'\npassword", "api_key = 'clinic'\napi_secret");
+        world.write("onceward.toml", &settings.replace("'bizppurio'", "'solapi'"));
+    };
+    let (page, browser) = (Page::with(with_solapi), Browser::start());
+    browser.set(
+        "setDeviceMetricsOverride",
+        json!({ "width": 375, "height": 740, "deviceScaleFactor": 1, "mobile": true }),
+    );
+    browser.open(&format!("http://{}{}?lang=ko", page.address, page.link(&["--send-lists"])));
+    (page, browser)
+}
+
+/// Saves the whole page if `SCREENSHOTS` names a folder.
+fn picture(browser: &Browser, name: &str) {
+    let Ok(folder) = std::env::var("SCREENSHOTS") else { return };
+    let size = |height| {
+        browser.set(
+            "setDeviceMetricsOverride",
+            json!({ "width": 375, "height": height, "deviceScaleFactor": 1, "mobile": true }),
+        )
+    };
+    size(browser.ask("Math.min(document.body.scrollHeight, 4200)"));
+    std::fs::write(format!("{folder}/{name}.png"), browser.screenshot()).expect("written");
+    size(json!(740));
+}
+
+const DAY_MS: i64 = 86_400_000;
+
+fn in_seoul(time_ms: i64) -> jiff::civil::DateTime {
+    jiff::tz::offset(9).to_datetime(jiff::Timestamp::from_millisecond(time_ms).expect("valid"))
+}
+
+#[test]
+#[ignore = "needs chromium and chromedriver"]
+fn a_week_of_appointments_changes_and_each_patient_gets_one_current_reminder() {
+    let (Page { world, agent, .. }, browser) = on_a_phone();
+    let began_ms = world.now_ms();
+    let date = |days: i64| in_seoul(began_ms + days * DAY_MS).strftime("%Y년 %-m월 %-d일").to_string();
+    let upload = |name: &str, visits: &BTreeMap<u32, i64>| {
+        let line = |(number, days): (&u32, &i64)| {
+            format!("R{number},환자{number},010-2000-{number:04},{},오후 2:30\r\n", date(*days))
+        };
+        let csv =
+            format!("예약번호,이름,휴대폰,예약일,시간\r\n{}", visits.iter().map(line).collect::<String>());
+        std::fs::write(world.path(name), encoding_rs::EUC_KR.encode(&csv).0).expect("written");
+        browser.write("[name=file]", &world.path(name).display().to_string());
+    };
+    let mut visits: BTreeMap<u32, i64> =
+        (1..=200).map(|number| (number, 2 + i64::from(number) % 5)).collect();
+    picture(&browser, "1-home");
+    go(&browser, ".jobs [href='/batches']", &[]);
+    go(&browser, "[href='/send']", &["명단 파일"]);
+    upload("week.csv", &visits);
+    browser.write("[name=batch]", "예약 12/27");
+    browser.write("[name=text]", "#{이름}님, #{예약일} #{시간} 예약입니다.");
+    ["#reminders summary", "#more summary"].into_iter().for_each(|summary| browser.click(summary));
+    for (name, value) in
+        [("at_columns", "예약일, 시간"), ("before", "하루 전"), ("at", "10:00"), ("key_column", "예약번호")]
+    {
+        browser.write(&format!("[name={name}]"), value);
+    }
+    picture(&browser, "2-form");
+    go(&browser, "main .main", &["200건을 예약할까요", "날짜별 발송", "40건", "받는 번호"]);
+    picture(&browser, "3-preview");
+    go(&browser, "[name=confirm]", &["예약-12-27", "200건 중 0건 발송", "나누어 발송합니다"]);
+
+    visits.values_mut().take(10).for_each(|days| *days = 2 + (*days + 1) % 5);
+    visits.retain(|number, _| !(11..=15).contains(number));
+    visits.extend((201..=208).map(|number| (number, 4)));
+    agent.stop();
+    let mut doomed = world.start_with(&[("KILL_AT", "list-after-update")]);
+    let batch_page = browser.ask("location.href").as_str().expect("a URL").to_owned();
+    let preview_update = |expected: &[&str]| {
+        browser.open(&batch_page);
+        go(&browser, "[href^='/send']", &["명단 파일"]);
+        upload("week-changed.csv", &visits);
+        go(&browser, "main .main", expected);
+    };
+    preview_update(&["23건을 반영할까요", "취소 5건", "변경 10건", "추가 8건", "환자11"]);
+    picture(&browser, "4-changes");
+    browser.click("[name=confirm]");
+    doomed.wait_for_end();
+    let _agent = world.start();
+    preview_update(&["18건을 반영할까요", "변경 10건", "추가 8건"]);
+    go(&browser, "[name=confirm]", &["208건 중 0건 발송"]);
+
+    for days in 1..=5 {
+        let due = |limit: i64| visits.values().filter(|visit| **visit <= limit + 1).count() as u64;
+        let until_nine_fifty_nine = (59 * 60_000 - world.now_ms()).rem_euclid(DAY_MS); // Seoul's 09:00 is midnight in UTC
+        world.skip(Duration::from_millis(until_nine_fifty_nine as u64));
+        std::thread::sleep(Duration::from_secs(2)); // for a message that would go too early
+        assert_eq!(world.vendor.ledger().totals().arrived, due(days - 1), "before 10:00 on day {days}");
+        world.skip(Duration::from_secs(61));
+        wait("the day's reminders are sent", || world.count("SENT") as u64 == due(days));
+    }
+    let received = world.vendor.ledger().all().into_iter().map(|(id, counts)| {
+        let request = world.vendor.last_request(&id).expect("a request").fields()["messages"][0].clone();
+        (request["to"].as_str().expect("a number").to_owned(), (request["text"].clone(), counts.arrived))
+    });
+    let expected = visits.iter().map(|(number, days)| {
+        (
+            format!("0102000{number:04}"),
+            (json!(format!("환자{number}님, {} 오후 2:30 예약입니다.", date(*days))), 1),
+        )
+    });
+    assert_eq!(BTreeMap::from_iter(received), BTreeMap::from_iter(expected));
+    assert_eq!(world.vendor.ledger().totals().arrived, 203);
+    browser.open(&batch_page);
+    picture(&browser, "5-results");
+}
+
+#[test]
+#[ignore = "needs chromium and chromedriver"]
+fn one_message_is_sent_once_and_a_list_that_reached_nobody_says_so() {
+    let (page, browser) = on_a_phone();
+    let world = &page.world;
+    go(&browser, ".jobs [href='/compose']", &["한 건 보내기"]);
+    browser.write("[name=number]", "010-2000-0001");
+    browser.click("option[value='접종안내']");
+    go(&browser, "main .main", &["이름, 예약일 값을 입력"]);
+    browser.write("[name='value:이름']", "<b>가온");
+    browser.write("[name='value:예약일']", "1월 5일");
+    go(&browser, "main .main", &["지금 보낼까요", "<b>가온님, 1월 5일 독감"]);
+    picture(&browser, "6-one");
+    let post = "fetch('/compose', { method: 'POST', body: new URLSearchParams(new FormData(document.forms[0], document.querySelector('[name=confirm]'))) })";
+    assert_eq!(
+        browser
+            .ask(&format!("Promise.all([{post}, {post}]).then(all => all.every(response => response.ok))")),
+        true
+    );
+    go(&browser, "[name=confirm]", &["메시지 작성"]);
+    wait("it is sent", || world.count("SENT") == 1);
+    assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox"), Some(1));
+
+    world.faults(&["vendor_code=1011"]);
+    go(&browser, ".jobs [href='/batches']", &[]);
+    go(&browser, "[href='/send']", &[]);
+    let mut rows = Vec::from_iter((1..=8).map(|number| format!("환자{number},010-2000-{number:04},1월 5일")));
+    std::fs::write(world.path("bad.csv"), format!("이름,휴대폰,예약일\n{}", rows.join("😀\n") + "😀"))
+        .expect("written");
+    browser.write("[name=file]", &world.path("bad.csv").display().to_string());
+    browser.write("[name=batch]", "독감");
+    browser.click("option[value='접종안내']");
+    go(&browser, "main .main", &["8개 행을 고쳐", "😀", "C (예약일)", "9행"]);
+    assert!(
+        browser.is("(list => list.scrollHeight <= list.clientHeight)(document.querySelector('.findings'))")
+    );
+    picture(&browser, "7-bad-rows");
+    rows.truncate(4);
+    choose(&browser, world, "good.csv", &rows);
+    go(&browser, "main .main", &["4건을 지금 보낼까요"]);
+    go(&browser, "[name=confirm]", &[]);
+    wait("all are refused", || world.count("FAILED") == 4);
+    go(&browser, ".jobs [href='/batches']", &[]);
+    go(&browser, ".entries a", &["4건은 도착하지 않았습니다", "도착하지 않은 이유"]);
+    picture(&browser, "8-failed");
+    world.faults(&[]);
+    go(&browser, "[href^='/resend']", &["4건을 다시 보낼까요"]);
+    go(&browser, "main .main", &["4건을 다시 보냅니다"]);
+    wait("the copies are sent", || world.count("SENT") == 5);
+    go(&browser, "main .button", &["4건 중 4건 발송"]);
+    go(&browser, ".sheet a", &["환자1"]);
+    browser.open(&format!("http://{}{}", page.address, page.link(&[])));
+    assert_eq!(browser.ask("fetch('/compose').then(response => response.status)"), 403);
 }

@@ -20,6 +20,10 @@ const MONTHS: &str = "january february march april may june july august septembe
 const WEEKDAYS: &str = "monday tuesday wednesday thursday friday saturday sunday";
 const KOREAN_WEEKDAYS: &str = "월요일 화요일 수요일 목요일 금요일 토요일 일요일";
 
+pub(super) fn names_a_day(text: &str) -> bool {
+    NAMED_DAYS.iter().any(|(name, _)| text.contains(name))
+}
+
 /// Splits a text into its date, if it has one, and its time of day.
 pub(super) fn split(text: &str, today: Date, is_past: bool) -> Result<Option<(Date, &str)>, TimeError> {
     for (name, days) in NAMED_DAYS {

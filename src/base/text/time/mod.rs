@@ -1,5 +1,6 @@
 //! Dates, times and offsets from now, as people write them in English and Korean. Ambiguous input is refused.
 
+mod cell;
 mod date;
 mod error;
 mod of_day;
@@ -9,6 +10,7 @@ use jiff::civil::{Date, DateTime};
 use jiff::tz::{Offset, TimeZone};
 use jiff::{SignedDuration, Timestamp, ToSpan, ZonedDateTime};
 
+pub(crate) use self::cell::{in_cell, lead_time, names_its_hour};
 use self::error::TimeError;
 pub(crate) use self::of_day::time_of_day;
 use super::normalize;

@@ -1,47 +1,84 @@
 //! Excel's number formats, with the Korean parts that the library lacks.
 
 use calamine::Data;
+use jiff::SignedDuration;
+use jiff::civil::{DateTime, date};
 use ssfmt::{DateSystem, FormatOptions, Locale, NumberFormat};
 
+use super::supported::{self, Supported};
+use crate::ingest::table::sheet::{Flaw, Shown};
 use crate::model::recipient::Region;
 
 /// What Excel shows for a value that does not fit its format.
 const UNPRINTABLE: &str = "#####";
 /// Serial numbers of the years 1900 to 9999.
 const DATES: std::ops::Range<f64> = 0.0..2_958_466.0;
+/// Excel keeps 15 digits.
+const EXACT_MAX: f64 = 1e15;
 /// A tenth of a millisecond in days. A computed 10:00 is often stored as 09:59:59.99999.
 const ROUNDING_MARGIN: f64 = 1e-4 / 86_400.0;
 
 pub(super) struct CellFormat {
     /// `None` if the format code is invalid.
     parsed: Option<NumberFormat>,
+    /// `None` if numbers may come out differently from a spreadsheet.
+    supported: Option<Supported>,
     is_general: bool,
     options: FormatOptions,
 }
 
 impl CellFormat {
     pub(super) fn new(id: u32, code: Option<&str>, region: Region, is_1904: bool) -> Self {
-        let code = code.or(ssfmt::format_code_from_id(id)).unwrap_or("General");
-        let code = regional(id, code, region).unwrap_or(code);
+        let stored = code.or(ssfmt::format_code_from_id(id));
+        let known = regional(id, stored.unwrap_or_default(), region).or(stored);
+        let (code, supported) = (known.unwrap_or("General"), known.and_then(supported::check));
+        let quoted = supported.as_ref().map_or(code, |supported| &supported.code);
         let date_system = if is_1904 { DateSystem::Date1904 } else { DateSystem::Date1900 };
         Self {
-            parsed: NumberFormat::parse(&with_standard_weekdays(code)).ok(),
+            parsed: NumberFormat::parse(&with_standard_weekdays(quoted)).ok(),
+            supported,
             is_general: code.eq_ignore_ascii_case("General") || code == "@",
             options: FormatOptions { date_system, locale: locale(code) },
         }
     }
 
-    pub(super) fn show(&self, value: &Data) -> String {
-        let shown = match value {
-            Data::Int(number) => self.show_number(*number as f64),
-            Data::Float(number) => self.show_number(*number),
-            Data::DateTime(time) => self.show_number(time.as_f64()),
-            Data::DateTimeIso(text) => self.serial_number(text).and_then(|number| self.show_number(number)),
-            Data::Bool(value) => Some(value.to_string().to_uppercase()),
-            Data::String(text) => Some(self.show_text(text)),
-            other => Some(other.to_string()),
+    pub(super) fn show(&self, value: &Data) -> Shown {
+        let plain = |text: String| Shown { text, ..Shown::default() };
+        let number = match value {
+            Data::Int(number) => Some(*number as f64),
+            Data::Float(number) => Some(*number),
+            Data::DateTime(time) => Some(time.as_f64()),
+            Data::DateTimeIso(text) => self.serial_number(text),
+            Data::Bool(value) => return plain(value.to_string().to_uppercase()),
+            Data::String(text) => return plain(self.show_text(text)),
+            other => return plain(other.to_string()),
         };
-        shown.unwrap_or_else(|| UNPRINTABLE.to_owned())
+        Shown {
+            time: number.and_then(|number| self.shown_time(number)),
+            flaw: self.supported.is_none().then_some(Flaw::UnsupportedFormat),
+            ..plain(
+                number.and_then(|number| self.show_number(number)).unwrap_or_else(|| UNPRINTABLE.to_owned()),
+            )
+        }
+    }
+
+    fn shown_time(&self, number: f64) -> Option<String> {
+        let format = self.supported.as_ref().filter(|_| DATES.contains(&number))?;
+        let pattern = match (format.shows_date, format.shows_time) {
+            (true, true) => "%F %T",
+            (true, false) => "%F",
+            (false, true) => "%T",
+            (false, false) => return None,
+        };
+        let since_epoch = SignedDuration::from_secs((number * 86_400.0).round() as i64);
+        Some(self.epoch().checked_add(since_epoch).ok()?.strftime(pattern).to_string())
+    }
+
+    fn epoch(&self) -> DateTime {
+        match self.options.date_system {
+            DateSystem::Date1900 => date(1899, 12, 30).into(),
+            DateSystem::Date1904 => date(1904, 1, 1).into(),
+        }
     }
 
     fn show_text(&self, text: &str) -> String {
@@ -57,7 +94,7 @@ impl CellFormat {
     fn show_number(&self, mut number: f64) -> Option<String> {
         // Excel would abbreviate a long phone or order number as 8.21E+11.
         if self.is_general && number.fract() == 0.0 {
-            return Some(number.to_string());
+            return Some(if number.abs() < EXACT_MAX { number.to_string() } else { format!("{number:E}") });
         }
         let format = self.parsed.as_ref()?;
         if format.is_date_format() {
@@ -74,13 +111,9 @@ impl CellFormat {
 
     /// Strict Open XML stores dates and times as ISO text.
     fn serial_number(&self, text: &str) -> Option<f64> {
-        let epoch = match self.options.date_system {
-            DateSystem::Date1900 => "1899-12-30",
-            DateSystem::Date1904 => "1904-01-01",
-        };
-        let parse = |text: &str| text.trim_end_matches('Z').parse::<jiff::civil::DateTime>().ok();
-        let time = parse(text).or_else(|| parse(&format!("{epoch}T{text}")))?;
-        Some(time.duration_since(parse(epoch)?).as_secs_f64() / 86_400.0)
+        let (text, epoch) = (text.trim_end_matches('Z'), self.epoch());
+        let time = text.parse().or_else(|_| text.parse().map(|time| epoch.date().to_datetime(time))).ok()?;
+        Some(epoch.duration_until(time).as_secs_f64() / 86_400.0)
     }
 }
 
@@ -150,7 +183,7 @@ mod tests {
             (0.5, r#"[=0.5]"half";0.0"#, "half"),
         ] {
             assert_eq!(
-                CellFormat::new(164, Some(code), Region::KOREA, false).show(&Data::Float(number)),
+                CellFormat::new(164, Some(code), Region::KOREA, false).show(&Data::Float(number)).text,
                 expected
             );
         }

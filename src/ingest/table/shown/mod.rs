@@ -1,8 +1,11 @@
-//! Reads a table as a spreadsheet shows it: with number formats applied, and without hidden sheets and rows.
+//! Reads a table as a spreadsheet shows it: with number formats applied, and without hidden sheets, and with hidden rows set apart.
 
+mod csv;
 mod format;
+mod supported;
 mod xls;
 mod xlsx;
+mod xlsx_marks;
 
 use std::io;
 use std::panic::catch_unwind;
@@ -10,7 +13,7 @@ use std::panic::catch_unwind;
 use calamine::{SheetType, SheetVisible};
 
 use super::workbook::unreadable;
-use super::{Sheet, XLS, XLSX, delimited};
+use super::{Sheet, XLS, XLSX};
 use crate::base::text::limits;
 use crate::model::recipient::Region;
 
@@ -20,7 +23,7 @@ pub(crate) fn read(bytes: &[u8], region: Region) -> io::Result<Vec<Sheet>> {
     match bytes.get(..4) {
         Some(XLSX) => catch_unwind(|| xlsx::read(bytes, region)).map_err(unreadable)?,
         Some(XLS) => catch_unwind(|| xls::read(bytes, region)).map_err(unreadable)?,
-        _ => Ok(vec![delimited::read(bytes)?]),
+        _ => Ok(vec![csv::read(bytes)?]),
     }
 }
 

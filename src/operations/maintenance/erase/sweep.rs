@@ -11,6 +11,7 @@ use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::recipient::RecipientSearch;
+use crate::operations::lists::erase_sheet_rows;
 use crate::operations::maintenance::purge::retry_truncation;
 use crate::operations::sources::store::Timeout;
 use crate::operations::{Operator, Refusal};
@@ -120,6 +121,9 @@ impl<'a> Sweep<'a> {
                     self.operator.write(move |turn| batch.iter().map(|id| turn.erase(*id, &by)).collect())?;
                 self.correct(erased);
             }
+        }
+        if self.writes {
+            erase_sheet_rows(self.operator, &self.customer)?;
         }
         Ok(ids.len())
     }

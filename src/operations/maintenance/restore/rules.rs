@@ -108,6 +108,15 @@ pub(super) const INBOX: &[Table] = &[
         "INSERT OR IGNORE INTO main.wiped_recipient (message_id, digest, at_ms)
          SELECT new_message_id, digest, at_ms FROM replaced.wiped_recipient JOIN merged ON old_message_id = message_id",
     )),
+    // Never for a message that is wiped. A row without a message may have been erased since the backup.
+    table("sheet_row", Rule::UnionAndNewer(
+        "INSERT OR IGNORE INTO main.sheet_row SELECT * FROM replaced.sheet_row;
+         DELETE FROM main.sheet_row WHERE dedup_key IN (SELECT dedup_key FROM main.inbox WHERE fingerprint IS NOT NULL AND dedup_key GLOB 'batch:*')",
+        "UPDATE main.sheet_row SET (number, key_cell, name) = (r.number, r.key_cell, r.name)
+           FROM replaced.sheet_row AS r WHERE r.dedup_key = sheet_row.dedup_key;
+         DELETE FROM main.sheet_row WHERE dedup_key NOT IN (SELECT dedup_key FROM replaced.sheet_row)
+            AND dedup_key NOT IN (SELECT dedup_key FROM main.inbox WHERE dedup_key GLOB 'batch:*')",
+    )),
     table("opt_out", Rule::OptOuts),
     table("opt_out_key", Rule::Nothing),    // derived from opt_out
     table("opt_out_cursor", Rule::Nothing), // a position in the backup's own log
@@ -160,12 +169,19 @@ pub(super) const INBOX: &[Table] = &[
     table("page_login", Rule::Nothing), // all logins end, so that no revoked one returns
 ];
 
-/// SQL that ranks the status of the outbox row with this alias.
+/// SQL that ranks the status of the outbox row with this alias. A row that an update removed from its list may return, so it still waits.
 macro_rules! progress {
     ($row:literal) => {
         concat!(
-            "CASE ", $row, ".status WHEN 'SENT' THEN 5 WHEN 'FAILED' THEN 4 WHEN 'ERROR' THEN 3
-                                   WHEN 'PENDING' THEN 0 WHEN 'PUBLISHING' THEN 0 WHEN 'PUBLISHED' THEN 1 ELSE 2 END"
+            "CASE ",
+            $row,
+            ".status WHEN 'SENT' THEN 5 WHEN 'FAILED' THEN 4 WHEN 'ERROR' THEN 3
+                                   WHEN 'PENDING' THEN 0 WHEN 'PUBLISHING' THEN 0 WHEN 'PUBLISHED' THEN 1
+                                   ELSE iif(",
+            $row,
+            ".reason GLOB 'ROW_REMOVED:*' AND ",
+            $row,
+            ".recipient <> '', 1, 2) END"
         )
     };
 }

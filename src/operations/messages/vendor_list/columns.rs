@@ -3,7 +3,7 @@
 use jiff::ZonedDateTime;
 
 use crate::base::text::normalize;
-use crate::base::text::pattern::captures;
+use crate::base::text::pattern::{captures, is_match};
 use crate::base::text::time::{self, Towards};
 use crate::ingest::table::{Cell, Row, Sheet};
 
@@ -14,6 +14,10 @@ pub(super) enum Role {
     Id,
     Recipient,
     Result,
+    /// Whether a second channel was tried, or its result.
+    Fallback,
+    /// Only says that the vendor took the request, however it ended.
+    Receipt,
     /// A heading of our own export, which lists every ERROR and proves nothing.
     Ours,
 }
@@ -23,9 +27,22 @@ impl Role {
         let text = comparable(heading.split(['(', '[']).next()?);
         if text == "oncewardid" || text == "onceward참조번호" {
             Some(Self::Ours)
-        } else if captures!(r"(결과|상태|result|status|state|rslt)(코드|값|내용|메시지|code|name|message)?$|성공여부$", &text).is_some() {
+        } else if is_match!(
+            r"^(문자|sms|lms)?(대체|전환|부달|재전송|재발송|2차|fallback|failover|resend)(발송|전송|문자|sms|lms|send|message|msg)*(결과|상태|여부|성공여부|result|status|state)?(코드|code)?$",
+            &text
+        ) {
+            Some(Self::Fallback)
+        } else if is_match!(
+            r"(결과|상태|result|status|state|rslt)(코드|값|내용|메시지|code|name|message)?$|성공여부$",
+            &text
+        ) {
             Some(Self::Result)
-        } else if captures!(r"^(c?msg|message|request|vendor|ref|메시지|요청|참조)(id|key|sid|ref|아이디|키|번호)$|^(sid|mid|ref|reference)$", &text).is_some() {
+        } else if is_match!(r"^(접수|요청|accepted|request(ed)?)(여부)?$", &text) {
+            Some(Self::Receipt)
+        } else if is_match!(
+            r"^(c?msg|message|request|vendor|ref|메시지|요청|참조)(id|key|sid|ref|아이디|키|번호)$|^(sid|mid|ref|reference)$",
+            &text
+        ) {
             Some(Self::Id)
         } else {
             captures!(r"^(to|phone|mobile|recipient|receiver)(no|number)?$|^(수신자?|받는|전화|휴대폰)번호$|^수신자$", &text).map(|_| Self::Recipient)
@@ -50,23 +67,31 @@ impl Verdict {
         // A remark can reverse the word, as in "completed (failed)" or "failed (fallback succeeded)".
         match Self::of_plain_word(word) {
             Self::Accepted
-                if captures!(r"실패|미도착|결번|거부|fail|undelivered|notdelivered|rejected", &remark)
-                    .is_some() =>
+                if is_match!(r"실패|미도착|결번|거부|fail|undelivered|notdelivered|rejected", &remark) =>
             {
                 Self::Unclear
             }
-            Self::Failed if captures!(r"성공|succe", &remark).is_some() => Self::Unclear,
+            Self::Failed if is_match!(r"성공|succe", &remark) => Self::Unclear,
             verdict => verdict,
         }
     }
 
     fn of_plain_word(word: &str) -> Self {
         let text = comparable(word);
-        if captures!(r"^((발송|전송|수신|전달)?성공|(수신|전달)완료|도착|delivered|success(ful)?|succeeded|read)$", &text).is_some() {
+        if is_match!(
+            r"^((발송|전송|수신|전달)?성공|(수신|전달)완료|도착|delivered|success(ful)?|succeeded|read)$",
+            &text
+        ) {
             Self::Succeeded
-        } else if captures!(r"^((발송|전송|수신|전달|접수)?실패|미도착|결번|수신거부|fail(ed|ure)?|undelivered|notdelivered|rejected)$", &text).is_some() {
+        } else if is_match!(
+            r"^((발송|전송|수신|전달|접수)?실패|미도착|결번|수신거부|fail(ed|ure)?|undelivered|notdelivered|rejected)$",
+            &text
+        ) {
             Self::Failed
-        } else if captures!(r"^((발송|전송|접수|처리)?완료|접수(성공)?|발송|sent|accepted|completed?|ok)$", &text).is_some() {
+        } else if is_match!(
+            r"^((발송|전송|접수|처리)?완료|접수(성공)?|발송|sent|accepted|completed?|ok)$",
+            &text
+        ) {
             Self::Accepted
         } else {
             Self::Unclear
@@ -124,6 +149,14 @@ impl Columns {
             .collect()
     }
 
+    /// The cells of the columns whose headings are not understood.
+    pub(super) fn other_cells<'a>(&self, row: &Row<'a>) -> impl Iterator<Item = &'a str> {
+        row.cells
+            .iter()
+            .filter(|cell| self.roles.iter().all(|(column, _)| *column != cell.column))
+            .map(|cell| cell.text)
+    }
+
     /// Outside an id column, a short or numeric value could be a row number or an amount.
     pub(super) fn ids<'a>(&self, row: &Row<'a>) -> Vec<&'a str> {
         let is_id = |cell: &&Cell<'_>| {
@@ -139,10 +172,18 @@ impl Columns {
     }
 }
 
+/// Whether a cell of a fallback column says that there was none.
+pub(super) fn is_no_fallback(text: &str) -> bool {
+    is_match!(
+        "^(|n|no|none|null|na|x|0|false|unused|없음|해당없음|미사용|미발송|미설정|안함|사용안함|아니[오요])$",
+        &comparable(text)
+    )
+}
+
 /// Excel keeps 15 digits of a number, and saves a long one in scientific notation. The result may be another message's id.
 pub(super) fn is_mangled(id: &str) -> bool {
     id.starts_with(|first: char| first.is_ascii_digit())
-        && captures!(r"^(\d([.,]\d+)?[Ee]\+\d+|\d{15}0+)$", id).is_some()
+        && is_match!(r"^(\d([.,]\d+)?[Ee]\+\d+|\d{15}0+)$", id)
 }
 
 /// The times in a row. A date and a time of day may be in adjacent cells.
@@ -152,7 +193,7 @@ pub(super) fn times_ms(row: &Row<'_>, now: &ZonedDateTime) -> Vec<i64> {
         None => cell.text.to_owned(),
     });
     let split = row.cells.windows(2).map(|pair| format!("{} {}", pair[0].text, pair[1].text));
-    let dated = whole.chain(split).filter(|text| captures!(r"20\d\d.*(\d:\d\d|T\d{6})", text).is_some());
+    let dated = whole.chain(split).filter(|text| is_match!(r"20\d\d.*(\d:\d\d|T\d{6})", text));
     dated
         .filter_map(|text| time::parse(&text, Towards::Past, now).ok())
         .map(|time| time.as_millisecond())

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use rusqlite::Connection;
 
 use super::SettleFromList;
-use super::columns::{Columns, Role, Verdict, is_mangled, times_ms};
+use super::columns::{Columns, Role, Verdict, is_mangled, is_no_fallback, times_ms};
 use crate::base::clock;
 use crate::config::Settings;
 use crate::ingest::table::{Row, Sheet};
@@ -79,7 +79,8 @@ impl<'a> Matcher<'a> {
                 let verdict = self.verdict(&row, columns, &self.messages[index]);
                 if self.found.get(&index).is_none_or(|known| (known.by_id, known.verdict) < (by_id, verdict))
                 {
-                    let result = columns.cells(&row, Role::Result).join(" ").chars().take(40).collect();
+                    let cells = [Role::Result, Role::Fallback].map(|role| columns.cells(&row, role)).concat();
+                    let result = cells.join(" ").chars().take(40).collect();
                     let row = format!("{}!{}", sheet.name, row.number).trim_start_matches('!').to_owned();
                     self.found.insert(index, Evidence { by_id, verdict, row, result });
                 }
@@ -151,9 +152,24 @@ impl<'a> Matcher<'a> {
                     .or_else(|| self.as_code(text, message))
                     .unwrap_or_else(|| Verdict::of_word(text))
             };
-            return Verdict::of_row(&Vec::from_iter(
-                columns.cells(row, Role::Result).into_iter().map(of_cell),
-            ));
+            let verdict =
+                Verdict::of_row(&Vec::from_iter(columns.cells(row, Role::Result).into_iter().map(of_cell)));
+            let mut fallbacks = columns
+                .cells(row, Role::Fallback)
+                .into_iter()
+                .filter(|text| !is_no_fallback(text))
+                .map(of_cell);
+            let is_contradicted = match verdict {
+                Verdict::Failed => {
+                    fallbacks.any(|fallback| fallback != Verdict::Failed)
+                        || self.request.result_column.is_none()
+                            && columns
+                                .other_cells(row)
+                                .any(|text| Verdict::of_word(text) == Verdict::Succeeded)
+                }
+                _ => fallbacks.any(|fallback| fallback == Verdict::Failed),
+            };
+            return if is_contradicted { Verdict::Unclear } else { verdict };
         }
         // Any cell may describe a failure in unknown words, so only the user can say what a row means.
         let mut verdicts = Vec::from_iter(row.cells.iter().filter_map(|cell| self.as_named(cell.text)));

@@ -161,8 +161,12 @@ fn take(
         let (name, by) = (source.name.clone(), By { did: "ERASE", ..by.clone() });
         operator.write(move |turn| {
             rows.iter().try_for_each(|row| turn.adopt_row(&name, row, knowledge, &by))?;
-            times.iter().try_for_each(|row| turn.adopt_send_time(&name, row))
+            times.iter().try_for_each(|row| turn.adopt_revision(&name, row))
         })?;
+    }
+    if !knowledge.is_current {
+        let name = source.name.clone();
+        operator.write(move |turn| turn.make_removals_final(&name))?;
     }
     replay_cancels(operator, source)?;
     let _ = kill::point("adopt-before-last-step");

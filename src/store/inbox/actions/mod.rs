@@ -1,6 +1,7 @@
 //! Changes that an operator or an application asks for: hold, release, cancel, reschedule, settle and resend.
 
 pub(crate) mod event_group;
+pub(crate) mod list_update;
 pub(super) mod manual;
 pub(crate) mod requests;
 pub(crate) mod resend;

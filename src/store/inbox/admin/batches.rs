@@ -18,11 +18,16 @@ pub(crate) struct Member {
     /// `None` if the message was wiped, or if the query did not ask for payloads.
     pub(crate) payload: Option<String>,
     pub(crate) not_before_ms: Option<i64>,
+    pub(crate) expires_at_ms: Option<i64>,
+    /// `CODE: detail`. For an undelivered message, that of its report.
+    pub(crate) reason: Option<String>,
     pub(crate) is_undelivered: bool,
     /// Always false in a member read from an outbox.
     pub(crate) is_delivered: bool,
     /// The message was cancelled after a restore or failover, and may have been sent before.
     pub(crate) is_in_doubt: bool,
+    /// The message may have been sent, whatever its status.
+    pub(crate) has_doubt: bool,
 }
 
 impl Member {
@@ -32,8 +37,11 @@ impl Member {
             status: Some(Status::parse(&row.lossy::<String>("status")?).unwrap_or(Status::Pending)),
             payload: row.lossy("payload")?,
             not_before_ms: row.lossy("not_before_ms")?,
+            expires_at_ms: row.lossy("expires_at_ms")?,
+            reason: row.lossy("reason")?,
             is_undelivered: row.lossy("is_undelivered")?,
             is_in_doubt: false,
+            has_doubt: false,
             is_delivered: false,
         })
     }
@@ -59,16 +67,19 @@ pub(crate) fn members(
     visit: &mut dyn FnMut(Member),
 ) -> rusqlite::Result<()> {
     let doubt = doubt::cause_sql(inbox)?;
-    inbox.prepare(&format!(
-            "SELECT status = 'CANCELLED' AND {doubt} IS NOT NULL AS is_in_doubt, delivery IS 'DELIVERED' AS is_delivered,
+    inbox
+        .prepare(&format!(
+            "SELECT status = 'CANCELLED' AND {doubt} IS NOT NULL AS is_in_doubt, {doubt} IS NOT NULL AS has_doubt, delivery IS 'DELIVERED' AS is_delivered,
                     dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms,
-                    delivery IS 'UNDELIVERED' AS is_undelivered
+                    expires_at_ms, delivery IS 'UNDELIVERED' AS is_undelivered,
+                    iif(delivery = 'UNDELIVERED', (SELECT text FROM report WHERE report.message_id = inbox.message_id
+                                                      AND report.delivery = 'UNDELIVERED' ORDER BY report.id DESC), reason) AS reason
                FROM inbox WHERE source IN ({SOURCES}) AND dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'
-                AND ifnull(reason, '') NOT GLOB 'GIVEN_AWAY:*'"
+                AND ifnull(inbox.reason, '') NOT GLOB 'GIVEN_AWAY:*'"
         ))?
         .query_map((query.batch_key, query.with_payloads), |row| {
-            Ok(Member { is_in_doubt: row.get("is_in_doubt")?, is_delivered: row.get("is_delivered")?, ..Member::read(row)? })
-})?
+            Ok(Member { is_in_doubt: row.get("is_in_doubt")?, has_doubt: row.get("has_doubt")?, is_delivered: row.get("is_delivered")?, ..Member::read(row)? })
+        })?
         .try_for_each(|member| member.map(&mut *visit))
 }
 

@@ -8,4 +8,5 @@ pub(crate) mod inspection;
 pub(crate) mod logins;
 pub(crate) mod names;
 pub(crate) mod outages;
+pub(crate) mod sheet_rows;
 pub(super) mod sources;

@@ -68,7 +68,8 @@ impl Turn<'_> {
             self.forget_reported_opt_outs(ROWS)?;
         }
         let more_hashes = self.forget_recipient_hashes(ROWS)?;
-        Ok(Aged { wiped, forgotten, more: more_to_wipe || more_to_forget || more_hashes })
+        let more_rows = self.age_sheet_rows(self.now_ms - ms(settings.bodies), ROWS)?;
+        Ok(Aged { wiped, forgotten, more: more_to_wipe || more_to_forget || more_hashes || more_rows })
     }
 
     /// The change number at the start of the last day that began at or before `ms`.
@@ -139,6 +140,10 @@ impl Turn<'_> {
             .optional()?;
         let Some((fingerprint, message_type)) = kept else { return Ok(false) };
         self.keep_recipient_hash(id)?;
+        self.prepare_cached(
+            "DELETE FROM sheet_row WHERE dedup_key = (SELECT dedup_key FROM inbox WHERE id = ?1)",
+        )?
+        .execute([id])?;
         self.prepare_cached(
             "UPDATE inbox SET recipient = '', phone = NULL, payload = '', rendered_payload = NULL, fingerprint = ?2, change = ?3,
                               message_type = coalesce(message_type, ?4) WHERE id = ?1",

@@ -10,7 +10,7 @@ use crate::model::message::{Class, Message, MessageId};
 use crate::model::reason::{self, Holds, ReasonCode, damage};
 use crate::store::db::Lossy;
 use crate::store::inbox::actions::event_group::conflict_id;
-use crate::store::inbox::admin::inspection;
+use crate::store::inbox::admin::{batches, inspection};
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{Turn, predates_adoption};
 
@@ -89,7 +89,10 @@ impl Turn<'_> {
             return Ok(message.message_id);
         };
         let content = fingerprint::of(message);
-        if !fingerprint::tells_apart(&content, &known.fingerprint) {
+        // After an update of its list, the two copies of a message differ until the relay has written the change back.
+        let is_same_list_row =
+            known.message_id == message.message_id && message.dedup_key.starts_with(batches::PREFIX);
+        if is_same_list_row || !fingerprint::tells_apart(&content, &known.fingerprint) {
             return self.absorb(known, initial);
         }
         let dedup_key = format!("{}#{content}", message.dedup_key);

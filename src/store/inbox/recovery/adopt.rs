@@ -8,7 +8,7 @@ use crate::model::message::Message;
 use crate::model::reason::{self, Holds, ReasonCode};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::doubt::{Cause, trace};
-use crate::store::inbox::{Arrival, By, InitialStatus, Turn, named, records};
+use crate::store::inbox::{Arrival, By, InitialStatus, Turn, has_key, named, records};
 
 /// The reason of the hold that `adopt` puts on a message in doubt.
 pub const MAY_BE_SENT: &str = "ADOPTED: another agent, or this one before a restore, may have sent it";
@@ -71,6 +71,14 @@ impl Turn<'_> {
         knowledge: Knowledge,
         by: &By,
     ) -> rusqlite::Result<()> {
+        let is_removed = matches!(&row.state, RowState::Ended(Status::Cancelled, reason)
+            if reason::code(reason.as_deref()) == Some(ReasonCode::RowRemoved) && !row.message.recipient.is_empty());
+        // A list's row may have returned since one of the two files heard of its removal.
+        match (is_removed, knowledge.is_current) {
+            (true, true) if has_key(self, source, &row.message.dedup_key)? => return Ok(()),
+            (false, false) => self.undo_removal(source, &row.message.dedup_key)?,
+            _ => {}
+        }
         let initial = match &row.state {
             RowState::Ended(status, reason) => InitialStatus::Ended(*status, reason.clone()),
             RowState::Open { .. } => InitialStatus::Wait,

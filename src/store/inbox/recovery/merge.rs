@@ -10,7 +10,7 @@ use rusqlite::{OptionalExtension, params};
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
-use crate::model::reason::{Holds, ReasonCode};
+use crate::model::reason::{self, Holds, ReasonCode};
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::admin::sources::IS_SHARED;
 use crate::store::inbox::doubt::Cause;
@@ -66,6 +66,12 @@ impl Stored {
     fn progress(&self) -> impl Ord + use<> {
         let status = match self.status {
             Status::Pending | Status::Held | Status::Parked => 0,
+            // It may have returned since.
+            Status::Cancelled
+                if reason::code(self.reason.as_deref()) == Some(ReasonCode::RowRemoved) && !self.is_wiped =>
+            {
+                0
+            }
             Status::Skipped | Status::Expired | Status::Cancelled => 1,
             Status::Sending => 2,
             Status::Error => 3,
@@ -100,7 +106,7 @@ impl Inbox {
                              WHERE ours.message_id <> theirs.message_id OR ours.change > theirs.change
                                 OR ours.fingerprint IS NOT NULL AND theirs.fingerprint IS NULL
                                 OR ours.status IN ('SENT', 'FAILED', 'CANCELLED', 'SKIPPED', 'EXPIRED')
-                                   AND theirs.status IN ('PENDING', 'SENDING', 'HELD', 'PARKED'))
+                                   AND ifnull(ours.reason, '') NOT GLOB 'ROW_REMOVED:*' AND theirs.status IN ('PENDING', 'SENDING', 'HELD', 'PARKED'))
                  OR EXISTS (SELECT 1 FROM main.audit AS ours JOIN replaced.audit AS theirs USING (id)
                              WHERE (ours.at_ms, ours.did) <> (theirs.at_ms, theirs.did))",
             [],

@@ -27,8 +27,8 @@ const DEFINE: &str = "INSERT INTO onceward.outbox_key (dedup_key, content) SELEC
 const LOCK_UPLOADS: &str = "SELECT pg_advisory_xact_lock('onceward.outbox_key'::regclass::oid::bigint)";
 
 const INSERT: &str = "
-    INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms)
-    SELECT dedup_key, kind, recipient, payload, class, destination, priority, nullif(not_before_ms, 0)
+    INSERT INTO onceward.outbox (dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, expires_at_ms)
+    SELECT dedup_key, kind, recipient, payload, class, destination, priority, nullif(not_before_ms, 0), expires_at_ms
       FROM json_populate_recordset(NULL::onceward.outbox, $1::text::json) AS new
      WHERE (SELECT true FROM onceward.outbox_key AS used WHERE used.dedup_key = new.dedup_key) IS NULL";
 
@@ -62,7 +62,7 @@ impl Server {
                FROM (SELECT dedup_key FROM onceward.outbox_key WHERE dedup_key > $1 AND dedup_key < $2 ORDER BY 1 LIMIT 2000) AS used
                LEFT JOIN LATERAL (
                  SELECT {STATUS} AS status, CASE WHEN $3 AND recipient <> '' THEN payload END AS payload, not_before_ms,
-                        reason LIKE 'UNDELIVERED:%' AS is_undelivered
+                        expires_at_ms, reason, reason LIKE 'UNDELIVERED:%' AS is_undelivered
                    FROM onceward.outbox WHERE dedup_key = used.dedup_key LIMIT 1) AS message ON true
               ORDER BY dedup_key"
         );
@@ -79,7 +79,10 @@ impl Server {
                     payload: row.get("payload"),
                     not_before_ms: row.get("not_before_ms"),
                     is_undelivered: row.get::<_, Option<bool>>("is_undelivered") == Some(true),
+                    expires_at_ms: row.get("expires_at_ms"),
+                    reason: row.get("reason"),
                     is_in_doubt: false,
+                    has_doubt: false,
                     is_delivered: false,
                 });
             }
@@ -91,7 +94,7 @@ impl Server {
             json!({
                 "dedup_key": message.dedup_key, "kind": message.kind, "recipient": message.recipient, "payload": message.payload,
                 "class": message.class.as_str(), "destination": message.destination.as_str(), "priority": message.priority,
-                "not_before_ms": message.not_before_ms,
+                "not_before_ms": message.not_before_ms, "expires_at_ms": message.expires_at_ms,
             })
         });
         let rows = rows.collect::<Value>().to_string();

@@ -8,7 +8,7 @@ use super::{BIND, MESSAGE, OutboxFile, meta, read};
 use crate::model::lifecycle::Status;
 use crate::model::reason::Holds;
 use crate::store::db::{DbError, Lossy, Use, from_row};
-use crate::store::inbox::actions::requests::{AnsweredCancel, Revision};
+use crate::store::inbox::actions::requests::{AnsweredCancel, Content, Revision};
 pub use crate::store::inbox::recovery::adopt::MAY_BE_SENT;
 use crate::store::inbox::recovery::adopt::RowState;
 use crate::store::inbox::{InitialStatus, RESTORE_TOKEN};
@@ -53,14 +53,17 @@ pub(crate) fn states_after(path: &Path, id: i64, limit: u32) -> Result<Vec<(Row,
     rows().map_err(|error| DbError::new(path, error))
 }
 
-/// The send times of the ingested, unfinished rows in a range of ids. A row may have been rescheduled after the inbox was backed up.
+/// The send times of the ingested, unfinished rows in a range of ids. A row may have been rescheduled or updated after the inbox was backed up.
 pub(crate) fn send_times(path: &Path, after: i64, last: i64) -> Result<Vec<Revision>, DbError> {
     let outbox = OutboxFile::open(path, Use::Application)?;
     let times = || -> rusqlite::Result<_> {
         outbox
-            .prepare("SELECT dedup_key, message_id, not_before_ms, updated_at_ms FROM outbox WHERE id > ?1 AND id <= ?2 AND status = 'PUBLISHED'")?
+            .prepare(
+                "SELECT dedup_key, message_id, not_before_ms, updated_at_ms, class, payload, expires_at_ms, dedup_key GLOB 'batch:*' AS has_content
+                   FROM outbox WHERE id > ?1 AND id <= ?2 AND status = 'PUBLISHED'",
+            )?
             .query_map([after, last], |row| {
-                from_row!(row => Revision { dedup_key, message_id, not_before_ms, cancel_reason: None, updated_at_ms })
+                from_row!(row => Revision { dedup_key, message_id, not_before_ms, cancel_reason: None, updated_at_ms, content: Content::read(row)? })
             })?
             .collect()
     };

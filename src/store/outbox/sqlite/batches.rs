@@ -1,7 +1,7 @@
 //! Batches in `outbox.db`.
 
 use rusqlite::types::Value;
-use rusqlite::{Connection, TransactionBehavior, params, params_from_iter};
+use rusqlite::{Connection, OptionalExtension, TransactionBehavior, params, params_from_iter};
 
 use super::{MESSAGE, read};
 use crate::model::message::Message;
@@ -35,7 +35,8 @@ pub(crate) fn members(
 ) -> rusqlite::Result<()> {
     outbox
         .prepare(
-            "SELECT dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms, FALSE AS is_undelivered
+            "SELECT dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms, expires_at_ms, reason,
+                    FALSE AS is_undelivered
                FROM outbox WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'",
         )?
         .query_map((query.batch_key, query.with_payloads), Member::read)?
@@ -55,8 +56,9 @@ pub(crate) fn insert(outbox: &mut Connection, messages: &[Message]) -> rusqlite:
         }
         transaction
             .prepare_cached(
-                "INSERT INTO outbox (dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, created_at_ms)
-                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, nullif(?8, 0), ?9)",
+                "INSERT INTO outbox (dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, created_at_ms,
+                                     expires_at_ms)
+                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, nullif(?8, 0), ?9, ?10)",
             )?
             .execute(params![
                 message.dedup_key,
@@ -68,6 +70,7 @@ pub(crate) fn insert(outbox: &mut Connection, messages: &[Message]) -> rusqlite:
                 message.priority,
                 message.not_before_ms,
                 message.created_at_ms,
+                message.expires_at_ms,
             ])?;
         inserted += 1;
     }
@@ -100,4 +103,14 @@ pub(crate) fn rows(outbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Row
             read(row, Place::Outbox(row.get("id")?))
         })?
         .collect()
+}
+
+/// The message with this key, and whether the agent may not have ingested it yet.
+pub(crate) fn with_key(outbox: &Connection, key: &str) -> rusqlite::Result<Option<(Message, bool)>> {
+    outbox
+        .prepare_cached(&format!(
+            "SELECT id, message_id, {MESSAGE}, status IN ('PENDING', 'PUBLISHING') AS is_waiting FROM outbox WHERE dedup_key = ?1"
+        ))?
+        .query_row([key], |row| Ok((read(row, Place::Outbox(row.get("id")?))?.message, row.get("is_waiting")?)))
+        .optional()
 }

@@ -6,7 +6,7 @@ use super::put::force_sync_on_commit;
 use super::{OutboxFile, SqliteOutbox, key, meta};
 use crate::base::clock::wall_ms;
 use crate::store::db::{self, DbError, Lossy};
-use crate::store::inbox::actions::requests::{Answer, OutboxRequest, RequestedAction, Revision};
+use crate::store::inbox::actions::requests::{Answer, Content, OutboxRequest, RequestedAction, Revision};
 use crate::store::outbox::requests::{RequestTable, Selection};
 
 const SELECT: &str = "
@@ -130,16 +130,20 @@ fn read(row: &Row<'_>) -> rusqlite::Result<OutboxRequest> {
 }
 
 fn revise(tx: &OutboxFile, revision: &Revision) -> rusqlite::Result<()> {
-    let Revision { dedup_key, message_id, not_before_ms, cancel_reason, updated_at_ms } = revision;
+    let Revision { dedup_key, message_id, not_before_ms, cancel_reason, updated_at_ms, content } = revision;
     let outdated: Vec<(i64, String)> = tx
         .prepare_cached(
-            "SELECT id, status FROM outbox WHERE dedup_key = ?1 AND message_id = ?2 AND coalesce(not_before_ms, 0) <> ?3",
+            "SELECT id, status FROM outbox WHERE dedup_key = ?1 AND message_id = ?2 AND (coalesce(not_before_ms, 0) <> ?3 OR ?4)",
         )?
-        .query_map(params![dedup_key, message_id, not_before_ms], |row| Ok((row.get("id")?, row.get("status")?)))?
+        .query_map(params![dedup_key, message_id, not_before_ms, content.is_some()], |row| Ok((row.get("id")?, row.get("status")?)))?
         .collect::<rusqlite::Result<_>>()?;
     for (id, status) in outdated {
         // In every format version, a trigger refuses to change a claimed row's send time. So make the row PENDING within this transaction.
         tx.prepare_cached("UPDATE outbox SET status = 'PENDING' WHERE id = ?1")?.execute([id])?;
+        if let Some(Content { class, payload, expires_at_ms }) = content {
+            tx.prepare_cached("UPDATE outbox SET class = ?2, payload = ?3, expires_at_ms = ?4 WHERE id = ?1 AND recipient <> ''")?
+                .execute(params![id, class, payload, expires_at_ms])?;
+        }
         tx.prepare_cached(
             "UPDATE outbox SET status = ?2, not_before_ms = ?3, updated_at_ms = ?4 WHERE id = ?1",
         )?

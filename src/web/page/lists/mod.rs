@@ -1,4 +1,5 @@
-//! Sending to a list, and following its batch.
+//! Sending to a list or to one customer, and following a batch.
 
+mod compose;
 mod progress;
 mod send;

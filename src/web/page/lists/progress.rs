@@ -1,13 +1,17 @@
 //! The list of batches, one batch's progress, and actions on all its messages.
 
+use std::collections::BTreeMap;
+
 use minijinja::context;
-use minijinja::value::Serde;
+use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
 use crate::model::lifecycle::Status;
-use crate::operations::lists::{BatchName, ListBatches, ShowBatch};
+use crate::operations::lists::{BatchName, BatchRow, ListBatches, ShowBatch};
 use crate::operations::{Action, Change, Filter, Kind, Refusal, Request};
 use crate::web::page::{Visit, redirect, url_encode};
+
+const ROWS_PER_PAGE: u32 = 100;
 
 impl Visit<'_> {
     pub(in crate::web::page) fn batches(&self) -> Result<Answer, Refusal> {
@@ -54,7 +58,13 @@ impl Visit<'_> {
     }
 
     fn progress(&self, batch: &str) -> Result<Answer, Refusal> {
-        let progress = ShowBatch { name: batch.to_owned() }.answer(self.operator, &self.login.who)?;
+        let first: u32 = self.field("after").and_then(|after| after.parse().ok()).unwrap_or(0);
+        let end = first.saturating_add(ROWS_PER_PAGE);
+        let (progress, rows) = ShowBatch { name: batch.to_owned() }.with_rows(self.operator, first..end)?;
+        let mut reasons = BTreeMap::<String, u32>::new();
+        for (reason, count) in &progress.reasons {
+            *reasons.entry(self.words.reason(Some(reason))).or_default() += count;
+        }
         let states = Status::ALL.into_iter().filter_map(|status| {
             let (count, (icon, name)) =
                 (*progress.states.get(status.as_str())?, self.words.state(status, None));
@@ -63,11 +73,22 @@ impl Visit<'_> {
         let values = context! {
             states => Vec::from_iter(states),
             batch => Serde(&progress),
+            reasons => Serde(Vec::from_iter(reasons)),
+            next => (rows.len() as u32 == ROWS_PER_PAGE && end < progress.total).then_some(end),
+            rows => Vec::from_iter(rows.iter().map(|row| self.batch_row(row))),
             query => format!("batch={}", url_encode(&progress.batch.name)),
             stopped => self.words.all_stopped(&self.overview),
             partly => self.field("partly").is_some(),
         };
         Ok(self.render("lists/batch.html", values))
+    }
+
+    fn batch_row(&self, one: &BatchRow) -> Value {
+        let (icon, state) = self.words.state(one.status, one.delivery);
+        let is_scheduled = one.status == Status::Pending && one.not_before_ms > self.words.now_ms;
+        let reason = one.reason.as_deref().map(|reason| self.words.reason(Some(reason)));
+        let detail = reason.or_else(|| is_scheduled.then(|| self.words.day_at(one.not_before_ms)));
+        context! { key => one.dedup_key.as_str(), icon, state, detail, ..Value::from(Serde(&one.row)) }
     }
 
     fn batch_change(&self, batch: &str) -> Result<Change, Refusal> {

@@ -13,7 +13,7 @@ use crate::operations::{ImportOptOuts, Kind, ListOptOuts, Refusal, Request};
 use crate::web::page::Visit;
 use crate::web::page::words::say;
 
-const OPTIONS: [&str; 3] = ["column", "class", "note"];
+const OPTIONS: [&str; 4] = ["column", "where", "class", "note"];
 
 impl Visit<'_> {
     pub(in crate::web::page) fn opt_outs(&self) -> Result<Answer, Refusal> {
@@ -60,9 +60,17 @@ impl Visit<'_> {
             .collect();
         let settings = &self.operator.settings;
         let accepts_ids = settings.destinations.iter().any(|one| one.capabilities().any_recipient);
-        let options = Options { region: settings.agent.region, columns: &columns, sheet: None, accepts_ids };
+        let conditions = self.lines("where");
+        let options = Options {
+            region: settings.agent.region,
+            columns: &columns,
+            accepts_ids,
+            conditions: &conditions,
+            ..Options::default()
+        };
         let list = List::new(&sheets, &options).map_err(|error| self.unusable_opt_outs(&error))?;
         let (mut recipients, mut places, mut problems) = (Vec::new(), Vec::new(), Vec::new());
+        let mut excluded = 0;
         for Entry { place, finding } in list.entries() {
             match finding {
                 Finding::Recipient(text) => {
@@ -70,6 +78,7 @@ impl Visit<'_> {
                     places.push(place);
                 }
                 Finding::Rejected(reason) => problems.push(self.rejected_opt_out(&place, &reason)),
+                Finding::Excluded => excluded += 1,
                 Finding::Skipped => {}
             }
         }
@@ -81,10 +90,11 @@ impl Visit<'_> {
         let mut fields = if dry_run { file.fields() } else { Vec::new() };
         fields.extend(OPTIONS.into_iter().filter_map(|name| Some((name, self.field(name)?.to_owned()))));
         fields.push(("confirm", "yes".into()));
+        let doubts = Vec::from_iter(list.warnings().iter().map(|warning| self.remark(warning)));
         let has_unread = list.has_unread_numbers();
         Ok(self.render(
             "opt_outs_added.html",
-            context! { done => Serde(done), dry_run, rejected, problems, has_unread, fields },
+            context! { done => Serde(done), dry_run, rejected, problems, has_unread, excluded, doubts, fields },
         ))
     }
 
@@ -121,6 +131,9 @@ impl Visit<'_> {
                 "Several columns have phone numbers. Enter the columns to read.",
                 "전화번호 열이 여러 개입니다. 읽을 열을 입력해 주세요."
             ),
+            ListError::InvalidCondition(_) => {
+                say!(self.words, "{error}", "조건을 ‘열=값’이나 ‘열!=값’처럼 적어 주세요.")
+            }
             ListError::SplitNumber(_) => {
                 say!(self.words, "{error}", "번호가 여러 칸에 나뉘어 있습니다. 한 열로 합쳐 주세요.")
             }

@@ -24,6 +24,7 @@ impl Cancellation {
     pub(crate) fn of(record: &Record) -> Self {
         match (record.status.is_waiting(), record.doubt) {
             (true, None) => Self::Stops,
+            (false, None) if record.may_return() => Self::Stops,
             (true, Some(Cause::Retry)) => Self::StopsRetries,
             (true, Some(Cause::Restore | Cause::Unrecorded)) => Self::StopsInDoubt,
             (false, _) if why_too_late(record).is_some() => Self::TooLate,
@@ -49,7 +50,7 @@ impl Turn<'_> {
         by: &By,
     ) -> rusqlite::Result<Cancellation> {
         let (effect, message_id) = (Cancellation::of(record), &record.message.message_id);
-        if record.status.is_waiting() {
+        if record.status.is_waiting() || record.may_return() {
             let withdrawn = match effect {
                 Cancellation::Stops => ReasonCode::Withdrawn.with("the application cancelled it"),
                 _ => ReasonCode::MayBeSent

@@ -15,6 +15,7 @@ pub(crate) use self::actions::Cancellation;
 pub(crate) use self::blocked::is_blocked;
 pub(crate) use self::late_cancel::was_cancelled;
 pub(crate) use self::replay::{AnsweredCancel, needs_replay};
+pub(crate) use self::revision::Content;
 pub(crate) use self::revision::{Revision, revision};
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;

@@ -1,0 +1,101 @@
+//! `--where` and `--ignore-column`, and the columns of consent that need one of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::heading::is_consent;
+use super::layout::Layout;
+use crate::base::text::normalize;
+use crate::base::text::remark::{Remark, remark};
+use crate::ingest::table::Row;
+
+const VALUES_SHOWN: usize = 8;
+
+/// A row must have one of the wanted values in each column, and none of the unwanted ones.
+#[derive(Default)]
+pub(crate) struct RowFilter(BTreeMap<u32, Values>);
+
+#[derive(Default)]
+struct Values {
+    wanted: BTreeSet<String>,
+    unwanted: BTreeSet<String>,
+}
+
+/// `COLUMN=VALUE` or `COLUMN!=VALUE`.
+pub(crate) struct Condition<'a> {
+    pub(crate) column: &'a str,
+    value: &'a str,
+    is_wanted: bool,
+}
+
+impl<'a> Condition<'a> {
+    pub(crate) fn parse(text: &'a str) -> Result<Self, Remark> {
+        let (column, value) = text.rsplit_once(['=', '＝']).ok_or_else(|| {
+            remark!(
+                "INVALID_CONDITION",
+                "write the condition {text:?} as COLUMN=VALUE or COLUMN!=VALUE",
+                "조건 {text:?}을(를) ‘열=값’이나 ‘열!=값’처럼 적어 주세요"
+            )
+        })?;
+        Ok(Self { column: column.trim_end_matches('!').trim(), value, is_wanted: !column.ends_with('!') })
+    }
+}
+
+impl RowFilter {
+    pub(super) fn add(&mut self, column: u32, condition: &Condition<'_>) {
+        let values = self.0.entry(column).or_default();
+        if condition.is_wanted { &mut values.wanted } else { &mut values.unwanted }
+            .insert(fold(condition.value));
+    }
+
+    pub(crate) fn columns(&self) -> impl Iterator<Item = u32> {
+        self.0.keys().copied()
+    }
+
+    /// The first column whose cell does not match.
+    pub(crate) fn excludes(&self, row: &Row<'_>) -> Option<u32> {
+        let fails = |(column, values): &(&u32, &Values)| {
+            let value = fold(row.text_in(**column).unwrap_or_default());
+            values.unwanted.contains(&value) || !(values.wanted.is_empty() || values.wanted.contains(&value))
+        };
+        self.0.iter().find(fails).map(|(column, _)| *column)
+    }
+
+    /// A mistyped value, or a column that says the same in several ways, selects other rows than were meant.
+    pub(super) fn warnings(&self, layout: &Layout<'_>) -> Vec<Remark> {
+        let warning = |(column, values): (&u32, &Values)| {
+            let rows = layout.sheet.rows_from(layout.heading_row + 1);
+            let found: BTreeSet<String> =
+                rows.map(|row| fold(row.text_in(*column).unwrap_or_default())).collect();
+            let is_absent = values.wanted.iter().chain(&values.unwanted).any(|value| !found.contains(value));
+            let is_named =
+                |value: &&String| values.wanted.contains(*value) || values.unwanted.contains(*value);
+            let others = Vec::from_iter(found.iter().filter(|value| !value.is_empty() && !is_named(value)));
+            let listed =
+                Vec::from_iter(found.iter().take(VALUES_SHOWN).map(|value| format!("\"{value:.20}\"")))
+                    .join(", ");
+            let column = layout.describe(*column);
+            (is_absent || others.len() > 1).then(|| {
+                remark!(
+                    "CHECK_CONDITION",
+                    "check the condition on column {column}, which has the values {listed}",
+                    "{column} 열의 조건을 확인해 주세요. 이 열에 있는 값: {listed}"
+                )
+            })
+        };
+        self.0.iter().filter_map(warning).collect()
+    }
+
+    /// The columns that look like consent, and that are neither in a condition nor dismissed.
+    pub(super) fn unused_consent(&self, layout: &Layout<'_>) -> Vec<u32> {
+        let is_unused = |column: &u32| !self.0.contains_key(column) && !layout.ignored.contains(column);
+        let is_about_consent = |column: &u32| {
+            let column = &layout.columns[column];
+            column.phones == 0 && column.title.is_some_and(is_consent)
+        };
+        layout.columns.keys().copied().filter(is_unused).filter(is_about_consent).collect()
+    }
+}
+
+fn fold(text: &str) -> String {
+    normalize::for_parsing(text).trim().to_lowercase()
+}

@@ -1,0 +1,121 @@
+//! Whether the text of a cell is fit to show to a customer.
+
+use encoding_rs::WINDOWS_1252;
+
+use crate::base::text::pattern::is_match;
+use crate::base::text::remark::{Remark, remark};
+use crate::ingest::table::{Cell, Flaw, Row};
+
+/// What exports write for a missing value. The case matters: `Nan` and `Null` are names.
+const PLACEHOLDERS: [&str; 20] = [
+    "NULL",
+    "null",
+    "(null)",
+    "<null>",
+    "[NULL]",
+    "\\N",
+    "nan",
+    "NaN",
+    "NaT",
+    "<NA>",
+    "NA",
+    "N/A",
+    "n/a",
+    "None",
+    "nil",
+    "undefined",
+    "(blank)",
+    "[object Object]",
+    "Invalid Date",
+    "&nbsp;",
+];
+
+/// The text of a cell that is not empty, and that is what the person sees and means.
+pub(crate) fn value<'a>(row: &Row<'a>, column: u32) -> Result<&'a str, Remark> {
+    let cell = row
+        .cell_in(column)
+        .ok_or_else(|| remark!("EMPTY_CELL", "the cell is empty", "칸이 비어 있습니다"))?;
+    check_readable(cell)?;
+    check_not_debris(cell.text).map(|()| cell.text)
+}
+
+pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
+    let text = cell.text;
+    if let Some(character) = text.chars().find(|c| c.is_control() && !c.is_whitespace()) {
+        let code = u32::from(character);
+        return Err(remark!(
+            "UNREADABLE_CELL",
+            "the cell has the invisible character U+{code:04X}. Retype it",
+            "보이지 않는 글자(U+{code:04X})가 있습니다. 다시 입력해 주세요"
+        ));
+    }
+    Err(match cell.flaw {
+        _ if text.contains(char::REPLACEMENT_CHARACTER) || is_garbled(text) => remark!(
+            "UNREADABLE_CELL",
+            "the cell has unreadable characters. Retype it, or save the file as xlsx or CSV (UTF-8)",
+            "읽을 수 없는 글자가 있습니다. 다시 입력하거나 xlsx나 CSV(UTF-8)로 저장해 주세요"
+        ),
+        Some(Flaw::GuessedEncoding) => remark!(
+            "UNCERTAIN_ENCODING",
+            "the encoding of the file is uncertain, so the cell may read differently. Save the file as xlsx or CSV (UTF-8)",
+            "파일의 인코딩이 확실하지 않아 글자가 달라질 수 있습니다. xlsx나 CSV(UTF-8)로 저장해 주세요"
+        ),
+        Some(Flaw::Uncalculated) => remark!(
+            "UNCALCULATED_FORMULA",
+            "the cell is a formula that has not been calculated. Open the file in a spreadsheet, recalculate it and save it",
+            "계산되지 않은 수식입니다. 엑셀에서 파일을 열어 저장한 뒤 다시 올려 주세요"
+        ),
+        Some(Flaw::UnsupportedFormat) => remark!(
+            "UNSUPPORTED_FORMAT",
+            "the cell's number format is not supported. Choose a simpler format, or save the file as CSV (UTF-8)",
+            "지원하지 않는 표시 형식입니다. 더 간단한 형식으로 바꾸거나 CSV(UTF-8)로 저장해 주세요"
+        ),
+        Some(Flaw::PartlyStruck) => remark!(
+            "PARTLY_STRUCK",
+            "part of the cell is struck through. Delete that part",
+            "칸의 일부에 취소선이 있습니다. 그 부분을 지워 주세요"
+        ),
+        None if text.starts_with(['#', 'E'])
+            && is_match!(r"^(#(##+|N/A|[A-Z/0_]+[!?])|Err:\d{3})$", text) =>
+        {
+            remark!(
+                "UNREADABLE_CELL",
+                "the cell shows {text}. Correct its formula or its format",
+                "칸에 {text} 오류가 있습니다. 수식이나 표시 형식을 고쳐 주세요"
+            )
+        }
+        None => return Ok(()),
+    })
+}
+
+fn check_not_debris(text: &str) -> Result<(), Remark> {
+    let is_numeric = text.starts_with(|first: char| first.is_ascii_digit() || first == '-');
+    let is_zero_date =
+        || is_match!(r"^(0000-00-00|0001-01-01|1899-12-3[01]|1900-01-00|1/0/1900)( 0?0:00(:00)?)?$", text);
+    if PLACEHOLDERS.contains(&text) || is_numeric && is_zero_date() {
+        return Err(remark!(
+            "EMPTY_CELL",
+            "the cell has {text}, which an export writes for a missing value",
+            "칸에 값 대신 {text}이(가) 들어 있습니다. 값을 채워 주세요"
+        ));
+    }
+    if is_numeric && is_match!(r"^-?\d([.,]\d+[Ee][-+]?|[Ee][-+])\d{1,3}$", text) {
+        return Err(remark!(
+            "DIGITS_LOST",
+            "the spreadsheet has shortened the number to {text}. Format the column as text and enter it again",
+            "엑셀에서 숫자가 {text}(으)로 줄었습니다. 열을 텍스트 형식으로 바꾸고 다시 입력해 주세요"
+        ));
+    }
+    Ok(())
+}
+
+/// Damage from an earlier conversion: question marks in place of a name's letters, or UTF-8 that was read as Western text.
+fn is_garbled(text: &str) -> bool {
+    if text.contains('?') && is_match!(r"^(\?[? ]*\?|[가-힣]{0,2}\?+[가-힣]{1,2})$", text) {
+        return true;
+    }
+    text.contains(|c: char| ('\u{c2}'..='\u{ef}').contains(&c)) && {
+        let (bytes, _, is_lossy) = WINDOWS_1252.encode(text);
+        !is_lossy && str::from_utf8(&bytes).is_ok()
+    }
+}

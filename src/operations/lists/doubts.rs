@@ -1,0 +1,69 @@
+//! Rows that need a second look before the list is confirmed, collected into one warning for each kind.
+
+use std::collections::BTreeMap;
+
+use crate::base::text::remark::{Remark, remark};
+
+const ROWS_NAMED: usize = 10;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Doubt {
+    /// Left out, because a cell that the message needs is struck through.
+    Struck,
+    /// Left out although it has a phone number.
+    Footer,
+    /// Hidden or excluded by a condition, while its earlier message still waits.
+    StaysQueued,
+    StruckElsewhere,
+    SaysVoid,
+    Short,
+    AfterGap,
+    Landline,
+    TimePassed,
+    Night,
+}
+
+#[derive(Default)]
+pub(super) struct Doubts(BTreeMap<Doubt, (usize, Vec<u32>)>);
+
+impl Doubts {
+    pub(super) fn note(&mut self, doubt: Doubt, row: u32) {
+        let (count, rows) = self.0.entry(doubt).or_default();
+        *count += 1;
+        rows.extend((*count <= ROWS_NAMED).then_some(row));
+    }
+
+    pub(super) fn warnings(&self) -> impl Iterator<Item = Remark> {
+        self.0.iter().map(|(doubt, (count, rows))| {
+            let (code, english, korean) = doubt.words();
+            let list = Vec::from_iter(rows.iter().map(u32::to_string)).join(", ");
+            let Remark { text, korean, .. } = match (*count, count - rows.len()) {
+                (1, _) => remark!("", "{english}: row {list}", "{korean}: {list}행"),
+                (_, 0) => remark!("", "{english}: rows {list}", "{korean}: {list}행"),
+                (_, more) => {
+                    remark!("", "{english}: rows {list} and {more} more", "{korean}: {list}행 외 {more}개")
+                }
+            };
+            Remark { code: code.to_owned(), text, korean }
+        })
+    }
+}
+
+impl Doubt {
+    #[rustfmt::skip]
+    fn words(self) -> (&'static str, &'static str, &'static str) {
+        match self {
+            Self::Struck => ("STRUCK_ROWS", "rows that are struck through are left out", "취소선이 있는 행은 보내지 않습니다"),
+            Self::Footer => ("FOOTER_ROWS", "rows that look like a footer are left out", "안내문이나 합계로 보이는 행은 보내지 않습니다"),
+            Self::StaysQueued => ("STAYS_QUEUED", "hidden and excluded rows keep their earlier messages, which will be sent. To cancel one, delete its row and update",
+                                  "숨겼거나 조건에서 제외한 행도 전에 등록한 메시지는 그대로 발송됩니다. 취소하려면 행을 지우고 다시 올려 주세요"),
+            Self::StruckElsewhere => ("STRUCK_CELLS", "these rows will be sent, although they have a cell that is struck through", "취소선이 그어진 칸이 있지만 발송합니다"),
+            Self::SaysVoid => ("MARKED_VOID", "these rows will be sent, although a cell says that they are cancelled", "취소나 삭제라고 적힌 칸이 있지만 발송합니다"),
+            Self::Short => ("SHORT_ROWS", "these rows will be sent, although they have fewer cells than there are headings", "열 제목보다 칸이 적지만 발송합니다"),
+            Self::AfterGap => ("AFTER_GAP", "the last rows stand apart from the table, and will be sent even if they are a footer", "표와 떨어져 있는 마지막 행도 발송합니다. 고객이 맞는지 확인해 주세요"),
+            Self::Landline => ("LANDLINE", "these numbers are landlines, which usually cannot receive text messages", "문자를 받지 못할 수 있는 일반 전화번호입니다"),
+            Self::TimePassed => ("SENT_AT_ONCE", "these reminders are overdue, and go at once. Check that their text still holds", "보낼 시각이 이미 지나 바로 발송합니다. 내용이 여전히 맞는지 확인해 주세요"),
+            Self::Night => ("NIGHT", "these messages would go out at night, between 21:00 and 08:00", "밤(21:00~08:00)에 발송됩니다"),
+        }
+    }
+}

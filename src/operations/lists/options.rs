@@ -1,0 +1,137 @@
+//! The options of an upload, and what a batch remembers of them.
+
+use serde::{Deserialize, Serialize};
+
+use super::compose::Composer;
+use crate::ingest::list::filter::Condition;
+use crate::ingest::list::mailing::Choices;
+use crate::store::outbox::batches::{Definition, Written};
+
+#[derive(Clone, Default, Serialize, Deserialize, clap::Args)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct ListOptions {
+    /// Name of this mailing; uploads under the same name never send a row twice
+    #[arg(long, value_name = "NAME")]
+    pub(crate) batch: String,
+    /// Template from the settings; columns fill its variables
+    #[arg(long, value_name = "NAME", required_unless_present = "text", conflicts_with_all = ["text", "subject"])]
+    pub(crate) template: Option<String>,
+    /// Message text, in which #{heading} stands for a column
+    #[arg(long)]
+    pub(crate) text: Option<String>,
+    /// Subject for --text
+    #[arg(long)]
+    pub(crate) subject: Option<String>,
+    /// Send time, such as 'tomorrow 09:00' (default: that of the batch, or now); with --at-column, the time of day
+    #[arg(long, value_name = "TIME")]
+    pub(crate) at: Option<String>,
+    /// Column with each row's appointment or send time; repeat it if the date and the time are two columns
+    #[arg(long = "at-column", value_name = "COLUMN")]
+    pub(crate) at_columns: Vec<String>,
+    /// Send this long before the appointment, such as 1d or 2h; a reminder expires at its appointment
+    #[arg(long, value_name = "SPAN")]
+    pub(crate) before: Option<String>,
+    /// Deadline after which the messages expire unsent; same formats as --at
+    #[arg(long, value_name = "TIME")]
+    pub(crate) expires: Option<String>,
+    /// Make the batch follow the file: change the waiting messages, and cancel those of removed rows
+    #[arg(long)]
+    pub(crate) update: bool,
+    /// Confirm an update that cancels most of the waiting messages
+    #[arg(long, requires = "update")]
+    pub(crate) cancel_most: bool,
+    /// Send only to the rows with this value, or with != to those without it; can be repeated
+    #[arg(long = "where", value_name = "COLUMN=VALUE")]
+    pub(crate) conditions: Vec<String>,
+    /// Disregard this column, even if it looks like consent or phone numbers; can be repeated
+    #[arg(long = "ignore-column", value_name = "COLUMN")]
+    pub(crate) ignored: Vec<String>,
+    /// Column that tells apart several rows with the same number
+    #[arg(long, value_name = "COLUMN")]
+    pub(crate) key_column: Option<String>,
+    /// Phone column, if it is not certain: a heading, a letter or a position
+    #[arg(long)]
+    pub(crate) column: Option<String>,
+    /// Sheet to read, if several have phone numbers
+    #[arg(long, value_name = "NAME")]
+    pub(crate) sheet: Option<String>,
+    /// Send as advertising, with its marks, hours and opt-outs
+    #[arg(long)]
+    pub(crate) advertising: bool,
+    /// Kind of the messages, for routes and reports (default: that of the batch, or LIST)
+    #[arg(long)]
+    pub(crate) kind: Option<String>,
+    /// Destination (default: that of the batch, or selected by the routes)
+    #[arg(long = "dest", value_name = "NAME")]
+    pub(crate) destination: Option<String>,
+}
+
+impl ListOptions {
+    /// The options with which the page offers to upload a batch again. A batch with a time for each row usually changes.
+    pub(super) fn of_batch(batch: Definition) -> Self {
+        let Written { at_columns, before, expires: _, text, subject, column, sheet, conditions, ignored } =
+            batch.written;
+        Self {
+            batch: batch.name,
+            template: batch.template,
+            at: batch.at.filter(|_| !at_columns.is_empty()),
+            update: !at_columns.is_empty() && batch.source == crate::store::outbox::OWN,
+            key_column: batch.key_column,
+            advertising: batch.is_advertising,
+            destination: batch.destination,
+            text,
+            subject,
+            at_columns,
+            before,
+            conditions,
+            ignored,
+            column,
+            sheet,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn choices(&self) -> Choices<'_> {
+        Choices {
+            sheet: self.sheet.as_deref(),
+            column: self.column.as_deref(),
+            conditions: &self.conditions,
+            ignored: &self.ignored,
+        }
+    }
+
+    /// With the batch's time column. A forgotten option must not send next week's reminders today.
+    pub(super) fn continuing(&self, batch: &Definition) -> Self {
+        let mut options = self.clone();
+        if !batch.written.at_columns.is_empty() {
+            if options.at_columns.is_empty() {
+                options.at_columns.clone_from(&batch.written.at_columns);
+            }
+            if options.before.is_none() {
+                options.before.clone_from(&batch.written.before);
+                options.at = options.at.or_else(|| batch.at.clone());
+            }
+        }
+        options
+    }
+
+    pub(super) fn to_remember(&self, composer: &Composer<'_>) -> Written {
+        let is_impersonal = |text: &&String| {
+            let column =
+                Condition::parse(text).and_then(|condition| composer.mailing.column(condition.column));
+            column.is_ok_and(|column| composer.roles(column) == ["filter"])
+        };
+        let text = self.text.clone().filter(|text| text.contains("#{"));
+        Written {
+            at_columns: self.at_columns.clone(),
+            before: self.before.clone(),
+            expires: self.expires.clone(),
+            subject: self.subject.clone().filter(|_| text.is_some()),
+            text,
+            column: self.column.clone(),
+            sheet: self.sheet.clone(),
+            conditions: self.conditions.iter().filter(is_impersonal).cloned().collect(),
+            ignored: self.ignored.clone(),
+        }
+    }
+}

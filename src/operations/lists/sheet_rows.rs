@@ -1,0 +1,78 @@
+//! Keeps each row's number, key cell and name for the results, and erases them with their customer.
+
+use ring::hmac;
+
+use super::identity;
+use super::key::RowKey;
+use super::plan::Plan;
+use crate::model::recipient::RecipientSearch;
+use crate::operations::{Operator, Refusal};
+use crate::store::inbox::admin::sheet_rows;
+
+const ROWS_PER_TURN: usize = 1_000;
+
+impl Plan<'_> {
+    /// Stores the rows of the new messages. An update also numbers the earlier ones as the sheet now does.
+    pub(super) fn store_sheet_rows(&self, operator: &Operator) -> Result<(), Refusal> {
+        let mut rows = Vec::from_iter(&self.additions);
+        if self.update.is_some() {
+            rows.extend(
+                self.in_file
+                    .values()
+                    .filter(|row| self.members.get(&row.key).is_some_and(|known| known.content.is_some())),
+            );
+            self.renumber_absent_rows(operator)?;
+        }
+        for chunk in rows.chunks(ROWS_PER_TURN) {
+            let chunk = Vec::from_iter(chunk.iter().map(|row| {
+                (
+                    self.composer.dedup_key(row.key),
+                    self.composer.sheet_row(&self.row(row.row)),
+                    row.timing.not_before_ms,
+                )
+            }));
+            operator.write(move |turn| {
+                chunk.iter().try_for_each(|(key, row, time_ms)| turn.store_sheet_row(key, row, *time_ms))
+            })?;
+        }
+        Ok(())
+    }
+
+    fn renumber_absent_rows(&self, operator: &Operator) -> Result<(), Refusal> {
+        let absent = Vec::from_iter(self.members.keys().filter(|key| !self.in_file.contains_key(key)));
+        for chunk in absent.chunks(ROWS_PER_TURN) {
+            let chunk = Vec::from_iter(
+                chunk.iter().map(|key| (self.composer.dedup_key(**key), self.kept.get(key).copied())),
+            );
+            operator.write(move |turn| {
+                chunk.iter().try_for_each(|(key, number)| turn.renumber_sheet_row(key, *number))
+            })?;
+        }
+        Ok(())
+    }
+}
+
+/// Erases a customer's rows in every batch, including those whose messages are not in this inbox.
+pub(in crate::operations) fn erase_sheet_rows(
+    operator: &Operator,
+    customer: &RecipientSearch,
+) -> Result<(), Refusal> {
+    let (mut prefixes, reader) = (Vec::new(), operator.read()?);
+    for batch in identity::definitions_in_inbox(&reader)? {
+        let secret = hmac::Key::new(hmac::HMAC_SHA256, batch.secret.as_bytes());
+        for number in customer.keys() {
+            let prefix = format!("{}:{}", batch.key(), RowKey::new(&secret, number, None));
+            prefixes.extend(sheet_rows::has_prefix(&reader, &prefix)?.then_some(prefix));
+        }
+    }
+    drop(reader);
+    if prefixes.is_empty() {
+        return Ok(());
+    }
+    operator.write(move |turn| {
+        prefixes
+            .iter()
+            .try_for_each(|prefix| turn.delete_sheet_rows(prefix))
+            .and_then(|()| turn.request_rebuild())
+    })
+}

@@ -1,0 +1,179 @@
+//! One message to one customer, written on the page. Its key derives from the form and its content, so a repeated confirmation is a duplicate.
+
+use std::collections::BTreeMap;
+
+use ring::hmac;
+use serde::Serialize;
+
+use super::warnings::foreign_placeholder;
+use super::{ListError, RowRemark, compose, schedule};
+use crate::base::clock;
+use crate::base::text::remark::{Remark, remark};
+use crate::base::text::{normalize, time};
+use crate::ingest::new_message::NewMessage;
+use crate::ingest::render;
+use crate::model::content::{FinalText, Number, Template};
+use crate::model::message::Class;
+use crate::model::recipient::Region;
+use crate::operations::messages::enqueue::Put;
+use crate::operations::opt_outs::verdict;
+use crate::operations::{Enqueue, Kind, Operator, Refusal, Request};
+use crate::store::inbox::By;
+
+#[derive(Serialize)]
+pub(crate) struct SingleMessage {
+    /// Random, and new each time the empty form is opened.
+    pub(crate) form_id: String,
+    pub(crate) number: String,
+    pub(crate) template: Option<String>,
+    pub(crate) text: Option<String>,
+    pub(crate) values: BTreeMap<String, String>,
+    pub(crate) at: Option<String>,
+    pub(crate) advertising: bool,
+    pub(crate) destination: Option<String>,
+}
+
+#[derive(Serialize)]
+pub(crate) struct SinglePreview {
+    pub(crate) recipient: String,
+    pub(crate) texts: Vec<FinalText>,
+    pub(crate) not_before_ms: Option<i64>,
+    pub(crate) is_opted_out: bool,
+    #[serde(skip)]
+    pub(crate) warnings: Vec<Remark>,
+    /// `TIME.KEY`
+    pub(crate) confirmation: String,
+}
+
+impl SingleMessage {
+    pub(crate) const KIND: &str = "MANUAL";
+
+    fn template(&self, operator: &Operator) -> Result<Template, Remark> {
+        compose::template(self.template.as_ref(), self.text.as_ref(), None, &operator.settings)
+    }
+
+    /// The variables that need a value. Empty until the text is valid.
+    pub(crate) fn variables(&self, operator: &Operator) -> Vec<String> {
+        self.template(operator).map(|template| template.variable_names()).unwrap_or_default()
+    }
+
+    pub(crate) fn preview(&self, operator: &Operator) -> Result<SinglePreview, ListError> {
+        let (settings, now_ms) = (&operator.settings, clock::wall_ms());
+        let at =
+            self.at.as_deref().map(|text| schedule::parse(text, &settings.agent.timezone)).transpose()?;
+        schedule::Common { not_before_ms: at, expires_at_ms: None }
+            .require_upcoming(&settings.agent.timezone)?;
+        let (new, number) = self.compose(operator, at)?;
+        let mut input = new.to_message(now_ms).map_err(Refusal::from)?;
+        let outgoing = render::predict(settings, &mut input).apply(input);
+        let (texts, not_before_ms) =
+            (render::final_texts(settings, &outgoing), at.filter(|time_ms| *time_ms > now_ms));
+        let is_night = schedule::is_at_night(not_before_ms.unwrap_or(now_ms), &settings.agent.timezone);
+        let warnings = [
+            (is_night && !self.at.as_deref().is_some_and(time::names_its_hour)).then(|| {
+                remark!(
+                    "NIGHT",
+                    "the message would go out at night, between 21:00 and 08:00",
+                    "밤(21:00~08:00)에 발송됩니다"
+                )
+            }),
+            number.is_landline().then(|| {
+                remark!(
+                    "LANDLINE",
+                    "the number is a landline, which usually cannot receive text messages",
+                    "문자를 받지 못할 수 있는 일반 전화번호입니다"
+                )
+            }),
+            texts.iter().find_map(|text| foreign_placeholder(&text.text, |_| false)),
+        ];
+        Ok(SinglePreview {
+            is_opted_out: verdict::opted_out(operator, &[&outgoing]) == [true],
+            confirmation: format!("{}.{}", not_before_ms.unwrap_or(0), new.dedup_key),
+            recipient: outgoing.recipient,
+            warnings: warnings.into_iter().flatten().collect(),
+            texts,
+            not_before_ms,
+        })
+    }
+
+    /// Queues the previewed message, and returns its id.
+    pub(crate) fn send(
+        &self,
+        operator: &Operator,
+        confirmation: &str,
+        who: &str,
+    ) -> Result<String, ListError> {
+        let (time, key) = confirmation.split_once('.').unwrap_or_default();
+        let (new, _) = self.compose(operator, time.parse().ok().filter(|time_ms| *time_ms > 0))?;
+        if new.dedup_key != key {
+            return Err(ListError::Conflict(remark!(
+                "PREVIEW_OUTDATED",
+                "the template has changed since the preview. Nothing was queued; check the message again",
+                "미리 보기 이후 템플릿이 바뀌어 등록하지 않았습니다. 내용을 다시 확인해 주세요"
+            )));
+        }
+        match (Enqueue { messages: vec![new] }).answer(operator, who)?.messages.remove(0) {
+            Put::New { message_id, .. } => {
+                let (by, target) =
+                    (By { who: who.to_owned(), did: "SEND_ONE", note: None }, message_id.clone());
+                operator.write(move |turn| turn.audit(&by, &target, None, None))?;
+                Ok(message_id)
+            }
+            Put::Same { message_id } | Put::OtherContent { message_id } => Ok(message_id),
+            Put::Bad { field, why } => Err(Refusal::new(Kind::BadData, format!("{field} {why}")).into()),
+        }
+    }
+
+    fn compose(
+        &self,
+        operator: &Operator,
+        not_before_ms: Option<i64>,
+    ) -> Result<(NewMessage, Number), ListError> {
+        let (settings, template) = (&operator.settings, self.template(operator)?);
+        let number = Number::parse(&self.number, settings.agent.region).map_err(|_| {
+            remark!(
+                "INVALID_NUMBER",
+                "this is not a valid phone number. Check the digits",
+                "올바른 전화번호가 아닙니다. 자릿수를 확인해 주세요"
+            )
+        })?;
+        let names = template.variable_names();
+        let missing =
+            Vec::from_iter(names.iter().filter(|name| !self.values.contains_key(*name)).map(String::as_str))
+                .join(", ");
+        if !missing.is_empty() {
+            return Err(remark!("MISSING_VALUE", "fill in {missing}", "{missing} 값을 입력해 주세요").into());
+        }
+        let values =
+            names.iter().map(|name| (name.clone(), normalize::for_unicode(&self.values[name]))).collect();
+        let unfit = |reason: &str| RowRemark::from_reason(0, reason).remark;
+        let mut content = template.fill(&values).map_err(|error| unfit(&error.reason))?;
+        content.region = number.is_korean().then(|| Region::KOREA.to_string());
+        let payload = serde_json::value::to_raw_value(&content).expect("the content consists of strings");
+        let class = if self.advertising { Class::Advertising } else { template.class };
+        let destination =
+            compose::destination(self.destination.as_deref(), Self::KIND, settings)?.to_string();
+        let identity = serde_json::json!([number.e164(), payload, self.at]).to_string();
+        let digest =
+            hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, self.form_id.as_bytes()), identity.as_bytes());
+        let new = NewMessage {
+            dedup_key: format!("{}:{:.24}", Self::KIND, hex::encode(digest)),
+            kind: Self::KIND.to_owned(),
+            recipient: number.for_region(settings.agent.region),
+            payload,
+            class: Some(class.as_str().to_owned()),
+            destination: Some(destination),
+            ordering_key: None,
+            priority: None,
+            not_before_ms,
+            expires_at_ms: None,
+            traceparent: None,
+        };
+        let input = new.to_message(clock::wall_ms()).map_err(Refusal::from)?;
+        render::checked(settings, &input).map_err(|error| {
+            compose::character_in(&error.reason)
+                .map_or_else(|| unfit(&error.reason), compose::unfit_character)
+        })?;
+        Ok((new, number))
+    }
+}

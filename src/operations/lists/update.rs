@@ -1,0 +1,263 @@
+//! `--update`: makes the messages of earlier uploads follow the file. The plan is made from what is stored, and the inbox decides again
+//! for each message when it is changed, because it may have been claimed meanwhile.
+
+use std::collections::BTreeSet;
+
+use super::key::RowKey;
+use super::members::Known;
+use super::plan::{Checked, Plan};
+use super::report::UpdateReport;
+use super::schedule::Timing;
+use super::{RowAction, RowChange};
+use crate::base::kill;
+use crate::base::text::remark::remark;
+use crate::ingest::render;
+use crate::model::content::Rendered;
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::operations::sources::store::OwnOutbox;
+use crate::operations::text::words;
+use crate::operations::{Operator, Refusal};
+use crate::store::inbox::By;
+use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
+use crate::store::outbox::sqlite::batches;
+
+const ROWS_PER_TURN: usize = 100;
+
+#[derive(Default)]
+pub(super) struct Update {
+    /// The batch was not advertising until now, so every waiting text needs its marks.
+    becomes_advertising: bool,
+    pub(super) changed: Vec<Checked>,
+    pub(super) returning: Vec<Checked>,
+    removed: Vec<RowKey>,
+    /// Out of date, and beyond changing.
+    to_call: Vec<RowKey>,
+}
+
+impl Update {
+    pub(super) fn new(becomes_advertising: bool) -> Self {
+        Self { becomes_advertising, ..Self::default() }
+    }
+}
+
+enum Step {
+    Remove,
+    Stop,
+    Change(Box<(Message, Rendered)>),
+}
+
+impl Plan<'_> {
+    fn update(&mut self) -> &mut Update {
+        self.update.as_mut().expect("only an update follows its rows")
+    }
+
+    /// Decides about a row that the batch has. Returns true if it is to be queued again, which needs the checks of a new row.
+    pub(super) fn follow(&mut self, mut row: Checked, known: &Known) -> bool {
+        // Without a time of its own or a given one, a message keeps the time that it has.
+        if self.composer.row_times.is_none() && self.options.at.is_none() {
+            row.timing.not_before_ms = known.timing.not_before_ms;
+        }
+        let is_outdated = self.is_outdated(&row, known);
+        let is_too_late = self.is_too_late(&row) || row.timing.is_too_late(self.now_ms);
+        let differs = is_outdated
+            || self.update().becomes_advertising
+            || !row.timing.is_like(known.timing, self.now_ms);
+        if known.may_return && is_too_late {
+            self.count_too_late(row.row);
+        } else if known.may_return {
+            return true;
+        } else if known.is_changeable() && differs && is_too_late {
+            self.count_too_late(row.row);
+            self.update().removed.push(row.key);
+        } else if known.is_changeable() && differs {
+            self.doubt(&row);
+            self.update().changed.push(row);
+        } else if is_outdated && (known.was_requested || known.status == Some(Status::Expired)) {
+            self.report.changed += 1;
+            self.update().to_call.push(row.key);
+        } else if is_outdated {
+            let remark = remark!(
+                "CHANGED",
+                "the row has changed, but its message was cancelled or blocked, and is not sent again",
+                "내용이 바뀌었지만 취소했거나 수신 거부된 메시지여서 다시 보내지 않습니다"
+            );
+            self.count_changed(row.row, remark);
+        } else {
+            self.report.known.add(known);
+        }
+        false
+    }
+
+    pub(super) fn find_removed_rows(&mut self) {
+        // An invalid row is not gone, but its key is unknown.
+        if self.update.is_none() || self.report.invalid > 0 {
+            return;
+        }
+        let is_upcoming =
+            |timing: Timing, now_ms| timing.expires_at_ms.is_none_or(|deadline_ms| deadline_ms > now_ms);
+        for (key, known) in Vec::from_iter(self.missing()) {
+            if known.is_changeable() {
+                self.update().removed.push(*key);
+            } else if known.was_requested && known.content.is_some() && is_upcoming(known.timing, self.now_ms)
+            {
+                self.update().to_call.push(*key);
+            }
+        }
+    }
+
+    pub(super) fn set_returning_rows_apart(&mut self) {
+        let Some(update) = &mut self.update else { return };
+        update.returning.extend(self.additions.extract_if(.., |row| self.members.contains_key(&row.key)));
+    }
+
+    /// Counts and lists the changes.
+    pub(super) fn report_update(&mut self, operator: &Operator) -> Result<(), Refusal> {
+        let Some(update) = &self.update else { return Ok(()) };
+        let keys = |rows: &[Checked]| Vec::from_iter(rows.iter().map(|row| row.key));
+        // In a new batch, every row would be listed.
+        let added = Vec::from_iter(self.to_send().filter(|_| !self.members.is_empty()).map(|row| row.key));
+        let groups = [
+            (RowAction::Call, update.to_call.clone()),
+            (RowAction::Remove, update.removed.clone()),
+            (RowAction::Update, keys(&update.changed)),
+            (RowAction::Return, keys(&update.returning)),
+            (RowAction::Add, added),
+        ];
+        let all =
+            groups.into_iter().flat_map(|(action, keys)| keys.into_iter().map(move |key| (action, key)));
+        let (mut outbox, mut changes) = (OwnOutbox::open(operator)?, Vec::new());
+        for (action, key) in all.take(UpdateReport::LISTED_MAX) {
+            changes.push(self.describe(operator, &mut outbox, action, key)?);
+        }
+        changes.sort_by_key(|change| (change.action, change.row.number, change.from_ms));
+        let waiting = self.members.values().filter(|known| known.is_changeable()).count();
+        self.report.update = Some(UpdateReport {
+            updated: update.changed.len() as u32,
+            returned: update.returning.len() as u32,
+            removed: update.removed.len() as u32,
+            to_call: update.to_call.len() as u32,
+            cancels_most: 2 * update.removed.len() > waiting,
+            changes,
+        });
+        Ok(())
+    }
+
+    fn describe(
+        &self,
+        operator: &Operator,
+        outbox: &mut OwnOutbox,
+        action: RowAction,
+        key: RowKey,
+    ) -> Result<RowChange, Refusal> {
+        let (dedup_key, known, in_file) =
+            (self.composer.dedup_key(key), self.members.get(&key), self.in_file.get(&key));
+        let (row, recipient) = match in_file {
+            Some(checked) => {
+                (self.composer.sheet_row(&self.row(checked.row)), self.message(checked.row).recipient)
+            }
+            None => (
+                SheetRow {
+                    number: None,
+                    ..sheet_rows::of_key(&*operator.read()?, &dedup_key)?.unwrap_or_default()
+                },
+                outbox
+                    .run(|outbox| batches::with_key(outbox, &dedup_key))?
+                    .map(|(message, _)| message.recipient)
+                    .unwrap_or_default(),
+            ),
+        };
+        let upcoming = |timing: Timing| Some(timing.not_before_ms).filter(|time_ms| *time_ms > self.now_ms);
+        let changed = self
+            .update
+            .iter()
+            .flat_map(|update| &update.changed)
+            .find(|row| action == RowAction::Update && row.key == key);
+        Ok(RowChange {
+            action,
+            row,
+            recipient: words::masked(&recipient),
+            status: known.and_then(|known| known.status),
+            from_ms: known.filter(|known| known.is_changeable()).and_then(|known| upcoming(known.timing)),
+            to_ms: changed
+                .or(in_file)
+                .filter(|_| action > RowAction::Remove)
+                .and_then(|row| upcoming(row.timing)),
+            has_new_text: known.zip(in_file).is_some_and(|(known, row)| known.content != Some(row.content)),
+            dedup_key,
+        })
+    }
+
+    /// Changes the earlier messages. Those that were claimed since the plan was made join the customers to call.
+    pub(super) fn apply_update(&mut self, operator: &Operator, who: &str) -> Result<(), Refusal> {
+        let Some(mut update) = self.update.take() else { return Ok(()) };
+        let by = By { who: who.to_owned(), did: "SEND_LIST", note: None };
+        self.write(operator, &by, &update.to_call, |key| (*key, Step::Stop))?;
+        let mut missed = self.write(operator, &by, &update.removed, |key| (*key, Step::Remove))?;
+        // A new row of the same customer may be the same booking under another key.
+        let reached: BTreeSet<_> = missed.iter().map(|key| key.recipient).collect();
+        let is_reached = |row: &mut Checked| reached.contains(&row.key.recipient);
+        let dropped = Vec::from_iter(self.additions.extract_if(.., is_reached));
+        self.report.new -= dropped.iter().filter(|row| !row.is_opted_out).count() as u32;
+        self.report.opted_out -= dropped.iter().filter(|row| row.is_opted_out).count() as u32;
+        missed.extend(
+            dropped.into_iter().chain(update.returning.extract_if(.., is_reached)).map(|row| row.key),
+        );
+        let change = |row: &Checked| {
+            let Timing { not_before_ms, expires_at_ms } = row.timing;
+            let mut message =
+                Message { class: row.class, not_before_ms, expires_at_ms, ..self.message(row.row) };
+            let rendered = render::predict(self.settings, &mut message);
+            (row.key, Step::Change(Box::new((message, rendered))))
+        };
+        for rows in [&update.changed, &update.returning] {
+            missed.extend(self.write(operator, &by, rows, change)?);
+        }
+        update.removed.retain(|key| !missed.contains(key));
+        update.changed.retain(|row| !missed.contains(&row.key));
+        update.returning.retain(|row| !missed.contains(&row.key));
+        self.report.changed += missed.iter().filter(|key| self.in_file.contains_key(key)).count() as u32;
+        update.to_call.extend(missed);
+        self.update = Some(update);
+        self.report_update(operator)
+    }
+
+    /// Returns the keys whose step was no longer possible.
+    fn write<T>(
+        &self,
+        operator: &Operator,
+        by: &By,
+        rows: &[T],
+        step: impl Fn(&T) -> (RowKey, Step),
+    ) -> Result<BTreeSet<RowKey>, Refusal> {
+        let (mut outbox, mut missed) = (OwnOutbox::open(operator)?, BTreeSet::new());
+        for chunk in rows.chunks(ROWS_PER_TURN) {
+            let (mut steps, by) = (Vec::new(), by.clone());
+            for (key, step) in chunk.iter().map(&step) {
+                let dedup_key = self.composer.dedup_key(key);
+                let found = outbox.run(|outbox| batches::with_key(outbox, &dedup_key))?;
+                steps.push((
+                    key,
+                    dedup_key,
+                    found.and_then(|(message, is_waiting)| is_waiting.then_some(message)),
+                    step,
+                ));
+            }
+            let results: Vec<Option<RowKey>> = operator.write(move |turn| {
+                let apply = |(key, dedup_key, in_outbox, step): &(RowKey, String, Option<Message>, Step)| {
+                    in_outbox.iter().try_for_each(|message| turn.ingest_ahead(message))?;
+                    let is_done = match step {
+                        Step::Remove => turn.remove_row(dedup_key, &by)?,
+                        Step::Stop => turn.stop_row(dedup_key, &by).map(|()| true)?,
+                        Step::Change(new) => turn.update_row(&new.0, &new.1, &by)?,
+                    };
+                    Ok((!is_done).then_some(*key))
+                };
+                steps.iter().map(apply).collect()
+            })?;
+            missed.extend(results.into_iter().flatten());
+            let _ = kill::point("list-after-update");
+        }
+        Ok(missed)
+    }
+}

@@ -1,0 +1,118 @@
+//! Where each message of a list stood in its sheet, and whose it is. This is personal data, and goes when the message's text does.
+
+use rusqlite::{Connection, OptionalExtension, params};
+use serde::{Deserialize, Serialize};
+
+use super::batches::PREFIX;
+use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::Turn;
+use crate::store::inbox::actions::event_group::version_key;
+use crate::store::inbox::queries::filter::SOURCES;
+
+/// The row of a list from which a message was made.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+#[non_exhaustive]
+pub struct SheetRow {
+    /// As the spreadsheet numbers it. Null if the latest update no longer had the row.
+    pub number: Option<u32>,
+    /// The cell in the key column.
+    pub key_cell: Option<String>,
+    /// The customer's name, if the sheet has a column for it.
+    pub name: Option<String>,
+}
+
+fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<SheetRow> {
+    from_row!(row => SheetRow { number, key_cell, name })
+}
+
+/// A command may read a file that has not been migrated.
+fn has_table(inbox: &Connection) -> rusqlite::Result<bool> {
+    inbox.prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'sheet_row'")?.exists([])
+}
+
+/// Also for a copy of the message.
+pub(crate) fn of_key(inbox: &Connection, key: &str) -> rusqlite::Result<Option<SheetRow>> {
+    if !key.starts_with(PREFIX) || !has_table(inbox)? {
+        return Ok(None);
+    }
+    inbox
+        .prepare_cached("SELECT * FROM sheet_row WHERE dedup_key = ?1")?
+        .query_row([version_key(key)], read)
+        .optional()
+}
+
+/// A page of a batch's rows with their keys, in the order of the sheet.
+pub(crate) fn in_order(
+    inbox: &Connection,
+    batch_key: &str,
+    skip: u32,
+    limit: u32,
+) -> rusqlite::Result<Vec<(String, SheetRow)>> {
+    inbox
+        .prepare_cached(
+            "SELECT * FROM sheet_row WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';' ORDER BY number NULLS LAST, dedup_key LIMIT ?3 OFFSET ?2",
+        )?
+        .query_map((batch_key, skip, limit), |row| Ok((row.lossy("dedup_key")?, read(row)?)))?
+        .collect()
+}
+
+pub(crate) fn has_prefix(inbox: &Connection, prefix: &str) -> rusqlite::Result<bool> {
+    Ok(has_table(inbox)?
+        && inbox
+            .prepare_cached("SELECT 1 FROM sheet_row WHERE dedup_key >= ?1 AND dedup_key < ?1 || '~'")?
+            .exists([prefix])?)
+}
+
+impl Turn<'_> {
+    /// Does nothing for a message that is wiped, so that an upload cannot undo an erasure.
+    pub(crate) fn store_sheet_row(
+        &self,
+        key: &str,
+        row: &SheetRow,
+        send_time_ms: i64,
+    ) -> rusqlite::Result<()> {
+        self.prepare_cached(&format!(
+            "INSERT OR REPLACE INTO sheet_row (dedup_key, number, key_cell, name, due_ms) SELECT ?1, ?2, ?3, ?4, ?5
+              WHERE NOT EXISTS (SELECT 1 FROM inbox WHERE source IN ({SOURCES}) AND dedup_key = ?1 AND fingerprint IS NOT NULL)"
+        ))?
+        .execute(params![key, row.number, row.key_cell, row.name, send_time_ms.max(self.now_ms)])
+        .map(drop)
+    }
+
+    pub(crate) fn renumber_sheet_row(&self, key: &str, number: Option<u32>) -> rusqlite::Result<()> {
+        self.prepare_cached("UPDATE sheet_row SET number = ?2 WHERE dedup_key = ?1")?
+            .execute((key, number))
+            .map(drop)
+    }
+
+    /// Deletes the rows whose keys begin with `prefix`.
+    pub(crate) fn delete_sheet_rows(&self, prefix: &str) -> rusqlite::Result<()> {
+        self.prepare_cached("DELETE FROM sheet_row WHERE dedup_key >= ?1 AND dedup_key < ?1 || '~'")?
+            .execute([prefix])
+            .map(drop)
+    }
+
+    /// Deletes old rows whose message another server has sent, or that an interrupted upload never inserted. Returns whether there
+    /// may be more.
+    pub(in crate::store::inbox) fn age_sheet_rows(
+        &self,
+        before_ms: i64,
+        limit: u32,
+    ) -> rusqlite::Result<bool> {
+        const OLDEST: &str = "SELECT dedup_key FROM sheet_row WHERE due_ms < ?1 ORDER BY due_ms LIMIT ?2";
+        let keys: Vec<String> = self
+            .prepare_cached(OLDEST)?
+            .query_map((before_ms, limit), |row| row.lossy(0))?
+            .collect::<Result<_, _>>()?;
+        for key in &keys {
+            let is_kept = format!(
+                "UPDATE sheet_row SET due_ms = ?2 WHERE dedup_key = ?1
+                    AND EXISTS (SELECT 1 FROM inbox WHERE source IN ({SOURCES}) AND dedup_key = ?1 AND fingerprint IS NULL)"
+            );
+            if self.prepare_cached(&is_kept)?.execute((key, self.now_ms))? == 0 {
+                self.prepare_cached("DELETE FROM sheet_row WHERE dedup_key = ?1")?.execute([key])?;
+            }
+        }
+        Ok(keys.len() == limit as usize)
+    }
+}

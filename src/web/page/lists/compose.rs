@@ -1,0 +1,74 @@
+//! The form for one message, its preview and the confirmation. It needs the right to send to a list.
+
+use minijinja::context;
+use minijinja::value::{Serde, Value};
+use onceward_wire::Answer;
+
+use crate::model::fingerprint;
+use crate::operations::Refusal;
+use crate::operations::lists::SingleMessage;
+use crate::web::page::{Visit, redirect, url_encode};
+
+/// Precedes a variable's name in the name of its field.
+const VALUE: &str = "value:";
+
+impl Visit<'_> {
+    pub(in crate::web::page) fn ask_for_message(&self) -> Result<Answer, Refusal> {
+        self.require_lists()?;
+        Ok(self.message_form(
+            &SingleMessage { form_id: fingerprint::random::<16>(), ..self.single_message() },
+            context! {},
+        ))
+    }
+
+    pub(in crate::web::page) fn send_message(&self) -> Result<Answer, Refusal> {
+        self.require_lists()?;
+        let message = self.single_message();
+        if message.form_id.is_empty() {
+            return self.ask_for_message();
+        }
+        let answer = match self.field("confirm") {
+            _ if self.field("edit").is_some() => Ok(self.message_form(&message, context! {})),
+            Some(code) => message
+                .send(self.operator, code, &self.login.who)
+                .map(|id| redirect(&format!("/message?id={}", url_encode(&id)))),
+            None => message.preview(self.operator).map(|preview| {
+                let values = context! {
+                    time => preview.not_before_ms.map(|time_ms| self.full_time(time_ms)),
+                    warnings => Vec::from_iter(preview.warnings.iter().map(|warning| self.remark(warning))),
+                    stopped => self.words.all_stopped(&self.overview),
+                    preview => Serde(&preview),
+                    form => Serde(&message),
+                };
+                self.render("lists/compose_preview.html", values)
+            }),
+        };
+        Ok(answer.unwrap_or_else(|error| {
+            let (kind, error) = self.list_error(error);
+            Answer { status: kind.codes().1, ..self.message_form(&message, context! { error }) }
+        }))
+    }
+
+    fn single_message(&self) -> SingleMessage {
+        let field = |name: &str| self.field(name).map(str::to_owned);
+        let values = self
+            .fields
+            .iter()
+            .filter_map(|(name, _)| Some((name.strip_prefix(VALUE)?.to_owned(), field(name)?)));
+        SingleMessage {
+            form_id: field("form_id").unwrap_or_default(),
+            number: field("number").unwrap_or_default(),
+            template: field("template"),
+            text: field("text"),
+            values: values.collect(),
+            at: field("at"),
+            advertising: field("advertising").is_some(),
+            destination: field("destination"),
+        }
+    }
+
+    fn message_form(&self, form: &SingleMessage, findings: Value) -> Answer {
+        let (variables, offers) = (form.variables(self.operator), self.offers(SingleMessage::KIND));
+        self.render("lists/compose.html", context! { form => Serde(form), variables, offers, ..findings })
+    }
+}

@@ -1,0 +1,366 @@
+//! A time for each row, and a batch that follows its sheet.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::{clinic, codes, json, says, xlsx};
+use crate::postgres::Server;
+use crate::support::{Done, World, rows_as_text, wait};
+
+const HOUR: Duration = Duration::from_secs(3_600);
+const OPTIONS: [&str; 8] =
+    ["--key-column", "Booking", "--at-column", "Visit", "--before", "1d", "--at", "11:00"];
+
+/// The date in Seoul, a number of days from now.
+fn day(world: &World, days: i64) -> String {
+    jiff::Timestamp::from_millisecond(world.now_ms() + 9 * 3_600_000 + days * 86_400_000)
+        .expect("valid")
+        .strftime("%F")
+        .to_string()
+}
+
+/// Each row is a patient's number and the day of the visit.
+fn sheet(world: &World, rows: &[(u32, i64)]) -> String {
+    let line = |(number, days): &(u32, i64)| {
+        format!("B{number},Patient{number},010-2000-{number:04},{} 14:30,ok\n", day(world, *days))
+    };
+    format!("Booking,Name,Phone,Visit,Status\n{}", rows.iter().map(line).collect::<String>())
+}
+
+fn upload(world: &World, csv: &str, flags: &[&str]) -> Done {
+    world.write("week.csv", csv);
+    let file = world.path("week.csv").display().to_string();
+    world.command(&[&["send", &file, "--batch", "week", "--text", "#{Name}: #{Visit}"], flags].concat())
+}
+
+fn begin(world: &World, rows: &[(u32, i64)]) {
+    says(&upload(world, &sheet(world, rows), &[&OPTIONS[..], &["--yes"]].concat()), 0, "Messages per day");
+}
+
+/// The time options come from the batch.
+#[track_caller]
+fn update(world: &World, rows: &[(u32, i64)]) -> Value {
+    json(&upload(world, &sheet(world, rows), &["--update", "--yes", "--json"]))
+}
+
+/// Such as `remove Patient2`.
+fn changes(report: &Value) -> Vec<String> {
+    let describe =
+        |change: &Value| format!("{} {}", change["action"], change["row"]["name"]).replace('"', "");
+    report["update"]["changes"].as_array().expect("an update").iter().map(describe).collect()
+}
+
+/// The page's test compares the requests themselves.
+fn texts_at_the_vendor(world: &World) -> Vec<String> {
+    let text = |id: &String| {
+        world.ask("inbox", &format!("SELECT coalesce(rendered_payload, payload) ->> 'text' FROM inbox WHERE message_id = '{id}'")).expect("stored")
+    };
+    assert_eq!(world.vendor.ledger().totals().duplicates, 0);
+    let mut texts: Vec<String> = Vec::from_iter(world.vendor.ledger().all().keys().map(text));
+    texts.sort();
+    texts
+}
+
+fn key_of(world: &World, name: &str) -> String {
+    world.ask("inbox", &format!("SELECT dedup_key FROM sheet_row WHERE name = '{name}'")).expect("stored")
+}
+
+fn wait_for_write_back(world: &World) {
+    let state =
+        "SELECT dedup_key, payload, coalesce(not_before_ms, 0), expires_at_ms, status = 'CANCELLED' FROM";
+    let of =
+        |table: &str| rows_as_text(&world.open(table), &format!("{state} {table} ORDER BY 1")).expect("read");
+    wait("the outbox has the changes", || of("inbox") == of("outbox"));
+}
+
+#[test]
+fn each_row_gets_its_time_from_one_column_or_two() {
+    let world = clinic("");
+    let (later, today) = (day(&world, 3), day(&world, 0));
+    let local = "SELECT strftime('%F %H:%M', not_before_ms / 1000, 'unixepoch', '+9 hours'), strftime('%F %H:%M', expires_at_ms / 1000, 'unixepoch', '+9 hours')";
+    for (index, (cells, flags, expected)) in [
+        (
+            format!("{later} 14:30,"),
+            &["--before", "1d"][..],
+            format!("{} 14:30|{later} 14:30", day(&world, 2)),
+        ),
+        (
+            format!("{later},오후 2:30"),
+            &["--at-column", "Time", "--before", "2시간 전"],
+            format!("{later} 12:30|{later} 14:30"),
+        ),
+        (
+            format!("{},", later.replace('-', ".")),
+            &["--before", "하루 전", "--at", "10:00"],
+            format!("{} 10:00|{later} 00:00", day(&world, 2)),
+        ),
+        (
+            format!("{later}T05:30:00Z,"),
+            &["--before", "0d", "--at", "9:00"],
+            format!("{later} 09:00|{later} 14:30"),
+        ),
+        (format!("{later} 14:30,"), &[], format!("{later} 14:30|")),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        world.write("one.csv", &format!("Phone,Day,Time\n010-2000-0001,{cells}\n"));
+        let (file, batch) = (world.path("one.csv").display().to_string(), format!("b{index}"));
+        world.exits(
+            0,
+            &[&["send", &file, "--batch", &batch, "--text", "hello", "--at-column", "Day", "--yes"], flags]
+                .concat(),
+        );
+        let stored =
+            rows_as_text(&world.open("outbox"), &format!("{local} FROM outbox ORDER BY id DESC LIMIT 1"))
+                .expect("read");
+        assert_eq!(stored.trim().replace("NULL", ""), expected, "{cells} {flags:?}");
+    }
+
+    let csv = sheet(&world, &[(1, -1), (2, 0), (3, 1), (4, 3), (5, 3)]);
+    let report = json(&upload(&world, &csv, &[&OPTIONS[..], &["--json"]].concat()));
+    assert_eq!(
+        (codes(&report["left_out"]), codes(&report["warnings"])),
+        (vec!["2 TOO_LATE".to_owned()], vec!["SENT_AT_ONCE".to_owned()])
+    );
+    assert_eq!(report["days"], json!({today: 2, day(&world, 2): 2}));
+    for visit in ["tomorrow 10:00", "1/5", "10:00", "46392", "2027-02-30", "2036-01-02 (월) 10:00"] {
+        let csv = format!("Booking,Name,Phone,Visit\nB1,A,010-2000-0001,{visit}\n");
+        assert_eq!(
+            codes(&json(&upload(&world, &csv, &[&OPTIONS[..], &["--json"]].concat()))["problems"]),
+            ["2 INVALID_TIME"],
+            "{visit}"
+        );
+    }
+}
+
+#[test]
+fn a_workbooks_date_has_its_year_even_if_the_sheet_shows_none() {
+    let world = clinic("");
+    let cells = [
+        xlsx::texts(&["010-2000-0001"]),
+        xlsx::number(49_679.0, 2),
+        xlsx::number(0.604_166_666_666_666_6, 3),
+    ]
+    .concat();
+    let body = format!(
+        "<sheetData><row>{}</row><row>{cells}</row></sheetData>",
+        xlsx::texts(&["Phone", "Day", "Time"])
+    );
+    xlsx::write(&world.path("book.xlsx"), &["m/d", "h.mm"], &body);
+    let file = world.path("book.xlsx").display().to_string();
+    let flags =
+        ["--batch", "b", "--text", "#{Day} #{Time}", "--at-column", "Day,Time", "--before", "1d", "--json"];
+    let report = json(&world.command(&[&["send", &file][..], &flags].concat()));
+    assert_eq!(
+        (&report["days"], &report["samples"][0]["texts"][0]["text"]),
+        (&json!({"2036-01-04": 1}), &json!("1/5 14.30"))
+    );
+}
+
+#[test]
+fn the_batch_follows_the_sheet_whether_the_agent_runs_or_not() {
+    for runs in [true, false] {
+        let world = clinic("");
+        let mut agent = runs.then(|| world.start());
+        begin(&world, &[(1, 2), (2, 2), (3, 2), (4, 2), (5, 2)]);
+        let (keys, second) = (key_of(&world, "Patient1"), [(6, 2), (1, 3), (3, 2), (4, 2), (5, 2)]);
+        assert_eq!(
+            codes(&json(&upload(&world, &sheet(&world, &second), &["--json"]))["left_out"]),
+            ["3 CHANGED"]
+        );
+        assert_eq!(changes(&update(&world, &second)), ["remove Patient2", "update Patient1", "add Patient6"]);
+        assert_eq!((changes(&update(&world, &second)), key_of(&world, "Patient1")), (vec![], keys));
+        assert_eq!(
+            changes(&update(&world, &[(6, 2), (1, 3), (2, 4), (4, 2), (5, 2)])),
+            ["remove Patient3", "return Patient2"]
+        );
+
+        let expected = [(1, 3), (2, 4), (4, 2), (5, 2), (6, 2)]
+            .map(|(number, days)| format!("Patient{number}: {} 14:30", day(&world, days)));
+        agent.get_or_insert_with(|| world.start());
+        wait_for_write_back(&world);
+        for (hours, sent) in [(26, 3), (24, 4), (24, 5)] {
+            world.skip(hours * HOUR);
+            wait("the day's reminders are sent", || world.count("SENT") == sent);
+        }
+        assert_eq!((texts_at_the_vendor(&world), world.count("HELD")), (expected.to_vec(), 0));
+        let results = world.command(&["queue", "--batch", "week", "--csv"]).out;
+        let ends = Vec::from_iter(
+            results.lines().map(|line| line.splitn(16, ',').last().expect("cells").replace('"', "")),
+        );
+        assert_eq!(ends[..4], ["Row,Key cell,Name", "2,B6,Patient6", "3,B1,Patient1", "4,B2,Patient2"]);
+        assert!(ends[6].ends_with(",B3,Patient3"), "{results}");
+    }
+}
+
+#[test]
+fn a_row_that_may_have_been_sent_is_listed_and_never_sent_again() {
+    let world = clinic("");
+    world.faults(&["recipient=0002,reset", "recipient=0003,status=400"]);
+    let _agent = world.start();
+    begin(&world, &[(1, 1), (2, 1), (3, 1), (4, 1), (5, 1), (6, 4)]);
+    world.skip(2 * HOUR);
+    wait("the first day is done", || {
+        world.count("PENDING") == 1 && world.count("SENDING") == 0 && world.count("SENT") == 3
+    });
+    let csv = sheet(&world, &[(1, 3), (2, 3), (3, 3), (5, 3), (6, 4)]).replace("B5", "B50");
+    let report = json(&upload(&world, &csv, &["--update", "--yes", "--json"]));
+    let mut listed = changes(&report);
+    listed.sort();
+    assert_eq!(listed, [1, 2, 3, 4, 5].map(|number| format!("call Patient{number}")));
+    assert_eq!(codes(&report["left_out"]), ["5 KEY_CHANGED"]);
+    world.faults(&[]);
+    says(&world.command(&["resend", "--batch", "week", "--yes"]), 0, "skipped");
+    world.skip(72 * HOUR);
+    wait("the last one is sent", || world.count("SENT") == 4);
+    assert_eq!(world.vendor.ledger().totals().arrived, 6);
+}
+
+#[test]
+fn only_rows_that_an_update_removed_return() {
+    let (world, all) = (clinic(""), Vec::from_iter((1..=9).map(|number| (number, 3))));
+    let _agent = world.start();
+    begin(&world, &all);
+    wait("all are ingested", || world.count("PENDING") == 9);
+    world.exits(0, &["cancel", &key_of(&world, "Patient1")]);
+    world.exits(0, &["hold", &key_of(&world, "Patient4")]);
+    assert_eq!(changes(&update(&world, &all[4..])).len(), 3);
+    world.exits(0, &["erase", "--to", "010-2000-0002", "--yes"]);
+    world.exits(0, &["cancel", &key_of(&world, "Patient3")]);
+    assert_eq!(changes(&update(&world, &all)), ["return Patient4"]);
+    assert_eq!(["CANCELLED", "HELD", "PENDING"].map(|status| world.count(status)), [3, 1, 5]);
+    for file in ["inbox", "outbox"].map(|name| world.database(name)) {
+        let bytes = [std::fs::read(&file), std::fs::read(file.with_extension("db-wal"))]
+            .map(Result::unwrap_or_default)
+            .concat();
+        assert!(!String::from_utf8_lossy(&bytes).contains("Patient2"), "{file:?}");
+    }
+
+    let excluded = sheet(&world, &all).replace("ok\nB6", "no\nB6");
+    let report = json(&upload(&world, &excluded, &["--update", "--where", "Status=ok", "--json"]));
+    assert_eq!((changes(&report), codes(&report["warnings"])), (vec![], vec!["STAYS_QUEUED".to_owned()]));
+    says(&upload(&world, &sheet(&world, &all[8..]), &["--update", "--yes"]), 1, "--cancel-most");
+    assert_eq!(world.count("PENDING"), 5);
+    says(
+        &upload(&world, &sheet(&world, &all[8..]), &["--update", "--yes", "--cancel-most"]),
+        0,
+        "cancelled 5",
+    );
+}
+
+#[test]
+fn a_confirmation_survives_its_own_crash_but_not_another_upload() {
+    let world = clinic("");
+    begin(&world, &[(1, 2), (2, 2), (3, 2)]);
+    let csv = sheet(&world, &[(1, 3), (3, 2), (4, 2)]);
+    let code = || {
+        json(&upload(&world, &csv, &["--update", "--json"]))["confirmation"]
+            .as_str()
+            .expect("a code")
+            .to_owned()
+    };
+    let stale = code();
+    update(&world, &[(1, 2), (2, 2), (3, 2), (5, 2)]);
+    says(&upload(&world, &csv, &["--update", "--confirm", &stale]), 1, "changed since the preview");
+
+    let mut agent = world.start_with(&[("KILL_AT", "list-after-update")]);
+    let code = code();
+    assert_ne!(upload(&world, &csv, &["--update", "--confirm", &code]).code, 0);
+    agent.wait_for_end();
+    let _agent = world.start();
+    says(&upload(&world, &csv, &["--update", "--confirm", &code]), 0, "Updated 1");
+    says(&upload(&world, &csv, &["--update", "--confirm", &code]), 0, "Added 0 rows");
+    wait_for_write_back(&world);
+    assert_eq!(["CANCELLED", "HELD", "PENDING"].map(|status| world.count(status)), [2, 0, 3]);
+}
+
+#[test]
+fn an_update_survives_a_restore_and_the_loss_of_the_inbox() {
+    for loses_inbox in [false, true] {
+        let world = clinic("");
+        let agent = world.start();
+        begin(&world, &[(1, 2), (2, 2), (3, 2), (4, 2)]);
+        update(&world, &[(1, 2), (3, 2), (4, 2)]);
+        wait_for_write_back(&world);
+        let backup = world.path("backup").display().to_string();
+        world.exits(0, &["backup", &backup]);
+        update(&world, &[(1, 3), (2, 3), (4, 2)]);
+        wait_for_write_back(&world);
+        agent.stop();
+        if loses_inbox {
+            for suffix in ["db", "db-wal", "db-shm"] {
+                let _ = std::fs::remove_file(world.database("inbox").with_extension(suffix));
+            }
+        }
+        world.exits(0, &["restore", &backup]);
+        world.command(&["adopt"]);
+        let waiting = "SELECT payload ->> 'text' FROM inbox WHERE status IN ('PENDING', 'HELD') ORDER BY 1";
+        let expected = [(1, 3), (2, 3), (4, 2)]
+            .map(|(number, days)| format!("Patient{number}: {} 14:30", day(&world, days)));
+        assert_eq!(
+            Vec::from_iter(rows_as_text(&world.open("inbox"), waiting).expect("read").lines()),
+            expected,
+            "{loses_inbox}"
+        );
+    }
+}
+
+#[test]
+fn a_row_that_returned_and_was_sent_in_lost_history_does_not_return_again() {
+    for lost in [&["inbox"][..], &["inbox", "outbox"]] {
+        let world = clinic("");
+        let agent = world.start();
+        begin(&world, &[(1, 5), (2, 5), (3, 5)]);
+        update(&world, &[(1, 5), (3, 5)]);
+        wait_for_write_back(&world);
+        let backup = world.path("backup").display().to_string();
+        world.exits(0, &["backup", &backup]);
+        update(&world, &[(1, 5), (2, 0), (3, 5)]);
+        wait("it is sent", || {
+            world.ask("outbox", "SELECT count(*) FROM outbox WHERE status = 'SENT'") == Some(1)
+        });
+        agent.stop();
+        for (name, suffix) in
+            lost.iter().flat_map(|name| ["db", "db-wal", "db-shm"].map(|suffix| (name, suffix)))
+        {
+            let _ = std::fs::remove_file(world.database(name).with_extension(suffix));
+        }
+        world.exits(0, &["restore", &backup]);
+        world.command(&["adopt"]);
+        upload(&world, &sheet(&world, &[(1, 5), (2, 0), (3, 5)]), &["--update", "--yes"]);
+        let status = format!("SELECT status FROM inbox WHERE dedup_key = '{}'", key_of(&world, "Patient2"));
+        assert_eq!(
+            world.ask("inbox", &status),
+            Some(if lost.len() == 1 { "SENT" } else { "CANCELLED" }.to_owned())
+        );
+    }
+}
+
+#[test]
+fn names_are_wiped_with_their_texts() {
+    let world = clinic("[retention]\nbodies = '1d'");
+    let _agent = world.start();
+    begin(&world, &[(1, 0), (2, 9)]);
+    wait("the first is sent", || world.count("SENT") == 1);
+    wait("its name is wiped", || {
+        world.skip(3 * HOUR);
+        world.command(&["purge", "--yes"]);
+        world.ask("inbox", "SELECT group_concat(name) FROM sheet_row") == Some("Patient2".to_owned())
+    });
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_shared_outbox_takes_times_but_no_update() {
+    let server = Server::start();
+    let world = clinic(&Server::settings(server.port));
+    let _agent = world.start();
+    let csv = sheet(&world, &[(1, 3)]);
+    wait("the list is queued", || upload(&world, &csv, &[&OPTIONS[..], &["--yes"]].concat()).code == 0);
+    assert_eq!(json(&upload(&world, &csv, &["--json"]))["known"]["waiting"], 1);
+    says(&upload(&world, &csv, &["--update", "--yes"]), 1, "shared outbox");
+    world.command(&["erase", "--to", "010-2000-0001", "--yes"]);
+    assert_eq!(world.ask("inbox", "SELECT count(*) FROM sheet_row"), Some(0));
+}
