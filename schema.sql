@@ -383,6 +383,9 @@ CREATE INDEX report_fallback ON report (at_ms) WHERE fallback_open;
 CREATE INDEX inbox_vendor_ref ON inbox (vendor_ref) WHERE vendor_ref IS NOT NULL;
 CREATE INDEX inbox_lookup ON inbox (destination, due_ms) WHERE status = 'ERROR';
 
+-- Accepted messages that still had no final report after a day.
+CREATE INDEX inbox_no_result ON inbox (destination, updated_at_ms) WHERE reason GLOB 'NO_RESULT:*';
+
 -- Accepted messages whose final report has to be requested from the vendor.
 CREATE TABLE awaited_report (
   message     INTEGER PRIMARY KEY,            -- inbox.id
@@ -626,7 +629,7 @@ INSERT INTO opt_out_cursor VALUES (0, 0);
 -- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts),
 -- seen (the agent's last heartbeat), running (absent after a clean stop), outage (the current one) and last outage (its summary).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '14');
+INSERT INTO meta (key, value) VALUES ('schema', '15');
 
 -- The stable SQL interface, described in docs/operators/sql.md. These views must work in a stock sqlite3 3.37.
 

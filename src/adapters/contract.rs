@@ -5,6 +5,7 @@ use std::any::Any;
 use std::fmt::Debug;
 use std::sync::Arc;
 
+use super::code_tables::CodeTable;
 use super::{Capabilities, DestinationSettings, Fit, NoReports, Unfit, Vendor};
 use crate::model::content::Limits;
 use crate::model::message::Message;
@@ -65,6 +66,16 @@ pub(crate) trait Adapter: SameSettings + Debug + Send + Sync {
     /// Whether the code of an [`Outcome::Rejected`](crate::model::message::Outcome::Rejected) means that the recipient has opted out.
     fn opt_out_in_refusal(&self, _code: &str) -> Option<OptOutScope> {
         None
+    }
+
+    /// Whether the vendor may have sent a message's fallback, although it refused the message with this code.
+    fn falls_back_after(&self, _code: &str) -> bool {
+        false
+    }
+
+    /// Empty if the settings decide what a response means.
+    fn code_tables(&self) -> Vec<CodeTable> {
+        Vec::new()
     }
 
     /// What a result code in the vendor's downloaded history means, if that is certain.

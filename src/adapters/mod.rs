@@ -2,6 +2,7 @@
 
 pub mod bizppurio;
 mod capabilities;
+pub(crate) mod code_tables;
 pub(crate) mod contract;
 mod destination;
 mod destination_type;
@@ -29,6 +30,9 @@ use crate::model::reports::{LookedUp, Report};
 use crate::net::client::{self, Answer, Exchange};
 use crate::net::pace;
 use crate::settings::proxy;
+
+/// What a probe says if the vendor has accepted credentials that cannot reach a phone.
+pub(crate) const TEST_CREDENTIALS: &str = "the vendor accepted test credentials, which send to no phone, and can read no reports, messages or balance";
 
 /// Maximum length of a vendor's id or code.
 const SHORT_TEXT_CHARS_MAX: usize = 200;

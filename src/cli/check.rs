@@ -1,19 +1,31 @@
 //! `check`: prints one verdict per line.
 
+use std::io::{IsTerminal, stdin};
 use std::path::Path;
+use std::time::Duration;
 
-use super::print::{self, outln};
+use super::input;
+use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::config::Settings;
 use crate::operations::health::check::Check;
+use crate::operations::health::first_contact::{BeginContact, Begun};
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Ledger, Refusal, TryAlerts};
+
+const FOLLOW_EVERY: Duration = Duration::from_millis(250);
 
 #[derive(clap::Args)]
 pub struct Args {
     /// Only test the connection and login to this destination
     #[arg(value_name = "DESTINATION")]
     destination: Option<String>,
+    /// Prove the destination with one real message to this number: login, sender, acceptance, report, lookup and balance
+    #[arg(long, value_name = "NUMBER", requires = "destination")]
+    send_to: Option<String>,
+    /// Send that message without asking
+    #[arg(long, requires = "send_to")]
+    yes: bool,
     /// Only verify that no message is lost: each has exactly one state, and all databases agree
     #[arg(long, conflicts_with = "destination")]
     ledger: bool,
@@ -35,6 +47,13 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
     if args.alerts {
         return print(&context.ask(&TryAlerts {})?, args.json);
     }
+    if let (Some(destination), Some(recipient)) = (&args.destination, &args.send_to) {
+        return first_contact(
+            &context,
+            &BeginContact { destination: destination.clone(), recipient: recipient.clone() },
+            args,
+        );
+    }
     let mut all = Verdicts::default();
     if args.destination.is_none() {
         let destinations = if count == 1 { "destination" } else { "destinations" };
@@ -49,6 +68,33 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
         Err(refusal) => all.add(Grade::Bad, "agent", refusal.text),
     }
     print(&all, args.json)
+}
+
+fn first_contact(context: &Context, request: &BeginContact, args: &Args) -> Result<(), Refusal> {
+    if !args.yes {
+        let can_ask = !args.json && stdin().is_terminal();
+        if can_ask {
+            errln!(
+                "Send one real message through {}? The vendor may charge for it. [y/N]",
+                request.destination
+            );
+        }
+        if !(can_ask && input::reads_yes()?) {
+            return Err(Refusal::new(Kind::No, "nothing was sent. To send one real message, add --yes"));
+        }
+    }
+    let Begun { mut verdicts, follow } = context.ask(request)?;
+    if let Some(follow) = follow {
+        errln!("Waiting for the message and its report. This can take a few minutes.");
+        let rest = loop {
+            match context.ask(&follow)? {
+                Some(rest) => break rest,
+                None => std::thread::sleep(FOLLOW_EVERY),
+            }
+        };
+        verdicts.verdicts.extend(rest.verdicts);
+    }
+    print(&verdicts, args.json)
 }
 
 fn print(all: &Verdicts, json: bool) -> Result<(), Refusal> {

@@ -66,6 +66,8 @@ named_enum! {
         BalanceUnknown = "BALANCE_UNKNOWN",
         /// Delivery reports cannot be fetched.
         ReportsFailing = "REPORTS_FAILING",
+        /// Accepted messages have had no result for a day.
+        NoResult = "NO_RESULT",
         /// A vendor's opt-out list cannot be fetched.
         VendorOptOutsFailing = "VENDOR_OPT_OUTS_FAILING",
         /// Alerts or heartbeats do not reach a hook.
@@ -157,6 +159,7 @@ impl Problem {
                 | BalanceLow
                 | BalanceUnknown
                 | ReportsFailing
+                | NoResult
                 | VendorOptOutsFailing
                 | SandboxVendor
         );

@@ -8,10 +8,13 @@ use jiff::fmt::rfc2822;
 use super::client::Answer;
 use crate::base::clock::wall_ms;
 
-/// Shortest wait. BizPpurio sends values such as 0.299 without documenting the unit.
+/// Shortest wait.
 pub const PAUSE_MIN: Duration = Duration::from_secs(1);
 /// Longest wait, so that a wrong header cannot stop a destination for days.
 pub const PAUSE_MAX: Duration = Duration::from_secs(3600);
+
+/// Longest wait if the number may be in seconds or in milliseconds. Waiting too little costs one refused request.
+pub(crate) const UNCERTAIN_MAX: Duration = Duration::from_secs(5);
 
 /// The wait after a refusal: `Retry-After`, or else the latest reset of an exhausted quota, or else of any quota.
 pub fn wait_after_refusal(answer: &Answer) -> Option<Duration> {
@@ -28,6 +31,7 @@ fn retry_after(answer: &Answer) -> Option<Duration> {
     answer
         .header("retry-after")
         .and_then(|text| seconds(text).or_else(|| until_date(text, their_now_ms(answer))))
+        .or_else(|| answer.header("x-retry-after").and_then(seconds).map(|wait| wait.min(UNCERTAIN_MAX)))
 }
 
 /// The pause that any response asks for, by `Retry-After` or an exhausted quota. A reset time alone is routine and asks for none.

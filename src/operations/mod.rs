@@ -32,6 +32,7 @@ pub use self::destinations::flow::{Pause, Probe, Resume};
 pub use self::health::alerts::TryAlerts;
 pub use self::health::check::Check;
 use self::health::count::LastCount;
+use self::health::first_contact::{BeginContact, FollowContact};
 pub use self::health::ledger::Ledger;
 pub use self::health::metrics::Metrics;
 pub use self::health::status::GetStatus;
@@ -128,6 +129,7 @@ macro_rules! requests {
     };
 }
 requests! {
+    BeginContact FollowContact
     GetStatus Queue Show Change Reschedule Settle Resend Pause Resume Probe ListOptOuts AddOptOuts RemoveOptOuts
     Enqueue ListSources AddSourceTable RemoveSource Adopt AdoptMoved ReleaseRestored Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
     Migrate MigrationScript PreviewEnqueue ImportOptOuts

@@ -81,8 +81,10 @@ impl Verdicts {
                 format!("destination {subject}"),
                 format!("sending has stopped: {explanation}"),
             ),
-            Paused | Throttled | KindsWait | FailingOver | Late | ReportsFailing | VendorOptOutsFailing
-            | SandboxVendor | HtmlResponses => (Grade::Warning, format!("destination {subject}"), whole),
+            Paused | Throttled | KindsWait | FailingOver | Late | ReportsFailing | NoResult
+            | VendorOptOutsFailing | SandboxVendor | HtmlResponses => {
+                (Grade::Warning, format!("destination {subject}"), whole)
+            }
             SourceUnusable | SourceWarning => (Grade::Warning, format!("source {subject}"), explanation),
             UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired => {
                 (Grade::Warning, "messages".into(), whole)

@@ -6,13 +6,16 @@ use std::time::Duration;
 use crate::config::{Fallback, Route, Settings};
 use crate::model::message::Message;
 
+/// The kind of the message with which `check` proves one destination. It never fails over.
+pub(crate) const CHECK_KIND: &str = "ONCEWARD_CHECK";
+
 /// The destination of a kind, if a route names one.
 pub fn destination<'a>(routes: &'a [Route], kind: &str) -> Option<&'a str> {
     routes.iter().find(|route| matches(&route.kind, kind)).map(|route| route.destination.as_str())
 }
 
 pub(crate) fn fallback<'a>(settings: &'a Settings, kind: &str) -> Option<&'a Fallback> {
-    let route = settings.routes.iter().find(|route| matches(&route.kind, kind))?;
+    let route = settings.routes.iter().find(|route| matches(&route.kind, kind) && kind != CHECK_KIND)?;
     settings.fallbacks.iter().find(|fallback| fallback.route == *route)
 }
 

@@ -9,7 +9,7 @@ use super::values::{list, text, unless_empty};
 use crate::base::text::pattern::captures;
 use crate::base::text::{euckr, normalize};
 use crate::model::content::advertising::Advertiser;
-use crate::model::content::{Alimtalk, Button, Neutral, Template, variables};
+use crate::model::content::{Alimtalk, Button, ContentError, Item, Link, Neutral, Template, variables};
 use crate::model::message::Class;
 use crate::model::reason;
 
@@ -109,19 +109,35 @@ fn alimtalk(section: &Section<'_>, default_text: Option<&str>) -> Alimtalk {
     Alimtalk {
         template: section.required("template", "\"order_1\"", word),
         text: own_text.unwrap_or_else(|| default_text.unwrap_or_default().to_owned()),
-        buttons: section.get("buttons", "[]", list(button)),
+        buttons: section.get("buttons", "[]", list(part(Button::parse))),
+        quick_replies: section.get("quick_replies", "[]", list(part(Button::parse))),
+        title: section.get("title", "''", unless_empty(with_placeholders)),
+        header: section.get("header", "''", unless_empty(with_placeholders)),
+        highlight: section.optional("highlight", "", part(Item::parse)),
+        items: section.get("items", "[]", list(part(Item::parse))),
+        summary: section.optional("summary", "", part(Item::parse)),
+        link: section.optional("link", "", part(Link::parse)),
         ..Alimtalk::default()
     }
 }
 
-fn button(value: &DeValue<'_>) -> Result<Button, String> {
-    let field = |key: &str| {
-        let field = value.as_table().filter(|table| table.len() == 2).and_then(|table| table.get(key));
-        let expected =
-            || wrong(value, r#"buttons such as { name = "Open", url = "https://shop.example/#{no}" }"#);
-        with_placeholders(field.ok_or_else(expected)?.get_ref())
-    };
-    Ok(Button { name: field("name")?, url: field("url")? })
+/// A table of texts, which is read like the same part of a payload.
+fn part<T>(parse: fn(&str) -> Result<T, ContentError>) -> impl Fn(&DeValue<'_>) -> Result<T, String> {
+    move |value| {
+        let table = value.as_table().ok_or_else(|| {
+            wrong(value, r#"a table such as { name = "Open", url = "https://shop.example/#{no}" }"#)
+        })?;
+        let mut fields = serde_json::Map::new();
+        for (key, field) in table {
+            let text = match field.get_ref().as_integer() {
+                Some(number) => number.to_string(),
+                None => with_placeholders(field.get_ref())?,
+            };
+            fields.insert(key.get_ref().to_string(), text.into());
+        }
+        parse(&serde_json::Value::from(fields).to_string())
+            .map_err(|error| format!("is invalid: {}", reason::detail(&error.reason)))
+    }
 }
 
 fn with_placeholders(value: &DeValue<'_>) -> Result<String, String> {

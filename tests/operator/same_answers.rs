@@ -117,7 +117,9 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 }
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that works once.
-const COMMANDS_ALONE: [&str; 13] = [
+const COMMANDS_ALONE: [&str; 15] = [
+    "begin_contact",
+    "follow_contact",
     "reload",
     "queue_selection",
     "change_selection",

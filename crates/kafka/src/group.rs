@@ -28,6 +28,8 @@ pub const POLL_TIMEOUT: Duration = Duration::from_millis(200);
 
 pub struct Group {
     consumer: BaseConsumer<Rebalances>,
+    /// Only asks for offsets. For `consumer`, which reads committed records, a partition would end at its oldest open transaction.
+    watermarks: BaseConsumer<Rebalances>,
     topic: String,
 }
 
@@ -53,7 +55,15 @@ impl Group {
     /// Does not join the group yet.
     pub fn new(properties: &Properties, settings: &ConsumeSettings) -> Result<Self> {
         let consumer = properties.consumer(&settings.group).create_with_context(Rebalances::default());
-        Ok(Self { consumer: consumer.map_err(properties::unusable)?, topic: settings.topic.clone() })
+        let watermarks = properties
+            .consumer(&settings.group)
+            .set("isolation.level", "read_uncommitted")
+            .create_with_context(Rebalances::default());
+        Ok(Self {
+            consumer: consumer.map_err(properties::unusable)?,
+            watermarks: watermarks.map_err(properties::unusable)?,
+            topic: settings.topic.clone(),
+        })
     }
 
     pub fn join(&self) -> Result<()> {
@@ -108,9 +118,10 @@ impl Group {
         Err(cannot(format!("read the topic {}", self.topic))(error))
     }
 
-    /// The offsets at which consuming can start: from the oldest record to the end.
+    /// The offsets at which consuming can start: from the oldest record to the high watermark.
     pub fn available(&self, partition: i32) -> Result<RangeInclusive<i64>> {
-        let watermarks = self.consumer.fetch_watermarks(&self.topic, partition, REQUEST_TIMEOUT);
+        while self.watermarks.poll(Duration::ZERO).is_some() {} // drops its errors, which `consumer` reports too
+        let watermarks = self.watermarks.fetch_watermarks(&self.topic, partition, REQUEST_TIMEOUT);
         let (first, end) =
             watermarks.map_err(cannot(format!("read the offsets of partition {partition}")))?;
         Ok(first..=end)

@@ -3,6 +3,7 @@
 //!
 //! Each direction saves its position only after the other side has confirmed, so the program can be killed at any time.
 
+mod compaction;
 mod consume;
 mod cursor;
 mod error;
@@ -86,6 +87,7 @@ fn run(settings: &'static Settings) -> Result<()> {
     if let Some(section) = &settings.consume {
         let stop = stop.clone();
         threads.push(thread::spawn(move || consume::run(settings, section, &stop)));
+        thread::spawn(move || compaction::watch(&settings.kafka, &section.topic));
     }
     if let Some(section) = &settings.results {
         let stop = stop.clone();

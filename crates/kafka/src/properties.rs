@@ -75,6 +75,12 @@ impl Properties {
         config
     }
 
+    pub fn admin(&self) -> ClientConfig {
+        let mut config = self.without(&[ALLOWED_FOR_CONSUMER, ALLOWED_FOR_PRODUCER].concat());
+        config.set_log_level(RDKafkaLogLevel::Emerg); // the consumer reports the same errors
+        config
+    }
+
     fn without(&self, excluded: &[&str]) -> ClientConfig {
         let mut config = ClientConfig::new();
         let is_debugging = self.0.contains_key("debug");

@@ -1,8 +1,8 @@
 //! The codes in BizPpurio's responses, and what each proves about a message. An unlisted code proves nothing.
 //!
 //! Delivery reports have their own table ([`super::report_codes`]), in which 5000 to 5003 mean delivered.
-//! Source: bizppurio.github.io, response codes, BIZAPI v3.11.1, 2026-07-20.
 
+use crate::adapters::code_tables::{self as class, CodeRow};
 use crate::model::reason::ReasonCode;
 
 /// What a code proves.
@@ -82,6 +82,21 @@ pub const CODES: &[Code] = &[
     row(5005, Class::Unknown, "unknown error or gateway timeout"),
     row(9000, Class::Unknown, "unknown error"),
 ];
+
+pub(super) fn rows() -> Vec<CodeRow> {
+    let class = |class| match class {
+        Class::Accepted => class::ACCEPTED,
+        Class::Rejected => class::REJECTED,
+        Class::TokenInvalid => class::RETRIED,
+        Class::Denied => class::ACCOUNT,
+        Class::Throttled => class::THROTTLED,
+        Class::Unknown => class::UNKNOWN,
+    };
+    CODES
+        .iter()
+        .map(|row| CodeRow { codes: row.code.to_string(), class: class(row.class), meaning: row.meaning })
+        .collect()
+}
 
 /// Finds a code in [`CODES`].
 pub fn look_up(code: u16) -> Option<&'static Code> {

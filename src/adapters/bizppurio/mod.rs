@@ -7,6 +7,7 @@ mod content;
 pub(crate) mod decode;
 pub(crate) mod encode;
 mod neutral;
+mod pace;
 pub mod report_codes;
 pub mod reports;
 pub(crate) mod results;
@@ -24,10 +25,11 @@ pub(crate) use self::settings::TYPE;
 use super::link::Link;
 use super::token::{Issued, Tokens};
 use super::{DestinationSettings, Prepared, ReportSource, Unfit, Vendor, not_sent};
+use crate::adapters::code_tables::CodeTable;
 use crate::model::message::{Message, NotSentKind, Outcome, Reply, Sending, Timing};
 use crate::model::reason::{Reason, ReasonCode};
 use crate::net::client::{Answer, Client, ClientSettings, Exchange};
-use crate::net::pace;
+use crate::net::pace::{PAUSE_MAX, their_now_ms};
 use crate::settings::secret::Secret;
 
 /// As documented. `expired` in the login response can only shorten it.
@@ -137,13 +139,16 @@ impl Vendor for BizPpurio {
         headers.extend(prepared.headers.iter().map(|(name, value)| (name.as_str(), value.as_str())));
         let (exchange, timing) =
             self.client.post_before(prepared.begin_before, &self.message_url, &headers, &prepared.body);
-        self.link.reply(exchange, timing, |answer| {
+        let mut pause_max = PAUSE_MAX;
+        let reply = self.link.reply(exchange, timing, |answer| {
+            pause_max = pace::limit(answer);
             let decoded = decode::message(answer, message.message_id.as_str());
             if decoded.token_invalid {
                 self.tokens.forget(&token);
             }
             decoded.outcome
-        })
+        });
+        Reply { pause: reply.pause.map(|pause| pause.min(pause_max)), ..reply }
     }
 
     fn report_source(&self) -> Option<&dyn ReportSource> {
@@ -166,6 +171,14 @@ impl Vendor for BizPpurio {
     }
 }
 
+pub(super) fn code_tables() -> Vec<CodeTable> {
+    const SOURCE: &str = "bizppurio.github.io, response codes, BIZAPI v3.11.1, 5bbd604 of 2026-07-20";
+    vec![
+        CodeTable { title: "Responses", source: SOURCE, is_of_reports: false, rows: codes::rows() },
+        CodeTable { title: "Results", source: SOURCE, is_of_reports: true, rows: report_codes::rows() },
+    ]
+}
+
 pub(crate) fn read_login(answer: &Answer, timing: Timing) -> Result<Issued, Box<Reply>> {
     let json = answer.json().unwrap_or(Value::Null);
     if (200..300).contains(&answer.status)
@@ -176,7 +189,7 @@ pub(crate) fn read_login(answer: &Answer, timing: Timing) -> Result<Issued, Box<
         let expired = json.get("expired").and_then(Value::as_str);
         return Ok(Issued {
             token: Secret::new(token.to_owned()),
-            life: life(expired, pace::their_now_ms(answer)),
+            life: life(expired, their_now_ms(answer)),
         });
     }
     let row = decode::code(&json).and_then(codes::look_up);

@@ -55,9 +55,22 @@ fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Pa
     })?;
     let mut body =
         json!({"senderkey": sender_key, "templatecode": alimtalk.template, "message": alimtalk.text});
-    if !alimtalk.buttons.is_empty() {
-        let web_link = |button: &Button| json!({"name": button.name, "type": "WL", "url_mobile": button.url});
-        body["button"] = alimtalk.buttons.iter().map(web_link).collect();
-    }
+    let field_name = |neutral| if neutral == "url" { "url_mobile" } else { neutral };
+    let buttons = |all: &[Button]| {
+        (!all.is_empty()).then(|| all.iter().map(|button| button.to_json(field_name)).collect::<Value>())
+    };
+    let parts = [
+        ("button", buttons(&alimtalk.buttons)),
+        ("quickreply", buttons(&alimtalk.quick_replies)),
+        ("title", alimtalk.title.as_deref().map(Value::from)),
+        ("header", alimtalk.header.as_deref().map(Value::from)),
+        ("item", alimtalk.item_list()),
+        ("itemhighlight", alimtalk.highlight.as_ref().map(|item| json!(item))),
+        ("link", alimtalk.link.as_ref().map(|link| link.to_json(field_name))),
+    ];
+    parts
+        .into_iter()
+        .filter_map(|(name, part)| Some((name, part?)))
+        .for_each(|(name, part)| body[name] = part);
     Ok(Part { channel: "at", body })
 }

@@ -4,13 +4,12 @@
 use serde_json::{Value, json};
 
 use super::codes::{Class, look_up};
-use super::{BizPpurio, decode, reports};
+use super::{BizPpurio, decode, pace, reports};
 use crate::adapters::contract::{Page, Queries};
 use crate::adapters::{Fetched, NoReports, ReportSource, Vendor};
 use crate::model::message::Outcome;
 use crate::model::reports::{AwaitedReport, VendorReport};
 use crate::net::client::{Answer, Exchange};
-use crate::net::pace;
 
 /// A list of 1,000 results of at most 4 KiB each.
 pub(super) const ANSWER_BYTES_MAX: u64 = 4 * 1024 * 1024;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::{BizPpurio, report_codes, reports};
+use crate::adapters::code_tables::CodeTable;
 use crate::adapters::contract::{Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest};
 use crate::adapters::rest::keys;
 use crate::adapters::{Capabilities, DestinationSettings, Fit, FollowUp, NeutralChannels, Reports, Unfit};
@@ -122,6 +123,10 @@ impl Adapter for BizPpurioSettings {
 
     fn delivery_of_code(&self, code: &str) -> Option<Delivery> {
         report_codes::look_up(code)?.delivery
+    }
+
+    fn code_tables(&self) -> Vec<CodeTable> {
+        super::code_tables()
     }
 
     fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {

@@ -1,6 +1,7 @@
-//! NHN Cloud's codes, from its guides of June 2026. The same number means different things in the two products.
+//! NHN Cloud's codes. The same number means different things in the two products.
 
 use super::Product;
+use crate::adapters::code_tables::CodeTable;
 use crate::adapters::rest::Refusal::{Account, Message, Setup};
 use crate::adapters::rest::Verdict::{AccountFailed, Arrived, Failed, Open, Uncertain};
 use crate::adapters::rest::{Refusals, Results};
@@ -13,6 +14,22 @@ pub(super) const OPTED_OUT: &str = "-6001";
 pub(super) const SERVER_ERROR: &str = "-9999";
 /// Stands in for the result code of a message that has none yet.
 pub(super) const OPEN: &str = "accepted";
+/// Stands in for Kakao's result when NHN refused the Alimtalk itself, and went on to its fallback.
+pub(super) const REFUSED: &str = "refused";
+/// The refusals after which NHN is known to send the fallback (release notes of Alimtalk).
+pub(super) const FALL_BACK: [&str; 5] = ["-3010", "-3011", "-3042", "-3043", "-3046"];
+
+pub(crate) fn code_tables() -> Vec<CodeTable> {
+    const SMS: &str = "TOAST-DOCS/SMS, `ko/error-code.md`, 4af1fe8 of 2026-06-23";
+    const ALIMTALK: &str =
+        "TOAST-DOCS/Alimtalk, `ko/error-code.md`, 8dc8f5c of 2026-06-23; -1017 from its earlier revisions";
+    vec![
+        SMS_REFUSALS.table("Responses to a text message", SMS),
+        SMS_RESULTS.table("Results of a text message", SMS),
+        ALIMTALK_REFUSALS.table("Responses to an Alimtalk. With a fallback and a header that reports success, any code counts as accepted", ALIMTALK),
+        ALIMTALK_RESULTS.table("Results of an Alimtalk", ALIMTALK),
+    ]
+}
 
 pub(super) fn refusals(product: Product) -> Refusals {
     match product {
@@ -42,13 +59,18 @@ const SMS_REFUSALS: Refusals = Refusals(&[
 const ALIMTALK_REFUSALS: Refusals = Refusals(&[
     ("-1000 -1001 -4004", Account, AccessDenied, "wrong credentials; check alimtalk.app_key and alimtalk.secret_key"),
     ("-1030 -4005", Account, AccessDenied, "the Alimtalk service is disabled or unverified; see NHN's console"),
-    ("-1002 -1003", Setup, Misconfigured, "the fallback needs an SMS app key and a sender number in NHN's console"),
+    ("-1017", Account, AccountLimit, "the daily quota is used up; ask NHN to raise it"),
+    ("-2502", Setup, Misconfigured, "the Kakao channel has no fallback; set it up in NHN's console"),
+    ("-1002 -1003 -1019", Setup, Misconfigured, "the fallback needs an SMS app key and a sender number in NHN's console"),
     ("-1006 -1014 -1024 -1027 -2017", Setup, InvalidSender, "the Kakao channel is unknown, inactive or blocked; check kakao_channel"),
-    ("-2001 -2002 -2003 -2004 -2005 -2018 -3006", Message, InvalidPayload, "a field is missing or invalid"),
-    ("-1028 -2000 -2019", Message, TooLong, "the text or a variable is too long"),
+    ("4 -2001 -2002 -2003 -2004 -2005 -2033 -2034 -2036 -3002 -3041", Message, InvalidPayload, "a field is missing or invalid"),
+    ("-2018 -2504 -2505 -3000 -3006 -3007 -3008 -3026 -3052 -3053 -3101 -3102 -3103", Message, InvalidPayload, "a button or quick reply is invalid"),
+    ("-4200", Message, InvalidPayload, "the fallback text is invalid"),
+    ("-8008", Message, VendorRejected, "the text has a forbidden word"),
+    ("-1028 -2000 -2019 -2032 -2035 -3048", Message, TooLong, "the text or a variable is too long"),
     ("-3003 -3005", Message, UnknownTemplate, "the template is unknown or not approved"),
-    ("-3004 -3009 -3010 -3011", Message, TemplateMismatch, "the text or a button does not match the template"),
-    ("-4019", Message, InvalidRecipient, "the number is invalid"),
+    ("-3004 -3009 -3010 -3011 -3033 -3042 -3043 -3046 -3049", Message, TemplateMismatch, "the text or another part does not match the template"),
+    ("-4019 -5000", Message, InvalidRecipient, "the number is invalid"),
 ]);
 
 #[rustfmt::skip]
@@ -71,6 +93,7 @@ pub(super) const SMS_RESULTS: Results = Results(&[
 #[rustfmt::skip]
 pub(super) const ALIMTALK_RESULTS: Results = Results(&[
     (OPEN, Open, Report, "on its way"),
+    (REFUSED, Failed, VendorRejected, "NHN refused the Alimtalk, and went on to its fallback"),
     ("1000 MRC01", Arrived, Delivered, "delivered"),
     ("2001 3000 3005 3010 3012 4000 4001 9998 9999", Uncertain, DeliveryUncertain, "Kakao did not confirm the delivery"),
     ("1002 1003 1006 1007 1011 1014 1016 1021 1022 1023 1024 1025 1027", Failed, InvalidSender, "the Kakao channel is invalid or blocked"),

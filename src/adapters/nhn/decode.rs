@@ -14,7 +14,9 @@ const LISTS: [&str; 4] =
     ["/body/data/resultUpdateList", "/body/data", "/messages", "/messageSearchResultResponse/messages"];
 
 /// The request and its recipient each have a code. If they contradict each other, the outcome is unknown.
-pub(super) fn outcome(product: Product, answer: &Answer) -> Outcome {
+///
+/// If a recipient is refused but its fallback can be sent, NHN sends that, and reports success for the request.
+pub(super) fn outcome(product: Product, has_fallback: bool, answer: &Answer) -> Outcome {
     let body = answer.json().unwrap_or_default();
     let (receipt, recipients) = match product {
         Product::Sms => (&body["body"]["data"], "sendResultList"),
@@ -27,6 +29,8 @@ pub(super) fn outcome(product: Product, answer: &Answer) -> Outcome {
             rest::accepted(answer, SUCCESS, &receipt["requestId"])
         }
         (_, Some(SUCCESS)) => rest::unclear(answer, request),
+        (Some(SUCCESS), Some(code)) if has_fallback => rest::accepted(answer, code, &receipt["requestId"]),
+        (Some(code), _) if has_fallback && codes::FALL_BACK.contains(&code) => rest::unclear(answer, request),
         (Some(SUCCESS | ALL_RECIPIENTS_FAILED), Some(_)) => {
             codes::refusals(product).outcome(answer, recipient)
         }

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{App, NhnSettings};
 use crate::adapters::{Unfit, rest};
-use crate::model::content::{Alimtalk, Limits, Neutral, Number, Sms, SmsType};
+use crate::model::content::{Alimtalk, Button, Limits, Neutral, Number, Sms, SmsType};
 use crate::model::message::{Class, Message};
 
 pub(super) struct Request<'a> {
@@ -12,6 +12,14 @@ pub(super) struct Request<'a> {
     pub endpoint: &'static str,
     pub body: Value,
 }
+
+impl Request<'_> {
+    pub(super) fn has_fallback(&self) -> bool {
+        self.body["recipientList"][0]["resendParameter"]["isResend"] == true
+    }
+}
+
+const QUICK_REPLIES_MAX: usize = 5;
 
 pub(super) fn request<'a>(settings: &'a NhnSettings, message: &Message) -> Result<Request<'a>, Unfit> {
     let content = Neutral::required(message)?;
@@ -51,15 +59,62 @@ fn kakao_message<'a>(
     let number = if to.is_korean() { to.national() } else { to.e164().replace('+', "") };
     let mut recipient =
         json!({"recipientNo": number, "content": alimtalk.text, "resendParameter": fallback(settings, sms)});
-    if !alimtalk.buttons.is_empty() {
-        recipient["buttons"] = (1..)
-            .zip(&alimtalk.buttons)
-            .map(|(at, button)| json!({"ordering": at, "type": "WL", "name": button.name, "linkMo": button.url}))
-            .collect();
-    }
+    add_parts(&mut recipient, alimtalk)?;
     let body =
         json!({"senderKey": kakao.channel, "templateCode": alimtalk.template, "recipientList": [recipient]});
     Ok(Request { app: &kakao.app, endpoint: "raw-messages", body })
+}
+
+fn add_parts(recipient: &mut Value, alimtalk: &Alimtalk) -> Result<(), Unfit> {
+    if let Some(index) = alimtalk.buttons.iter().position(|button| button.kind == "MP") {
+        return Err(rest::cannot_carry("NHN Cloud", format_args!("buttons[{index}], of the type MP")));
+    }
+    if alimtalk.quick_replies.len() > QUICK_REPLIES_MAX {
+        return Err(rest::cannot_carry(
+            "NHN Cloud",
+            format_args!("quick_replies beyond the first {QUICK_REPLIES_MAX}"),
+        ));
+    }
+    let buttons = |all: &[Button]| {
+        let numbered = |(at, button): (u32, &Button)| {
+            let mut fields = button.to_json(field_name);
+            fields["ordering"] = at.into();
+            fields
+        };
+        (!all.is_empty()).then(|| (1..).zip(all).map(numbered).collect::<Value>())
+    };
+    let parts = [
+        ("buttons", buttons(&alimtalk.buttons)),
+        ("quickReplies", buttons(&alimtalk.quick_replies)),
+        ("templateTitle", alimtalk.title.as_deref().map(Value::from)),
+        ("templateHeader", alimtalk.header.as_deref().map(Value::from)),
+        ("templateItem", alimtalk.item_list()),
+        ("templateItemHighlight", alimtalk.highlight.as_ref().map(|item| json!(item))),
+        ("templateRepresentLink", alimtalk.link.as_ref().map(|link| link.to_json(field_name))),
+    ];
+    parts
+        .into_iter()
+        .filter_map(|(name, part)| Some((name, part?)))
+        .for_each(|(name, part)| recipient[name] = part);
+    Ok(())
+}
+
+fn field_name(neutral: &'static str) -> &'static str {
+    match neutral {
+        "url" => "linkMo",
+        "url_pc" => "linkPc",
+        "scheme_android" => "schemeAndroid",
+        "scheme_ios" => "schemeIos",
+        "chat_extra" => "chatExtra",
+        "chat_event" => "chatEvent",
+        "biz_form_id" => "bizFormId",
+        "plugin_id" => "pluginId",
+        "relay_id" => "relayId",
+        "oneclick_id" => "oneClickId",
+        "product_id" => "productId",
+        "tel_number" => "telNumber",
+        same => same,
+    }
 }
 
 /// `isResend` is always given, because a setting in NHN's console decides otherwise.

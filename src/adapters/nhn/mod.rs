@@ -15,6 +15,7 @@ mod tests;
 use jiff::SignedDuration;
 use serde_json::Value;
 
+pub(super) use self::codes::code_tables;
 use self::cursor::Cursor;
 use self::product::Product;
 pub(super) use self::settings::TYPE;
@@ -24,7 +25,7 @@ use super::rest::{self, Api, Search};
 use super::{NoReports, Prepared, Unfit, Vendor, must_be_claimed, not_sent};
 use crate::base::clock;
 use crate::model::message::{Message, NotSentKind, Reply, Sending};
-use crate::model::reports::{LookupQuery, VendorOptOut, VendorReport};
+use crate::model::reports::{LookupQuery, Progress, VendorOptOut, VendorReport};
 use crate::net::client::Answer;
 use crate::net::pace;
 
@@ -56,6 +57,25 @@ impl Nhn {
         self.get(app, "message-results", &[("startUpdateDate", &start), ("endUpdateDate", &end)], page)
     }
 
+    /// The result of the text message that the row of an Alimtalk names as its fallback, if that has one yet. Otherwise it comes with the
+    /// results of the SMS product, under our grouping key.
+    fn fallback_result(&self, row: &Value) -> Option<VendorReport> {
+        let id = row["resendRequestId"]
+            .as_str()
+            .filter(|id| row["resendStatus"] == "RSC04" && rest::keys::is_identifier(id))?;
+        let text = Product::Sms.lists().iter().find_map(|list| {
+            let answer =
+                self.get(&self.settings.sms, &format!("{list}/{id}"), &[("recipientSeq", "1")], 1).ok()?;
+            reports::read(Product::Sms, &decode::query(Product::Sms, &answer).ok()?["body"]["data"])
+        })?;
+        let vendor_ref = super::short_text(&row["requestId"])?;
+        (text.progress != Progress::Accepted).then(|| VendorReport {
+            item: format!("{vendor_ref} {}", text.item),
+            vendor_ref: Some(vendor_ref),
+            ..text
+        })
+    }
+
     /// The rows of one list that carry this message's id.
     fn search(&self, app: &App, list: &str, query: &LookupQuery) -> Result<Vec<Value>, NoReports> {
         let (id, search) = (query.message.message_id.as_str(), Search::of(query));
@@ -80,15 +100,16 @@ impl Vendor for Nhn {
     fn send(&self, sending: &Sending, message: &Message, prepared: &Prepared) -> Reply {
         must_be_claimed(sending, message);
         // `Prepared` has no place for the endpoint, which depends on the content.
-        let encode::Request { app, endpoint, .. } = match encode::request(&self.settings, message) {
+        let request = match encode::request(&self.settings, message) {
             Ok(request) => request,
             Err(unfit) => return Reply::without_answer(not_sent(NotSentKind::Refused, None, unfit.reason)),
         };
-        let url = app.product.url(self.api.url(), &app.key, endpoint);
+        let app = request.app;
+        let url = app.product.url(self.api.url(), &app.key, request.endpoint);
         let headers =
             [("Content-Type", "application/json;charset=UTF-8"), ("X-Secret-Key", app.secret.reveal())];
         self.api.submit(prepared.begin_before, &url, &headers, &prepared.body, |answer| {
-            decode::outcome(app.product, answer)
+            decode::outcome(app.product, request.has_fallback(), answer)
         })
     }
 
@@ -108,6 +129,7 @@ impl Queries for Nhn {
             let rows = decode::rows(app.product, &answer)?;
             is_full |= rows.len() >= PAGE_SIZE;
             items.extend(rows.iter().filter_map(|row| reports::read(app.product, row)));
+            items.extend(rows.iter().filter_map(|row| self.fallback_result(row)));
             cursor.note_vendor_time(pace::their_now_ms(&answer));
         }
         let more = cursor.advance(is_full);

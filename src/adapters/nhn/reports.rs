@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::Product;
-use super::codes::{ALIMTALK_RESULTS, OPEN, SMS_RESULTS};
+use super::codes::{ALIMTALK_RESULTS, OPEN, REFUSED, SMS_RESULTS};
 use crate::adapters::contract::{Found, Posted, WebhookError, WebhookRequest};
 use crate::adapters::{rest, short_text};
 use crate::base::json;
@@ -12,11 +12,14 @@ use crate::model::reports::{Progress, Resemblance, VendorReport};
 use crate::settings::secret::Secret;
 
 /// NHN also lists requests that it refused, and such a message is retried under the same id. A row therefore names our message only
-/// if its status or a network's result code shows that the request was accepted.
+/// if its status, a network's result code or a fallback that has begun shows that the request was accepted.
 pub(super) fn read(product: Product, row: &Value) -> Option<VendorReport> {
     let is_accepted = matches!(status(row).as_deref(), Some("1" | "2" | "3" | "7" | "COMPLETED"));
     let code = rest::code(&row["resultCode"]).or_else(|| is_accepted.then(|| OPEN.to_owned()));
-    let code = code.filter(|code| !code.starts_with('-'))?;
+    let has_fallen_back = matches!(row["resendStatus"].as_str(), Some("RSC03" | "RSC04" | "RSC05"));
+    let is_refusal = |code: &String| code.starts_with('-') || has_fallen_back && code == "MRC02";
+    let code =
+        code.filter(|code| !is_refusal(code)).or_else(|| has_fallen_back.then(|| REFUSED.to_owned()))?;
     let is_from_network = code.len() == 4 && code.bytes().all(|byte| byte.is_ascii_digit());
     let id = short_text(&row["requestId"])?;
     let mut report = match product {
@@ -25,8 +28,8 @@ pub(super) fn read(product: Product, row: &Value) -> Option<VendorReport> {
             with_fallback(ALIMTALK_RESULTS.report(id, &code, Progress::FailedOn("kakao")), row)
         }
     };
-    report.message_id =
-        rest::message_id(&row["senderGroupingKey"]).filter(|_| is_accepted || is_from_network);
+    report.message_id = rest::message_id(&row["senderGroupingKey"])
+        .filter(|_| is_accepted || is_from_network || has_fallen_back);
     Some(report)
 }
 
@@ -41,9 +44,8 @@ fn with_fallback(mut report: VendorReport, row: &Value) -> VendorReport {
         .map(|code| SMS_RESULTS.report(String::new(), &code, Progress::Failed).progress);
     let (progress, text) = match (report.progress, state.as_str(), sms) {
         (Progress::Delivered, ..) => return report,
-        (_, "RSC04", _) => {
-            (Progress::Delivered, ReasonCode::Delivered.with("the fallback text was delivered"))
-        }
+        // The SMS product has taken the request. The text has a result of its own.
+        (progress, "RSC04", _) => (progress, report.text),
         (Progress::FailedOn(_), "RSC02" | "RSC03", _) => {
             (Progress::Accepted, ReasonCode::Report.with("the fallback text is on its way"))
         }

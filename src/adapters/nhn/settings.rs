@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Nhn, Product, codes, encode, reports};
+use crate::adapters::code_tables::CodeTable;
 use crate::adapters::contract::{Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest};
 use crate::adapters::rest::{Api, keys};
 use crate::adapters::{Capabilities, DestinationSettings, Fit, NeutralChannels, Reports, Unfit};
@@ -129,6 +130,14 @@ impl Adapter for NhnSettings {
 
     fn opt_out_in_refusal(&self, code: &str) -> Option<OptOutScope> {
         (code == codes::OPTED_OUT).then_some(OptOutScope::ADVERTISING)
+    }
+
+    fn falls_back_after(&self, code: &str) -> bool {
+        codes::FALL_BACK.contains(&code)
+    }
+
+    fn code_tables(&self) -> Vec<CodeTable> {
+        super::code_tables()
     }
 
     fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {

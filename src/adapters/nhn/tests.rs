@@ -31,7 +31,7 @@ fn both_codes_of_a_response_count_and_each_product_has_its_own() {
             Alimtalk => json!({"message": {"requestId": "R1", "sendResults": results}}),
         };
         body["header"] = json!({"resultCode": request});
-        assert_eq!(class(&decode::outcome(product, &answer(200, &body))), expected, "{body}");
+        assert_eq!(class(&decode::outcome(product, false, &answer(200, &body))), expected, "{body}");
     }
 }
 
@@ -42,7 +42,9 @@ fn an_alimtalk_has_failed_only_if_both_channels_certainly_have() {
         ("3019", None, None, Progress::FailedOn("kakao")),
         ("3019", Some("RSC01"), None, Progress::Failed),
         ("3019", Some("RSC03"), None, Progress::Accepted),
-        ("3019", Some("RSC04"), None, Progress::Delivered),
+        ("3019", Some("RSC04"), Some("0"), Progress::FailedOn("kakao")),
+        ("-3010", Some("RSC03"), None, Progress::Accepted),
+        ("-3010", Some("RSC05"), Some("3001"), Progress::Failed),
         ("3019", Some("RSC05"), Some("3001"), Progress::Failed),
         ("3019", Some("RSC05"), Some("2000"), Progress::Uncertain),
         ("3019", Some("RSC05"), None, Progress::FailedOn("kakao")),

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::adapters::code_tables::{self as class, CodeRow, CodeTable};
 use crate::adapters::{not_sent, short_text};
 use crate::model::message::{NotSentKind, Outcome};
 use crate::model::reason::ReasonCode;
@@ -21,6 +22,7 @@ pub(crate) enum Refusal {
     Setup,
     /// The whole account, so the destination stops.
     Account,
+    /// Too many requests, or a full queue. The destination waits.
     Rate,
 }
 
@@ -40,6 +42,16 @@ impl Refusals {
             Refusal::Rate => NotSentKind::Throttled(pace::wait_after_refusal(answer)),
         };
         not_sent(kind, code, reason)
+    }
+
+    pub fn table(&self, title: &'static str, source: &'static str) -> CodeTable {
+        let class = |refusal| match refusal {
+            Refusal::Message => class::REJECTED,
+            Refusal::Setup => class::RETRIED,
+            Refusal::Account => class::ACCOUNT,
+            Refusal::Rate => class::THROTTLED,
+        };
+        CodeTable { title, source, is_of_reports: false, rows: rows(self.0, class) }
     }
 
     /// The reason for a code that applies to queries as well as messages.
@@ -65,6 +77,18 @@ pub(crate) enum Verdict {
 pub(crate) struct Results(pub &'static [Row<Verdict>]);
 
 impl Results {
+    pub fn table(&self, title: &'static str, source: &'static str) -> CodeTable {
+        let class = |verdict| match verdict {
+            Verdict::Open => class::OPEN,
+            Verdict::Arrived => class::DELIVERED,
+            Verdict::Uncertain => class::UNKNOWN,
+            Verdict::Failed => class::FAILED,
+            Verdict::AccountFailed => class::ACCOUNT,
+            Verdict::OptedOut(_) => class::OPTED_OUT,
+        };
+        CodeTable { title, source, is_of_reports: true, rows: rows(self.0, class) }
+    }
+
     pub fn has(&self, code: &str) -> bool {
         find(self.0, code).is_some()
     }
@@ -99,6 +123,16 @@ impl Results {
             opt_out: if let Verdict::OptedOut(scope) = verdict { Some(scope) } else { None },
         }
     }
+}
+
+fn rows<Class: Copy>(rows: &[Row<Class>], name: impl Fn(Class) -> &'static str) -> Vec<CodeRow> {
+    rows.iter()
+        .map(|(codes, class, _, meaning)| CodeRow {
+            codes: (*codes).to_owned(),
+            class: name(*class),
+            meaning,
+        })
+        .collect()
 }
 
 fn find<Class: Copy>(rows: &[Row<Class>], code: &str) -> Option<(Class, String)> {

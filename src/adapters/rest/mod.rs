@@ -67,6 +67,11 @@ pub(super) fn message_id(value: &Value) -> Option<MessageId> {
     short_text(value).map(MessageId::new)
 }
 
+/// `part` begins with its name in the payload's `alimtalk`.
+pub(super) fn cannot_carry(vendor: &str, part: impl std::fmt::Display) -> Unfit {
+    Unfit::payload(format!("{vendor} cannot carry alimtalk.{part}"))
+}
+
 pub(super) fn no_kakao_channel() -> Unfit {
     Unfit::new(
         ReasonCode::Misconfigured.with("an Alimtalk needs kakao_channel in the destination's settings"),

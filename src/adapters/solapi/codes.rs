@@ -1,5 +1,6 @@
-//! Solapi's status codes, from its published documentation of September 2022.
+//! Solapi's status codes.
 
+use crate::adapters::code_tables::CodeTable;
 use crate::adapters::rest::Refusal::{Account, Message};
 use crate::adapters::rest::Verdict::{AccountFailed, Arrived, Failed, Open, OptedOut, Uncertain};
 use crate::adapters::rest::{Refusals, Results};
@@ -8,6 +9,18 @@ use crate::model::reports::OptOutScope;
 
 pub(super) const REGISTERED: &str = "2000";
 pub(super) const OPTED_OUT: &str = "1061";
+/// Stand in for the code of a message that stays at 2000 because its group was not sent.
+pub(super) const OVER_QUOTA: &str = "GROUP_OVER_QUOTA";
+pub(super) const GROUP_FAILED: &str = "GROUP_FAILED";
+pub(super) const GROUP_UNCLEAR: &str = "GROUP_UNCLEAR";
+
+pub(crate) fn code_tables() -> Vec<CodeTable> {
+    const SOURCE: &str = "solapi/documents, c203145 of 2022-09-19";
+    vec![
+        REFUSALS.table("Responses", SOURCE),
+        RESULTS.table("Results. Those named GROUP come from the message's group, and 3061 from clients that cite a later table", SOURCE),
+    ]
+}
 
 /// `DuplicatedSignature` and 1026 (duplicate recipient) are left out on purpose: another copy of the request may have been sent.
 #[rustfmt::skip]
@@ -15,6 +28,7 @@ pub(super) const REFUSALS: Refusals = Refusals(&[
     ("InvalidAPIKey SignatureDoesNotMatch 1020", Account, AccessDenied, "wrong credentials; check api_key and api_secret"),
     ("RequestTimeTooSkewed", Account, AccessDenied, "this server's clock is more than 15 minutes off; correct it"),
     ("NotEnoughBalance 1030", Account, NoBalance, "the balance is used up; top it up at Solapi"),
+    (OVER_QUOTA, Account, AccountLimit, "the daily quota is used up; ask Solapi to raise it"),
     ("1062", Account, InvalidSender, "the sender number is not registered; check from"),
     ("1064", Account, AccessDenied, "blocked after a report to KISA; contact Solapi"),
     ("1010", Message, MissingField, "a required field is missing"),
@@ -35,9 +49,12 @@ pub(super) const RESULTS: Results = Results(&[
     ("4000", Arrived, Delivered, "delivered"),
     ("2024 3012 3014 3024 3040 3048", Uncertain, DeliveryUncertain, "a timeout or server error left the delivery unconfirmed"),
     ("2230", AccountFailed, NoBalance, "the balance is used up; top it up at Solapi"),
+    (OVER_QUOTA, AccountFailed, AccountLimit, "the daily quota is used up; ask Solapi to raise it"),
+    (GROUP_FAILED, Failed, Undelivered, "its group failed, or was cancelled at Solapi"),
+    (GROUP_UNCLEAR, Uncertain, DeliveryUncertain, "its group ended with an error"),
     ("2062 3013", AccountFailed, InvalidSender, "the sender number is not registered or not valid; check from"),
     ("2063 2064", AccountFailed, AccessDenied, "the account is blocked; contact Solapi"),
-    ("2061", OptedOut(OptOutScope::ADVERTISING), RecipientBlocked, "the recipient has opted out through the 080 number"),
+    ("2061 3061", OptedOut(OptOutScope::ADVERTISING), RecipientBlocked, "the recipient has opted out through the 080 number"),
     ("2011 3011", Failed, InvalidPayload, "invalid format"),
     ("2060", Failed, Blocklisted, "the number is on the vendor's block list"),
     ("2254 3054 3055", Failed, Spam, "filtered as spam"),

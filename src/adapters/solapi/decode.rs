@@ -5,7 +5,7 @@ use ring::digest;
 use serde_json::Value;
 
 use super::ID_FIELD;
-use super::codes::{REFUSALS, REGISTERED, RESULTS};
+use super::codes::{GROUP_FAILED, GROUP_UNCLEAR, OVER_QUOTA, REFUSALS, REGISTERED, RESULTS};
 use crate::adapters::contract::{Found, Page, Posted, WebhookError, WebhookRequest};
 use crate::adapters::{NoReports, rest, short_text};
 use crate::base::json;
@@ -20,6 +20,9 @@ pub(super) fn outcome(answer: &Answer) -> Outcome {
     let list = |name: &str| body[name].as_array().map_or(&[][..], Vec::as_slice);
     let status = |row: &Value| rest::code(&row["statusCode"]);
     match (list("messageList"), list("failedMessageList"), rest::code(&body["errorCode"])) {
+        (_, _, None) if group_failure(&body["groupInfo"]) == Some(OVER_QUOTA) => {
+            REFUSALS.outcome(answer, Some(OVER_QUOTA.into()))
+        }
         ([row], [], None) if status(row).as_deref() == Some(REGISTERED) => {
             rest::accepted(answer, REGISTERED, &row["messageId"])
         }
@@ -58,6 +61,35 @@ pub(super) fn report(row: &Value) -> Option<VendorReport> {
     let may_be_refused_request = code == REGISTERED || (code.starts_with('2') && report.account_trouble);
     report.message_id = rest::message_id(&row["customFields"][ID_FIELD]).filter(|_| !may_be_refused_request);
     Some(report)
+}
+
+/// The group of a message that is registered, but has not been passed on.
+pub(super) fn waiting_group(row: &Value) -> Option<&str> {
+    row["groupId"].as_str().filter(|id| {
+        rest::code(&row["statusCode"]).as_deref() == Some(REGISTERED) && rest::keys::is_identifier(id)
+    })
+}
+
+/// A group can fail after its messages were registered, and they then keep the code 2000. Only its log says why.
+pub(super) fn group_report(row: &Value, group: &Value) -> Option<VendorReport> {
+    Some(RESULTS.report(short_text(&row["messageId"])?, group_failure(group)?, Progress::Failed))
+}
+
+fn group_failure(group: &Value) -> Option<&'static str> {
+    let has_sent = ["sentTotal", "sentSuccess", "sentPending", "sentReplacement"]
+        .iter()
+        .any(|count| group["count"][count].as_u64() > Some(0));
+    let mut log = group["log"].as_array().into_iter().flatten().filter_map(|entry| entry["message"].as_str());
+    Some(match group["status"].as_str()? {
+        "FAILED" | "DELETED"
+            if !has_sent && log.any(|text| text.contains("발송량") && text.contains("초과")) =>
+        {
+            OVER_QUOTA
+        }
+        "FAILED" | "DELETED" if !has_sent => GROUP_FAILED,
+        "FAILED" | "DELETED" | "SYSTEM-ERROR" => GROUP_UNCLEAR,
+        _ => return None,
+    })
 }
 
 /// A row has a single code, so the failure of an Alimtalk says nothing about its fallback, and the reverse.

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{ID_FIELD, SolapiSettings};
 use crate::adapters::{Unfit, rest};
-use crate::model::content::{Alimtalk, Limits, Neutral, Number, Sms, SmsType};
+use crate::model::content::{Alimtalk, Button, Limits, Neutral, Number, Sms, SmsType};
 use crate::model::message::Message;
 
 pub(super) fn authorization(settings: &SolapiSettings, now: Timestamp, salt: &str) -> String {
@@ -41,7 +41,7 @@ fn text_message(settings: &SolapiSettings, to: &Number, sms: Sms) -> Value {
     fields
 }
 
-/// Solapi fills in the text and the buttons of the registered template itself.
+/// Solapi fills in the text and all other parts of the registered template itself.
 fn kakao_message(
     settings: &SolapiSettings,
     to: &Number,
@@ -49,6 +49,8 @@ fn kakao_message(
     fallback: Option<Value>,
 ) -> Result<Value, Unfit> {
     let channel = settings.kakao_channel.as_ref().ok_or_else(rest::no_kakao_channel)?;
+    check_buttons("buttons", &alimtalk.buttons)?;
+    check_buttons("quick_replies", &alimtalk.quick_replies)?;
     let variables: Value =
         alimtalk.variables.iter().map(|(name, value)| (format!("#{{{name}}}"), value.as_str())).collect();
     let mut fields = envelope(settings, to, "ATA");
@@ -62,4 +64,18 @@ fn kakao_message(
         fields["replacements"] = json!([fallback]);
     }
     Ok(fields)
+}
+
+/// These are the types that Solapi's SDK of April 2026 knows.
+fn check_buttons(part: &str, buttons: &[Button]) -> Result<(), Unfit> {
+    match buttons
+        .iter()
+        .position(|button| !["WL", "AL", "BK", "MD", "DS", "BC", "BT", "AC"].contains(&button.kind))
+    {
+        Some(index) => Err(rest::cannot_carry(
+            "Solapi",
+            format_args!("{part}[{index}], of the type {}", buttons[index].kind),
+        )),
+        None => Ok(()),
+    }
 }

@@ -3,12 +3,15 @@
 mod codes;
 mod decode;
 mod encode;
+mod reads;
 mod settings;
 #[cfg(test)]
 mod tests;
 
 use serde_json::Value;
 
+pub(super) use self::codes::code_tables;
+use self::reads::ReadLimit;
 use self::settings::SolapiSettings;
 pub(super) use self::settings::TYPE;
 use super::contract::{Found, Page, Queries};
@@ -20,11 +23,14 @@ use crate::model::reports::{AwaitedReport, Balance, LookupQuery, VendorOptOut, V
 
 const ID_FIELD: &str = "ow";
 const LIST: &str = "/messages/v4/list";
+const GROUPS: &str = "/messages/v4/groups";
 const PAGE_SIZE: (&str, &str) = ("limit", "500");
 
 struct Solapi {
     api: Api,
     settings: SolapiSettings,
+    /// `None` if the destination has no `rate`.
+    reads: Option<ReadLimit>,
 }
 
 impl Solapi {
@@ -36,6 +42,9 @@ impl Solapi {
     }
 
     fn get(&self, target: &str) -> Result<Value, NoReports> {
+        if let Some(reads) = &self.reads {
+            std::thread::sleep(reads.reserve(clock::mono()));
+        }
         let url = format!("{}{target}", self.api.url());
         decode::query(&self.api.get(&url, ("Authorization", &self.authorization()))?)
     }
@@ -43,6 +52,25 @@ impl Solapi {
     fn page(&self, path: &str, filter: &[(&str, &str)], start: Option<&str>) -> Result<Value, NoReports> {
         let query = [filter, &[PAGE_SIZE], start.map(|key| ("startKey", key)).as_slice()].concat();
         self.get(&format!("{path}?{}", rest::url_encoded(&query)))
+    }
+
+    /// The official SDK repeats `messageIds`, and the manual asks for one JSON array. Whichever form finds the messages is right.
+    fn rows_with_ids(&self, ids: &[&str]) -> Result<Vec<Value>, NoReports> {
+        let ask = |filter: &[(&str, &str)]| -> Result<Vec<Value>, NoReports> {
+            let is_wanted = |row: &&Value| ids.iter().any(|id| row["messageId"] == *id);
+            Ok(decode::rows(&self.page(LIST, filter, None)?)?.filter(is_wanted).cloned().collect())
+        };
+        if let [id] = ids {
+            return ask(&[("messageId", id)]);
+        }
+        match ask(&Vec::from_iter(ids.iter().map(|id| ("messageIds", *id)))) {
+            Ok(rows) if rows.len() == ids.len() => Ok(rows),
+            Err(error) if error.wait.is_some() => Err(error),
+            repeated => match (repeated, ask(&[("messageIds", &Value::from(ids).to_string())])) {
+                (Ok(first), Ok(second)) => Ok(if first.len() > second.len() { first } else { second }),
+                (first, second) => first.or(second),
+            },
+        }
     }
 }
 
@@ -70,10 +98,13 @@ impl Vendor for Solapi {
 
 impl Queries for Solapi {
     fn reports_for(&self, messages: &[AwaitedReport]) -> Result<Vec<VendorReport>, NoReports> {
-        // A list is a repeated parameter, so a single value would not be read as one.
-        let name = if messages.len() == 1 { "messageId" } else { "messageIds" };
-        let filter: Vec<_> = messages.iter().map(|message| (name, message.vendor_ref.as_str())).collect();
-        Ok(decode::rows(&self.page(LIST, &filter, None)?)?.filter_map(decode::report).collect())
+        let rows =
+            self.rows_with_ids(&Vec::from_iter(messages.iter().map(|message| message.vendor_ref.as_str())))?;
+        // A group that cannot be read now is read again with the next request for its message.
+        let of_group = |row: &Value| {
+            decode::group_report(row, &self.get(&format!("{GROUPS}/{}", decode::waiting_group(row)?)).ok()?)
+        };
+        Ok(rows.iter().filter_map(|row| of_group(row).or_else(|| decode::report(row))).collect())
     }
 
     fn find(&self, query: &LookupQuery) -> Result<Found, NoReports> {

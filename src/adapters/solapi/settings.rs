@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Solapi, codes, decode, encode};
+use crate::adapters::code_tables::CodeTable;
 use crate::adapters::contract::{Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest};
 use crate::adapters::rest::{Api, keys};
 use crate::adapters::{Capabilities, DestinationSettings, Fit, FollowUp, NeutralChannels, Reports, Unfit};
@@ -85,7 +86,11 @@ impl Adapter for SolapiSettings {
         destination: &DestinationSettings,
         client: &ClientSettings,
     ) -> Result<Arc<dyn Queries>, String> {
-        Ok(Arc::new(Solapi { api: Api::new(destination, client)?, settings: self.clone() }))
+        Ok(Arc::new(Solapi {
+            api: Api::new(destination, client)?,
+            settings: self.clone(),
+            reads: destination.rate.map(|_| Default::default()),
+        }))
     }
 
     fn opt_out_in_refusal(&self, code: &str) -> Option<OptOutScope> {
@@ -94,6 +99,10 @@ impl Adapter for SolapiSettings {
 
     fn delivery_of_code(&self, code: &str) -> Option<Delivery> {
         codes::RESULTS.delivery(code)
+    }
+
+    fn code_tables(&self) -> Vec<CodeTable> {
+        super::code_tables()
     }
 
     fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {

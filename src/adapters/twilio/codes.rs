@@ -1,5 +1,6 @@
 //! Twilio's error codes and message statuses.
 
+use crate::adapters::code_tables::CodeTable;
 use crate::adapters::rest::Refusal::{Account, Message, Rate, Setup};
 use crate::adapters::rest::Verdict::{AccountFailed, Arrived, Failed, Open, OptedOut, Uncertain};
 use crate::adapters::rest::{Refusals, Results};
@@ -8,6 +9,20 @@ use crate::model::reports::OptOutScope;
 
 pub(super) const NOT_FOUND: u32 = 20404;
 pub(super) const OPTED_OUT: &str = "21610";
+/// Test credentials can send to test numbers, and read nothing.
+pub(super) const TEST_CREDENTIALS: u32 = 20008;
+
+pub(crate) fn code_tables() -> Vec<CodeTable> {
+    const SOURCE: &str = "twilio.com/docs/api/errors, which has no revisions, as read in 2026";
+    vec![
+        REFUSALS.table("Responses", SOURCE),
+        STATUSES.table("Statuses of a message", SOURCE),
+        ERRORS.table(
+            "Errors of a message that was not delivered. With an unlisted one, its status decides",
+            SOURCE,
+        ),
+    ]
+}
 
 #[rustfmt::skip]
 pub(super) const REFUSALS: Refusals = Refusals(&[
@@ -15,6 +30,7 @@ pub(super) const REFUSALS: Refusals = Refusals(&[
     ("10001", Account, NoBalance, "the account is not active; check its balance at Twilio"),
     ("21660", Account, InvalidSender, "the sender does not belong to this account; check from"),
     ("20429", Rate, VendorBusy, "too many requests"),
+    ("21611", Rate, VendorBusy, "the sender's queue is full; lower rate, or use a Messaging Service"),
     ("21212 21606 21659", Setup, InvalidSender, "the sender cannot text this number; check from"),
     ("21408", Setup, VendorRefused, "sending to this country is disabled; see the geo permissions in Twilio's console"),
     ("21211 21612 21614", Message, InvalidRecipient, "the number is invalid or cannot receive texts"),

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::codes::{ERRORS, NOT_FOUND, REFUSALS, STATUSES};
+use super::codes::{ERRORS, NOT_FOUND, REFUSALS, STATUSES, TEST_CREDENTIALS};
 use crate::adapters::rest::{self, Search};
 use crate::adapters::{NoReports, short_text};
 use crate::model::message::Outcome;
@@ -29,6 +29,10 @@ pub(super) fn query(answer: &Answer) -> Result<Value, NoReports> {
 /// Whether Twilio itself, rather than a proxy, says that the resource does not exist.
 pub(super) fn is_missing(answer: &Answer) -> bool {
     answer.status == 404 && answer.json().is_some_and(|body| body["code"] == NOT_FOUND)
+}
+
+pub(super) fn has_test_credentials(answer: &Answer) -> bool {
+    answer.status == 403 && answer.json().is_some_and(|body| body["code"] == TEST_CREDENTIALS)
 }
 
 /// The status decides. Twilio keeps adding error codes, so an unlisted one still counts as a failure.
@@ -71,7 +75,7 @@ fn created_ms(row: &Value) -> Option<i64> {
 
 /// None for an account without a balance of its own.
 pub(super) fn balance(answer: &Answer) -> Result<Option<Balance>, NoReports> {
-    if is_missing(answer) {
+    if is_missing(answer) || has_test_credentials(answer) {
         return Ok(None);
     }
     let body = query(answer)?;

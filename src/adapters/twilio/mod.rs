@@ -8,6 +8,7 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
+pub(super) use self::codes::code_tables;
 pub(super) use self::settings::TYPE;
 use self::settings::TwilioSettings;
 use super::contract::{Found, Queries};
@@ -54,7 +55,11 @@ impl Vendor for Twilio {
     }
 
     fn probe(&self) -> Result<String, String> {
-        self.api.probed(self.get("Messages.json?PageSize=1").and_then(|answer| decode::query(&answer)))
+        let answer = self.get("Messages.json?PageSize=1");
+        if answer.as_ref().is_ok_and(decode::has_test_credentials) {
+            return self.api.probed(Ok(())).map(|_| super::TEST_CREDENTIALS.to_owned());
+        }
+        self.api.probed(answer.and_then(|answer| decode::query(&answer)))
     }
 }
 
@@ -63,7 +68,7 @@ impl Queries for Twilio {
         let mut reports = Vec::new();
         for message in messages.iter().filter(|message| keys::is_identifier(&message.vendor_ref)) {
             let answer = self.get(&format!("Messages/{}.json", message.vendor_ref))?;
-            if !decode::is_missing(&answer) {
+            if !decode::is_missing(&answer) && !decode::has_test_credentials(&answer) {
                 let body = decode::query(&answer)?;
                 let report = decode::report(&body["sid"], &body["status"], &body["error_code"]);
                 reports.push(report.ok_or_else(|| rest::unexpected("has no message status"))?);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use toml::de::DeValue;
 
 use super::{Twilio, callback, codes, encode};
+use crate::adapters::code_tables::CodeTable;
 use crate::adapters::contract::{Adapter, AdapterType, Posted, Queries, WebhookError, WebhookRequest};
 use crate::adapters::rest::{Api, keys};
 use crate::adapters::{Capabilities, DestinationSettings, Fit, FollowUp, NeutralChannels, Unfit};
@@ -134,6 +135,10 @@ impl Adapter for TwilioSettings {
 
     fn opt_out_in_refusal(&self, code: &str) -> Option<OptOutScope> {
         (code == codes::OPTED_OUT).then_some(OptOutScope::TEXTS)
+    }
+
+    fn code_tables(&self) -> Vec<CodeTable> {
+        super::code_tables()
     }
 
     fn read_webhook(&self, request: &WebhookRequest<'_>) -> Result<Posted, WebhookError> {

@@ -84,6 +84,12 @@ impl Housekeeping {
             turn.expire(EXPIRED_MAX)?;
             planner.attempt("apply max_age", |turn| self.expire_by_age(turn, &planner.rules.policy))?;
             planner.attempt("expire fallbacks", |turn| turn.expire_fallbacks(EXPIRED_MAX))?;
+            let settings = planner.rules.policy.settings();
+            let has_reports =
+                |name: &str| settings.destination(name).is_some_and(|one| one.capabilities().has_reports());
+            if settings.destinations.iter().any(|one| has_reports(&one.name)) {
+                planner.attempt("look for overdue results", |turn| turn.mark_overdue_results(has_reports))?;
+            }
             planner.attempt("apply retention", |turn| turn.age(&self.retention, false))?;
             planner.attempt("delete old events", |turn| turn.expire_events(self.event_retention))?;
         }

@@ -3,6 +3,8 @@
 //! Everything here is a pure function. Errors name fields and sizes, never a text or a phone number.
 
 pub(crate) mod advertising;
+mod alimtalk;
+mod button;
 mod fields;
 mod native;
 mod neutral;
@@ -15,8 +17,10 @@ pub(crate) mod variables;
 
 use std::fmt::Display;
 
+pub(crate) use self::alimtalk::{Alimtalk, Item};
+pub(crate) use self::button::{Button, Link};
 pub(crate) use self::native::Native;
-pub(crate) use self::neutral::{Alimtalk, Button, Neutral, channels, is_neutral, region};
+pub(crate) use self::neutral::{Neutral, channels, is_neutral, region};
 pub(crate) use self::number::Number;
 pub use self::preview::FinalText;
 pub(crate) use self::rendered::{MessageType, Rendered};

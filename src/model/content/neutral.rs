@@ -4,16 +4,11 @@ use serde::Serialize;
 
 use super::fields::Fields;
 use super::variables::{self, Variables};
-use super::{ContentError, Limits, Number, Sms, SmsType, check_size};
+use super::{Alimtalk, ContentError, Limits, Number, Sms, SmsType};
 use crate::base::text::normalize;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::Region;
-
-/// Kakao's limits, which apply at every vendor.
-const ALIMTALK_CHARS_MAX: usize = 1_300;
-const BUTTONS_MAX: usize = 5;
-const BUTTON_NAME_CHARS_MAX: usize = 28;
 
 /// A neutral payload. It has `text`, `alimtalk` or both.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
@@ -28,25 +23,6 @@ pub(crate) struct Neutral {
     /// The region of a recipient without a country code, if it is not Korea. Rendering copies it from the settings.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
-}
-
-/// A KakaoTalk notification. Some vendors take the finished text, and others take the variables.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
-pub(crate) struct Alimtalk {
-    /// The code under which the template is registered with the vendor.
-    pub template: String,
-    pub text: String,
-    pub variables: Variables,
-    pub buttons: Vec<Button>,
-    /// The payload's placeholders have been replaced, so any `#{` that is left belongs to a value.
-    pub rendered: bool,
-}
-
-/// A button that opens a web page (Kakao's type `WL`).
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub(crate) struct Button {
-    pub name: String,
-    pub url: String,
 }
 
 /// Whether a payload has the neutral shape, valid or not. This includes a reference to a template.
@@ -150,57 +126,6 @@ impl Neutral {
             None => {}
         }
         Ok(self)
-    }
-}
-
-impl Alimtalk {
-    fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
-        let alimtalk = Self {
-            template: fields.required_text("template")?,
-            text: fields.required_text("text")?,
-            variables: variables::read(&mut fields)?.unwrap_or_default(),
-            buttons: fields.objects("buttons")?.into_iter().map(Button::read).collect::<Result<_, _>>()?,
-            rendered: fields.take("rendered", "true or false")?.unwrap_or(false),
-        };
-        fields.finish("template, text, variables and buttons")?;
-        Ok(alimtalk)
-    }
-
-    fn fill(&mut self, values: &Variables) -> Result<(), ContentError> {
-        let buttons = self.buttons.iter_mut().flat_map(|button| [&mut button.name, &mut button.url]);
-        for text in [&mut self.text].into_iter().chain(buttons) {
-            // The vendor gets no values that only other texts use.
-            for name in variables::names(text)? {
-                self.variables.extend(values.get(&name).map(|value| (name, normalize::for_unicode(value))));
-            }
-            *text = normalize::for_unicode(&variables::fill(text, values)?);
-        }
-        self.rendered = true;
-        Ok(())
-    }
-
-    fn validate(&self) -> Result<(), ContentError> {
-        check_size("alimtalk.text", self.text.chars().count(), "characters", ALIMTALK_CHARS_MAX)?;
-        check_size("alimtalk", self.buttons.len(), "buttons", BUTTONS_MAX)?;
-        self.buttons.iter().try_for_each(Button::validate)
-    }
-}
-
-impl Button {
-    fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
-        let button = Self { name: fields.required_text("name")?, url: fields.required_text("url")? };
-        fields.finish("name and url")?;
-        Ok(button)
-    }
-
-    fn validate(&self) -> Result<(), ContentError> {
-        let has_scheme = self.url.starts_with("https://") || self.url.starts_with("http://");
-        if !has_scheme || self.url.contains(char::is_whitespace) {
-            return Err(ContentError::invalid(
-                "a button's url must begin with https:// or http:// and have no spaces",
-            ));
-        }
-        check_size("a button's name", self.name.chars().count(), "characters", BUTTON_NAME_CHARS_MAX)
     }
 }
 

@@ -41,9 +41,7 @@ impl FinalText {
     }
 
     fn of_alimtalk(alimtalk: &Alimtalk) -> Self {
-        let buttons =
-            alimtalk.buttons.iter().map(|button| format!("{}: {}", button.name, button.url)).collect();
-        Self { buttons, ..Self::new(MessageType::Alimtalk, &alimtalk.text, true) }
+        Self { buttons: alimtalk.other_parts(), ..Self::new(MessageType::Alimtalk, &alimtalk.text, true) }
     }
 }
 

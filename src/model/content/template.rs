@@ -1,7 +1,7 @@
 //! Named texts from the settings, which a payload selects with `{"template": NAME, "variables": {...}}`.
 
 use super::neutral::neutral_fields;
-use super::{ContentError, Neutral, quoted_name, variables};
+use super::{Alimtalk, ContentError, Neutral, quoted_name, variables};
 use crate::base::text::normalize;
 use crate::model::message::Class;
 use crate::model::reason::ReasonCode;
@@ -18,8 +18,8 @@ pub(crate) struct Template {
 impl Template {
     /// The variables that a payload must provide, in the order of their first use.
     pub(crate) fn variable_names(&self) -> Vec<String> {
-        let buttons = self.content.alimtalk.iter().flat_map(|alimtalk| &alimtalk.buttons);
-        let texts = self.content.texts().chain(buttons.flat_map(|button| [&*button.name, &*button.url]));
+        let parts = self.content.alimtalk.as_ref().map(Alimtalk::parts).unwrap_or_default();
+        let texts = self.content.texts().chain(parts.iter().map(String::as_str));
         // Malformed placeholders are refused when the settings are loaded.
         let mut names: Vec<String> =
             texts.flat_map(|text| variables::names(text).unwrap_or_default()).collect();

@@ -191,6 +191,8 @@ OriginalDelivered = "ORIGINAL_DELIVERED",
     DeliveryUncertain = "DELIVERY_UNCERTAIN",
     /// The report is unreadable or has an unknown code.
     UnknownReport = "UNKNOWN_REPORT",
+    /// The vendor accepted the message, but had not reported its delivery a day later.
+    NoResult = "NO_RESULT",
     /// The message was blocked as spam.
     Spam = "SPAM",
     /// The recipient blocks such messages.

@@ -113,7 +113,7 @@ impl Request for Check {
 
 impl Check {
     /// Loads the settings and secrets as a starting agent would. `None` if they are invalid, or only the service can read them.
-    fn read_again(&self, operator: &Operator, verdicts: &mut Verdicts) -> Option<Settings> {
+    pub(super) fn read_again(&self, operator: &Operator, verdicts: &mut Verdicts) -> Option<Settings> {
         let old = &operator.settings;
         let is_running = old.with_secrets;
         if let Some(file) = self.file.as_ref().filter(|file| **file != old.file) {
@@ -198,7 +198,13 @@ fn destination(
     }
     let vendor = adapters::build(destination);
     let found = vendor.clone().and_then(|vendor| vendor.probe());
-    verdicts.tell(&what, found.clone().map_err(|why| reason::detail(&why).to_owned()));
+    match found.as_deref() {
+        Ok(adapters::TEST_CREDENTIALS) => verdicts.add(Grade::Warning, &what, adapters::TEST_CREDENTIALS),
+        _ => verdicts.tell(&what, found.clone().map_err(|why| reason::detail(&why).to_owned())),
+    }
+    if let Some(text) = super::check_account::unlisted_codes(operator, destination) {
+        verdicts.add(Grade::Warning, &what, text);
+    }
     if let (Ok(vendor), Ok(_)) = (vendor, found) {
         let status = obstacles.of(&destination.name);
         super::check_account::try_now(operator, &status, request.destination.is_some());

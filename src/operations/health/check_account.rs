@@ -1,5 +1,6 @@
 //! The part of `check` that a successful probe says nothing about: the balance, account trouble and unknown outcomes.
 
+use crate::adapters::code_tables;
 use crate::adapters::contract::Queries;
 use crate::base::clock;
 use crate::config::DestinationSettings;
@@ -8,8 +9,12 @@ use crate::model::condition::DestinationCondition;
 use crate::model::reason::{self, ReasonCode};
 use crate::operations::Operator;
 use crate::operations::destinations::status::DestinationStatus;
+use crate::operations::text::words;
 use crate::operations::verdicts::Grade;
 use crate::store::inbox::AccountBalance;
+use crate::store::inbox::results::recent_codes::{self, SeenCode};
+
+const CODES_SHOWN: usize = 10;
 
 /// Retries a closed destination now. Without credit or after unknown outcomes, a trial can cost a message, so a full check, which
 /// monitoring may run every minute, does not start one.
@@ -41,4 +46,19 @@ pub(super) fn balance(destination: &DestinationSettings, vendor: &dyn Queries) -
             (Grade::Warning, format!("the balance cannot be fetched: {}", reason::detail(&error.reason)))
         }
     })
+}
+
+/// The codes that the vendor has used lately, and that its tables lack.
+pub(super) fn unlisted_codes(operator: &Operator, destination: &DestinationSettings) -> Option<String> {
+    let tables = Some(destination.adapter().code_tables()).filter(|tables| !tables.is_empty())?;
+    let mut seen = recent_codes::count(&*operator.read().ok()?, &destination.name).ok()?;
+    seen.retain(|one| !code_tables::lists(&tables, &one.code, one.is_of_report));
+    let describe = |one: &SeenCode| {
+        let (singular, plural) =
+            if one.is_of_report { ("report", "reports") } else { ("response", "responses") };
+        format!("{} in {}", one.code, words::count(one.count, singular, plural))
+    };
+    let list = Vec::from_iter(seen.iter().take(CODES_SHOWN).map(describe)).join(", ");
+    (!seen.is_empty())
+        .then(|| format!("the vendor has used codes that Onceward does not know: {list}. Please report them"))
 }

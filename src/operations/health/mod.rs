@@ -5,6 +5,7 @@ pub(crate) mod check;
 mod check_account;
 pub(crate) mod count;
 mod event_webhook;
+pub(crate) mod first_contact;
 pub(crate) mod ledger;
 pub(crate) mod metrics;
 mod next_start;

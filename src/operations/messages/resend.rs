@@ -11,6 +11,7 @@ use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
+use crate::policy::consent;
 use crate::store::inbox::actions::event_group::is_superseded;
 use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::actions::resend::{Eligibility, eligibility};
@@ -72,6 +73,14 @@ pub(super) fn is_possible(record: &Record, operator: &Operator, inbox: &Connecti
 fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
     if record.message.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= clock::wall_ms()) {
         return Err("its deadline has passed".into());
+    }
+    // Release 0.2.0 recorded such a refusal as FAILED.
+    let destination = operator.settings.destination(record.message.destination.as_str());
+    let falls_back = destination
+        .zip(record.vendor_code.as_deref())
+        .is_some_and(|(one, code)| one.adapter().falls_back_after(code));
+    if record.status == Status::Failed && falls_back && consent::channels(&record.outgoing()).len() > 1 {
+        return Err("the customer may have it: after this refusal, the vendor sends the fallback text".into());
     }
     can_go(record, operator)
 }

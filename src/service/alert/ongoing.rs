@@ -24,7 +24,7 @@ pub(super) fn alert(problem: &Problem) -> Option<Lasting> {
         InboxUnwritable | OutboxMoved => POLL_EVERY,
         DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing | EventWebhookFailing => GRACE,
         ClockUntrusted | WalBlocked | SettingsInvalid => SLOW,
-        ReportsFailing | BalanceUnknown | VendorOptOutsFailing => POLLS,
+        NoResult | ReportsFailing | BalanceUnknown | VendorOptOutsFailing => POLLS,
         // Each new message is counted by its cause instead. Those that need a decision are recalled after a day.
         UnknownOutcome | Held | Parked if clock::wall_ms() - problem.since_ms >= clock::ms(REPEAT_EVERY) => {
             let what = format!("Messages have needed attention for over a day ({})", problem.kind.as_str());

@@ -14,7 +14,7 @@ use crate::model::reason::{self, ReasonCode};
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::queries::views::COUNT_MAX;
 use crate::store::inbox::queue::failover::ActiveFailover;
-use crate::store::inbox::results::html;
+use crate::store::inbox::results::{html, no_result};
 use crate::store::inbox::shared::pauses::applied;
 use crate::store::inbox::{self, AccountFacts, DestinationRow};
 
@@ -141,8 +141,24 @@ impl Survey<'_> {
             if let Some((what, action)) = PRACTICE.split_once(". ").filter(|_| destination.is_practice()) {
                 self.add(SandboxVendor, Warning, name, format!("{name} is {what}")).advise(action);
             }
+            self.overdue_results(name)?;
             self.html_responses(destination)?;
             self.lateness(name)?;
+        }
+        Ok(())
+    }
+
+    fn overdue_results(&mut self, name: &str) -> rusqlite::Result<()> {
+        if let Some(overdue) = no_result::overdue(self.inbox, name, self.now_ms, COUNT_MAX)? {
+            let count = format::count(overdue.count, "accepted message has", "accepted messages have");
+            self.add(NoResult, Warning, name, format!("{name} has not reported some results"))
+                .because(format!("{count} had no result for more than a day"))
+                .since(Some(overdue.sent_ms))
+                .advise(format!(
+                    "Ask the vendor whether they were sent. The oldest is {}; all have the reason NO_RESULT",
+                    overdue.message_id
+                ))
+                .count = Some(overdue.count);
         }
         Ok(())
     }

@@ -216,6 +216,11 @@ impl Words {
                 "Delivery reports from {name} are missing",
                 "{name} 채널의 도착 결과를 받지 못하고 있습니다"
             )),
+            NoResult => ask_admin(say!(
+                self,
+                "{name} has not said whether some messages arrived",
+                "{name} 채널에서 하루 넘게 도착 결과가 오지 않은 메시지가 있습니다"
+            )),
             VendorOptOutsFailing => ask_admin(say!(
                 self,
                 "The opt-outs at {name} cannot be fetched",

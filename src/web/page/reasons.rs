@@ -106,6 +106,7 @@ fn translations(reason: Reason<'_>) -> (&'static str, &'static str) {
         Delivered => ("It was delivered", "고객에게 도착했습니다"),
         Undelivered => ("It was not delivered", "고객에게 전달되지 않았습니다"),
         DeliveryUncertain => ("The vendor has no result yet", "업체에서도 아직 결과를 확인하지 못했습니다"),
+        NoResult => ("The vendor has not said whether it arrived. Ask the vendor", "하루가 지나도 도착 결과가 오지 않았습니다. 업체에 문의해 주세요"),
         UnknownReport => ("Ask the vendor for the result", "자세한 결과는 업체에 문의해 주세요"),
         Spam => ("It was blocked as spam", "스팸으로 차단되었습니다"),
         RecipientBlocked => ("The customer blocks such messages", "고객이 수신을 차단했습니다"),

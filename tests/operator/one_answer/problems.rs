@@ -154,6 +154,11 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
         BalanceUnknown => solapi_with("path=/cash,status=500"),
         VendorOptOutsFailing => solapi_with("path=/iam,status=500"),
         ReportsFailing => Scene::after_fault(BIZPPURIO, "path=/v1/result,status=500"),
+        NoResult => {
+            let scene = Scene::after_fault(BIZPPURIO, "report=no").reaches("SENT");
+            scene.world.skip(Duration::from_secs(25 * 3_600));
+            scene
+        }
         AlertHookFailing => Scene::after_fault("[alert]\ncommand = ['/bin/false']", "status=500"),
         EventWebhookFailing => {
             let world = World::with("[events]\nwebhook = 'http://VENDOR/events'\nsecret = 'file:secret'");

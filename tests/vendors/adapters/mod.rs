@@ -2,8 +2,10 @@
 
 mod account;
 mod conformance;
+mod first_contact;
 mod init;
 mod messages;
+mod parts;
 mod sdk;
 mod unknown;
 

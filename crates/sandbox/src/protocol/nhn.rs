@@ -92,6 +92,14 @@ impl Protocol for Nhn {
             (Self::Sms, "blockservice/recipients") => {
                 Some(json!({"body": {"data": page(head, &account.state().opt_outs, opt_out_row)}}))
             }
+            (Self::Sms, other) => {
+                let serial = other.strip_prefix("sender/sms/F")?.parse().ok();
+                let record =
+                    account.search(Self::Alimtalk.name(), |record| Some(record.serial) == serial).pop()?;
+                Some(
+                    json!({"body": {"data": {"requestId": format!("F{}", record.serial), "msgStatus": "3", "resultCode": "1000"}}}),
+                )
+            }
             _ => return None,
         };
         Some(body.map_or_else(|| answer(self.pick(-1005, -4000), json!({})), |body| answer(0, body)))
@@ -147,6 +155,9 @@ impl Nhn {
             let mut row = self.row(record);
             if row["resendStatus"] == "RSC05" {
                 row["resendResultCode"] = Self::Sms.code(Delivery::NoSuchNumber).into();
+            }
+            if row["resendStatus"] == "RSC04" {
+                row["resendRequestId"] = format!("F{}", record.serial).into();
             }
             row
         });

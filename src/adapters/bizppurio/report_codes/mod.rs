@@ -1,9 +1,9 @@
 //! The result codes in BizPpurio's delivery reports. Responses reuse the numbers with other meanings: see [`super::codes`].
-//! Source: bizppurio.github.io, response codes, BIZAPI v3.11.1, 2026-07-20.
 
 mod table;
 
 use self::table::RANGES;
+use crate::adapters::code_tables::{self as class, CodeRow};
 use crate::model::reason::ReasonCode;
 use crate::model::reports::{Delivery, OptOutScope, Progress};
 
@@ -100,6 +100,25 @@ const fn count() -> usize {
         range += 1;
     }
     count
+}
+
+pub(super) fn rows() -> Vec<CodeRow> {
+    let class = |row: &ReportCode| match row.delivery {
+        _ if row.is_account_trouble() => class::ACCOUNT,
+        _ if row.opt_out().is_some() => class::OPTED_OUT,
+        DELIVERED => class::DELIVERED,
+        UNDELIVERED => class::FAILED,
+        UNCERTAIN => class::UNKNOWN,
+    };
+    let row = |alike: &[ReportCode]| CodeRow {
+        codes: Vec::from_iter(alike.iter().map(|row| row.code.to_string())).join(" "),
+        class: class(&alike[0]),
+        meaning: alike[0].meaning,
+    };
+    REPORT_CODES
+        .chunk_by(|one, next| (one.meaning, class(one)) == (next.meaning, class(next)))
+        .map(row)
+        .collect()
 }
 
 /// Finds a report's result code in [`REPORT_CODES`].

@@ -1,5 +1,5 @@
 //! Every result code of the message API, and the 9000s that all channels share. The manual counts all but the successes as failures.
-//! We take timeouts and lost results as uncertain, because a failure permits `resend`.
+//! We take timeouts, lost results and blocked duplicates as uncertain, because a failure permits `resend`.
 
 use std::ops::RangeInclusive;
 
@@ -63,7 +63,7 @@ pub(super) const RANGES: &[(RangeInclusive<u16>, Option<Delivery>, &str)] = &[
     (5403..=5405, UNDELIVERED, "Talktalk: card notification could not be delivered"),
     (5500..=5500, UNDELIVERED, "Talktalk: system error"),
     (5600..=5600, UNCERTAIN, "Talktalk: timeout"),
-    (5601..=5601, UNDELIVERED, "Talktalk: limit on repeated sending"),
+    (5601..=5601, UNCERTAIN, "Talktalk: blocked as a duplicate"),
     (5602..=5602, UNDELIVERED, "Talktalk: text was filtered"),
     (5603..=5603, UNDELIVERED, "Talktalk: malformed request"),
     (5700..=5700, UNDELIVERED, "Talktalk: unspecified failure"),
@@ -171,7 +171,7 @@ pub(super) const RANGES: &[(RangeInclusive<u16>, Option<Delivery>, &str)] = &[
     (7460..=7460, UNDELIVERED, "Kakao: billing details not found"),
     (7461..=7461, UNCERTAIN, "Kakao: still being processed"),
     (7470..=7472, UNDELIVERED, "Kakao: broadcast request failed"),
-    (7521..=7521, UNDELIVERED, "Kakao: limit on repeated sending"),
+    (7521..=7521, UNCERTAIN, "Kakao: blocked as a duplicate"),
     (8000..=8000, DELIVERED, "RCS delivered"),
     (8001..=8003, UNDELIVERED, "RCS: malformed request"),
     (8004..=8005, UNDELIVERED, "RCS: gateway authentication failed"),
@@ -188,7 +188,7 @@ pub(super) const RANGES: &[(RangeInclusive<u16>, Option<Delivery>, &str)] = &[
     (8212..=8212, UNDELIVERED, "RCS: wrong number"),
     (8213..=8213, UNDELIVERED, "RCS: system error"),
     (8700..=8700, UNCERTAIN, "RCS: timeout"),
-    (8701..=8701, UNDELIVERED, "RCS: limit on repeated sending"),
+    (8701..=8701, UNCERTAIN, "RCS: blocked as a duplicate"),
     (8702..=8702, UNDELIVERED, "RCS: invalid chatbot or brand"),
     (8703..=8703, UNDELIVERED, "RCS: blocked as spam"),
     (8800..=8808, UNDELIVERED, "RCS: gateway authentication failed"),
@@ -240,7 +240,7 @@ pub(super) const RANGES: &[(RangeInclusive<u16>, Option<Delivery>, &str)] = &[
     (9036..=9036, UNDELIVERED, "invalid format"),
     (9037..=9037, UNCERTAIN, "timeout while waiting for a result"),
     (9038..=9040, UNDELIVERED, "invalid encryption key"),
-    (9041..=9041, UNDELIVERED, "blocked as a duplicate"),
+    (9041..=9041, UNCERTAIN, "blocked as a duplicate"),
     (9042..=9044, UNDELIVERED, "invalid format"),
     (9070..=9070, UNDELIVERED, "prepaid balance used up"),
     (9071..=9071, UNDELIVERED, "postpaid limit reached"),

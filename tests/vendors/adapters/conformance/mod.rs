@@ -6,6 +6,7 @@
 
 mod adapters;
 mod cases;
+mod documented;
 mod login;
 mod server;
 

@@ -38,8 +38,12 @@ impl Request {
     }
 }
 
+/// Chooses the response to a request, or leaves it to the rest of the desk.
+pub type Script = Box<dyn FnMut(&Request) -> Option<Act> + Send>;
+
 #[derive(Default)]
 pub struct Desk {
+    pub script: Option<Script>,
     pub act: Option<Act>,
     pub logins: Vec<Act>,
     pub tokens: usize,
@@ -123,7 +127,9 @@ fn serve(mut stream: TcpStream, desk: &Mutex<Desk>) {
     let Some(request) = read_request(&mut stream) else { return };
     let act = {
         let mut desk = desk.lock().expect("no panic");
-        let act = if request.path == "/v1/token" {
+        let act = if let Some(act) = desk.script.as_mut().and_then(|script| script(&request)) {
+            act
+        } else if request.path == "/v1/token" {
             let scripted = (!desk.logins.is_empty()).then(|| desk.logins.remove(0));
             scripted.unwrap_or_else(|| {
                 desk.tokens += 1;

@@ -180,7 +180,8 @@ impl Turn<'_> {
         // Alerts and the write-back of UNDELIVERED both need a change number.
         let change = (subject.status == Status::Sent).then(|| self.next_change());
         let noted = self.prepare_cached(
-            "UPDATE inbox SET delivery = ?2, change = CASE WHEN 'UNDELIVERED' IN (?2, delivery) THEN coalesce(?3, change) ELSE change END
+            "UPDATE inbox SET delivery = ?2, reason = iif(reason GLOB 'NO_RESULT:*', NULL, reason),
+                              change = CASE WHEN 'UNDELIVERED' IN (?2, delivery) THEN coalesce(?3, change) ELSE change END
               WHERE id = ?1 AND delivery IS NOT 'DELIVERED' AND delivery IS NOT ?2",
         )?
         .execute(params![subject.id, delivery, change])?;

@@ -1,0 +1,88 @@
+//! A vendor's codes as data: what each means, how Onceward classifies it, and where that comes from. `docs/reference/vendor-codes.md` is
+//! generated from these tables.
+
+#[cfg_attr(not(test), expect(dead_code, reason = "only the manual shows some fields"))]
+pub(crate) struct CodeTable {
+    /// Where the codes occur, such as `Responses to an SMS`.
+    pub title: &'static str,
+    /// The name and revision of the vendor's document.
+    pub source: &'static str,
+    pub is_of_reports: bool,
+    pub rows: Vec<CodeRow>,
+}
+
+#[cfg_attr(not(test), expect(dead_code, reason = "only the manual shows some fields"))]
+pub(crate) struct CodeRow {
+    /// Separated by spaces.
+    pub codes: String,
+    pub class: &'static str,
+    pub meaning: &'static str,
+}
+
+pub(crate) const ACCEPTED: &str = "accepted";
+pub(crate) const REJECTED: &str = "rejected";
+pub(crate) const RETRIED: &str = "retried";
+pub(crate) const THROTTLED: &str = "throttled";
+pub(crate) const ACCOUNT: &str = "account";
+pub(crate) const UNKNOWN: &str = "unknown";
+pub(crate) const OPEN: &str = "open";
+pub(crate) const DELIVERED: &str = "delivered";
+pub(crate) const FAILED: &str = "failed";
+pub(crate) const OPTED_OUT: &str = "opted out";
+
+pub(crate) fn lists(tables: &[CodeTable], code: &str, is_of_report: bool) -> bool {
+    let rows =
+        tables.iter().filter(|table| table.is_of_reports == is_of_report).flat_map(|table| &table.rows);
+    rows.flat_map(|row| row.codes.split(' ')).any(|known| known.eq_ignore_ascii_case(code))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::super::{bizppurio, nhn, solapi, twilio};
+    use super::*;
+
+    const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/vendor-codes.md");
+    const GENERATED: &str =
+        "<!-- Generated from src/adapters. To update: UPDATE_DOCS=1 cargo test --lib code_tables -->\n";
+
+    fn vendors() -> [(&'static str, Vec<CodeTable>); 4] {
+        [
+            ("BizPpurio", bizppurio::code_tables()),
+            ("Solapi", solapi::code_tables()),
+            ("NHN Cloud", nhn::code_tables()),
+            ("Twilio", twilio::code_tables()),
+        ]
+    }
+
+    #[test]
+    fn no_table_lists_a_code_twice() {
+        for table in vendors().into_iter().flat_map(|(_, tables)| tables) {
+            let mut seen = BTreeSet::new();
+            for code in table.rows.iter().flat_map(|row| row.codes.split(' ')) {
+                assert!(seen.insert(code), "{}: {code}", table.title);
+            }
+        }
+    }
+
+    #[test]
+    fn the_manual_has_exactly_these_tables() {
+        let stored = std::fs::read_to_string(PAGE).expect("the page");
+        let mut page = stored.split_once(GENERATED).expect("the mark").0.to_owned() + GENERATED;
+        for (vendor, tables) in vendors() {
+            page += &format!("\n## {vendor}\n");
+            for CodeTable { title, source, rows, .. } in tables {
+                page +=
+                    &format!("\n{title}. Source: {source}.\n\n| Code | Class | Meaning |\n|---|---|---|\n");
+                page.extend(rows.iter().map(|row| {
+                    format!("| {} | {} | {} |\n", row.codes.replace(' ', ", "), row.class, row.meaning)
+                }));
+            }
+        }
+        if std::env::var_os("UPDATE_DOCS").is_some() {
+            return std::fs::write(PAGE, page).expect("written");
+        }
+        assert!(page == stored, "{GENERATED}");
+    }
+}

@@ -1,0 +1,182 @@
+//! A KakaoTalk notification, with every part that its template can have. Vendors refuse a message that lacks one of them.
+
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::button::{Button, Link};
+use super::fields::Fields;
+use super::variables::{self, Variables};
+use super::{ContentError, check_size};
+use crate::base::text::normalize;
+
+/// Kakao's limits, which apply at every vendor.
+const TEXT_CHARS_MAX: usize = 1_300;
+const TITLE_CHARS_MAX: usize = 50;
+const HEADER_CHARS_MAX: usize = 16;
+const BUTTONS_MAX: usize = 5;
+const BUTTONS_BESIDE_QUICK_REPLIES_MAX: usize = 2;
+const QUICK_REPLIES_MAX: usize = 10;
+const ITEMS: std::ops::RangeInclusive<usize> = 2..=10;
+
+/// Some vendors take the finished texts, and others take the variables.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
+pub(crate) struct Alimtalk {
+    /// The code under which the template is registered with the vendor.
+    pub template: String,
+    pub text: String,
+    pub variables: Variables,
+    pub buttons: Vec<Button>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub quick_replies: Vec<Button>,
+    /// The emphasised title.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub header: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub highlight: Option<Item>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub items: Vec<Item>,
+    /// The total below the items.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub summary: Option<Item>,
+    /// Where a tap on the message itself leads.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub link: Option<Link>,
+    /// The payload's placeholders have been replaced, so any `#{` that is left belongs to a value.
+    pub rendered: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub(crate) struct Item {
+    pub title: String,
+    pub description: String,
+}
+
+impl Item {
+    pub(crate) fn parse(json: &str) -> Result<Self, ContentError> {
+        Self::read(Fields::parse("it".to_owned(), json)?)
+    }
+
+    fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
+        let item =
+            Self { title: fields.required_text("title")?, description: fields.required_text("description")? };
+        fields.finish("title and description").map(|()| item)
+    }
+
+    fn validate(&self, part: &str, title_max: usize, description_max: usize) -> Result<(), ContentError> {
+        check_size(&format!("alimtalk.{part}.title"), self.title.chars().count(), "characters", title_max)?;
+        check_size(
+            &format!("alimtalk.{part}.description"),
+            self.description.chars().count(),
+            "characters",
+            description_max,
+        )
+    }
+}
+
+impl Alimtalk {
+    pub(super) fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
+        let alimtalk = Self {
+            template: fields.required_text("template")?,
+            text: fields.required_text("text")?,
+            variables: variables::read(&mut fields)?.unwrap_or_default(),
+            buttons: fields.objects("buttons")?.into_iter().map(Button::read).collect::<Result<_, _>>()?,
+            quick_replies: fields
+                .objects("quick_replies")?
+                .into_iter()
+                .map(Button::read)
+                .collect::<Result<_, _>>()?,
+            title: fields.text("title")?,
+            header: fields.text("header")?,
+            highlight: fields.object("highlight")?.map(Item::read).transpose()?,
+            items: fields.objects("items")?.into_iter().map(Item::read).collect::<Result<_, _>>()?,
+            summary: fields.object("summary")?.map(Item::read).transpose()?,
+            link: fields.object("link")?.map(Link::read).transpose()?,
+            rendered: fields.take("rendered", "true or false")?.unwrap_or(false),
+        };
+        fields.finish("template, text, variables, buttons, quick_replies, title, header, highlight, items, summary and link")?;
+        Ok(alimtalk)
+    }
+
+    /// Every text that can have placeholders.
+    fn parts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        let items = self.highlight.iter_mut().chain(&mut self.items).chain(&mut self.summary);
+        [&mut self.text]
+            .into_iter()
+            .chain(self.buttons.iter_mut().chain(&mut self.quick_replies).flat_map(Button::texts_mut))
+            .chain(self.title.iter_mut().chain(&mut self.header))
+            .chain(items.flat_map(|item| [&mut item.title, &mut item.description]))
+            .chain(self.link.iter_mut().flat_map(Link::texts_mut))
+    }
+
+    pub(super) fn parts(&self) -> Vec<String> {
+        self.clone().parts_mut().map(std::mem::take).collect()
+    }
+
+    pub(super) fn fill(&mut self, values: &Variables) -> Result<(), ContentError> {
+        let mut used = std::mem::take(&mut self.variables);
+        for text in self.parts_mut() {
+            // The vendor gets no values that only other texts use.
+            for name in variables::names(text)? {
+                used.extend(values.get(&name).map(|value| (name, normalize::for_unicode(value))));
+            }
+            *text = normalize::for_unicode(&variables::fill(text, values)?);
+        }
+        (self.variables, self.rendered) = (used, true);
+        Ok(())
+    }
+
+    pub(super) fn validate(&self) -> Result<(), ContentError> {
+        let texts = [
+            ("text", Some(&self.text), TEXT_CHARS_MAX),
+            ("title", self.title.as_ref(), TITLE_CHARS_MAX),
+            ("header", self.header.as_ref(), HEADER_CHARS_MAX),
+        ];
+        for (part, text, chars_max) in texts {
+            check_size(
+                &format!("alimtalk.{part}"),
+                text.map_or(0, |text| text.chars().count()),
+                "characters",
+                chars_max,
+            )?;
+        }
+        let buttons_max =
+            if self.quick_replies.is_empty() { BUTTONS_MAX } else { BUTTONS_BESIDE_QUICK_REPLIES_MAX };
+        check_size("alimtalk", self.buttons.len(), "buttons", buttons_max)?;
+        check_size("alimtalk", self.quick_replies.len(), "quick_replies", QUICK_REPLIES_MAX)?;
+        if (!self.items.is_empty() || self.summary.is_some()) && !ITEMS.contains(&self.items.len()) {
+            return Err(ContentError::invalid(format_args!(
+                "alimtalk.items needs {} to {} items",
+                ITEMS.start(),
+                ITEMS.end()
+            )));
+        }
+        self.highlight.iter().try_for_each(|item| item.validate("highlight", 30, 19))?;
+        self.items.iter().try_for_each(|item| item.validate("items", 6, 23))?;
+        self.summary.iter().try_for_each(|item| item.validate("summary", 6, 14))?;
+        self.link.iter().try_for_each(Link::validate)?;
+        self.buttons.iter().try_for_each(Button::validate)?;
+        self.quick_replies.iter().try_for_each(Button::validate_as_quick_reply)
+    }
+
+    /// The items and their summary in Kakao's own shape, which BizPpurio and NHN share.
+    pub(crate) fn item_list(&self) -> Option<Value> {
+        (!self.items.is_empty()).then(|| match &self.summary {
+            Some(summary) => json!({"list": self.items, "summary": summary}),
+            None => json!({"list": self.items}),
+        })
+    }
+
+    /// One line for each part besides the text, for a preview.
+    pub(super) fn other_parts(&self) -> Vec<String> {
+        let items = self.highlight.iter().chain(&self.items).chain(&self.summary);
+        let lines = self
+            .title
+            .iter()
+            .chain(&self.header)
+            .cloned()
+            .chain(items.map(|item| format!("{}: {}", item.title, item.description)));
+        lines.chain(self.buttons.iter().chain(&self.quick_replies).map(Button::describe)).collect()
+    }
+}

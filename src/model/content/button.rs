@@ -1,0 +1,175 @@
+//! The buttons, quick replies and links of an Alimtalk. Types and fields have Kakao's names, except that `url_mobile` is `url`.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use serde_json::Value;
+
+use super::fields::Fields;
+use super::{ContentError, check_size};
+
+const NAME_CHARS_MAX: usize = 28;
+const QUICK_REPLY_CHARS_MAX: usize = 14;
+const WEB_LINK: &str = "WL";
+const QUICK_REPLY_TYPES: [&str; 6] = ["WL", "AL", "BK", "BC", "BT", "BF"];
+const LINK_FIELDS: &[&str] = &["url", "scheme_android", "scheme_ios", "url_pc"];
+const FORM_ID: &str = "biz_form_id";
+
+/// A type, its fields, and a rule: of its first so many fields, it needs so many.
+type Type = (&'static str, &'static [&'static str], (usize, usize));
+
+const TYPES: [Type; 14] = [
+    (WEB_LINK, &["url", "url_pc", "target"], (1, 1)),
+    ("AL", LINK_FIELDS, (3, 2)),
+    ("DS", &[], (0, 0)),
+    ("BK", &[], (0, 0)),
+    ("MD", &[], (0, 0)),
+    ("BC", &["chat_extra"], (0, 0)),
+    ("BT", &["chat_extra", "chat_event"], (0, 0)),
+    ("AC", &[], (0, 0)),
+    ("BF", &[FORM_ID], (1, 1)),
+    ("P1", &["plugin_id", "relay_id"], (0, 0)),
+    ("P2", &["plugin_id", "relay_id"], (0, 0)),
+    ("P3", &["oneclick_id", "product_id", "plugin_id", "relay_id"], (2, 1)),
+    ("TN", &["tel_number"], (1, 1)),
+    ("MP", &["map_address", "map_coordinates"], (2, 1)),
+];
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub(crate) struct Button {
+    pub name: String,
+    /// A web link is stored without its type, as releases that know no other expect.
+    #[serde(rename = "type", skip_serializing_if = "is_web_link")]
+    pub kind: &'static str,
+    #[serde(flatten)]
+    link: Link,
+}
+
+/// Where something leads, by the names of the fields.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub(crate) struct Link(BTreeMap<&'static str, String>);
+
+fn is_web_link(kind: &str) -> bool {
+    kind == WEB_LINK
+}
+
+impl Button {
+    pub(crate) fn parse(json: &str) -> Result<Self, ContentError> {
+        Self::read(Fields::parse("it".to_owned(), json)?)
+    }
+
+    pub(super) fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
+        let (name, kind) = (fields.required_text("name")?, fields.text("type")?);
+        let (kind, names, (first, needed)) = TYPES
+            .into_iter()
+            .find(|(known, ..)| known.eq_ignore_ascii_case(kind.as_deref().unwrap_or(WEB_LINK)))
+            .ok_or_else(|| {
+                ContentError::invalid(format_args!(
+                    "a button's type must be one of {}",
+                    TYPES.map(|(kind, ..)| kind).join(", ")
+                ))
+            })?;
+        let link = Link::take(&mut fields, names)?;
+        if names[..first].iter().filter(|name| link.0.contains_key(*name)).count() < needed {
+            let count = if first == 1 { String::new() } else { format!("{needed} of ") };
+            return Err(ContentError::missing(format_args!(
+                "a button of the type {kind} needs {count}{}",
+                names[..first].join(", ")
+            )));
+        }
+        fields.finish(&["name", "type"].iter().chain(names).copied().collect::<Vec<_>>().join(", "))?;
+        Ok(Self { name, kind, link })
+    }
+
+    pub(super) fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        [&mut self.name].into_iter().chain(self.link.texts_mut())
+    }
+
+    pub(super) fn validate(&self) -> Result<(), ContentError> {
+        self.link.validate()?;
+        check_size("a button's name", self.name.chars().count(), "characters", NAME_CHARS_MAX)
+    }
+
+    pub(super) fn validate_as_quick_reply(&self) -> Result<(), ContentError> {
+        if !QUICK_REPLY_TYPES.contains(&self.kind) {
+            return Err(ContentError::invalid(format_args!(
+                "alimtalk.quick_replies can only have the types {}",
+                QUICK_REPLY_TYPES.join(", ")
+            )));
+        }
+        self.link.validate()?;
+        check_size("a quick reply's name", self.name.chars().count(), "characters", QUICK_REPLY_CHARS_MAX)
+    }
+
+    /// With the vendor's name for each field.
+    pub(crate) fn to_json(&self, field_name: fn(&'static str) -> &'static str) -> Value {
+        let mut fields = self.link.to_json(field_name);
+        (fields["name"], fields["type"]) = (self.name.as_str().into(), self.kind.into());
+        fields
+    }
+
+    pub(super) fn describe(&self) -> String {
+        let target = self.link.0.get("url").or(self.link.0.values().next());
+        format!("{}: {}", self.name, target.map_or(self.kind, String::as_str))
+    }
+}
+
+impl Link {
+    pub(crate) fn parse(json: &str) -> Result<Self, ContentError> {
+        Self::read(Fields::parse("it".to_owned(), json)?)
+    }
+
+    pub(super) fn read(mut fields: Fields<'_>) -> Result<Self, ContentError> {
+        let link = Self::take(&mut fields, LINK_FIELDS)?;
+        fields.finish(&LINK_FIELDS.join(", "))?;
+        Some(link)
+            .filter(|link| !link.0.is_empty())
+            .ok_or_else(|| ContentError::missing("alimtalk.link is empty"))
+    }
+
+    fn take(fields: &mut Fields<'_>, names: &[&'static str]) -> Result<Self, ContentError> {
+        let mut found = BTreeMap::new();
+        for name in names {
+            let text = match *name {
+                FORM_ID => fields
+                    .take::<Value>(name, "a number")?
+                    .map(|id| id.as_str().map_or_else(|| id.to_string(), str::to_owned)),
+                _ => fields.text(name)?,
+            };
+            found.extend(text.filter(|text| !text.trim().is_empty()).map(|text| (*name, text)));
+        }
+        Ok(Self(found))
+    }
+
+    pub(super) fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        self.0.values_mut()
+    }
+
+    pub(super) fn validate(&self) -> Result<(), ContentError> {
+        let is_url = |text: &str| {
+            (text.starts_with("https://") || text.starts_with("http://"))
+                && !text.contains(char::is_whitespace)
+        };
+        match self.0.iter().find(|(name, text)| {
+            name.starts_with("url") && !is_url(text) || **name == FORM_ID && text.parse::<u64>().is_err()
+        }) {
+            Some((&FORM_ID, _)) => {
+                Err(ContentError::invalid("a button's biz_form_id must be a whole number"))
+            }
+            Some((name, _)) => Err(ContentError::invalid(format_args!(
+                "a button's {name} must begin with https:// or http:// and have no spaces"
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    pub(crate) fn to_json(&self, field_name: fn(&'static str) -> &'static str) -> Value {
+        let value = |name, text: &String| {
+            text.parse::<u64>()
+                .ok()
+                .filter(|_| name == FORM_ID)
+                .map_or_else(|| text.as_str().into(), Value::from)
+        };
+        self.0.iter().map(|(name, text)| (field_name(name), value(*name, text))).collect()
+    }
+}

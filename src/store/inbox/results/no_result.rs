@@ -1,0 +1,76 @@
+//! Accepted messages whose result has not come. They get a reason a day after they were sent, so that one that is reported in time costs nothing.
+
+use rusqlite::{Connection, params};
+
+use crate::model::reason::ReasonCode;
+use crate::store::db::Lossy;
+use crate::store::inbox::{Turn, meta, set_meta};
+
+const OVERDUE_MS: i64 = 86_400_000;
+/// How long such a message counts as a problem.
+const SHOWN_MS: i64 = 7 * 86_400_000;
+/// The time and the id of the last message that was examined.
+const CURSOR: &str = "results examined";
+const ROWS: u32 = 2_000;
+
+pub(crate) struct Overdue {
+    pub(crate) count: u32,
+    /// When the oldest was sent.
+    pub(crate) sent_ms: i64,
+    pub(crate) message_id: String,
+}
+
+pub(crate) fn overdue(
+    inbox: &Connection,
+    destination: &str,
+    now_ms: i64,
+    limit: u32,
+) -> rusqlite::Result<Option<Overdue>> {
+    // A command may read a file that has not been migrated.
+    if !inbox.prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'inbox_no_result'")?.exists([])? {
+        return Ok(None);
+    }
+    inbox
+        .prepare_cached(
+            "SELECT count(*), min(updated_at_ms), message_id FROM (
+               SELECT updated_at_ms, message_id FROM inbox INDEXED BY inbox_no_result
+                WHERE reason GLOB 'NO_RESULT:*' AND destination = ?1 AND updated_at_ms > ?2 ORDER BY updated_at_ms LIMIT ?3)",
+        )?
+        .query_row(params![destination, now_ms - SHOWN_MS, limit], |row| match row.get(0)? {
+            0 => Ok(None),
+            count => Ok(Some(Overdue { count, sent_ms: row.lossy(1)?, message_id: row.lossy(2)? })),
+        })
+}
+
+impl Turn<'_> {
+    /// Examines the next messages that were sent a day ago. `has_reports` says whether a destination should have reported them.
+    pub(crate) fn mark_overdue_results(&self, has_reports: impl Fn(&str) -> bool) -> rusqlite::Result<()> {
+        let (earliest_ms, latest_ms) = (self.now_ms - SHOWN_MS, self.now_ms - OVERDUE_MS);
+        let stored: Option<(i64, i64)> =
+            meta(self, CURSOR)?.and_then(|json| serde_json::from_str(&json).ok());
+        // A cursor in the future was written under a wrong clock.
+        let (time_ms, id) = stored
+            .filter(|(time_ms, _)| (earliest_ms..=latest_ms).contains(time_ms))
+            .unwrap_or((earliest_ms, 0));
+        let rows: Vec<(i64, i64, Option<String>)> = self
+            .prepare_cached(
+                "SELECT updated_at_ms, id, iif(delivery IS NULL, destination, NULL) FROM ended_message
+                  WHERE status = 'SENT' AND updated_at_ms BETWEEN ?1 AND ?3 AND (updated_at_ms > ?1 OR id > ?2) ORDER BY updated_at_ms, id LIMIT ?4",
+            )?
+            .query_map(params![time_ms, id, latest_ms, ROWS], |row| Ok((row.get(0)?, row.get(1)?, row.lossy(2)?)))?
+            .collect::<rusqlite::Result<_>>()?;
+        let Some((time_ms, last_id, _)) = rows.last() else { return Ok(()) };
+        let reason = ReasonCode::NoResult
+            .with("the vendor accepted it, but had not reported its delivery a day later");
+        for (_, id, _) in
+            rows.iter().filter(|(.., destination)| destination.as_deref().is_some_and(&has_reports))
+        {
+            // One that an operator has settled has no report to wait for.
+            self.prepare_cached(
+                "UPDATE inbox SET reason = ?2 WHERE id = ?1 AND ifnull(reason, '') NOT GLOB 'SETTLE:*'",
+            )?
+            .execute(params![id, reason])?;
+        }
+        set_meta(self, CURSOR, &format!("[{time_ms},{last_id}]"))
+    }
+}

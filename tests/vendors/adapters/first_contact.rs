@@ -1,0 +1,134 @@
+//! `check DESTINATION --send-to NUMBER`, and the codes that `check` asks a first user to report.
+
+use super::*;
+use crate::support::Done;
+
+const NUMBER: &str = "010-2345-6789";
+
+fn contact(world: &World) -> Done {
+    let done = world.command(&["check", "vendor", "--send-to", NUMBER, "--yes", "--json"]);
+    for private in [SECRET, "2345", "Onceward test"] {
+        assert!(!done.text().replace("0212345678", "").contains(private), "{}", done.text());
+    }
+    done
+}
+
+/// The steps that failed, each with its text.
+fn failures(done: &Done) -> Vec<String> {
+    let report: Value = serde_json::from_str(&done.out).unwrap_or_else(|_| panic!("{}", done.text()));
+    let failed =
+        report["verdicts"].as_array().expect("a list").iter().filter(|verdict| verdict["verdict"] == "bad");
+    let failed = Vec::from_iter(
+        failed.map(|verdict| format!("{}: {}", verdict["what"], verdict["text"]).replace('"', "")),
+    );
+    assert_eq!(done.code == 0, failed.is_empty(), "{}", done.text());
+    failed
+}
+
+#[track_caller]
+fn fails_at(world: &World, step: &str, setting: &str) {
+    let done = contact(world);
+    let failed = failures(&done);
+    assert!(
+        failed.len() == 1 && failed[0].starts_with(step) && failed[0].contains(setting),
+        "{}",
+        done.text()
+    );
+}
+
+#[test]
+fn it_passes_again_and_again_and_each_message_is_recorded() {
+    for_each(&ALL, |vendor| {
+        let world = vendor.world(None, "reports = { poll = '1s' }\n[limits]\nsame_text = '1h'");
+        let _agent = world.start();
+        assert_eq!(
+            world.command(&["check", "vendor", "--send-to", NUMBER]).code,
+            1,
+            "it needs a confirmation"
+        );
+        for _ in 0..2 {
+            let done = contact(&world);
+            assert_eq!(failures(&done), [""; 0]);
+            for step in ["login", "sender number", "acceptance", "delivery report", "lookup", "balance"] {
+                assert!(done.out.contains(&format!("\"{step}\"")), "{}", done.out);
+            }
+        }
+        assert_eq!((world.count("SENT"), world.vendor.ledger().totals().arrived), (2, 2));
+    });
+}
+
+#[test]
+fn it_names_the_step_and_the_setting() {
+    for_each(&ALL, |vendor| {
+        let (setting, unregistered) = match vendor {
+            BIZPPURIO => ("password", "report=4432"),
+            SOLAPI => ("api_secret", "vendor_code=1062"),
+            NHN => ("secret_key", "vendor_code=-2312"),
+            _ => ("auth_token", "vendor_code=21606"),
+        };
+        let world = vendor.behind_nat();
+        std::fs::write(world.path("password"), "wrong").expect("written");
+        let agent = world.start();
+        fails_at(&world, "login", setting);
+        assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox"), Some(0));
+        drop(agent);
+
+        let world = vendor.behind_nat();
+        world.faults(&[unregistered]);
+        let agent = world.start();
+        fails_at(&world, "sender number", "`from`");
+        assert_eq!(world.count("PENDING"), 0, "the message must not arrive after the check");
+        drop(agent);
+
+        let world = vendor.world(None, "reports = 'off'");
+        let _agent = world.start();
+        fails_at(&world, "delivery report", "`reports`");
+    });
+}
+
+#[test]
+fn it_notices_that_the_vendor_sends_no_reports() {
+    let world = BIZPPURIO.behind_nat();
+    world.faults(&["report=no"]);
+    let _agent = world.start();
+    std::thread::scope(|scope| {
+        scope.spawn(|| fails_at(&world, "delivery report", "enable polling"));
+        wait("it is sent", || world.count("SENT") == 1);
+        world.skip(Duration::from_secs(100));
+    });
+}
+
+#[test]
+fn opt_outs_apply_and_the_message_never_fails_over() {
+    let world = SOLAPI.behind_nat();
+    edit_settings(&world, "destination = 'vendor'", "destination = 'vendor'\nfallback = 'gateway'");
+    edit_settings(
+        &world,
+        "name = 'gateway'",
+        "name = 'gateway'\npayload = 'neutral'\nbody = '{\"text\": {{ text }}}'",
+    );
+    let _agent = world.start();
+    world.faults(&["vendor_code=1011"]);
+    fails_at(&world, "acceptance", "refused");
+    world.exits(0, &["suppress", "add", NUMBER]);
+    fails_at(&world, "acceptance", "suppress list");
+    assert_eq!(
+        world.ask("inbox", "SELECT group_concat(status || ' ' || destination) FROM inbox"),
+        Some("FAILED vendor,SKIPPED vendor".to_owned())
+    );
+}
+
+#[test]
+fn an_unlisted_code_stays_unknown_and_is_counted() {
+    for_each(&ALL, |vendor| {
+        let world = vendor.behind_nat();
+        world.faults(&[if vendor == BIZPPURIO { "code=1999" } else { "vendor_code=1999" }]);
+        let _agent = world.start();
+        assert!(!world.command(&["check"]).out.contains("does not know"));
+        for recipient in ["01000000001", "01000000002"] {
+            reaches(&world, &insert(&world, recipient, &text()), "ERROR");
+        }
+        let done = world.command(&["check"]);
+        assert!(done.out.contains("1999 in 2 responses"), "{}", done.text());
+    });
+}

@@ -1,0 +1,94 @@
+//! Every part that an Alimtalk's template can have reaches the vendor under the vendor's name for it.
+
+use super::*;
+
+fn with_parts(parts: Value) -> Value {
+    let mut payload = json!({"alimtalk": parts});
+    payload["alimtalk"]["template"] = "order".into();
+    payload["alimtalk"]["text"] = "No. #{no}".into();
+    payload["alimtalk"]["variables"] = json!({"no": "7", "sum": "900"});
+    payload
+}
+
+fn all_parts() -> Value {
+    let item = |title: &str, description: &str| json!({"title": title, "description": description});
+    with_parts(json!({
+        "title": "Order #{no}", "header": "Receipt", "highlight": item("Ready", "Today"),
+        "items": [item("Tea", "400"), item("Cake", "500")], "summary": item("Sum", "#{sum}"),
+        "link": {"url": "https://shop.example/"},
+        "buttons": [{"name": "App", "type": "AL", "scheme_android": "shop://#{no}", "scheme_ios": "shop://#{no}"}, {"name": "Track", "type": "DS"}],
+        "quick_replies": [{"name": "Chat", "type": "BC", "chat_extra": "order"}],
+    }))
+}
+
+/// The request that the adapter would make.
+fn request(world: &World, payload: &Value) -> Result<Value, String> {
+    let settings =
+        onceward::config::Settings::load_with_secrets(&world.path("onceward.toml")).expect("valid");
+    let adapter = onceward::vendor::build(settings.destination("vendor").expect("there")).expect("built");
+    let message = onceward::message::Message {
+        recipient: "01000000001".into(),
+        payload: payload.to_string(),
+        ..onceward::message::Message::for_tests("ow-1")
+    };
+    adapter
+        .prepare(&message)
+        .map(|prepared| serde_json::from_slice(&prepared.body).expect("JSON"))
+        .map_err(|unfit| unfit.reason)
+}
+
+#[test]
+fn each_vendor_gets_every_part() {
+    for_each(&[BIZPPURIO, SOLAPI, NHN], |vendor| {
+        let world = vendor.behind_nat();
+        let (base, expected) = match vendor {
+            BIZPPURIO => (
+                "/content/at",
+                json!({
+                    "/title": "Order 7", "/header": "Receipt", "/itemhighlight/title": "Ready", "/item/list/1/description": "500",
+                    "/item/summary/description": "900", "/link/url_mobile": "https://shop.example/", "/button/0/scheme_android": "shop://7",
+                    "/button/1/type": "DS", "/quickreply/0/chat_extra": "order",
+                }),
+            ),
+            NHN => (
+                "/recipientList/0",
+                json!({
+                    "/templateTitle": "Order 7", "/templateHeader": "Receipt", "/templateItemHighlight/title": "Ready",
+                    "/templateItem/list/1/description": "500", "/templateItem/summary/description": "900",
+                    "/templateRepresentLink/linkMo": "https://shop.example/", "/buttons/0/schemeAndroid": "shop://7", "/buttons/1/ordering": 2,
+                    "/quickReplies/0/chatExtra": "order",
+                }),
+            ),
+            // It fills in the registered template itself, so it needs the variables of every part.
+            _ => ("/messages/0/kakaoOptions", json!({"/variables/#{no}": "7", "/variables/#{sum}": "900"})),
+        };
+        let body = request(&world, &all_parts()).expect("it fits");
+        for (path, value) in expected.as_object().expect("an object") {
+            assert_eq!(body.pointer(&format!("{base}{path}")), Some(value), "{path} in {body}");
+        }
+        let _agent = world.start();
+        reaches(&world, &insert(&world, "01000000001", &all_parts()), "SENT DELIVERED");
+    });
+}
+
+#[test]
+fn a_part_that_cannot_be_carried_parks_the_message_with_its_name() {
+    let map = json!({"buttons": [{"name": "Way", "type": "MP", "map_address": "Seoul"}]});
+    for (vendor, parts, named) in [
+        (NHN, map.clone(), "buttons[0], of the type MP"),
+        (SOLAPI, map, "buttons[0], of the type MP"),
+        (NHN, json!({"quick_replies": vec![json!({"name": "Yes", "type": "BK"}); 6]}), "quick_replies"),
+        (BIZPPURIO, json!({"items": [{"title": "Tea", "description": "400"}]}), "alimtalk.items"),
+        (
+            BIZPPURIO,
+            json!({"buttons": [{"name": "App", "type": "AL", "scheme_ios": "shop://"}]}),
+            "scheme_android",
+        ),
+    ] {
+        let world = vendor.behind_nat();
+        let _agent = world.start();
+        reaches(&world, &insert(&world, "01000000001", &with_parts(parts)), "PARKED");
+        let reason: String = world.ask("inbox", "SELECT reason FROM inbox").expect("stored");
+        assert!(reason.contains(named), "{reason}");
+    }
+}
