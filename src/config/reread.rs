@@ -66,13 +66,21 @@ impl Settings {
     /// Edits of the settings file have no effect here, because they may be unfinished.
     pub(crate) fn with_current_secrets(&self, names: &[String]) -> Option<Self> {
         let (mut current, problems) = read(&self.file_as_named, self.text.as_str(), Reading::All);
-        if problems.iter().any(|problem| problem.place.starts_with("[[destination]]")) {
-            return None;
-        }
+        let lines = (1..).zip(self.text.as_str().lines());
+        let starts = Vec::from_iter(
+            lines.filter(|(_, text)| text.trim_start().starts_with("[[destination]]")).map(|(line, _)| line),
+        );
+        // If the sections are written in another way, a problem may be about any of them.
+        let is_unreadable = |index: usize| {
+            problems.iter().filter(|problem| problem.place.starts_with("[[destination]]")).any(|problem| {
+                starts.len() != self.destinations.len()
+                    || starts.partition_point(|start| *start <= problem.line) == index + 1
+            })
+        };
         current.keep_fixed_keys_of(self);
         let mut settings = self.clone();
-        for (old, new) in settings.destinations.iter_mut().zip(current.destinations) {
-            if names.contains(&old.name) {
+        for (index, (old, new)) in settings.destinations.iter_mut().zip(current.destinations).enumerate() {
+            if names.contains(&old.name) && !is_unreadable(index) {
                 *old = new;
             }
         }

@@ -18,10 +18,14 @@ pub(crate) fn age_ms(meant_ms: i64, now_ms: i64) -> i64 {
 
 impl Policy {
     /// Priority 0 is exempt, and advertising has its own hours.
-    pub(crate) fn has_quiet_hours(&self, message: &Message) -> bool {
+    fn has_quiet_hours(&self, message: &Message) -> bool {
         self.settings.agent.quiet_hours.is_some()
             && message.priority != 0
             && message.class != Class::Advertising
+    }
+
+    pub(crate) fn depends_on_age(&self, message: &Message) -> bool {
+        self.has_quiet_hours(message) || route::max_age(&self.settings, &message.kind).is_some()
     }
 
     /// Whether the message is so late that the quiet hours or `max_age` can stop it.

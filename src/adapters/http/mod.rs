@@ -4,6 +4,7 @@ mod auth;
 mod encode;
 mod headers;
 mod lookup;
+mod lookup_probe;
 mod matching;
 mod oauth2;
 pub(crate) mod presets;
@@ -19,6 +20,7 @@ use percent_encoding::utf8_percent_encode;
 
 use self::auth::{Request, Scheme};
 pub use self::lookup::LookUpSettings;
+use self::lookup_probe::LookupProbe;
 pub use self::matching::Match;
 use self::oauth2::Session;
 pub(crate) use self::registration::TYPE;
@@ -47,6 +49,7 @@ pub struct Http {
     settings: HttpSettings,
     session: Option<Session>,
     link: Link,
+    lookup_probe: LookupProbe,
 }
 
 impl Http {
@@ -63,6 +66,7 @@ impl Http {
             settings: settings.clone(),
             session: settings.auth.iter().find_map(Scheme::as_oauth2).map(Session::new),
             link: Link::default(),
+            lookup_probe: LookupProbe::default(),
         })
     }
 
@@ -199,6 +203,9 @@ impl Vendor for Http {
             self.client.post_before(prepared.begin_before, &self.url, &headers, &prepared.body);
         self.link.reply(exchange, timing, |answer| {
             let outcome = rules::read(&self.settings, answer);
+            if matches!(outcome, Outcome::Accepted { .. }) {
+                self.lookup_probe.note_acceptance();
+            }
             match (&self.session, &token) {
                 (Some(session), Some(token)) => session.review(token, answer.status, outcome),
                 _ => outcome,
@@ -215,7 +222,9 @@ impl Vendor for Http {
         self.log_in(self.link.is_suspect()).map_err(|reply| login_failure(reply.outcome))?;
         let success = match &self.settings.lookup {
             _ if self.session.is_some() => Some("login accepted"),
-            Some(lookup) => self.test_link(lookup)?.then_some("a lookup was answered"),
+            Some(lookup) => {
+                self.lookup_probe.review(self.test_link(lookup))?.then_some("a lookup was answered")
+            }
             None => None,
         };
         self.link.set_suspect(false);

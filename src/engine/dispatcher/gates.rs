@@ -242,11 +242,11 @@ fn policy_allows_it_now(planner: &Planner<'_>, candidate: &mut Candidate<'_>) ->
     )
 }
 
-/// After a reboot, a clock that has fallen behind makes an old message look fresh. With quiet hours, it waits until the clock is trusted.
+/// After a reboot, a clock that has fallen behind makes an old message look fresh. If its age matters, it waits until the clock is trusted.
 fn age_is_known(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
     let waiting = &candidate.waiting;
     if !planner.now.trusted
-        && planner.rules.policy.has_quiet_hours(&waiting.message)
+        && planner.rules.policy.depends_on_age(&waiting.message)
         && !planner.epoch.includes(waiting)
         && let Verdict::Wait { until_ms, reason } = wait_for_clock(planner.now)
     {

@@ -186,9 +186,7 @@ impl<'a> Planner<'a> {
                 }
                 Permit::Messages(_) if destination.account.trouble().is_some() => self.trial(destination)?,
                 Permit::Messages(limit) => self.due(destination, limit.min(CHECKED_MAX) as u32)?,
-                Permit::OneOfAnotherKind => {
-                    self.turn.due_of_another_kind(&destination.name, &destination.unclear_kinds())?
-                }
+                Permit::OneOfAnotherKind => self.due_of_another_kind(destination)?,
             };
             if candidates.is_empty() {
                 return Ok(());
@@ -215,7 +213,7 @@ impl<'a> Planner<'a> {
     }
 
     /// During the quiet hours, fresh messages go first. Otherwise they would wait until the whole backlog has been postponed.
-    fn due(&self, destination: &Destination, limit: u32) -> rusqlite::Result<Vec<Waiting>> {
+    pub(super) fn due(&self, destination: &Destination, limit: u32) -> rusqlite::Result<Vec<Waiting>> {
         if self.rules.policy.quiet_until(self.now.ms).is_some() {
             let fresh = self.turn.due_since(&destination.name, self.now.ms - LATE_AFTER_MS, limit)?;
             if !fresh.is_empty() {
@@ -223,6 +221,16 @@ impl<'a> Planner<'a> {
             }
         }
         self.turn.due(&destination.name, limit)
+    }
+
+    /// During the quiet hours, only a fresh message can be the trial. A late one is just postponed, so its kind is not worth a search.
+    fn due_of_another_kind(&self, destination: &Destination) -> rusqlite::Result<Vec<Waiting>> {
+        let (name, kinds) = (&destination.name, destination.unclear_kinds());
+        if self.rules.policy.quiet_until(self.now.ms).is_none() {
+            return self.turn.due_of_another_kind(name, &kinds);
+        }
+        let fresh = self.turn.due_of_another_kind_since(name, &kinds, self.now.ms - LATE_AFTER_MS)?;
+        if fresh.is_empty() { self.turn.due(name, 1) } else { Ok(fresh) }
     }
 
     /// Runs a write that a later turn will repeat anyway. An error fails the turn only if it concerns the whole database.

@@ -115,7 +115,7 @@ impl Planner<'_> {
     }
 
     pub(super) fn trial(&self, destination: &Destination) -> rusqlite::Result<Vec<Waiting>> {
-        let due = self.turn.due(&destination.name, destination.account.trial_candidates())?;
+        let due = self.due(destination, destination.account.trial_candidates())?;
         Ok(due
             .into_iter()
             .min_by_key(|waiting| destination.account.trial_rank(waiting.id))

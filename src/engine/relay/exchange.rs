@@ -132,6 +132,10 @@ impl Link {
         // After the rows were read, so that a row inserted after a reload gets the new routes and templates.
         let names_version = self.context.dispatcher.reloads.names_version();
         self.follow_reload();
+        if self.names_version != names_version {
+            self.write(|_| Ok(()))?; // a renamed destination's former name is stored by the first turn after the reload
+            self.names_version = names_version;
+        }
         let names = Names::read(&self.inbox).map_err(inbox_failed)?;
         rows.iter_mut().for_each(|row| names.update(&mut row.message));
         let opt_outs = self

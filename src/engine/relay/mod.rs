@@ -21,7 +21,7 @@ pub use self::intake::Intake;
 use self::shared::Membership;
 use crate::base::clock;
 use crate::base::current::Current;
-use crate::engine::dispatcher::{ToDispatcher, WriteError};
+use crate::engine::dispatcher::{NamesVersion, ToDispatcher, WriteError};
 use crate::model::condition::SourceCondition;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::{SourceKind, Turn};
@@ -64,6 +64,8 @@ struct Link {
     context: Arc<RelayContext>,
     /// Where a reload puts the next `context`.
     latest_context: Current<RelayContext>,
+    /// As of the last ingest.
+    names_version: NamesVersion,
     /// Ingested rows that are not marked PUBLISHED yet. If marking fails, they are ingested again.
     taken: Vec<Taken>,
     /// A warning for `onceward status` that does not stop the source.
@@ -98,6 +100,7 @@ impl Relay {
             inbox,
             latest_context: Current::new(context.clone()),
             context,
+            names_version: NamesVersion::default(),
             taken: Vec::new(),
             notice: None,
             changes_wait_since: None,

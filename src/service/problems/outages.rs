@@ -38,8 +38,17 @@ impl OutageTracker {
     ) -> rusqlite::Result<()> {
         let (now, rows, stored) = (clock::now(), inbox::destinations(inbox)?, Outage::current(inbox)?);
         let mut outage = stored.clone();
+        // A paused destination and an idle fallback stay closed, because they try nothing. They would keep an outage from ever ending.
+        let is_in_use = |row: &DestinationRow| {
+            row.paused_at_ms.is_none()
+                && (settings.routes.iter().any(|route| route.destination == row.name)
+                    || inbox::next_due_ms(inbox, &DestinationName::new(&row.name))
+                        .map_or(true, |due_ms| due_ms.is_some()))
+        };
         let is_closed = |row: &&DestinationRow| {
-            row.condition() == Some(DestinationCondition::Closed) && settings.destination(&row.name).is_some()
+            row.condition() == Some(DestinationCondition::Closed)
+                && settings.destination(&row.name).is_some()
+                && is_in_use(row)
         };
         let mut closed = rows.iter().filter(is_closed).peekable();
         if let Some(outage) = outage.as_mut().filter(|_| closed.peek().is_none()) {

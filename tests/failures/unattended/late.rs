@@ -67,6 +67,25 @@ fn after_a_reboot_old_messages_wait_until_the_clock_can_tell_their_age() {
 }
 
 #[test]
+fn after_a_reboot_max_age_alone_also_waits_for_the_clock() {
+    let world = World::new();
+    edit(&world, "[[route]]", "[[route]]\nkind = 'K'\ndestination = 'gateway'\nmax_age = '6h'\n[[route]]");
+    world.vendor.refuse(true).expect("closed");
+    let (old, agent) = (world.insert("old"), world.start());
+    wait("it is ingested", || world.status(&old) == "PENDING");
+    agent.kill();
+
+    world.vendor.refuse(false).expect("open");
+    world.write("steady", "86400000");
+    world.write("rebooted", "1");
+    let _agent = world.start_with(&[("REBOOTED_FILE", world.path("rebooted").to_str().expect("UTF-8"))]);
+    wait("it waits for the clock", || reason(&world, &old).starts_with("CLOCK"));
+    world.set_clock_off(72 * HOUR_MS);
+    world.write("steady", "1");
+    world.ends(&old, "EXPIRED", 0);
+}
+
+#[test]
 fn max_age_expires_messages_during_an_outage_and_counts_from_the_send_time() {
     let world = World::new();
     edit(

@@ -136,3 +136,22 @@ fn a_proxy_gets_its_password_and_nothing_else_shows_it() {
     edit(&world, "proxy_password = 'file:proxy'", "");
     assert!(world.exits(78, &["check"]).contains("proxy_password is required"));
 }
+
+#[test]
+fn a_lookup_that_always_redirects_does_not_close_a_destination_for_good() {
+    let lookups = Receiver::start();
+    lookups.respond(Some((302, "")));
+    let url = lookups.url("/{message_id}");
+    let world = World::with(&format!(
+        "lookup = {{ url = '{url}', accepted = {{ status = [200], json = '/state', equals = ['done'] }} }}"
+    ));
+    let _agent = world.start();
+    world.faults(&["reset"]);
+    assert_eq!(outcome(&world, "lost"), "ERROR");
+    world.faults(&[]);
+    let next = world.insert("next");
+    wait("it is sent", || {
+        world.skip(Duration::from_secs(30));
+        world.status(&next) == "SENT"
+    });
+}

@@ -191,11 +191,15 @@ fn a_refused_account_reads_its_secret_again_but_no_other_edit() {
         Sandbox::start(Options { login: Some(("branch".into(), "right".into())), ..Options::default() })
             .expect("started");
     let world = World::with(&BIZPPURIO.replace("VENDOR", &vendor.address().to_string()));
+    write_secret(&world, "other", "key");
+    edit(&world, "name = 'gateway'", "name = 'gateway'\nheaders = { X-Key = 'file:other' }");
     let id = world.insert_with("it", &[TEXT, ("destination", "'biz'")]);
     let _agent = world.start();
     wait("it closes", || state(&world, "biz") == "CLOSED");
+    std::fs::rename(world.path("other"), world.path("moved")).expect("moved");
     edit(&world, "[agent]", "[agent]\nenvironment = 'test'\nallowed_recipients = ['nobody']");
     write_secret(&world, "password", "right");
     wait("it is sent", || world.status(&id) == "SENT");
+    std::fs::rename(world.path("moved"), world.path("other")).expect("moved");
     assert!(world.exits(0, &["check"]).contains("Run `onceward reload`"));
 }

@@ -103,9 +103,9 @@ impl Summary {
     }
 }
 
-/// Whether an outage is under way, or has left messages that still wait.
+/// Whether an outage is under way, or has left messages that still wait. A destination that is closed for over 30 days is no outage.
 pub(crate) fn has_backlog(turn: &Turn<'_>) -> Result<bool> {
-    Ok(Outage::current(turn)?.is_some()
+    Ok(Outage::current(turn)?.is_some_and(|outage| turn.now_ms - outage.began_ms < 30 * 86_400_000)
         || Summary::recent(turn, turn.now_ms)?.is_some_and(|summary| summary.counts.waiting > 0))
 }
 

@@ -115,17 +115,27 @@ impl Turn<'_> {
         destination: &DestinationName,
         kinds: &[String],
     ) -> rusqlite::Result<Vec<Waiting>> {
+        self.due_of_another_kind_since(destination, kinds, i64::MIN)
+    }
+
+    /// Like [`Turn::due_of_another_kind`], with the bound of [`Turn::due_since`].
+    pub(crate) fn due_of_another_kind_since(
+        &self,
+        destination: &DestinationName,
+        kinds: &[String],
+        since_ms: i64,
+    ) -> rusqlite::Result<Vec<Waiting>> {
         let list = serde_json::to_string(kinds).unwrap_or_default();
         let mut found = self.due_where(
             destination,
             1,
-            i64::MIN,
+            since_ms,
             "AND kind NOT IN (SELECT value FROM json_each(?5))",
             &[&list],
         )?;
         for kind in kinds {
             if found.is_empty() {
-                found = self.due_where(destination, 1, i64::MIN, "AND kind = ?5", &[kind])?;
+                found = self.due_where(destination, 1, since_ms, "AND kind = ?5", &[kind])?;
             }
         }
         Ok(found)
