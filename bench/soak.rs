@@ -76,6 +76,12 @@ pub fn run() {
                 day * PER_DAY
             ),
         );
+        // A real day gives retention 86,400 steps, and a simulated one only a few.
+        let (wiped, deleted) = (day.saturating_sub(33) * PER_DAY, day.saturating_sub(404) * PER_DAY);
+        let has_caught_up = format!(
+            "SELECT NOT EXISTS (SELECT 1 FROM inbox WHERE id = {wiped} AND fingerprint IS NULL) AND (SELECT min(id) FROM inbox) > {deleted}"
+        );
+        clock.wait_for(&inbox, &has_caught_up);
         clock.skip(DAY_MS - clock.skipped_ms % DAY_MS);
         if [1, 10, 30].contains(&day) || day % 50 == 0 || day > 400 && day % 20 == 0 {
             std::thread::sleep(Duration::from_secs(10)); // retention, and the rebuild that follows it
