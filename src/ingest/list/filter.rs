@@ -2,13 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::heading::is_consent;
+use super::heading::{Heading, is_about_contact, is_consent};
 use super::layout::Layout;
 use crate::base::text::normalize;
+use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
 use crate::ingest::table::Row;
 
 const VALUES_SHOWN: usize = 8;
+/// Whether a column has only yes and no is decided from this many rows.
+const FLAG_ROWS: usize = 200;
 
 /// A row must have one of the wanted values in each column, and none of the unwanted ones.
 #[derive(Default)]
@@ -70,11 +73,13 @@ impl RowFilter {
             let is_named =
                 |value: &&String| values.wanted.contains(*value) || values.unwanted.contains(*value);
             let others = Vec::from_iter(found.iter().filter(|value| !value.is_empty() && !is_named(value)));
+            // With `!=`, an empty cell passes too, so one further value may be another way to say no.
+            let passing = others.len() + usize::from(values.wanted.is_empty() && found.contains(""));
             let listed =
                 Vec::from_iter(found.iter().take(VALUES_SHOWN).map(|value| format!("\"{value:.20}\"")))
                     .join(", ");
             let column = layout.describe(*column);
-            (is_absent || others.len() > 1).then(|| {
+            (is_absent || passing > 1).then(|| {
                 remark!(
                     "CHECK_CONDITION",
                     "check the condition on column {column}, which has the values {listed}",
@@ -88,12 +93,28 @@ impl RowFilter {
     /// The columns that look like consent, and that are neither in a condition nor dismissed.
     pub(super) fn unused_consent(&self, layout: &Layout<'_>) -> Vec<u32> {
         let is_unused = |column: &u32| !self.0.contains_key(column) && !layout.ignored.contains(column);
-        let is_about_consent = |column: &u32| {
-            let column = &layout.columns[column];
-            column.phones == 0 && column.title.is_some_and(is_consent)
+        let above = layout.sheet.rows().take_while(|row| row.number < layout.heading_row).last();
+        let is_about_consent = |index: &u32| {
+            let column = &layout.columns[index];
+            let has_numbers = column.heading == Some(Heading::Phone) && column.cells == 0
+                || 2 * column.phones_without_words > column.cells;
+            // The upper of two rows of headings. Its first cell may be the title of the list.
+            let group = above.as_ref().filter(|_| *index > 0).and_then(|row| row.text_in(*index));
+            !has_numbers
+                && (column.title.into_iter().chain(group).any(is_consent)
+                    || column.title.is_some_and(is_about_contact) && has_only_flags(layout, *index))
         };
         layout.columns.keys().copied().filter(is_unused).filter(is_about_consent).collect()
     }
+}
+
+fn has_only_flags(layout: &Layout<'_>, column: u32) -> bool {
+    let rows = layout.sheet.rows_from(layout.heading_row + 1).take(FLAG_ROWS);
+    let values: BTreeSet<String> = rows.filter_map(|row| row.text_in(column).map(fold)).collect();
+    !values.is_empty()
+        && values.iter().all(|value| {
+            is_match!("^([ynoxtf01○×✓]|yes|no|true|false|예|네|아니[오요]|[유무]|불?가능?|동의|거부)$", value)
+        })
 }
 
 fn fold(text: &str) -> String {

@@ -45,7 +45,10 @@ pub(super) fn comparable(text: &str) -> String {
 
 /// Whether a row that starts with this cell is a comment, a rule or a total.
 pub(super) fn is_annotation(text: &str) -> bool {
-    is_match!(r"(?i)^(#( |$)|//|※|[-=]{3}|(grand |sub)?total\b|합 ?계|총 ?계|소 ?계|총 ?\d)", text)
+    is_match!(
+        r"(?i)^(#( |$)|//|※|[-=]{3}|(grand |sub)?total\b|합 ?계|총 ?계|소 ?계|총 ?\d|\(\d+ ?(rows?|개? ?행)|page \d+( of \d+)?$)",
+        text
+    )
 }
 
 /// Whether a row that starts with this cell is about the sender, even if it has a phone number.
@@ -53,7 +56,7 @@ pub(super) fn is_footer(text: &str) -> bool {
     is_match!(
         concat!(
             r"(?i)^(※|[*＊#] |//|[-=]{3}|(grand |sub)?total( ?[:\d]|$)|합 ?계|총 ?계|소 ?계|총 ?\d",
-            r"|[\[(<*▶■●☎ ]*((예약 ?)?문의(처|전화|사항)?|대표 ?(번호|전화)|고객 ?센터|담당자?|작성(자|일시?)|출력(자|일시?)|비고|참고",
+            r"|[\[(<*▶■●☎ ]*((예약 ?)?문의( ?(처|전화|사항))?|대표 ?(번호|전화)|고객 ?센터|담당자?|담당자 [가-힣]{2,4}|예시?|example|작성(자|일시?)|출력(자|일시?)|비고|참고",
             r"|contact( us)?|questions|[ei]nquiries|notes?|(printed|generated|exported|prepared) (on|by|at))\s*([:：?\])>]|$))"
         ),
         text
@@ -65,12 +68,20 @@ pub(super) fn is_consent(title: &str) -> bool {
     let text = comparable(title);
     is_match!(
         concat!(
-            "동의|거부|차단|철회|금지|수신(여부|허용|가능|상태|설정)|(광고|문자|sms|알림톡?|메시지)(수신|허용|여부)|^(수신|마케팅|광고|dnc|dnd|stop)$",
-            "|마케팅(수신|활용|여부)|consent|opt(ed)?(in|out)|subscri(be|ption)|donot|no(sms|text|contact)|agree|permission|blocked|blacklist",
-            "|marketing(ok|yn|allowed)?$|(allow|accept|receive)s?(sms|text)|(sms|text)(ok|yn|allowed)|ok(to|for)|suppress"
+            "동의|거부|차단|철회|금지|수신(여부|유무|허용|가능|불가|상태|설정)|(연락|발송)(불가|제외)|(광고|문자|sms|알림톡?|메시지)(수신|허용|여부)|^(수신|마케팅|광고|dnc|dnd|stop)$",
+            "|마케팅(수신|활용|여부)|consent|opt(ed)?(in|out)|subscri(be|ption)|donot|no(sms|text|contact)|agree(d|s|to|ment$|$)|permission|blocked|blacklist",
+            "|marketing(ok|yn|allowed)?$|(allow|accept|receive)s?(sms|text)|(sms|text)(ok|yn|allowed)|^(is)?ok(to|for)|suppress"
         ),
         &text
-    ) && Heading::of(title) != Some(Heading::Phone)
+    )
+}
+
+/// Whether yes and no in a column with this heading could say who may get messages.
+pub(super) fn is_about_contact(title: &str) -> bool {
+    is_match!(
+        "수신|발송|전송|연락|문자|알림|광고|마케팅|탈퇴|제외|sms|text|contact|marketing|unsub|notif|remind|send|exclude",
+        &comparable(title)
+    )
 }
 
 /// Whether a column has the names of the recipients.
@@ -84,9 +95,9 @@ pub(super) fn is_name(title: &str) -> bool {
 
 /// Whether a cell says that its row no longer applies.
 pub(super) fn is_void(text: &str) -> bool {
-    text.len() < 30
+    text.len() < 40
         && is_match!(
-            "^(예약|접수|진료|주문|환자)?(취소|삭제|탈퇴|무효|사망|해지)(됨|함|완료)?$|^(발송|문자)?(제외|금지)$|^(cancell?ed|cancel|void(ed)?|deleted|deceased|donotsend)$",
+            "^(당일|예약|접수|진료|주문|환자)*(취소($|[0-9]|[됨함완]|.*요청)|(삭제|탈퇴|무효|사망|해지)(됨|함|완료)?$)|^cancell?ed|^(발송|문자)?(제외|금지)$|^(cancell?ed|cancel|void(ed)?|deleted|deceased|donotsend)$",
             &comparable(text)
         )
 }

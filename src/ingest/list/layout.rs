@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::cell::{Content, has_words, is_date};
 use super::heading::{Heading, comparable};
+use crate::base::text::pattern::is_match;
 use crate::base::text::remark::{Remark, remark};
 use crate::ingest::table::{Row, Sheet, column_name};
 use crate::model::recipient::{Confidence, Region};
@@ -59,7 +60,8 @@ impl Column<'_> {
             Content::Phones { confidence, .. } if self.is_phone(confidence) => {
                 self.phones += 1;
                 self.certain_phones += usize::from(confidence == Confidence::Certain);
-                self.phones_without_words += usize::from(!has_words(text));
+                let is_quantity = is_match!(r"^\d{1,3}(,\d{3})+$|^[1-9]\d*\.\d*[1-9]\d*$|\d:\d\d", text);
+                self.phones_without_words += usize::from(!has_words(text) && !is_quantity);
             }
             Content::Email => self.emails += 1,
             Content::Identifier => self.identifiers += 1,

@@ -131,7 +131,7 @@ fn is_plain_phone_heading(title: &str) -> bool {
 
 fn is_vague_phone_heading(title: &str) -> bool {
     is_match!(
-        "^(번호|수신(인|처)|(문자)?받(는|을)(분|사람|곳|번호)|문자(번호)?|number|no|contact(number|no)?|sms(number)?|receiver|destination)$",
+        "^(번호|수신(인|처)|(문자)?받(는|을)(분|사람|곳|번호)|문자(번호)?|number|no|contact(number|no)?|sms(number)?|receiver|destination|(patient|customer|client|member)s?(mobile|cell|tel)(number|no)?)$",
         &comparable(title)
     )
 }
@@ -143,8 +143,9 @@ fn is_id_heading(title: &str) -> bool {
 fn is_about_somebody_else(title: &str) -> bool {
     is_match!(
         concat!(
-            "담당|직원|사원|의사|원장|기사|지점|매장|병원|약국|업체|회사|대표|발신|회신|팩스|비상|추천|거부",
-            "|staff|employee|manager|agent|doctor|driver|branch|store|clinic|office|company|sender|callback|fax|emergency|referr"
+            "담당|직원|사원|의사|원장|기사|지점|매장|병원|약국|업체|회사|대표|발신|회신|팩스|비상|추천|거부|간호|약사|이전|예전|변경전",
+            "|staff|employee|manager|agent|doctor|driver|branch|store|clinic|office|company|sender|callback|fax|emergency|referr",
+            "|pharmac|hospital|physician|nurse|provider|salesrep|vendor|^from|^old|previous|former"
         ),
         &comparable(title)
     )

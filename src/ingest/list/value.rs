@@ -7,7 +7,10 @@ use crate::base::text::remark::{Remark, remark};
 use crate::ingest::table::{Cell, Flaw, Row};
 
 /// What exports write for a missing value. The case matters: `Nan` and `Null` are names.
-const PLACEHOLDERS: [&str; 20] = [
+const PLACEHOLDERS: [&str; 23] = [
+    "(NULL)",
+    "inf",
+    "-inf",
     "NULL",
     "null",
     "(null)",
@@ -75,8 +78,13 @@ pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
             "part of the cell is struck through. Delete that part",
             "칸의 일부에 취소선이 있습니다. 그 부분을 지워 주세요"
         ),
+        Some(Flaw::Covered) => remark!(
+            "COVERED_CELL",
+            "a merged cell covers this one, which has other content. Unmerge the cells",
+            "병합된 칸 아래에 다른 내용이 숨어 있습니다. 병합을 풀어 주세요"
+        ),
         None if text.starts_with(['#', 'E'])
-            && is_match!(r"^(#(##+|N/A|[A-Z/0_]+[!?])|Err:\d{3})$", text) =>
+            && is_match!(r"^(#(##+|N/A( .*)?|GETTING_DATA|[A-Z/0_]+[!?])|Err:\d{3})$", text) =>
         {
             remark!(
                 "UNREADABLE_CELL",
@@ -90,16 +98,22 @@ pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
 
 fn check_not_debris(text: &str) -> Result<(), Remark> {
     let is_numeric = text.starts_with(|first: char| first.is_ascii_digit() || first == '-');
-    let is_zero_date =
-        || is_match!(r"^(0000-00-00|0001-01-01|1899-12-3[01]|1900-01-00|1/0/1900)( 0?0:00(:00)?)?$", text);
-    if PLACEHOLDERS.contains(&text) || is_numeric && is_zero_date() {
+    let is_zero_date = || {
+        is_match!(
+            r"^(0000-00-00|0001-01-01|1899-12-3[01]|1900-01-00|1/0/1900)([ T]0?0:00(:00(\.0+)?)?Z?)?$",
+            text
+        )
+    };
+    // Such as a first and a last name that were both missing.
+    let is_joined = || text.split(' ').all(|word| PLACEHOLDERS.contains(&word));
+    if PLACEHOLDERS.contains(&text) || is_joined() || is_numeric && is_zero_date() {
         return Err(remark!(
             "EMPTY_CELL",
             "the cell has {text}, which an export writes for a missing value",
             "칸에 값 대신 {text}이(가) 들어 있습니다. 값을 채워 주세요"
         ));
     }
-    if is_numeric && is_match!(r"^-?\d([.,]\d+[Ee][-+]?|[Ee][-+])\d{1,3}$", text) {
+    if is_numeric && is_match!(r"^-?\d([.,]\d+[Ee][-+]?|[Ee][-+])\d{1,3}( ?[^ -~]{1,2})?$", text) {
         return Err(remark!(
             "DIGITS_LOST",
             "the spreadsheet has shortened the number to {text}. Format the column as text and enter it again",
@@ -109,8 +123,11 @@ fn check_not_debris(text: &str) -> Result<(), Remark> {
     Ok(())
 }
 
-/// Damage from an earlier conversion: question marks in place of a name's letters, or UTF-8 that was read as Western text.
+/// Damage from an earlier conversion: an escaped control character, question marks in place of a name's letters, or UTF-8 that was read as Western text.
 fn is_garbled(text: &str) -> bool {
+    if text.contains("_x00") && is_match!("_x00[01][0-9A-F]_", text) {
+        return true;
+    }
     if text.contains('?') && is_match!(r"^(\?[? ]*\?|[가-힣]{0,2}\?+[가-힣]{1,2})$", text) {
         return true;
     }

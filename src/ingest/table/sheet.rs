@@ -42,6 +42,8 @@ pub(crate) enum Flaw {
     Uncalculated,
     GuessedEncoding,
     PartlyStruck,
+    /// It has content, but a merged cell hides it.
+    Covered,
 }
 
 /// A cell as a reader finds it.

@@ -21,6 +21,8 @@ pub(super) enum Doubt {
     Landline,
     TimePassed,
     Night,
+    /// Such as `2:30` for the afternoon.
+    EarlyAppointment,
 }
 
 #[derive(Default)]
@@ -63,6 +65,8 @@ impl Doubt {
             Self::AfterGap => ("AFTER_GAP", "the last rows stand apart from the table, and will be sent even if they are a footer", "표와 떨어져 있는 마지막 행도 발송합니다. 고객이 맞는지 확인해 주세요"),
             Self::Landline => ("LANDLINE", "these numbers are landlines, which usually cannot receive text messages", "문자를 받지 못할 수 있는 일반 전화번호입니다"),
             Self::TimePassed => ("SENT_AT_ONCE", "these reminders are overdue, and go at once. Check that their text still holds", "보낼 시각이 이미 지나 바로 발송합니다. 내용이 여전히 맞는지 확인해 주세요"),
+            Self::EarlyAppointment => ("EARLY_APPOINTMENT", "these appointments are read as between 01:00 and 06:59. For the afternoon, write 14:30 or 2:30 PM",
+                                       "예약 시각을 새벽(01:00~06:59)으로 읽었습니다. 오후라면 ‘14:30’이나 ‘오후 2:30’처럼 적어 주세요"),
             Self::Night => ("NIGHT", "these messages would go out at night, between 21:00 and 08:00", "밤(21:00~08:00)에 발송됩니다"),
         }
     }

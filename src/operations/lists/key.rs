@@ -69,6 +69,11 @@ impl RowKey {
         Self { recipient: digest(secret, e164), row }
     }
 
+    /// All keys of this key's recipient.
+    pub(super) fn siblings(self) -> std::ops::RangeInclusive<Self> {
+        Self { row: None, ..self }..=Self { row: Some([u8::MAX; 6]), ..self }
+    }
+
     /// `None` for a derived key, such as that of a conflict.
     pub(super) fn parse(dedup_key: &str) -> Option<Self> {
         let mut parts = dedup_key.splitn(3, ':').nth(2)?.splitn(2, '-');

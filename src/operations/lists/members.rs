@@ -35,6 +35,12 @@ impl Known {
         matches!(self.status, Some(Status::Pending | Status::Held | Status::Parked))
     }
 
+    /// Whether an update has cancelled it, even if it can no longer return.
+    pub(super) fn was_removed(&self) -> bool {
+        self.status == Some(Status::Cancelled)
+            && reason::code(self.reason.as_deref()) == Some(ReasonCode::RowRemoved)
+    }
+
     pub(super) fn is_changeable(&self) -> bool {
         self.may_still_go() && !self.was_requested
     }

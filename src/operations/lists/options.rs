@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::compose::Composer;
+use super::schedule;
+use crate::base::text::time;
 use crate::ingest::list::filter::Condition;
 use crate::ingest::list::mailing::Choices;
 use crate::store::outbox::batches::{Definition, Written};
@@ -69,8 +71,18 @@ pub(crate) struct ListOptions {
 impl ListOptions {
     /// The options with which the page offers to upload a batch again. A batch with a time for each row usually changes.
     pub(super) fn of_batch(batch: Definition) -> Self {
-        let Written { at_columns, before, expires: _, text, subject, column, sheet, conditions, ignored } =
-            batch.written;
+        let Written {
+            at_columns,
+            before,
+            expires: _,
+            text,
+            subject,
+            column,
+            sheet,
+            conditions,
+            ignored,
+            filtered: _,
+        } = batch.written;
         Self {
             batch: batch.name,
             template: batch.template,
@@ -109,6 +121,14 @@ impl ListOptions {
             }
             if options.before.is_none() {
                 options.before.clone_from(&batch.written.before);
+            }
+            // A time of day goes only with whole days.
+            if options
+                .before
+                .as_deref()
+                .and_then(time::lead_time)
+                .is_none_or(|span| !schedule::has_hours(span))
+            {
                 options.at = options.at.or_else(|| batch.at.clone());
             }
         }
@@ -119,7 +139,9 @@ impl ListOptions {
         let is_impersonal = |text: &&String| {
             let column =
                 Condition::parse(text).and_then(|condition| composer.mailing.column(condition.column));
-            column.is_ok_and(|column| composer.roles(column) == ["filter"])
+            column.is_ok_and(|column| {
+                composer.roles(column).iter().all(|role| ["filter", "variable"].contains(role))
+            })
         };
         let text = self.text.clone().filter(|text| text.contains("#{"));
         Written {
@@ -131,6 +153,11 @@ impl ListOptions {
             column: self.column.clone(),
             sheet: self.sheet.clone(),
             conditions: self.conditions.iter().filter(is_impersonal).cloned().collect(),
+            filtered: self
+                .conditions
+                .iter()
+                .filter_map(|text| Some(Condition::parse(text).ok()?.column.to_owned()))
+                .collect(),
             ignored: self.ignored.clone(),
         }
     }

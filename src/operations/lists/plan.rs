@@ -20,6 +20,7 @@ use crate::ingest::list::mailing;
 use crate::ingest::render;
 use crate::ingest::table::{Flaw, Row};
 use crate::model::content::MessageType;
+use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
 use crate::operations::opt_outs::verdict;
 use crate::operations::text::words;
@@ -246,7 +247,8 @@ impl<'a> Plan<'a> {
             || known.is_changeable()
                 && self.options.before.is_none()
                 && !row.timing.is_like(known.timing, self.now_ms);
-        known.content.is_some_and(|content| content != row.content || has_own_times && has_moved)
+        let has_times = known.content.is_some() || known.timing.expires_at_ms.is_some();
+        known.content.is_some_and(|content| content != row.content) || has_own_times && has_times && has_moved
     }
 
     pub(super) fn is_too_late(&self, row: &Checked) -> bool {
@@ -285,6 +287,14 @@ impl<'a> Plan<'a> {
                 mailing.number(&row, self.settings.agent.region).is_ok_and(|number| number.is_landline()),
             ),
             (Doubt::TimePassed, is_overdue),
+            (
+                Doubt::EarlyAppointment,
+                self.options.before.is_some()
+                    && checked
+                        .timing
+                        .expires_at_ms
+                        .is_some_and(|ms| (1..7).contains(&clock::local(ms, zone).hour())),
+            ),
             (
                 Doubt::Night,
                 checked.class != Class::Advertising
@@ -383,12 +393,27 @@ impl<'a> Plan<'a> {
     }
 
     /// A corrected or reformatted key cell gives an old row a new key. So a customer gets a further message only if each of that
-    /// customer's earlier rows is still in the file, or was certainly never sent because an update has removed it.
+    /// customer's earlier rows is still in the file, was certainly never sent because an update has removed it, or is about an appointment
+    /// that is past, or cancelled and at another time.
     fn leave_out_rekeyed_rows(&mut self) {
         let is_removed = |known: &Known| known.may_return || self.update.is_some() && known.is_changeable();
-        let incomplete: BTreeSet<_> =
-            self.missing().filter(|(_, known)| !is_removed(known)).map(|(key, _)| key.recipient).collect();
-        for rekeyed in self.additions.extract_if(.., |row| incomplete.contains(&row.key.recipient)) {
+        let is_past = |known: &Known| self.options.before.is_some() && known.timing.has_expired(self.now_ms);
+        let missing: BTreeMap<RowKey, &Known> = self
+            .missing()
+            .filter(|(_, known)| !is_removed(known) && !is_past(known))
+            .map(|(key, known)| (*key, known))
+            .collect();
+        let is_another_booking = |row: &Checked, known: &Known| {
+            self.options.before.is_some()
+                && known.status == Some(Status::Cancelled)
+                && !known.was_requested
+                && known.content.is_some()
+                && known.timing.expires_at_ms != row.timing.expires_at_ms
+        };
+        let is_rekeyed = |row: &mut Checked| {
+            missing.range(row.key.siblings()).any(|(_, known)| !is_another_booking(row, known))
+        };
+        for rekeyed in self.additions.extract_if(.., is_rekeyed) {
             self.report.changed += 1;
             let remark = remark!(
                 "KEY_CHANGED",
@@ -414,12 +439,7 @@ impl<'a> Plan<'a> {
                 *self.report.types.entry(row.message_type.as_str().to_owned()).or_default() += 1;
             }
         }
-        let new_texts = || {
-            self.update
-                .iter()
-                .flat_map(|update| update.changed.iter().chain(&update.returning))
-                .chain(self.to_send())
-        };
+        let new_texts = || self.to_change().chain(self.to_send());
         let longest = new_texts().min_by_key(|row| std::cmp::Reverse(row.bytes));
         let rows: BTreeSet<u32> =
             new_texts().take(1).chain(self.to_send().take(1)).chain(longest).map(|row| row.row).collect();
@@ -449,6 +469,11 @@ impl<'a> Plan<'a> {
 
     pub(super) fn to_send(&self) -> impl Iterator<Item = &Checked> {
         self.additions.iter().filter(|row| !row.is_opted_out)
+    }
+
+    /// The earlier messages that get a new text or time.
+    pub(super) fn to_change(&self) -> impl Iterator<Item = &Checked> {
+        self.update.iter().flat_map(|update| update.changed.iter().chain(&update.returning))
     }
 
     pub(super) fn row(&self, number: u32) -> Row<'a> {

@@ -36,11 +36,19 @@ impl Timing {
         self.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= self.not_before_ms.max(now_ms))
     }
 
+    pub(super) fn has_expired(self, now_ms: i64) -> bool {
+        self.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= now_ms)
+    }
+
     /// All send times in the past mean "immediately".
     pub(super) fn is_like(self, other: Self, now_ms: i64) -> bool {
         (self.not_before_ms.max(now_ms), self.expires_at_ms)
             == (other.not_before_ms.max(now_ms), other.expires_at_ms)
     }
+}
+
+pub(super) fn has_hours(span: Span) -> bool {
+    (span.get_hours(), span.get_minutes(), span.get_seconds()) != (0, 0, 0)
 }
 
 impl Common {
@@ -146,7 +154,6 @@ impl RowTimes {
             })
         });
         let (before, time_of_day) = (before.transpose()?, time_of_day.transpose()?);
-        let has_hours = |span: Span| (span.get_hours(), span.get_minutes(), span.get_seconds()) != (0, 0, 0);
         if time_of_day.is_some() && before.is_some_and(has_hours) {
             return Err(remark!(
                 "INVALID_TIME",

@@ -127,6 +127,8 @@ impl ListOptions {
             )));
         }
         plan.report.warnings = plan.warnings(&*operator.read()?).map_err(Refusal::from)?;
+        let dropped = plan.dropped_condition(&batch.definition.written);
+        plan.report.warnings.extend(dropped);
         if confirmation.is_some() {
             plan.report.queued = Some(queue(operator, &mut plan, &batch, who)?);
         }

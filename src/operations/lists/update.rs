@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::key::RowKey;
 use super::members::Known;
 use super::plan::{Checked, Plan};
-use super::report::UpdateReport;
+use super::report::{RowRemark, UpdateReport};
 use super::schedule::Timing;
 use super::{RowAction, RowChange};
 use crate::base::kill;
@@ -70,16 +70,25 @@ impl Plan<'_> {
         } else if known.is_changeable() && differs && is_too_late {
             self.count_too_late(row.row);
             self.update().removed.push(row.key);
+        } else if known.is_changeable() && is_outdated && self.was_sent_under_another_key(&row) {
+            let remark = remark!(
+                "COLLISION",
+                "this text was already sent to this number under another key. A key must stay with its booking when the sheet is sorted",
+                "같은 번호에 같은 내용을 다른 구분 값으로 이미 보냈습니다. 정렬해도 구분 값이 예약을 따라가야 합니다"
+            );
+            self.report.reject(vec![RowRemark::new(row.row, remark)]);
         } else if known.is_changeable() && differs {
             self.doubt(&row);
             self.update().changed.push(row);
+        } else if row.timing.has_expired(self.now_ms) && known.timing.has_expired(self.now_ms) {
+            self.report.known.add(known); // the appointment is over, so there is nothing to call about
         } else if is_outdated && (known.was_requested || known.status == Some(Status::Expired)) {
             self.report.changed += 1;
             self.update().to_call.push(row.key);
-        } else if is_outdated {
+        } else if is_outdated || known.was_removed() {
             let remark = remark!(
                 "CHANGED",
-                "the row has changed, but its message was cancelled or blocked, and is not sent again",
+                "the row has changed or returned, but its message was cancelled or blocked, and is not sent again",
                 "내용이 바뀌었지만 취소했거나 수신 거부된 메시지여서 다시 보내지 않습니다"
             );
             self.count_changed(row.row, remark);
@@ -89,17 +98,23 @@ impl Plan<'_> {
         false
     }
 
+    fn was_sent_under_another_key(&self, row: &Checked) -> bool {
+        self.members.range(row.key.siblings()).any(|(_, known)| {
+            known.was_requested
+                && (known.content, known.timing.expires_at_ms)
+                    == (Some(row.content), row.timing.expires_at_ms)
+        })
+    }
+
     pub(super) fn find_removed_rows(&mut self) {
         // An invalid row is not gone, but its key is unknown.
         if self.update.is_none() || self.report.invalid > 0 {
             return;
         }
-        let is_upcoming =
-            |timing: Timing, now_ms| timing.expires_at_ms.is_none_or(|deadline_ms| deadline_ms > now_ms);
         for (key, known) in Vec::from_iter(self.missing()) {
             if known.is_changeable() {
                 self.update().removed.push(*key);
-            } else if known.was_requested && known.content.is_some() && is_upcoming(known.timing, self.now_ms)
+            } else if known.was_requested && known.content.is_some() && !known.timing.has_expired(self.now_ms)
             {
                 self.update().to_call.push(*key);
             }

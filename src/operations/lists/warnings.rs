@@ -13,6 +13,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
 use crate::policy::{Policy, Stage, Verdict};
 use crate::store::inbox;
+use crate::store::outbox::batches::Written;
 
 const RESTORE_WARNING_MS: i64 = 30 * 86_400_000;
 
@@ -26,9 +27,11 @@ impl Plan<'_> {
         if !self.report.samples.is_empty() {
             all.extend([self.hidden_columns(), self.conditional_strike(), self.unfilled_placeholder()]);
         }
-        if self.report.new > 0 {
+        if self.report.new > 0 || self.to_change().next().is_some() {
             all.extend([
-                self.on_hold(),
+                self.on_hold().filter(|_| {
+                    self.report.new > 0 || self.update.iter().any(|update| !update.returning.is_empty())
+                }),
                 self.total_limit(inbox)?,
                 self.recipient_limit(),
                 self.same_text_limit(),
@@ -39,6 +42,20 @@ impl Plan<'_> {
             }
         }
         Ok(all.into_iter().flatten().collect())
+    }
+
+    /// A forgotten condition would send to everybody whom it left out before.
+    pub(super) fn dropped_condition(&self, earlier: &Written) -> Option<Remark> {
+        let mailing = &self.composer.mailing;
+        let is_dropped = |name: &&String| {
+            mailing.column(name).is_ok_and(|column| mailing.filter.columns().all(|used| used != column))
+        };
+        let name = earlier.filtered.iter().find(is_dropped).filter(|_| self.report.new > 0)?;
+        Some(remark!(
+            "CONDITION_MISSING",
+            "the last upload had a condition on the column {name}, and this one has none. Rows that were left out will now be sent",
+            "지난번에는 {name} 열에 조건이 있었지만 이번에는 없습니다. 제외했던 행에도 발송됩니다"
+        ))
     }
 
     fn send_time_ms(&self) -> i64 {
@@ -178,7 +195,7 @@ impl Plan<'_> {
     }
 
     fn policy(&self) -> Option<Remark> {
-        let row = self.to_send().max_by_key(|row| row.class == Class::Advertising)?;
+        let row = self.to_send().chain(self.to_change()).max_by_key(|row| row.class == Class::Advertising)?;
         let not_before_ms = if self.composer.row_times.is_some() {
             row.timing.not_before_ms.max(self.now_ms)
         } else {
@@ -213,7 +230,12 @@ pub(super) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool)
             rest
         )?;
         let (written, open, name, close) = (found[0].trim_end(), &found[1], &found[2], &found[3]);
-        let is_unmistakable = ["{{", "${", "[*", "*|", "«", "%%"].contains(&open) && !close.is_empty();
+        let is_word = name.chars().all(|c| c.is_alphanumeric() || c == '_');
+        let is_unmistakable = ["{{", "${", "[*", "*|", "«", "%%"].contains(&open) && !close.is_empty()
+            || is_word
+                && ((open, close) == ("{", "}")
+                    || (open, close) == ("%", "%") && name.starts_with(char::is_alphabetic))
+            || open == "[" && ["이름", "성명", "고객명", "환자명"].contains(&name);
         let word = name.split(|c: char| !c.is_alphanumeric()).next().unwrap_or_default();
         let (written, name) = if open == "$" && is_heading(word) {
             (&written[..1 + word.len()], word)

@@ -12,7 +12,7 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::actions::requests::Cancellation;
-use crate::store::inbox::{self, By, Record, Selection, Turn};
+use crate::store::inbox::{self, By, Filter, Record, Selection, Turn};
 
 pub(super) struct Canceller<'a> {
     operator: &'a Operator,
@@ -79,6 +79,30 @@ impl<'a> Canceller<'a> {
         })
     }
 
+    /// Keeps the matching rows that an update has removed from their list from returning. They are cancelled already, so none is counted.
+    pub(super) fn removed_rows(&self, filter: &Selection) -> Result<(), Refusal> {
+        if self.dry_run {
+            return Ok(());
+        }
+        let cancelled = filter.with(Filter { states: vec![Status::Cancelled], ..filter.filter.clone() });
+        for_each_match(self.operator, &cancelled, |records| {
+            let ids =
+                Vec::from_iter(records.iter().filter(|record| record.may_return()).map(|record| record.id));
+            if ids.is_empty() {
+                return Ok(());
+            }
+            let (by, reason) = (self.by.clone(), self.reason());
+            self.operator.write(move |turn| {
+                let mut still_removed = inbox::records(turn, &ids)?.into_iter().filter(Record::may_return);
+                still_removed.try_for_each(|record| turn.cancel(&record, Some(&reason), &by).map(drop))
+            })
+        })
+    }
+
+    fn reason(&self) -> String {
+        ReasonCode::Cancel.with(self.by.note.as_deref().unwrap_or(legacy::NO_NOTE))
+    }
+
     fn apply(&mut self, targets: Vec<Target>, done: &mut Changed) -> Result<(), Refusal> {
         let outcomes: Vec<Vec<Outcome>> = if self.dry_run || targets.is_empty() {
             let reader = self.operator.read()?;
@@ -88,7 +112,7 @@ impl<'a> Canceller<'a> {
                 .collect::<Result<_, _>>()?
         } else {
             let (targets, by) = (targets.clone(), self.by.clone());
-            let reason = ReasonCode::Cancel.with(by.note.as_deref().unwrap_or(legacy::NO_NOTE));
+            let reason = self.reason();
             self.operator.write(move |turn: &Turn<'_>| {
                 targets
                     .iter()

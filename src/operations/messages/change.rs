@@ -188,6 +188,9 @@ impl<'a> Run<'a> {
             narrower.filter.as_of = Some(inbox::last_change(&*operator.read()?)?);
         }
         self.changed.as_of = narrower.as_of;
+        if change.action == Action::Cancel && filter.states().is_none() {
+            self.canceller.removed_rows(&narrower)?;
+        }
         narrower.filter.states.extend(match change.action {
             Action::Hold => wanted(&[Status::Held]),
             Action::Cancel if filter.states().is_none() => vec![Status::Sending, Status::Error],

@@ -32,7 +32,7 @@ pub use self::actions::manual::{By, Move};
 pub use self::admin::alerts::{NewTrouble, heard, new_trouble};
 pub use self::admin::destinations::DestinationState;
 pub use self::admin::logins::{Login, StoredLogin, login};
-pub(crate) use self::admin::sources::SourceKind;
+pub(crate) use self::admin::sources::{OWN, SourceKind};
 pub use self::events::EventWebhookStatus;
 pub(crate) use self::privacy::remnants::Erasure;
 pub(crate) use self::privacy::retention::is_retained;

@@ -56,6 +56,8 @@ pub(crate) struct Written {
     pub(crate) sheet: Option<String>,
     /// Not those on a name, number or key.
     pub(crate) conditions: Vec<String>,
+    /// The columns of all conditions.
+    pub(crate) filtered: Vec<String>,
     pub(crate) ignored: Vec<String>,
 }
 

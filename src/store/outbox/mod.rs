@@ -193,4 +193,4 @@ impl Source {
 }
 
 /// The name of the built-in source, `outbox.db`.
-pub const OWN: &str = "outbox";
+pub const OWN: &str = crate::store::inbox::OWN;

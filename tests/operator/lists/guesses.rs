@@ -68,6 +68,8 @@ fn the_samples_give_their_right_results() {
         "*|FNAME|*",
         "50% (x) @name@",
         "#name#",
+        "{고객명}님",
+        "%first_name%",
     ] {
         assert_eq!(
             findings(&preview(&world, &sample("plain.csv"), text, &[])),
@@ -91,6 +93,13 @@ fn a_phone_column_is_chosen_only_if_heading_and_content_agree_and_no_other_compe
             "name,phone,memo\nA,010-2000-0001,call 010-2000-0009\nB,010-2000-0002,x\nC,010-2000-0003,y\n",
             Some("B (phone)"),
         ),
+        ("name,Patient Mobile\nA,010-2000-0001\n", Some("B (Patient Mobile)")),
+        (
+            "name,phone,avg,sum,Book for\nA,010-2000-0001,12345.678901234,\"1,200,000,000\",x\n",
+            Some("B (phone)"),
+        ),
+        ("name,Pharmacy phone\nA,010-2000-0001\n", None),
+        ("name,이전 연락처\nA,010-2000-0001\n", None),
         ("고객번호,name\n1000003001,A\n", None),
         ("1000003001,A\n", None),
         ("name,code\nA,1000003001\n", None),
@@ -148,6 +157,9 @@ fn debris_and_guessed_encodings_never_reach_a_customer() {
         "JosÃ©",
         "Err:502",
         "#N/A",
+        "NULL NULL",
+        "A_x000D_",
+        "1.23457E+11원",
     ] {
         let found = with_name(format!("\"{name}\"").as_bytes());
         assert!(found.starts_with("2 ") && !found.contains("; "), "{name}: {found}");
@@ -206,6 +218,61 @@ fn every_row_is_counted_and_no_mark_goes_unremarked() {
         &world.command(&["send", &file, "--batch", "b", "--text", "#{name}"]),
         65,
         "10 rows: 4 left out, 2 invalid, 4 new.",
+    );
+}
+
+#[test]
+fn consent_is_noticed_in_other_words_and_spellings() {
+    let world = clinic("");
+    let rows = "A,010-2000-0001,\nB,010-2000-0002,Y\n";
+    for top in [
+        "name,phone,수신불가",
+        "name,phone,SMS",
+        "name,phone,탈퇴여부",
+        "name,phone,Opt-out phone",
+        ",,수신동의\nname,phone,A",
+    ] {
+        says(&preview_bytes(&world, format!("{top}\n{rows}"), "hello", &[]), 65, "--where");
+    }
+    let csv = format!("name,phone,수신거부\n{rows}C,010-2000-0003,Y (010-2000-0003 본인 요청)\n");
+    says(&preview_bytes(&world, &csv, "hello", &[]), 65, "--where");
+    assert_eq!(
+        findings(&preview_bytes(&world, &csv, "hello", &["--where", "수신거부!=Y"])),
+        "3 EXCLUDED; CHECK_CONDITION; hello"
+    );
+    assert_eq!(
+        findings(&preview_bytes(&world, format!("name,phone,Paid\n{rows}(2 rows affected)\n"), "hello", &[])),
+        "4 NOT_A_CUSTOMER; hello"
+    );
+}
+
+#[test]
+fn a_value_that_the_sheet_does_not_show_is_not_sent() {
+    let world = clinic("");
+    let row = |number: u32, cell: String| {
+        format!("<row>{}{cell}</row>", xlsx::texts(&[&format!("010-2000-000{number}")]))
+    };
+    let rows = [
+        format!("<row>{}</row>", xlsx::texts(&["phone", "value"])),
+        row(2, xlsx::number(-0.001, 3)),
+        row(3, xlsx::text("old", 0)),
+        row(4, xlsx::text("hidden", 2)),
+        row(5, xlsx::number(5.0, 2)),
+        row(6, xlsx::number(1.234_567_890_123_45e18, 3)),
+    ];
+    let body = format!(
+        r#"<sheetData>{}</sheetData><mergeCells><mergeCell ref="B2:B3"/></mergeCells>"#,
+        rows.concat()
+    );
+    xlsx::write(&world.path("book.xlsx"), &[";;;", "#,##0"], &body);
+    assert_eq!(
+        findings(&preview(
+            &world,
+            &world.path("book.xlsx").display().to_string(),
+            "#{value}",
+            &["--column", "A"]
+        )),
+        "3 COVERED_CELL; 4 UNSUPPORTED_FORMAT; 5 UNSUPPORTED_FORMAT; 6 UNSUPPORTED_FORMAT; 0"
     );
 }
 

@@ -70,7 +70,7 @@ fn a_later_upload_keeps_the_class_kind_and_destination_of_the_batch() {
 #[test]
 fn the_preview_predicts_limits_before_the_clock_is_trusted() {
     let world = clinic("[limits]\nsame_text = '10m'\ntotal = '3/d'");
-    world.set_clock_off(-400 * 86_400_000);
+    world.set_clock_off(world.clock_off() - 400 * 86_400_000);
     let _agent = world.start();
     send(&world, &patients(0..2), &[]);
     wait_until_sent(&world, 2);

@@ -339,6 +339,106 @@ fn a_row_that_returned_and_was_sent_in_lost_history_does_not_return_again() {
 }
 
 #[test]
+fn a_bulk_cancel_also_keeps_removed_rows_from_returning() {
+    let (world, all) = (clinic(""), [(1, 3), (2, 3), (3, 3), (4, 3), (5, 3)]);
+    let _agent = world.start();
+    begin(&world, &all);
+    update(&world, &all[2..]);
+    world.command(&["cancel", "--batch", "week", "--to", "010-2000-0001"]);
+    assert_eq!(changes(&update(&world, &all)), ["return Patient2"]);
+}
+
+#[test]
+fn a_reminder_that_an_update_makes_overdue_is_not_too_old() {
+    let world = clinic("");
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
+    world.write("onceward.toml", &settings.replace("kind = '*'", "kind = '*'\nmax_age = '2h'"));
+    let _agent = world.start();
+    begin(&world, &[(1, 5)]);
+    world.skip(6 * HOUR);
+    assert_eq!(changes(&update(&world, &[(1, 1)])), ["update Patient1"]);
+    wait("it ends", || world.count("PENDING") + world.count("SENDING") == 0);
+    assert_eq!(world.count("SENT"), 1);
+}
+
+#[test]
+fn a_past_appointment_neither_blocks_a_new_booking_nor_is_called_about() {
+    let world = clinic("");
+    let _agent = world.start();
+    begin(&world, &[(1, 0), (2, 0)]);
+    wait("both are sent", || world.count("SENT") == 2);
+    world.skip(24 * HOUR);
+    let csv = sheet(&world, &[(1, 4), (2, -1)]).replace("B1,", "B9,").replace("Patient2", "Renamed");
+    assert_eq!(changes(&json(&upload(&world, &csv, &["--update", "--yes", "--json"]))), ["add Patient1"]);
+}
+
+#[test]
+fn a_message_that_was_released_despite_doubt_is_not_cancelled_by_a_new_time() {
+    let world = clinic("");
+    world.faults(&["reset"]);
+    let _agent = world.start();
+    begin(&world, &[(1, 1)]);
+    world.skip(2 * HOUR);
+    wait("its outcome is unknown", || world.count("ERROR") == 1);
+    world.exits(0, &["pause", "ALL"]);
+    world.exits(0, &["settle", &key_of(&world, "Patient1"), "--not-sent", "--note", "asked"]);
+    let report =
+        json(&upload(&world, &sheet(&world, &[(1, 1)]), &["--update", "--at", "13:00", "--yes", "--json"]));
+    assert_eq!((changes(&report), world.count("PENDING")), (vec![], 1));
+}
+
+#[test]
+fn keys_that_change_places_repeat_no_text_and_a_cancelled_booking_blocks_no_other() {
+    let world = clinic("");
+    let _agent = world.start();
+    let csv = |first: i64, second: i64| {
+        sheet(&world, &[(1, first), (2, second)]).replace("Patient2,010-2000-0002", "Patient1,010-2000-0001")
+    };
+    says(&upload(&world, &csv(0, 9), &[&OPTIONS[..], &["--yes"]].concat()), 0, "2 new");
+    wait("the first is sent", || world.count("SENT") == 1);
+    assert_eq!(
+        codes(&json(&upload(&world, &csv(9, 0), &["--update", "--json"]))["problems"]),
+        ["3 COLLISION"]
+    );
+
+    world.exits(0, &["cancel", "--batch", "week"]);
+    for (days, new) in [(9, 0), (8, 1)] {
+        assert_eq!(
+            json(&upload(&world, &csv(0, days).replace("B2,", "B7,"), &["--update", "--json"]))["new"],
+            new
+        );
+    }
+}
+
+#[test]
+fn another_lead_time_keeps_the_time_of_day_and_an_hour_before_dawn_gets_a_warning() {
+    let world = clinic("");
+    begin(&world, &[(1, 5)]);
+    let report = json(&upload(
+        &world,
+        &sheet(&world, &[(1, 5)]).replace("14:30", "2:30"),
+        &["--update", "--before", "2d", "--json"],
+    ));
+    let change = &report["update"]["changes"][0];
+    assert_eq!(
+        change["from_ms"].as_i64().zip(change["to_ms"].as_i64()).map(|(from, to)| from - to),
+        Some(86_400_000)
+    );
+    assert_eq!(codes(&report["warnings"]), ["EARLY_APPOINTMENT"]);
+}
+
+#[test]
+fn a_forgotten_condition_gets_a_warning() {
+    let world = clinic("");
+    let csv = sheet(&world, &[(1, 3), (2, 3)]).replacen(",ok", ",no", 1);
+    says(&upload(&world, &csv, &[&OPTIONS[..], &["--where", "Status=ok", "--yes"]].concat()), 0, "1 new");
+    assert_eq!(
+        codes(&json(&upload(&world, &csv, &["--update", "--json"]))["warnings"]),
+        ["CONDITION_MISSING"]
+    );
+}
+
+#[test]
 fn names_are_wiped_with_their_texts() {
     let world = clinic("[retention]\nbodies = '1d'");
     let _agent = world.start();

@@ -24,6 +24,8 @@ pub(super) struct CellFormat {
     /// `None` if numbers may come out differently from a spreadsheet.
     supported: Option<Supported>,
     is_general: bool,
+    /// The section for text is empty, as in `;;;`.
+    hides_text: bool,
     options: FormatOptions,
 }
 
@@ -38,6 +40,7 @@ impl CellFormat {
             parsed: NumberFormat::parse(&with_standard_weekdays(quoted)).ok(),
             supported,
             is_general: code.eq_ignore_ascii_case("General") || code == "@",
+            hides_text: code.ends_with(';') && code.matches(';').count() == 3,
             options: FormatOptions { date_system, locale: locale(code) },
         }
     }
@@ -50,12 +53,18 @@ impl CellFormat {
             Data::DateTime(time) => Some(time.as_f64()),
             Data::DateTimeIso(text) => self.serial_number(text),
             Data::Bool(value) => return plain(value.to_string().to_uppercase()),
-            Data::String(text) => return plain(self.show_text(text)),
+            Data::String(text) => {
+                return Shown {
+                    flaw: self.hides_text.then_some(Flaw::UnsupportedFormat),
+                    ..plain(self.show_text(text))
+                };
+            }
             other => return plain(other.to_string()),
         };
+        let is_inexact = !self.is_general && number.is_some_and(|number| number.abs() >= EXACT_MAX);
         Shown {
             time: number.and_then(|number| self.shown_time(number)),
-            flaw: self.supported.is_none().then_some(Flaw::UnsupportedFormat),
+            flaw: (self.supported.is_none() || is_inexact).then_some(Flaw::UnsupportedFormat),
             ..plain(
                 number.and_then(|number| self.show_number(number)).unwrap_or_else(|| UNPRINTABLE.to_owned()),
             )
@@ -106,7 +115,10 @@ impl CellFormat {
             // Excel rounds the decimal value, but 1.005 is stored as 1.00499999999999989.
             number *= 1.0 + f64::EPSILON;
         }
-        format.try_format(number, &self.options).ok()
+        let text = format.try_format(number, &self.options).ok()?;
+        let is_negative_zero =
+            number < 0.0 && format.sections().len() == 1 && !text.contains(|c| ('1'..='9').contains(&c));
+        if is_negative_zero { format.try_format(0.0, &self.options).ok() } else { Some(text) }
     }
 
     /// Strict Open XML stores dates and times as ISO text.

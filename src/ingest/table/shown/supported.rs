@@ -29,7 +29,7 @@ pub(super) fn check(code: &str) -> Option<Supported> {
         format.code += if index > 0 { ";" } else { "" };
         format.add_section(section, index)?;
     }
-    (sections.len() <= 4).then_some(format)
+    (sections.len() <= 4 && (sections.len() == 1 || !sections[0].is_empty())).then_some(format)
 }
 
 fn tokens(code: &str) -> Option<Vec<Token>> {

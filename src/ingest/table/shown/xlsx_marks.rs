@@ -1,4 +1,5 @@
-//! What the library does not report about an xlsx file: hidden rows and columns, formulas without results, and struck parts of a text.
+//! What the library does not report about an xlsx file: hidden rows and columns, formulas without results, struck parts of a text,
+//! and cells under a merged one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufReader, Cursor};
@@ -62,7 +63,7 @@ impl BookMarks {
     pub(super) fn of_sheet(&self, archive: &mut Archive<'_>, name: &str) -> io::Result<SheetMarks> {
         let path = sheet_path(archive, name)?;
         let (mut sheet, mut cell) = (SheetMarks::default(), OpenCell::default());
-        let (mut row, mut next_column) = (0_u32, 0_u32);
+        let (mut row, mut next_column, mut merged_cells) = (0_u32, 0_u32, 0);
         for_each_event(archive, &path, |event| match event {
             Event::Start(element) | Event::Empty(element) => match element.local_name().as_ref() {
                 "row" => {
@@ -84,6 +85,14 @@ impl BookMarks {
                 "f" => cell.has_formula = true,
                 "v" => cell.is_in_value = matches!(event, Event::Start(_)),
                 "strike" => cell.has_struck_part |= flag(element, "val") != Some(false),
+                "mergeCell" => {
+                    let room = limits::UPLOADED_CELLS.saturating_sub(merged_cells);
+                    for covered in cells_of(&attribute(element, "ref").unwrap_or_default()).skip(1).take(room)
+                    {
+                        merged_cells += 1;
+                        sheet.flaws.insert(covered, Flaw::Covered);
+                    }
+                }
                 "cfRule" => {
                     let style = number(element, "dxfId");
                     sheet.strikes_conditionally |=
@@ -140,6 +149,15 @@ fn struck_items(archive: &mut Archive<'_>, path: &str, item: &str) -> io::Result
 fn column_number(cell_name: &str) -> u32 {
     let letters = cell_name.bytes().take_while(u8::is_ascii_alphabetic).take(4);
     letters.fold(0, |number, letter| 26 * number + u32::from(letter.to_ascii_uppercase() - b'A') + 1)
+}
+
+/// The rows from 1 and columns from 0 of a range such as `B2:C3`.
+fn cells_of(range: &str) -> impl Iterator<Item = (u32, u32)> + use<> {
+    let (first, last) = range.split_once(':').unwrap_or((range, range));
+    let row = |name: &str| name.trim_start_matches(char::is_alphabetic).parse().unwrap_or(0);
+    let first_column = column_number(first).saturating_sub(1);
+    let columns = first_column..=column_number(last).saturating_sub(1).max(first_column);
+    (row(first)..=row(last)).flat_map(move |row| columns.clone().map(move |column| (row, column)))
 }
 
 fn sheet_path(archive: &mut Archive<'_>, name: &str) -> io::Result<String> {

@@ -4,13 +4,14 @@
 use rusqlite::params;
 
 use super::event_group;
+use crate::base::clock;
 use crate::model::content::Rendered;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::{self, Holds, ReasonCode};
+use crate::store::inbox::admin::sources::OWN;
 use crate::store::inbox::doubt::was_never_requested;
 use crate::store::inbox::{Arrival, By, InitialStatus, Record, Turn, has_key};
-use crate::store::outbox::OWN;
 
 /// `audit.did` of a message that got a new text or time, or that returned.
 pub(crate) const UPDATE_ROW: &str = "UPDATE_ROW";
@@ -45,8 +46,14 @@ impl Turn<'_> {
         let to = if status == Status::Cancelled { Status::Pending } else { status };
         self.move_on(id, status, to, record.reason.as_deref().filter(|_| to != Status::Pending))?;
         self.set_content(id, new.class.as_str(), &new.payload, new.expires_at_ms)?;
-        self.store_rendered(id, rendered)?;
-        self.set_requested_time(id, new.not_before_ms)?;
+        // After a failover, the claim renders it for the other destination.
+        if message.destination == new.destination {
+            self.store_rendered(id, rendered)?;
+        }
+        // An overdue reminder is as fresh as a new row, or `max_age` and the quiet hours would count from a time before the update.
+        let is_new_time = status == Status::Cancelled || new.not_before_ms != message.not_before_ms;
+        let earliest_ms = if is_new_time && clock::now().trusted { self.now_ms } else { i64::MIN };
+        self.set_requested_time(id, new.not_before_ms.max(earliest_ms))?;
         if status == Status::Cancelled && self.was_removed_while_held(&record)? {
             let reason = ReasonCode::Hold.with("it was on hold when its row was removed");
             self.add_holds(id, &Holds::parse(Some(&reason)))?;

@@ -66,10 +66,11 @@ pub(crate) fn members(
     query: MemberQuery<'_>,
     visit: &mut dyn FnMut(Member),
 ) -> rusqlite::Result<()> {
-    let doubt = doubt::cause_sql(inbox)?;
+    let (doubt, has_request) = (doubt::cause_sql(inbox)?, doubt::has_request_sql());
     inbox
         .prepare(&format!(
-            "SELECT status = 'CANCELLED' AND {doubt} IS NOT NULL AS is_in_doubt, {doubt} IS NOT NULL AS has_doubt, delivery IS 'DELIVERED' AS is_delivered,
+            "SELECT status = 'CANCELLED' AND {doubt} IS NOT NULL AS is_in_doubt,
+                    {doubt} IS NOT NULL OR status IN ('PENDING', 'HELD', 'PARKED') AND {has_request} AS has_doubt, delivery IS 'DELIVERED' AS is_delivered,
                     dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms,
                     expires_at_ms, delivery IS 'UNDELIVERED' AS is_undelivered,
                     iif(delivery = 'UNDELIVERED', (SELECT text FROM report WHERE report.message_id = inbox.message_id

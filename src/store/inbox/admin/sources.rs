@@ -20,6 +20,9 @@ impl SourceKind {
     }
 }
 
+/// The name of the built-in source.
+pub(crate) const OWN: &str = "outbox";
+
 /// [`SourceKind::Shared`] as a condition on the table `source`.
 pub(in crate::store::inbox) const IS_SHARED: &str = "source.path GLOB '*://*'";
 

@@ -9,6 +9,7 @@ pub(crate) mod trace;
 
 use rusqlite::Connection;
 
+pub(super) use self::objection::has_request_sql;
 pub(crate) use self::objection::{Grounds, Objection, objection, was_never_requested};
 use super::{By, Record, Turn, needs_adopt};
 use crate::model::message::MessageId;

@@ -51,7 +51,7 @@ struct History {
     has_final_failure: bool,
     /// The outcomes of the requests that may have reached a vendor, separated by commas.
     outcomes: Option<String>,
-    was_in_error: bool,
+    has_request: bool,
     was_overruled: bool,
     /// A lookup has already requeued the message once, or an operator has stopped its retries.
     needs_a_person: bool,
@@ -66,7 +66,7 @@ pub(crate) fn objection(
     let Some(record) = records(inbox, &[id])?.pop() else { return Ok(Some(Objection::Deleted)) };
     let (history, lineage) = (History::read(inbox, id)?, Lineage::of(inbox, &record)?);
     let is_proven = match grounds {
-        Grounds::NeverRequested => history.has_no_request(),
+        Grounds::NeverRequested => !history.has_request,
         Grounds::Lookup { can_fail_over } => {
             let may_be_elsewhere = can_fail_over && may_have_moved_unrecorded(inbox, id)?;
             !(history.needs_a_person || history.has_other_account || may_be_elsewhere)
@@ -90,20 +90,30 @@ pub(crate) fn objection(
     }))
 }
 
+/// SQL: whether the history of the current `inbox` row has a request that may have reached a vendor.
+pub(in crate::store::inbox) fn has_request_sql() -> String {
+    format!(
+        "(EXISTS (SELECT 1 FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT')
+          OR EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id)
+          OR EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id AND before = 'ERROR') OR {WAS_OVERRULED})"
+    )
+}
+
 /// Whether it is certain that no vendor has this message.
 pub(crate) fn was_never_requested(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
     let is_certain = records(inbox, &[id])?.iter().any(|record| record.doubt.is_none());
-    Ok(is_certain && History::read(inbox, id)?.has_no_request())
+    Ok(is_certain && !History::read(inbox, id)?.has_request)
 }
 
 impl History {
     fn read(inbox: &Connection, id: i64) -> rusqlite::Result<Self> {
+        let has_request = has_request_sql();
         inbox
             .prepare_cached(&format!(
                 "SELECT EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id) AS has_report,
                         EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id AND final_failure) AS has_final_failure,
                         (SELECT group_concat(outcome) FROM attempt WHERE message = ?1 AND outcome <> 'NOT_SENT') AS outcomes,
-                        EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id AND before = 'ERROR') AS was_in_error,
+                        {has_request} AS has_request,
                         {WAS_OVERRULED} AS was_overruled,
                         EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id
                                    AND (did = 'LOOKUP' AND after = 'PENDING' OR did IN ('HOLD', 'CANCEL') AND after = 'ERROR')) AS needs_a_person,
@@ -113,13 +123,9 @@ impl History {
             ))?
             .query_row([id], |row| {
                 from_row!(row => History {
-                    has_report, has_final_failure, outcomes, was_in_error, was_overruled, needs_a_person, has_other_account
+                    has_report, has_final_failure, outcomes, has_request, was_overruled, needs_a_person, has_other_account
                 })
             })
-    }
-
-    fn has_no_request(&self) -> bool {
-        self.outcomes.is_none() && !(self.has_report || self.was_in_error || self.was_overruled)
     }
 
     /// Whether at most one request reached the vendor, and the vendor refused it or reported its failure on every channel.
