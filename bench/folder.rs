@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::SocketAddr;
 use std::os::unix::net::UnixStream;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -151,12 +151,25 @@ impl Folder {
     }
 
     pub fn agent_with(&self, variables: &[(&str, PathBuf)]) -> Agent {
-        let mut child = Command::new(&self.program)
+        self.start(Command::new(&self.program).envs(variables.iter().cloned()))
+    }
+
+    /// Under `strace`, which writes to `trace`. With `-D`, the agent is still our own child.
+    pub fn traced_agent(&self, trace: &Path) -> Agent {
+        self.start(
+            Command::new("strace")
+                .args(["-D", "-f", "-y", "-ttt", "-x", "-s4", "-o"])
+                .arg(trace)
+                .arg(&self.program),
+        )
+    }
+
+    fn start(&self, program: &mut Command) -> Agent {
+        let mut child = program
             .arg("--config")
             .arg(self.dir.path().join("onceward.toml"))
             .arg("run")
             .env("RUST_LOG", "info")
-            .envs(variables.iter().cloned())
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::piped())

@@ -17,6 +17,8 @@ mod programs;
 mod shared;
 mod sink;
 mod soak;
+mod trace;
+mod work;
 
 /// For the PostgreSQL of the tests.
 mod support {
@@ -294,6 +296,7 @@ fn main() {
     let wanted: Vec<String> =
         std::env::args().skip(1).filter(|argument| !argument.starts_with("--")).collect();
     let parts: [(&str, fn()); _] = [
+        ("work", work::run),
         ("drain", drain),
         ("trickle", cpu::trickle),
         ("cpu", cpu::compare),
