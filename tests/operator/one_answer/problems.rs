@@ -189,6 +189,11 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
                 scene.world.skip(Duration::from_secs(31 * 86_400));
                 scene.sql("SELECT phone IS NULL FROM v_record") == "1"
             });
+            // On a slow disk, writing the ballast locks the relay out for long enough to be another problem.
+            slowly("the relay works again", || {
+                scene.world.ask("outbox", "SELECT recipient = '' FROM outbox") == Some(true)
+                    && scene.world.ask("inbox", "SELECT state = 'OK' FROM source") == Some(true)
+            });
             scene
         }
         _ => panic!("add a scene that causes {kind:?}"),
