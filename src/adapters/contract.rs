@@ -68,11 +68,6 @@ pub(crate) trait Adapter: SameSettings + Debug + Send + Sync {
         None
     }
 
-    /// Whether the vendor may have sent a message's fallback, although it refused the message with this code.
-    fn falls_back_after(&self, _code: &str) -> bool {
-        false
-    }
-
     /// Empty if the settings decide what a response means.
     fn code_tables(&self) -> Vec<CodeTable> {
         Vec::new()

@@ -23,6 +23,7 @@ use serde_json::Value;
 use self::bizppurio::Sized;
 pub(crate) use self::capabilities::{Capabilities, FollowUp, Idempotency, NeutralChannels};
 pub use self::destination::{DestinationSettings, Reports, VendorSettings};
+pub(crate) use self::nhn::falls_back_after;
 use crate::base::text::euckr;
 use crate::model::message::{Message, MessageId, NotSentKind, NotSentProof, Outcome, Reply, Sending, Timing};
 use crate::model::reason::ReasonCode;

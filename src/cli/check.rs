@@ -71,6 +71,11 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
 }
 
 fn first_contact(context: &Context, request: &BeginContact, args: &Args) -> Result<(), Refusal> {
+    if !context.has_agent() {
+        return Err(Refusal::try_again(
+            "the agent is not running, and only the agent sends messages. Start it first",
+        ));
+    }
     if !args.yes {
         let can_ask = !args.json && stdin().is_terminal();
         if can_ask {

@@ -106,7 +106,7 @@ fn alimtalk(section: &Section<'_>, default_text: Option<&str>) -> Alimtalk {
         section.missing("text", "is missing; write the text that is registered with Kakao");
     }
     let own_text = section.optional("text", "the value of text", with_placeholders);
-    Alimtalk {
+    let alimtalk = Alimtalk {
         template: section.required("template", "\"order_1\"", word),
         text: own_text.unwrap_or_else(|| default_text.unwrap_or_default().to_owned()),
         buttons: section.get("buttons", "[]", list(part(Button::parse))),
@@ -118,7 +118,13 @@ fn alimtalk(section: &Section<'_>, default_text: Option<&str>) -> Alimtalk {
         summary: section.optional("summary", "", part(Item::parse)),
         link: section.optional("link", "", part(Link::parse)),
         ..Alimtalk::default()
+    };
+    if let Err(error) = alimtalk.validate_fixed_parts()
+        && section.are_sound(&["text", "title", "header", "highlight", "items", "summary"])
+    {
+        section.problem("template", format!("can never be sent: {}", reason::detail(&error.reason)));
     }
+    alimtalk
 }
 
 /// A table of texts, which is read like the same part of a payload.

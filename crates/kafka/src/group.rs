@@ -118,6 +118,12 @@ impl Group {
         Err(cannot(format!("read the topic {}", self.topic))(error))
     }
 
+    /// The end of a partition, or the start of its oldest open transaction, whose records may still be committed.
+    pub fn first_undecided(&self, partition: i32) -> Result<i64> {
+        let watermarks = self.consumer.fetch_watermarks(&self.topic, partition, REQUEST_TIMEOUT);
+        watermarks.map(|(_, end)| end).map_err(cannot(format!("read the offsets of partition {partition}")))
+    }
+
     /// The offsets at which consuming can start: from the oldest record to the high watermark.
     pub fn available(&self, partition: i32) -> Result<RangeInclusive<i64>> {
         while self.watermarks.poll(Duration::ZERO).is_some() {} // drops its errors, which `consumer` reports too

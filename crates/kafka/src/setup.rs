@@ -59,13 +59,13 @@ fn bind(
         let (offset, verb) = match (commits.resume_at(partition, &available), from) {
             (Ok(offset), _) => (offset, "continues"),
             (Err(_), Some(Start::Earliest)) => (*available.start(), "starts"),
-            (Err(_), Some(Start::Latest)) => (*available.end(), "starts"),
+            (Err(_), Some(Start::Latest)) => (group.first_undecided(partition)?, "starts"),
             (Err(error), None) => return Err(error),
         };
         offsets.insert(partition, offset);
         report += &format!(
             "Partition {partition} {verb} at offset {offset}, with a lag of {}.\n",
-            available.end() - offset
+            (available.end() - offset).max(0)
         );
     }
     group.commit(&offsets, &Binding { outbox: outbox.id.clone(), partitions, truncated: false })?;

@@ -55,6 +55,9 @@ fn alimtalk_part(settings: &BizPpurioSettings, alimtalk: &Alimtalk) -> Result<Pa
     })?;
     let mut body =
         json!({"senderkey": sender_key, "templatecode": alimtalk.template, "message": alimtalk.text});
+    for (part, buttons) in [("buttons", &alimtalk.buttons), ("quick_replies", &alimtalk.quick_replies)] {
+        crate::adapters::rest::refuse_fields("BizPpurio", part, buttons, &["target"])?;
+    }
     let field_name = |neutral| if neutral == "url" { "url_mobile" } else { neutral };
     let buttons = |all: &[Button]| {
         (!all.is_empty()).then(|| all.iter().map(|button| button.to_json(field_name)).collect::<Value>())

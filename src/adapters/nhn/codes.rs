@@ -17,7 +17,9 @@ pub(super) const OPEN: &str = "accepted";
 /// Stands in for Kakao's result when NHN refused the Alimtalk itself, and went on to its fallback.
 pub(super) const REFUSED: &str = "refused";
 /// The refusals after which NHN is known to send the fallback (release notes of Alimtalk).
-pub(super) const FALL_BACK: [&str; 5] = ["-3010", "-3011", "-3042", "-3043", "-3046"];
+pub(crate) fn falls_back_after(code: &str) -> bool {
+    ["-3010", "-3011", "-3042", "-3043", "-3046"].contains(&code)
+}
 
 pub(crate) fn code_tables() -> Vec<CodeTable> {
     const SMS: &str = "TOAST-DOCS/SMS, `ko/error-code.md`, 4af1fe8 of 2026-06-23";
@@ -63,8 +65,8 @@ const ALIMTALK_REFUSALS: Refusals = Refusals(&[
     ("-2502", Setup, Misconfigured, "the Kakao channel has no fallback; set it up in NHN's console"),
     ("-1002 -1003 -1019", Setup, Misconfigured, "the fallback needs an SMS app key and a sender number in NHN's console"),
     ("-1006 -1014 -1024 -1027 -2017", Setup, InvalidSender, "the Kakao channel is unknown, inactive or blocked; check kakao_channel"),
-    ("4 -2001 -2002 -2003 -2004 -2005 -2033 -2034 -2036 -3002 -3041", Message, InvalidPayload, "a field is missing or invalid"),
-    ("-2018 -2504 -2505 -3000 -3006 -3007 -3008 -3026 -3052 -3053 -3101 -3102 -3103", Message, InvalidPayload, "a button or quick reply is invalid"),
+    ("4 -2001 -2002 -2003 -2004 -2005 -2033 -2034 -2036 -3002 -3041 -4000", Message, InvalidPayload, "a field is missing or invalid"),
+    ("-2018 -2504 -2505 -3000 -3006 -3007 -3008 -3026 -3044 -3045 -3051 -3052 -3053 -3101 -3102 -3103", Message, InvalidPayload, "a button or quick reply is invalid"),
     ("-4200", Message, InvalidPayload, "the fallback text is invalid"),
     ("-8008", Message, VendorRejected, "the text has a forbidden word"),
     ("-1028 -2000 -2019 -2032 -2035 -3048", Message, TooLong, "the text or a variable is too long"),

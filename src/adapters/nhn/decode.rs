@@ -30,7 +30,7 @@ pub(super) fn outcome(product: Product, has_fallback: bool, answer: &Answer) -> 
         }
         (_, Some(SUCCESS)) => rest::unclear(answer, request),
         (Some(SUCCESS), Some(code)) if has_fallback => rest::accepted(answer, code, &receipt["requestId"]),
-        (Some(code), _) if has_fallback && codes::FALL_BACK.contains(&code) => rest::unclear(answer, request),
+        (Some(code), _) if has_fallback && codes::falls_back_after(code) => rest::unclear(answer, request),
         (Some(SUCCESS | ALL_RECIPIENTS_FAILED), Some(_)) => {
             codes::refusals(product).outcome(answer, recipient)
         }

@@ -16,6 +16,7 @@ use jiff::SignedDuration;
 use serde_json::Value;
 
 pub(super) use self::codes::code_tables;
+pub(crate) use self::codes::falls_back_after;
 use self::cursor::Cursor;
 use self::product::Product;
 pub(super) use self::settings::TYPE;
@@ -29,6 +30,7 @@ use crate::model::reports::{LookupQuery, Progress, VendorOptOut, VendorReport};
 use crate::net::client::Answer;
 use crate::net::pace;
 
+const FALLBACKS_MAX: usize = 20;
 const PAGE_SIZE: usize = 1000;
 /// A search may cover a month at most.
 const SEARCH_PERIOD_MAX: SignedDuration = SignedDuration::from_hours(27 * 24);
@@ -57,23 +59,37 @@ impl Nhn {
         self.get(app, "message-results", &[("startUpdateDate", &start), ("endUpdateDate", &end)], page)
     }
 
-    /// The result of the text message that the row of an Alimtalk names as its fallback, if that has one yet. Otherwise it comes with the
-    /// results of the SMS product, under our grouping key.
-    fn fallback_result(&self, row: &Value) -> Option<VendorReport> {
-        let id = row["resendRequestId"]
-            .as_str()
-            .filter(|id| row["resendStatus"] == "RSC04" && rest::keys::is_identifier(id))?;
-        let text = Product::Sms.lists().iter().find_map(|list| {
+    /// The results of the text messages that rows of Alimtalks name as their fallbacks. Each costs a request, so this reads only a few.
+    /// The others, and those without a result yet, come with the results of the SMS product, under our grouping key.
+    fn fallback_results(&self, rows: &[Value]) -> Vec<VendorReport> {
+        let fallbacks = rows.iter().filter(|row| row["resendStatus"] == "RSC04").take(FALLBACKS_MAX);
+        fallbacks.map_while(|row| self.fallback_result(row).ok()).flatten().collect()
+    }
+
+    fn fallback_result(&self, row: &Value) -> Result<Option<VendorReport>, NoReports> {
+        let id = row["resendRequestId"].as_str().filter(|id| rest::keys::is_identifier(id));
+        let (Some(id), Some(vendor_ref)) = (id, super::short_text(&row["requestId"])) else {
+            return Ok(None);
+        };
+        for list in Product::Sms.lists() {
             let answer =
-                self.get(&self.settings.sms, &format!("{list}/{id}"), &[("recipientSeq", "1")], 1).ok()?;
-            reports::read(Product::Sms, &decode::query(Product::Sms, &answer).ok()?["body"]["data"])
-        })?;
-        let vendor_ref = super::short_text(&row["requestId"])?;
-        (text.progress != Progress::Accepted).then(|| VendorReport {
-            item: format!("{vendor_ref} {}", text.item),
-            vendor_ref: Some(vendor_ref),
-            ..text
-        })
+                self.get(&self.settings.sms, &format!("{list}/{id}"), &[("recipientSeq", "1")], 1)?;
+            match decode::query(Product::Sms, &answer)
+                .map(|body| reports::read(Product::Sms, &body["body"]["data"]))
+            {
+                Err(error) if answer.status != 200 => return Err(error),
+                Ok(Some(text)) if text.progress == Progress::Accepted => break,
+                Ok(Some(text)) => {
+                    return Ok(Some(VendorReport {
+                        item: format!("{vendor_ref} {}", text.item),
+                        vendor_ref: Some(vendor_ref),
+                        ..text
+                    }));
+                }
+                Ok(None) | Err(_) => {} // it may be in the other list
+            }
+        }
+        Ok(None)
     }
 
     /// The rows of one list that carry this message's id.
@@ -129,7 +145,7 @@ impl Queries for Nhn {
             let rows = decode::rows(app.product, &answer)?;
             is_full |= rows.len() >= PAGE_SIZE;
             items.extend(rows.iter().filter_map(|row| reports::read(app.product, row)));
-            items.extend(rows.iter().filter_map(|row| self.fallback_result(row)));
+            items.extend(self.fallback_results(&rows));
             cursor.note_vendor_time(pace::their_now_ms(&answer));
         }
         let more = cursor.advance(is_full);

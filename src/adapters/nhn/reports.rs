@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::Product;
-use super::codes::{ALIMTALK_RESULTS, OPEN, REFUSED, SMS_RESULTS};
+use super::codes::{self, ALIMTALK_RESULTS, OPEN, REFUSED, SMS_RESULTS};
 use crate::adapters::contract::{Found, Posted, WebhookError, WebhookRequest};
 use crate::adapters::{rest, short_text};
 use crate::base::json;
@@ -40,8 +40,12 @@ fn status(row: &Value) -> Option<String> {
 /// Combines Kakao's result with the state of the fallback, which lists have and webhooks lack.
 fn with_fallback(mut report: VendorReport, row: &Value) -> VendorReport {
     let Some(state) = rest::code(&row["resendStatus"]) else { return report };
-    let sms = rest::code(&row["resendResultCode"])
-        .map(|code| SMS_RESULTS.report(String::new(), &code, Progress::Failed).progress);
+    // The guide describes this as the code of the request for the text, but a network's code is understood too.
+    let (code, refusals) = (rest::code(&row["resendResultCode"]), codes::refusals(Product::Sms));
+    let sms = code.as_deref().map(|code| match refusals.has(code) {
+        true => Progress::Failed,
+        false => SMS_RESULTS.report(String::new(), code, Progress::Failed).progress,
+    });
     let (progress, text) = match (report.progress, state.as_str(), sms) {
         (Progress::Delivered, ..) => return report,
         // The SMS product has taken the request. The text has a result of its own.
@@ -59,7 +63,10 @@ fn with_fallback(mut report: VendorReport, row: &Value) -> VendorReport {
         _ => return report,
     };
     report.item = format!("{} {state}", report.item);
-    VendorReport { progress, text, ..report }
+    match code.and_then(|code| refusals.account_reason(&code)).filter(|_| progress == Progress::Failed) {
+        Some(text) => VendorReport { progress, text, account_trouble: true, ..report },
+        None => VendorReport { progress, text, ..report },
+    }
 }
 
 /// Classifies the rows that carry our id.

@@ -132,10 +132,6 @@ impl Adapter for NhnSettings {
         (code == codes::OPTED_OUT).then_some(OptOutScope::ADVERTISING)
     }
 
-    fn falls_back_after(&self, code: &str) -> bool {
-        codes::FALL_BACK.contains(&code)
-    }
-
     fn code_tables(&self) -> Vec<CodeTable> {
         super::code_tables()
     }

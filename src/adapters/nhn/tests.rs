@@ -46,13 +46,16 @@ fn an_alimtalk_has_failed_only_if_both_channels_certainly_have() {
         ("-3010", Some("RSC03"), None, Progress::Accepted),
         ("-3010", Some("RSC05"), Some("3001"), Progress::Failed),
         ("3019", Some("RSC05"), Some("3001"), Progress::Failed),
+        ("3019", Some("RSC05"), Some("-2052"), Progress::Failed),
+        ("3019", Some("RSC05"), Some("-9999"), Progress::Uncertain),
         ("3019", Some("RSC05"), Some("2000"), Progress::Uncertain),
         ("3019", Some("RSC05"), None, Progress::FailedOn("kakao")),
         ("3005", Some("RSC05"), Some("3001"), Progress::Uncertain),
     ] {
         let row =
             json!({"requestId": "R1", "resultCode": kakao, "resendStatus": state, "resendResultCode": sms});
-        assert_eq!(reports::read(Alimtalk, &row).unwrap().progress, expected, "{row}");
+        let report = reports::read(Alimtalk, &row).unwrap();
+        assert_eq!((report.progress, report.account_trouble), (expected, sms == Some("-2052")), "{row}");
     }
 }
 

@@ -54,6 +54,10 @@ impl Refusals {
         CodeTable { title, source, is_of_reports: false, rows: rows(self.0, class) }
     }
 
+    pub fn has(&self, code: &str) -> bool {
+        find(self.0, code).is_some()
+    }
+
     /// The reason for a code that applies to queries as well as messages.
     pub fn account_reason(&self, code: &str) -> Option<String> {
         find(self.0, code).filter(|(refusal, _)| *refusal == Refusal::Account).map(|(_, reason)| reason)

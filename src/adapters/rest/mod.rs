@@ -72,6 +72,19 @@ pub(super) fn cannot_carry(vendor: &str, part: impl std::fmt::Display) -> Unfit 
     Unfit::payload(format!("{vendor} cannot carry alimtalk.{part}"))
 }
 
+pub(super) fn refuse_fields(
+    vendor: &str,
+    part: &str,
+    buttons: &[crate::model::content::Button],
+    fields: &[&str],
+) -> Result<(), Unfit> {
+    let found = buttons
+        .iter()
+        .enumerate()
+        .find_map(|(index, button)| Some((index, fields.iter().find(|field| button.has(field))?)));
+    found.map_or(Ok(()), |(index, field)| Err(cannot_carry(vendor, format_args!("{part}[{index}].{field}"))))
+}
+
 pub(super) fn no_kakao_channel() -> Unfit {
     Unfit::new(
         ReasonCode::Misconfigured.with("an Alimtalk needs kakao_channel in the destination's settings"),

@@ -68,6 +68,8 @@ fn kakao_message(
 
 /// These are the types that Solapi's SDK of April 2026 knows.
 fn check_buttons(part: &str, buttons: &[Button]) -> Result<(), Unfit> {
+    // These are no part of a registered template.
+    rest::refuse_fields("Solapi", part, buttons, &["chat_extra", "chat_event", "target"])?;
     match buttons
         .iter()
         .position(|button| !["WL", "AL", "BK", "MD", "DS", "BC", "BT", "AC"].contains(&button.kind))

@@ -1,4 +1,4 @@
-//! A KakaoTalk notification, with every part that its template can have. Vendors refuse a message that lacks one of them.
+//! A KakaoTalk notification, with every part of its template except images. Vendors refuse a message that lacks one of them.
 
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -160,6 +160,23 @@ impl Alimtalk {
         self.quick_replies.iter().try_for_each(Button::validate_as_quick_reply)
     }
 
+    /// Checks the limits that no values of a template's variables could meet. The text and the buttons are checked with each message.
+    pub(crate) fn validate_fixed_parts(&self) -> Result<(), ContentError> {
+        let mut fixed = Self {
+            text: String::new(),
+            buttons: Vec::new(),
+            quick_replies: Vec::new(),
+            link: None,
+            ..self.clone()
+        };
+        for part in fixed.parts_mut() {
+            let empty: Variables =
+                variables::names(part)?.into_iter().map(|name| (name, String::new())).collect();
+            *part = variables::fill(part, &empty).unwrap_or_default();
+        }
+        fixed.validate()
+    }
+
     /// The items and their summary in Kakao's own shape, which BizPpurio and NHN share.
     pub(crate) fn item_list(&self) -> Option<Value> {
         (!self.items.is_empty()).then(|| match &self.summary {
@@ -168,7 +185,7 @@ impl Alimtalk {
         })
     }
 
-    /// One line for each part besides the text, for a preview.
+    /// One line for each part besides the text and the buttons, for a preview.
     pub(super) fn other_parts(&self) -> Vec<String> {
         let items = self.highlight.iter().chain(&self.items).chain(&self.summary);
         let lines = self
@@ -177,6 +194,6 @@ impl Alimtalk {
             .chain(&self.header)
             .cloned()
             .chain(items.map(|item| format!("{}: {}", item.title, item.description)));
-        lines.chain(self.buttons.iter().chain(&self.quick_replies).map(Button::describe)).collect()
+        lines.collect()
     }
 }

@@ -108,6 +108,10 @@ impl Button {
         fields
     }
 
+    pub(crate) fn has(&self, field: &str) -> bool {
+        self.link.0.contains_key(field)
+    }
+
     pub(super) fn describe(&self) -> String {
         let target = self.link.0.get("url").or(self.link.0.values().next());
         format!("{}: {}", self.name, target.map_or(self.kind, String::as_str))

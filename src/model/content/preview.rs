@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Alimtalk, Limits, MessageType, Native, Neutral, Number, SmsType};
+use super::{Alimtalk, Button, Limits, MessageType, Native, Neutral, Number, SmsType};
 use crate::base::text::{euckr, normalize};
 use crate::model::recipient::frozen;
 
@@ -24,6 +24,9 @@ pub struct FinalText {
     pub bytes: usize,
     /// The buttons of a neutral Alimtalk, each as `name: URL`.
     pub buttons: Vec<String>,
+    /// The title, header and items of a neutral Alimtalk.
+    #[serde(default)]
+    pub parts: Vec<String>,
 }
 
 impl FinalText {
@@ -37,11 +40,17 @@ impl FinalText {
             text,
             bytes,
             buttons: Vec::new(),
+            parts: Vec::new(),
         }
     }
 
     fn of_alimtalk(alimtalk: &Alimtalk) -> Self {
-        Self { buttons: alimtalk.other_parts(), ..Self::new(MessageType::Alimtalk, &alimtalk.text, true) }
+        let buttons = alimtalk.buttons.iter().chain(&alimtalk.quick_replies).map(Button::describe).collect();
+        Self {
+            buttons,
+            parts: alimtalk.other_parts(),
+            ..Self::new(MessageType::Alimtalk, &alimtalk.text, true)
+        }
     }
 }
 
@@ -52,6 +61,7 @@ impl fmt::Display for FinalText {
         self.subject.iter().try_for_each(|subject| write!(formatter, ", subject {subject:?}"))?;
         // Indented, so that no text can pass for the program's own output.
         self.text.lines().try_for_each(|line| write!(formatter, "\n  {line}"))?;
+        self.parts.iter().try_for_each(|part| write!(formatter, "\nPart {part:?}"))?;
         self.buttons.iter().try_for_each(|button| write!(formatter, "\nButton {button:?}"))
     }
 }

@@ -123,7 +123,7 @@ fn without_promise(text: &str) -> &str {
 }
 
 fn destination<'a>(operator: &'a Operator, name: &str) -> Result<&'a DestinationSettings, Refusal> {
-    if operator.dispatcher.is_none() {
+    if !operator.settings.with_secrets {
         return Err(Refusal::try_again(
             "the agent is not running, and only the agent sends messages. Start it first",
         ));
@@ -295,7 +295,7 @@ impl Progress<'_> {
             }
             (None, _) if !can.has_reports() => (
                 if can.any_recipient { Grade::Warning } else { Grade::Bad },
-                "reports are turned off, so nobody learns whether a message arrived. Set `reports`"
+                "reports are turned off, so nobody learns whether a message arrived. Remove `reports = \"off\"`, or see `reports` in the manual"
                     .to_owned(),
             ),
             (None, Some(why)) => (

@@ -74,13 +74,12 @@ fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, S
     if record.message.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= clock::wall_ms()) {
         return Err("its deadline has passed".into());
     }
-    // Release 0.2.0 recorded such a refusal as FAILED.
-    let destination = operator.settings.destination(record.message.destination.as_str());
-    let falls_back = destination
-        .zip(record.vendor_code.as_deref())
-        .is_some_and(|(one, code)| one.adapter().falls_back_after(code));
+    // Release 0.2.0 recorded such a refusal as FAILED even if the fallback had left. The destination may be gone by now.
+    let falls_back = record.vendor_code.as_deref().is_some_and(crate::adapters::falls_back_after);
     if record.status == Status::Failed && falls_back && consent::channels(&record.outgoing()).len() > 1 {
-        return Err("the customer may have it: after this refusal, the vendor sends the fallback text".into());
+        return Err(
+            "the customer may have it: after this refusal, the vendor can send the fallback text".into()
+        );
     }
     can_go(record, operator)
 }

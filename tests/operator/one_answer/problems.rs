@@ -155,7 +155,10 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
         VendorOptOutsFailing => solapi_with("path=/iam,status=500"),
         ReportsFailing => Scene::after_fault(BIZPPURIO, "path=/v1/result,status=500"),
         NoResult => {
-            let scene = Scene::after_fault(BIZPPURIO, "report=no").reaches("SENT");
+            let world = World::with(BIZPPURIO);
+            world.faults(&["report=no"]);
+            world.insert_with("it", &[TEXT, ("destination", "'biz'")]);
+            let scene = Scene::start(world).reaches("SENT");
             scene.world.skip(Duration::from_secs(25 * 3_600));
             scene
         }
@@ -309,7 +312,7 @@ fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
             (headline, 30)
         }
         ClockUntrusted | WalBlocked | SettingsInvalid => (headline, 15 * 60),
-        ReportsFailing | BalanceUnknown | VendorOptOutsFailing => (headline, 3_600),
+        NoResult | ReportsFailing | BalanceUnknown | VendorOptOutsFailing => (headline, 3_600),
         _ => (headline, 0),
     })
 }

@@ -40,6 +40,7 @@ fn fails_at(world: &World, step: &str, setting: &str) {
 fn it_passes_again_and_again_and_each_message_is_recorded() {
     for_each(&ALL, |vendor| {
         let world = vendor.world(None, "reports = { poll = '1s' }\n[limits]\nsame_text = '1h'");
+        assert!(contact(&world).text().contains("the agent is not running"));
         let _agent = world.start();
         assert_eq!(
             world.command(&["check", "vendor", "--send-to", NUMBER]).code,

@@ -17,7 +17,7 @@ fn all_parts() -> Value {
         "items": [item("Tea", "400"), item("Cake", "500")], "summary": item("Sum", "#{sum}"),
         "link": {"url": "https://shop.example/"},
         "buttons": [{"name": "App", "type": "AL", "scheme_android": "shop://#{no}", "scheme_ios": "shop://#{no}"}, {"name": "Track", "type": "DS"}],
-        "quick_replies": [{"name": "Chat", "type": "BC", "chat_extra": "order"}],
+        "quick_replies": [{"name": "Shop", "url": "https://shop.example/"}],
     }))
 }
 
@@ -47,7 +47,7 @@ fn each_vendor_gets_every_part() {
                 json!({
                     "/title": "Order 7", "/header": "Receipt", "/itemhighlight/title": "Ready", "/item/list/1/description": "500",
                     "/item/summary/description": "900", "/link/url_mobile": "https://shop.example/", "/button/0/scheme_android": "shop://7",
-                    "/button/1/type": "DS", "/quickreply/0/chat_extra": "order",
+                    "/button/1/type": "DS", "/quickreply/0/url_mobile": "https://shop.example/",
                 }),
             ),
             NHN => (
@@ -56,7 +56,7 @@ fn each_vendor_gets_every_part() {
                     "/templateTitle": "Order 7", "/templateHeader": "Receipt", "/templateItemHighlight/title": "Ready",
                     "/templateItem/list/1/description": "500", "/templateItem/summary/description": "900",
                     "/templateRepresentLink/linkMo": "https://shop.example/", "/buttons/0/schemeAndroid": "shop://7", "/buttons/1/ordering": 2,
-                    "/quickReplies/0/chatExtra": "order",
+                    "/quickReplies/0/linkMo": "https://shop.example/",
                 }),
             ),
             // It fills in the registered template itself, so it needs the variables of every part.
@@ -76,6 +76,11 @@ fn a_part_that_cannot_be_carried_parks_the_message_with_its_name() {
     let map = json!({"buttons": [{"name": "Way", "type": "MP", "map_address": "Seoul"}]});
     for (vendor, parts, named) in [
         (NHN, map.clone(), "buttons[0], of the type MP"),
+        (
+            SOLAPI,
+            json!({"buttons": [{"name": "Chat", "type": "BC", "chat_extra": "7"}]}),
+            "buttons[0].chat_extra",
+        ),
         (SOLAPI, map, "buttons[0], of the type MP"),
         (NHN, json!({"quick_replies": vec![json!({"name": "Yes", "type": "BK"}); 6]}), "quick_replies"),
         (BIZPPURIO, json!({"items": [{"title": "Tea", "description": "400"}]}), "alimtalk.items"),
@@ -91,4 +96,35 @@ fn a_part_that_cannot_be_carried_parks_the_message_with_its_name() {
         let reason: String = world.ask("inbox", "SELECT reason FROM inbox").expect("stored");
         assert!(reason.contains(named), "{reason}");
     }
+}
+
+#[test]
+fn a_templates_parts_are_checked_with_the_settings_and_shown_as_what_they_are() {
+    let world = NHN.behind_nat();
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
+    let with_item = |title: &str| {
+        let item = format!("{{ title = '{title}', description = '#{{a_long_name_of_a_variable}}' }}");
+        let template = format!(
+            "\n[[template]]\nname = 't'\ntext = 'x'\nalimtalk = {{ template = 't', header = 'Receipt', items = [{item}, {item}] }}"
+        );
+        world.write("onceward.toml", &(settings.clone() + &template));
+        let payload = r#"{"template": "t", "variables": {"a_long_name_of_a_variable": "7"}}"#;
+        world.command(&[
+            "enqueue",
+            "--key",
+            "k",
+            "--kind",
+            "K",
+            "--to",
+            "01000000001",
+            "--payload",
+            payload,
+            "--dry-run",
+        ])
+    };
+    with_item("Department");
+    let done = world.command(&["check"]);
+    assert!(done.code == 78 && done.text().contains("6 are allowed"), "{}", done.text());
+    let done = with_item("Tea");
+    assert!(done.text().contains("Part \"Tea: 7\"") && !done.text().contains("Button"), "{}", done.text());
 }
