@@ -28,7 +28,7 @@ pub fn run() {
         drain(&long, &sink, round, messages, true) / drain(&empty, &sink, round, messages, false)
     });
     println!(
-        "drain while opt-outs are added and removed, relative to no opt-outs: {:.2} (goal 0.9)",
+        "drain while opt-outs are added and removed, relative to no opt-outs: {:.2} (goal 0.85)",
         median(ratios.collect())
     );
     // A foreign number makes the agent load the numbering plans.

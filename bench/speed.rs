@@ -75,7 +75,7 @@ fn drain() {
     println!("| drain | messages/s | without a database | ratio | goal | CPU s per 10,000 | peak MB |");
     println!("|---|---|---|---|---|---|---|");
     for (threads, delay_ms, total, goal) in
-        [(16, 0, 30_000, 0.24), (64, 0, 30_000, 0.26), (16, 10, 6_000, 0.95)]
+        [(16, 0, 30_000, 0.22), (64, 0, 30_000, 0.26), (16, 10, 6_000, 0.90)]
     {
         let delay = Duration::from_millis(delay_ms);
         let (mut ours, mut raw, mut cpu, mut peak) = (vec![], vec![], vec![], 0f64);

@@ -27,8 +27,8 @@ fn f36_a_reader_does_not_stop_sending_after_a_failed_commit_or_a_kill() {
 
 #[test]
 fn f36_nothing_is_sent_from_a_wal_that_has_lost_committed_data() {
-    // In the WAL's header, in the salt and the checksum of the first frame, and in its page.
-    for offset in [12, 32 + 8, 32 + 16, 32 + 24 + 2_000] {
+    // In the WAL's header, in the salt and the checksum of the first frame, and in the middle of its page.
+    for offset in [12, 32 + 8, 32 + 16, 32 + 24 + 1_000] {
         let world = World::new();
         let _reader = reader(&world, "inbox");
         let agent = world.start();

@@ -15,6 +15,7 @@ use super::pause_gate::PauseReads;
 use super::reload::Reloads;
 use super::request_gate::RequestGate;
 use crate::adapters::NoReports;
+use crate::base::channel;
 use crate::base::health::Health;
 use crate::model::message::{Finished, MessageId, Outcome};
 use crate::model::reports::LookedUp;
@@ -163,7 +164,7 @@ impl ToDispatcher {
                 Err(TryRecvError::Disconnected) => break,
             }
         }
-        answer.recv().unwrap_or_else(|_| Err(WriteError::NotNow("the agent is stopping".into())))
+        channel::receive(&answer).unwrap_or_else(|| Err(WriteError::NotNow("the agent is stopping".into())))
     }
 
     /// Sends an event, which is dropped if the dispatcher has exited.

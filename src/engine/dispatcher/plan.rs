@@ -35,6 +35,7 @@ pub(super) struct Plan {
     pub(super) jobs: Vec<(usize, Job)>,
     /// Work is left, so the next turn starts at once.
     pub(super) more: bool,
+    pub(super) next_moment: Instant,
     pub(super) status_changed: bool,
     pub(super) suspension: Option<Suspension>,
 }

@@ -8,11 +8,11 @@ use super::plan::{Claim, Plan, Planner};
 use super::trouble::UncertainCommit;
 use super::{Dispatcher, Event, FinishedRequest, Job, housekeeping, pause_gate, recovery};
 use crate::base::clock;
-use crate::engine::destination::Permit;
+use crate::engine::destination::{Destination, Permit};
 use crate::model::message::Sending;
 use crate::store::db::{self, DbError};
-use crate::store::inbox;
 use crate::store::inbox::queue::limits::{Limiter, Reading};
+use crate::store::inbox::{self, Turn};
 
 const EVENTS_MAX: usize = 256;
 
@@ -36,6 +36,7 @@ impl Dispatcher {
             claims: Vec::new(),
             jobs: Vec::new(),
             more: false,
+            next_moment: mono,
             status_changed: false,
             suspension: self.suspension(),
         };
@@ -114,6 +115,7 @@ impl Dispatcher {
         self.pause_gate.update(&self.handle.pause_reads, clock::mono());
         planner.dispatch(plan, self.pause_gate.is_open && !is_reloading)?;
 
+        plan.next_moment = next_moment(&turn, &plan.destinations, mono);
         plan.status_changed = turn.has_changes();
         turn.commit()?;
         self.epoch = Some(epoch);
@@ -154,7 +156,7 @@ impl Dispatcher {
         self.next_turn = match (plan.more || has_switched, may_send && !self.handle.reloads.is_pending()) {
             (true, _) => mono,
             (false, true) if !self.pause_gate.is_open => mono + pause_gate::RECHECK,
-            (false, true) => self.next_moment(mono),
+            (false, true) => plan.next_moment,
             (false, false) => mono + housekeeping::INTERVAL,
         };
     }
@@ -179,21 +181,20 @@ impl Dispatcher {
             let _ = jobs.send(job);
         }
     }
+}
 
-    fn next_moment(&self, mono: Instant) -> Instant {
-        let mut next = mono + housekeeping::INTERVAL;
-        let now_ms = clock::wall_ms();
-        for destination in &self.destinations {
-            let moment = match destination.permit(mono) {
-                Permit::Nothing(moment) => moment,
-                _ => self.inbox.next_due_ms(&destination.name).map(|due_ms| {
-                    mono + Duration::from_millis(
-                        u64::try_from(due_ms.saturating_sub(now_ms)).unwrap_or(0).max(1),
-                    )
-                }),
-            };
-            next = moment.into_iter().chain(destination.next_poll(mono)).fold(next, Instant::min);
-        }
-        next
+/// When there will be work again, unless an event comes first.
+fn next_moment(turn: &Turn<'_>, destinations: &[Destination], mono: Instant) -> Instant {
+    let mut next = mono + housekeeping::INTERVAL;
+    let now_ms = clock::wall_ms();
+    for destination in destinations {
+        let moment = match destination.permit(mono) {
+            Permit::Nothing(moment) => moment,
+            _ => inbox::next_due_ms(turn, &destination.name).ok().flatten().map(|due_ms| {
+                mono + Duration::from_millis(u64::try_from(due_ms.saturating_sub(now_ms)).unwrap_or(0).max(1))
+            }),
+        };
+        next = moment.into_iter().chain(destination.next_poll(mono)).fold(next, Instant::min);
     }
+    next
 }

@@ -13,6 +13,7 @@ use crate::store::inbox::admin::drift::{Options, former_options};
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::{self, Arrival, InitialStatus, Record};
 use crate::store::outbox::Row;
+use crate::store::outbox::drift::Drift;
 
 /// How often the relay checks whether a command has suspended its source.
 const REFRESH: Duration = Duration::from_secs(1);
@@ -28,9 +29,13 @@ pub(super) struct DriftState {
 }
 
 impl Link {
-    /// Checks the outbox for schema drift. If the drift stops sending, suspends the source and returns an error.
     pub(super) fn check_schema(&mut self) -> Result<(), LookError> {
         let drift = self.outbox.drift().map_err(|error| error.source_reason())?;
+        self.follow_drift(&drift)
+    }
+
+    /// If the drift stops sending, suspends the source and returns an error.
+    pub(super) fn follow_drift(&mut self, drift: &Drift) -> Result<(), LookError> {
         let now = clock::mono();
         if self.drift.next_refresh.is_none_or(|next| next <= now) {
             self.drift.is_suspended =

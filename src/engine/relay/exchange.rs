@@ -27,6 +27,11 @@ impl Updates {
     pub(super) fn is_empty(&self) -> bool {
         self.taken.is_empty() && self.changes.is_empty()
     }
+
+    /// Whether an exchange of these updates, which claimed `rows`, has left no backlog.
+    pub(super) fn is_last_with(&self, rows: &[Row]) -> bool {
+        self.changes.len().max(rows.len()) < self.limit as usize
+    }
 }
 
 impl Link {
@@ -136,11 +141,13 @@ impl Link {
             self.write(|_| Ok(()))?; // a renamed destination's former name is stored by the first turn after the reload
             self.names_version = names_version;
         }
-        let names = Names::read(&self.inbox).map_err(inbox_failed)?;
-        rows.iter_mut().for_each(|row| names.update(&mut row.message));
-        let opt_outs = self
-            .opt_outs_of(&rows)
-            .map_err(|error| ReasonCode::OptOuts.with(format_args!("inbox.db: {error}")))?;
+        let opt_outs = {
+            let _snapshot = self.inbox.unchecked_transaction().map_err(inbox_failed)?;
+            let names = Names::read(&self.inbox).map_err(inbox_failed)?;
+            rows.iter_mut().for_each(|row| names.update(&mut row.message));
+            self.opt_outs_of(&rows)
+                .map_err(|error| ReasonCode::OptOuts.with(format_args!("inbox.db: {error}")))?
+        };
         let requests = self.requests_for(&rows)?;
         let places: Vec<Place> = rows.iter().map(|row| row.place).collect();
         let conflict_ids: Vec<_> =
@@ -165,8 +172,7 @@ impl Link {
     }
 
     fn opt_outs_of(&self, rows: &[Row]) -> rusqlite::Result<Vec<Vec<OptOut>>> {
-        let (snapshot, region) =
-            (self.inbox.unchecked_transaction()?, self.context.dispatcher.opt_outs.region);
-        rows.iter().map(|row| inbox::opt_outs::of_recipient(&snapshot, &row.message, region)).collect()
+        let region = self.context.dispatcher.opt_outs.region;
+        rows.iter().map(|row| inbox::opt_outs::of_recipient(&self.inbox, &row.message, region)).collect()
     }
 }

@@ -11,13 +11,13 @@ impl Link {
     pub(super) fn round(&mut self, stopping: bool) -> Result<Option<Duration>, String> {
         let look = self.look_and_answer(|_, _| true)?;
         self.restore_keys()?;
-        if self.source.name == outbox::OWN {
-            // The commit that woke this relay may have added an opt-out. A failed sync is reported later, when a message needs the index.
-            let _ = self.context.dispatcher.sync_opt_outs();
-        }
         let claims = !stopping && self.can_claim(&look);
         let wait = self.wait_for_changes(look.last_change);
         if !claims && !stopping && !wait.is_zero() {
+            if self.source.name == outbox::OWN && self.changes_wait_since.is_none() {
+                // The commit that woke this relay may have added an opt-out. A failed sync is reported later, when a message needs the index.
+                let _ = self.context.dispatcher.sync_opt_outs();
+            }
             return Ok(Some(wait));
         }
         self.waker.reset();
@@ -27,6 +27,7 @@ impl Link {
         let updates = self.take_updates(look.last_change)?;
         let rows = self.exchange(&updates, if claims { BATCH } else { 0 }, &[])?;
         let is_idle = rows.is_empty() && updates.is_empty();
+        let is_complete = updates.is_last_with(&rows);
         if !rows.is_empty() {
             self.apply_requests_before_replacements()?;
             self.hand_over(rows, |turn, source, arrivals| {
@@ -35,7 +36,10 @@ impl Link {
                 arrivals.iter().map(ingest).collect()
             })?;
         }
-        self.finish_round(is_idle)
+        let idle_wait = self.finish_round(is_idle)?;
+        // Another look at once would find nothing, because a later commit ends the wait.
+        let next_wait = is_complete.then(|| self.wait_for_changes(updates.last_change));
+        Ok(idle_wait.or(next_wait.filter(|wait| !wait.is_zero())))
     }
 
     /// Copies to the inbox the deduplication keys that release 0.1.0 could not read from the outbox. Runs once, before the first claim.

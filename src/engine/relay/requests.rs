@@ -8,6 +8,7 @@ use crate::store::db::DbError;
 use crate::store::inbox::actions::requests::{Answer, OutboxRequest, revision};
 use crate::store::inbox::admin::batches;
 use crate::store::inbox::{self, StatusChange};
+use crate::store::outbox::drift::Drift;
 use crate::store::outbox::requests::{RequestTable, Selection};
 use crate::store::outbox::{Look, OWN, Row};
 
@@ -39,10 +40,9 @@ impl Link {
         may_answer: impl FnOnce(&mut Self, &Look) -> bool,
     ) -> Result<Look, LookError> {
         let began = RequestProgress::Read { wall_ms: clock::wall_ms(), mono: clock::mono() };
-        let look = self.check_schema().and_then(|()| {
-            let look = self.outbox.look().map_err(|error| error.source_reason())?;
+        let look = self.look_at_once_or_in_steps().and_then(|(look, may_have_requests)| {
             if may_answer(self, &look) {
-                self.answer_requests(began)?;
+                self.answer_requests(began, may_have_requests)?;
             }
             Ok(look)
         });
@@ -52,8 +52,20 @@ impl Link {
         look
     }
 
-    fn answer_requests(&mut self, began: RequestProgress) -> Result<(), String> {
-        let requests = self.request_table(|table| table.unanswered(Selection::Oldest(BATCH)))?;
+    /// Also returns whether the outbox may have unanswered requests.
+    fn look_at_once_or_in_steps(&mut self) -> Result<(Look, bool), LookError> {
+        if let Some(look) = self.outbox.glance().map_err(|error| error.source_reason())? {
+            return self.follow_drift(&Drift::default()).map(|()| (look, false));
+        }
+        self.check_schema()?;
+        Ok((self.outbox.look().map_err(|error| error.source_reason())?, true))
+    }
+
+    fn answer_requests(&mut self, began: RequestProgress, may_have_requests: bool) -> Result<(), String> {
+        let requests = match may_have_requests {
+            true => self.request_table(|table| table.unanswered(Selection::Oldest(BATCH)))?,
+            false => Vec::new(),
+        };
         if requests.is_empty() {
             self.resume_after_repair()?;
             return self.report_progress(began);

@@ -41,7 +41,7 @@ pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) 
     let _lock = Lock::take(state_dir)?;
 
     let path = inbox::path(state_dir);
-    let made_inbox = make(&path, 0o600, db::schema("inbox"), |inbox| {
+    let made_inbox = make(&path, 0o600, db::schema("inbox"), db::INBOX_PAGE_BYTES, |inbox| {
         let agent = inbox::new_agent_id(state_dir);
         inbox::set_agent_id(inbox, &agent)?;
         let witness = Witness::open(state_dir).and_then(|witness| witness.begin(&agent, 0));
@@ -50,7 +50,8 @@ pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) 
     let agent = inbox::agent_id(&Inbox::open_reader(&path)?)?;
     let schema = [db::schema("outbox"), db::schema("opt-outs")].concat();
     let path = sqlite::own_path(state_dir);
-    let made_outbox = make(&path, 0o660, &schema, |outbox| sqlite::bind(outbox, OWN, &agent))?;
+    let made_outbox =
+        make(&path, 0o660, &schema, db::OUTBOX_PAGE_BYTES, |outbox| sqlite::bind(outbox, OWN, &agent))?;
     Ok(Made { inbox: made_inbox, outbox: made_outbox })
 }
 
@@ -91,6 +92,7 @@ fn make(
     path: &Path,
     mode: u32,
     schema: &str,
+    page_bytes: u32,
     first_rows: impl FnOnce(&Connection) -> rusqlite::Result<()>,
 ) -> Result<bool, Refusal> {
     if path.exists() {
@@ -98,7 +100,7 @@ fn make(
     }
     let new = db::beside(path, ".new");
     remove(&new)?;
-    let connection = db::create(&new, schema)?;
+    let connection = db::create_with_pages(&new, schema, page_bytes)?;
     first_rows(&connection).map_err(|error| DbError::new(&new, error))?;
     connection.close().map_err(|(_, error)| DbError::new(&new, error))?;
     put_in_place(&new, path, mode)?;

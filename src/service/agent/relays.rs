@@ -108,6 +108,7 @@ impl Relays {
 
     /// The outboxes to serve, and this agent's id.
     fn read(&self) -> rusqlite::Result<(Vec<Source>, String)> {
+        let _snapshot = self.inbox.unchecked_transaction()?;
         let agent = inbox::agent_id(&self.inbox)?;
         if inbox::needs_adopt(&self.inbox)?.is_some() {
             return Ok((Vec::new(), agent));

@@ -21,7 +21,7 @@ use crate::store::outbox::{OWN, sqlite};
 
 const ROUND_EVERY: Duration = Duration::from_secs(2);
 const REBUILD_RETRY: Duration = Duration::from_secs(60);
-/// Twice the size at which our WALs are checkpointed. Only a long reader or a huge transaction leaves a larger one.
+/// At least twice the size at which our WALs are checkpointed. Only a long reader or a huge transaction leaves a larger one.
 const WAL_BYTES_MAX: u64 = 16 << 20;
 /// A rebuild blocks writers, so larger files are rebuilt only by `purge`.
 const AUTOMATIC_REBUILD_BYTES_MAX: u64 = 64 << 20;

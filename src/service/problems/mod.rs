@@ -54,6 +54,8 @@ impl<'a> Survey<'a> {
 
     /// Every problem, the most urgent first. `sources` has what the relays have reported, or something more recent.
     pub(crate) fn all(mut self, sources: &[SourceState]) -> rusqlite::Result<Vec<Problem>> {
+        // One read lock instead of one for each query.
+        let _snapshot = self.inbox.is_autocommit().then(|| self.inbox.unchecked_transaction()).transpose()?;
         self.suspensions()?;
         self.destination_states()?;
         self.vendor_accounts()?;

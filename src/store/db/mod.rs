@@ -35,6 +35,11 @@ pub(crate) use from_row;
 /// How long to wait for another connection's lock.
 pub const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// A commit writes a whole page for each table and index that it touches, mostly to change a few bytes. So pages are as small as they
+/// can be while a few typical rows still fit. Files from earlier releases have 4,096.
+pub(crate) const INBOX_PAGE_BYTES: u32 = 2_048;
+pub(crate) const OUTBOX_PAGE_BYTES: u32 = 1_024;
+
 /// A database error, classified by how an operator fixes it.
 #[derive(Debug, thiserror::Error)]
 pub enum DbError {
@@ -174,9 +179,15 @@ pub fn open(path: &Path, purpose: Use) -> Result<Connection, DbError> {
 
 /// Opens or creates a database of our own and runs `schema` in it if it is new.
 pub fn create(path: &Path, schema: &str) -> Result<Connection, DbError> {
+    create_with_pages(path, schema, INBOX_PAGE_BYTES)
+}
+
+pub(crate) fn create_with_pages(path: &Path, schema: &str, page_bytes: u32) -> Result<Connection, DbError> {
     let made = || {
         let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE;
-        let mut connection = prepare(Connection::open_with_flags(path, flags)?, Use::Own)?;
+        let connection = Connection::open_with_flags(path, flags)?;
+        connection.pragma_update(None, "page_size", page_bytes)?; // no effect on an existing file
+        let mut connection = prepare(connection, Use::Own)?;
         let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         let tables: i64 = tx.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0))?;
         if tables == 0 {

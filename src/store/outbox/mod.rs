@@ -158,6 +158,11 @@ pub trait Outbox: Send {
     fn shared(&mut self) -> Option<&mut dyn shared::SharedOutbox> {
         None
     }
+    /// The look, in one transaction, if the schema is intact and no request is unanswered. After `None`, ask for each of these.
+    #[doc(hidden)]
+    fn glance(&mut self) -> Result<Option<Look>, DbError> {
+        Ok(None)
+    }
     /// How its schema differs from the expected one. Cheap enough to call before every look.
     #[doc(hidden)]
     fn drift(&mut self) -> Result<drift::Drift, DbError> {

@@ -156,7 +156,8 @@ fn rows_on_both_sides_of_a_damaged_page_are_kept() {
         "SELECT pageno FROM dbstat WHERE name = 'inbox' AND pagetype = 'leaf' ORDER BY path LIMIT 1 OFFSET 5";
     let page: u32 = world.ask("inbox", middle).expect("a page");
     let file = std::fs::File::options().write(true).open(world.database("inbox")).expect("opened");
-    file.write_all_at(&[0xff; 4096], u64::from(page - 1) * 4096).expect("overwritten");
+    let size: u32 = world.ask("inbox", "PRAGMA page_size").expect("a size");
+    file.write_all_at(&vec![0xff; size as usize], u64::from((page - 1) * size)).expect("overwritten");
     std::fs::remove_file(world.database("outbox")).expect("deleted");
 
     let report = restore(&world);

@@ -158,6 +158,7 @@ pub(super) const INBOX: &[Table] = &[
          DELETE FROM main.meta WHERE key GLOB 'account of *'"),
         "INSERT OR REPLACE INTO main.meta SELECT key, value FROM replaced.meta
           WHERE key GLOB 'counter *' OR key GLOB 'pauses of *' OR key GLOB 'last pause of *';
+         UPDATE main.meta SET value = max(CAST(value AS INTEGER), (SELECT ifnull(max(id), 0) FROM replaced.inbox)) WHERE key = 'counter enqueued';
          UPDATE main.meta SET value = json_set(r.value, '$.former', json_patch(meta.value -> 'former', r.value -> 'former'))
            FROM replaced.meta AS r WHERE r.key = meta.key AND r.key = 'destination names'",
     )),

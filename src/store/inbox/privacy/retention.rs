@@ -157,6 +157,7 @@ impl Turn<'_> {
             return Ok(false);
         }
         self.note_deletion(id)?;
+        self.store_enqueued()?;
         let message_id: Option<String> = self
             .prepare_cached(
                 "DELETE FROM inbox WHERE id = ?1 AND fingerprint IS NOT NULL RETURNING message_id",

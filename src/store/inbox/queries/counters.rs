@@ -8,7 +8,7 @@ use rusqlite::{Connection, params};
 use crate::model::lifecycle::Status;
 use crate::store::inbox::{EVER, Turn, meta, set_meta};
 
-/// Key in `meta`: the number of messages ever ingested. Release 0.1.0 did not write it, so the highest row id is used if that is larger.
+/// Key in `meta`: the number of messages ever ingested, unless the highest row id is larger. So it needs no write until an id is reused.
 const ENQUEUED: &str = "counter enqueued";
 /// Key in `meta`: the destinations that have their own Prometheus series, separated by spaces. The list only grows.
 const LABELS: &str = "counter labels";
@@ -43,11 +43,15 @@ pub(crate) fn finished(inbox: &Connection) -> rusqlite::Result<Vec<(String, Stat
 impl Turn<'_> {
     pub(in crate::store::inbox) fn count_enqueued(&self) -> rusqlite::Result<()> {
         self.prepare_cached(
-            "INSERT INTO meta (key, value) VALUES (?1, ?2)
-             ON CONFLICT (key) DO UPDATE SET value = max(CAST(value AS INTEGER) + 1, ?2)",
+            "UPDATE meta SET value = CAST(value AS INTEGER) + 1 WHERE key = ?1 AND CAST(value AS INTEGER) >= ?2",
         )?
         .execute(params![ENQUEUED, self.last_insert_rowid()])
         .map(drop)
+    }
+
+    /// Call this before deleting messages.
+    pub(in crate::store::inbox) fn store_enqueued(&self) -> rusqlite::Result<()> {
+        set_meta(self, ENQUEUED, &taken_over(self)?.to_string())
     }
 
     /// Stores the enqueued count, and gives each new destination its own series. Call this in the first turn, before retention runs.
@@ -55,7 +59,7 @@ impl Turn<'_> {
         &self,
         destinations: impl Iterator<Item = &'a str>,
     ) -> rusqlite::Result<()> {
-        set_meta(self, ENQUEUED, &taken_over(self)?.to_string())?;
+        self.store_enqueued()?;
         let stored = labels(self)?;
         let mut labels = stored.clone().unwrap_or_default();
         for name in destinations {

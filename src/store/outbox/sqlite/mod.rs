@@ -116,6 +116,13 @@ impl SqliteOutbox {
         Ok(())
     }
 
+    fn before_look(&mut self) {
+        self.watch.before_look();
+        if self.watch.was_replaced() {
+            self.connection = None;
+        }
+    }
+
     /// Runs `work` on the open file, and closes the file after an error.
     fn with<T>(&mut self, work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>) -> Result<T, DbError> {
         self.connect()?;
@@ -144,17 +151,22 @@ impl SqliteOutbox {
 
 impl Outbox for SqliteOutbox {
     fn look(&mut self) -> Result<Look, DbError> {
-        self.watch.before_look();
-        if self.watch.was_replaced() {
-            self.connection = None;
+        self.before_look();
+        self.with(look)
+    }
+
+    fn glance(&mut self) -> Result<Option<Look>, DbError> {
+        self.before_look();
+        self.connect()?;
+        if self.connection.is_none() || !self.drift.is_empty() || self.drift.was_repaired {
+            return Ok(None);
         }
-        self.with(|connection| {
-            let mut statement = connection.prepare_cached(
-                "SELECT (SELECT value FROM outbox_meta WHERE key = 'told') AS told,
-                        (SELECT count(*) FROM (SELECT 1 FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING' LIMIT 1000))
-                        + (SELECT count(*) FROM (SELECT 1 FROM outbox_conflict LIMIT 1000)) AS waiting",
-            )?;
-            statement.query_row([], |row| Ok(Look { last_change: row.get("told")?, waiting: row.get("waiting")?, permission: None }))
+        let schema_cookie = self.schema_cookie;
+        self.with(|file| {
+            let snapshot = file.snapshot()?;
+            let is_plain =
+                snapshot.schema_cookie()? == schema_cookie && !requests::has_unanswered(&snapshot)?;
+            is_plain.then(|| look(&snapshot)).transpose()
         })
     }
 
@@ -167,7 +179,7 @@ impl Outbox for SqliteOutbox {
         let limit = wanted.most;
         let (own, agent) = (self.is_own(), self.agent.clone());
         std::thread::sleep(self.pace.pause(clock::mono()));
-        let (rows, data_version, commit_began) = self.with(|connection| {
+        let (rows, activity, has_unclaimed, commit_began) = self.with(|connection| {
             if own {
                 // A status write-back needs no sync, because it is repeated if a power cut loses it.
                 connection.execute_batch(if limit > 0 {
@@ -181,17 +193,21 @@ impl Outbox for SqliteOutbox {
                 return Err(db::other("another agent has just adopted this outbox"));
             }
             let version = tx.version()?;
-            let data_version = tx.prepare_cached("PRAGMA data_version")?.query_row([], |row| row.get(0))?;
+            let activity = activity(&tx, own)?;
             mark_published(&tx, taken)?;
             write_changes(&tx, changes)?;
             let rows = if limit > 0 { claim::claim(&tx, version, limit)? } else { Vec::new() };
+            let has_unclaimed = limit == 0 && look(&tx)?.waiting > 0;
             let commit_began = clock::mono();
             tx.commit()?;
-            Ok((rows, data_version, commit_began))
+            Ok((rows, activity, has_unclaimed, commit_began))
         })?;
         self.watch.after_commit(!rows.is_empty());
+        if has_unclaimed {
+            self.watch.look_soon();
+        }
         let now = clock::mono();
-        self.pace.record(data_version, rows.len().max(changes.len()), now - commit_began, now);
+        self.pace.record(activity, rows.len().max(changes.len()), now - commit_began, now);
         Ok(rows)
     }
 
@@ -238,6 +254,23 @@ impl Outbox for SqliteOutbox {
         }
         self.watch.wait(longest);
     }
+}
+
+fn look(file: &OutboxFile) -> rusqlite::Result<Look> {
+    let mut statement = file.prepare_cached(
+        "SELECT (SELECT value FROM outbox_meta WHERE key = 'told') AS told,
+                (SELECT count(*) FROM (SELECT 1 FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING' LIMIT 1000))
+                + (SELECT count(*) FROM (SELECT 1 FROM outbox_conflict LIMIT 1000)) AS waiting",
+    )?;
+    statement.query_row([], |row| {
+        Ok(Look { last_change: row.get("told")?, waiting: row.get("waiting")?, permission: None })
+    })
+}
+
+/// A number that changes when an application commits. In `outbox.db` only new messages count, so that a changed opt-out slows no backlog.
+fn activity(file: &OutboxFile, is_own: bool) -> rusqlite::Result<i64> {
+    let sql = if is_own { "SELECT ifnull(max(id), 0) FROM outbox" } else { "PRAGMA data_version" };
+    file.prepare_cached(sql)?.query_row([], |row| row.get(0))
 }
 
 fn meta(connection: &OutboxFile, key: &str) -> rusqlite::Result<Option<String>> {

@@ -18,7 +18,7 @@ const PAUSE_MAX: Duration = Duration::from_millis(100);
 
 #[derive(Default)]
 pub(super) struct Pace {
-    data_version: Option<i64>,
+    activity: Option<i64>,
     active_until: Option<Instant>,
     /// The durations of the last two commits. Only the shorter one is used, because the other may have included a checkpoint.
     commits: [Duration; 2],
@@ -28,14 +28,14 @@ pub(super) struct Pace {
 impl Pace {
     /// Records that the file was reopened. Commits made while it was closed cannot be detected, so the application counts as active.
     pub(super) fn reconnected(&mut self, now: Instant) {
-        if self.data_version.take().is_some() {
+        if self.activity.take().is_some() {
             self.active_until = Some(now + ACTIVE_FOR);
         }
     }
 
-    /// Records a transaction of the relay. `data_version` changes only through the commits of other connections.
-    pub(super) fn record(&mut self, data_version: i64, rows: usize, commit: Duration, now: Instant) {
-        if self.data_version.replace(data_version).is_some_and(|last| last != data_version) {
+    /// Records a transaction of the relay. `activity` changes only through the commits of applications.
+    pub(super) fn record(&mut self, activity: i64, rows: usize, commit: Duration, now: Instant) {
+        if self.activity.replace(activity).is_some_and(|last| last != activity) {
             self.active_until = Some(now + ACTIVE_FOR);
         }
         self.commits = [self.commits[1], commit];
@@ -67,7 +67,7 @@ mod tests {
     #[test]
     fn the_relay_yields_only_during_a_backlog_beside_another_writer() {
         let (mut pace, start) = (Pace::default(), Instant::now());
-        for (second, data_version, rows, commit_ms, limit, pause_ms) in [
+        for (second, activity, rows, commit_ms, limit, pause_ms) in [
             (0, 0, 128, 1, None, 0),
             (0, 1, 128, 1, Some(SMALL_BATCH), 6),
             (1, 1, 1, 1, Some(SMALL_BATCH), 0),
@@ -76,7 +76,7 @@ mod tests {
             (7, 3, 32, 40, None, 40),              // a slow disk
         ] {
             let now = start + Duration::from_secs(second);
-            pace.record(data_version, rows, Duration::from_millis(commit_ms), now);
+            pace.record(activity, rows, Duration::from_millis(commit_ms), now);
             assert_eq!(
                 (pace.batch_limit(now), pace.pause(now).as_millis()),
                 (limit, pause_ms),

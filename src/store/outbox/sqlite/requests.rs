@@ -93,7 +93,7 @@ pub(super) fn has_table(file: &OutboxFile) -> rusqlite::Result<bool> {
         .exists([])
 }
 
-fn has_unanswered(file: &OutboxFile) -> rusqlite::Result<bool> {
+pub(super) fn has_unanswered(file: &OutboxFile) -> rusqlite::Result<bool> {
     file.prepare_cached("SELECT answered_at_ms FROM outbox_request WHERE result IS NULL")
         .and_then(|mut statement| statement.exists([]))
         .or_else(|error| if db::is_busy(&error) || has_table(file)? { Err(error) } else { Ok(false) })

@@ -17,7 +17,7 @@ use crate::store::outbox::waker::Waker;
 const FIRST_PAUSE: (Duration, Duration) = (Duration::from_micros(100), Duration::from_millis(1));
 /// The pause between the relay's own commit and its next look. That look is needed because the relay discards the inotify events of its
 /// commit, and may have discarded another program's events with them.
-const PAUSE_AFTER_COMMIT: Duration = Duration::from_millis(60);
+const PAUSE_AFTER_COMMIT: Duration = Duration::from_millis(200);
 
 /// The next, longer pause after a look that found nothing. `None` after more than a second in total, when regular polling takes over.
 fn next_pause(pause: Duration) -> Option<Duration> {
@@ -67,8 +67,12 @@ impl Watch {
             self.events = self.watch_folder().ok();
         }
         if self.has_hint() {
-            self.next_look = Some(self.first_pause);
+            self.look_soon();
         }
+    }
+
+    pub(super) fn look_soon(&mut self) {
+        self.next_look = Some(self.first_pause);
     }
 
     /// Discards the events of the relay's own commit.
