@@ -106,3 +106,29 @@ fn a_replaced_database_is_replicated_only_after_approval() {
     succeeds(&world, &["init"]);
     assert_eq!(litestream::run(&world, &["replicate"]).status.code(), Some(78), "with a new inbox");
 }
+
+#[test]
+#[ignore = "needs Litestream"]
+fn a_replica_with_the_page_size_of_release_0_2_0_continues_or_is_refused() {
+    let world = World::new();
+    for name in ["inbox", "outbox"] {
+        let convert =
+            "PRAGMA journal_mode = DELETE; PRAGMA page_size = 4096; VACUUM; PRAGMA journal_mode = WAL";
+        world.open(name).execute_batch(convert).expect("converted");
+    }
+    Litestream::start(&world).stop();
+
+    for name in ["inbox", "outbox"] {
+        std::fs::remove_file(world.database(name)).expect("deleted");
+        succeeds(&world, &["init"]);
+        Litestream::start(&world).stop();
+    }
+
+    world.lose_disk();
+    let refused = litestream::run(&world, &["approve"]);
+    assert_eq!(refused.status.code(), Some(78), "{refused:?}");
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("another page size"), "{refused:?}");
+    assert_eq!(litestream::run(&world, &["replicate"]).status.code(), Some(78));
+    std::fs::remove_dir_all(world.path("replica")).expect("deleted");
+    Litestream::start(&world).stop();
+}

@@ -135,6 +135,8 @@ fn stage() -> &'static Stage {
         simvfs::reset(&[], 1);
         simvfs::set_time(clock::built_ms());
         let made = db::create(&outbox, &[db::schema("outbox"), db::schema("opt-outs")].concat()).expect("an outbox");
+        // The page size that `init` gives it.
+        made.execute_batch("PRAGMA journal_mode = DELETE; PRAGMA page_size = 1024; VACUUM; PRAGMA journal_mode = WAL").expect("converted");
         sqlite::bind(&made, OWN, AGENT).expect("bound");
         drop(made);
         drop(db::create(&inbox, db::schema("inbox")).expect("an inbox"));

@@ -115,7 +115,7 @@ impl Dispatcher {
         self.pause_gate.update(&self.handle.pause_reads, clock::mono());
         planner.dispatch(plan, self.pause_gate.is_open && !is_reloading)?;
 
-        plan.next_moment = next_moment(&turn, &plan.destinations, mono);
+        plan.next_moment = next_moment(&turn, &plan.destinations, mono)?;
         plan.status_changed = turn.has_changes();
         turn.commit()?;
         self.epoch = Some(epoch);
@@ -184,17 +184,22 @@ impl Dispatcher {
 }
 
 /// When there will be work again, unless an event comes first.
-fn next_moment(turn: &Turn<'_>, destinations: &[Destination], mono: Instant) -> Instant {
+fn next_moment(turn: &Turn<'_>, destinations: &[Destination], mono: Instant) -> rusqlite::Result<Instant> {
     let mut next = mono + housekeeping::INTERVAL;
     let now_ms = clock::wall_ms();
     for destination in destinations {
         let moment = match destination.permit(mono) {
             Permit::Nothing(moment) => moment,
-            _ => inbox::next_due_ms(turn, &destination.name).ok().flatten().map(|due_ms| {
-                mono + Duration::from_millis(u64::try_from(due_ms.saturating_sub(now_ms)).unwrap_or(0).max(1))
-            }),
+            _ => match inbox::next_due_ms(turn, &destination.name) {
+                Err(error) if db::is_about_the_file(&error) => return Err(error), // the transaction may be gone
+                due => due.ok().flatten().map(|due_ms| {
+                    mono + Duration::from_millis(
+                        u64::try_from(due_ms.saturating_sub(now_ms)).unwrap_or(0).max(1),
+                    )
+                }),
+            },
         };
         next = moment.into_iter().chain(destination.next_poll(mono)).fold(next, Instant::min);
     }
-    next
+    Ok(next)
 }

@@ -14,9 +14,8 @@ impl Link {
         let claims = !stopping && self.can_claim(&look);
         let wait = self.wait_for_changes(look.last_change);
         if !claims && !stopping && !wait.is_zero() {
-            if self.source.name == outbox::OWN && self.changes_wait_since.is_none() {
-                // The commit that woke this relay may have added an opt-out. A failed sync is reported later, when a message needs the index.
-                let _ = self.context.dispatcher.sync_opt_outs();
+            if self.changes_wait_since.is_none() {
+                self.follow_opt_outs(); // when idle, in case that the last attempt failed
             }
             return Ok(Some(wait));
         }
@@ -37,9 +36,16 @@ impl Link {
             })?;
         }
         let idle_wait = self.finish_round(is_idle)?;
-        // Another look at once would find nothing, because a later commit ends the wait.
+        // The exchange has seen every earlier commit, so another look at once is not needed.
         let next_wait = is_complete.then(|| self.wait_for_changes(updates.last_change));
         Ok(idle_wait.or(next_wait.filter(|wait| !wait.is_zero())))
+    }
+
+    /// A failure is reported later, when a message needs the index.
+    pub(super) fn follow_opt_outs(&self) {
+        if self.source.name == outbox::OWN {
+            let _ = self.context.dispatcher.sync_opt_outs();
+        }
     }
 
     /// Copies to the inbox the deduplication keys that release 0.1.0 could not read from the outbox. Runs once, before the first claim.

@@ -58,6 +58,7 @@ impl Link {
             return self.follow_drift(&Drift::default()).map(|()| (look, false));
         }
         self.check_schema()?;
+        self.follow_opt_outs();
         Ok((self.outbox.look().map_err(|error| error.source_reason())?, true))
     }
 

@@ -9,7 +9,7 @@ use rusqlite::Connection;
 
 use crate::base::{clock, user};
 use crate::operations::{Kind, Refusal};
-use crate::store::db::{self, DbError};
+use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::{self, Inbox, Witness};
 use crate::store::lock::Lock;
 use crate::store::outbox::{OWN, sqlite};
@@ -40,8 +40,9 @@ pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) 
     make_folder(&state_dir.join("inbox"), 0o700)?;
     let _lock = Lock::take(state_dir)?;
 
+    let [inbox_pages, outbox_pages] = page_bytes(state_dir);
     let path = inbox::path(state_dir);
-    let made_inbox = make(&path, 0o600, db::schema("inbox"), db::INBOX_PAGE_BYTES, |inbox| {
+    let made_inbox = make(&path, 0o600, db::schema("inbox"), inbox_pages, |inbox| {
         let agent = inbox::new_agent_id(state_dir);
         inbox::set_agent_id(inbox, &agent)?;
         let witness = Witness::open(state_dir).and_then(|witness| witness.begin(&agent, 0));
@@ -50,9 +51,21 @@ pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) 
     let agent = inbox::agent_id(&Inbox::open_reader(&path)?)?;
     let schema = [db::schema("outbox"), db::schema("opt-outs")].concat();
     let path = sqlite::own_path(state_dir);
-    let made_outbox =
-        make(&path, 0o660, &schema, db::OUTBOX_PAGE_BYTES, |outbox| sqlite::bind(outbox, OWN, &agent))?;
+    let made_outbox = make(&path, 0o660, &schema, outbox_pages, |outbox| sqlite::bind(outbox, OWN, &agent))?;
     Ok(Made { inbox: made_inbox, outbox: made_outbox })
+}
+
+/// The page sizes of a new inbox and outbox. The successor of a lost file gets the size that this had, as far as the other file tells,
+/// because a Litestream replica cannot continue with another.
+fn page_bytes(state_dir: &Path) -> [u32; 2] {
+    let has_former_size = |path: PathBuf| {
+        let size = |file: Connection| file.pragma_query_value(None, "page_size", |row| row.get(0));
+        db::open(&path, Use::Reading).is_ok_and(|file| size(file) == Ok(db::FORMER_PAGE_BYTES))
+    };
+    match [inbox::path(state_dir), sqlite::own_path(state_dir)].into_iter().any(has_former_size) {
+        true => [db::FORMER_PAGE_BYTES; 2],
+        false => [db::INBOX_PAGE_BYTES, db::OUTBOX_PAGE_BYTES],
+    }
 }
 
 /// Creates the folders that may need root.

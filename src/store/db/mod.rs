@@ -36,9 +36,11 @@ pub(crate) use from_row;
 pub const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A commit writes a whole page for each table and index that it touches, mostly to change a few bytes. So pages are as small as they
-/// can be while a few typical rows still fit. Files from earlier releases have 4,096.
+/// can be while a few typical rows still fit.
 pub(crate) const INBOX_PAGE_BYTES: u32 = 2_048;
 pub(crate) const OUTBOX_PAGE_BYTES: u32 = 1_024;
+/// In files that release 0.2.0 or an earlier one has created.
+pub(crate) const FORMER_PAGE_BYTES: u32 = 4_096;
 
 /// A database error, classified by how an operator fixes it.
 #[derive(Debug, thiserror::Error)]

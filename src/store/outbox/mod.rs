@@ -158,7 +158,8 @@ pub trait Outbox: Send {
     fn shared(&mut self) -> Option<&mut dyn shared::SharedOutbox> {
         None
     }
-    /// The look, in one transaction, if the schema is intact and no request is unanswered. After `None`, ask for each of these.
+    /// The look, in one transaction, if the schema is intact, no request is unanswered and no opt-out has changed. After `None`, ask for
+    /// each of these.
     #[doc(hidden)]
     fn glance(&mut self) -> Result<Option<Look>, DbError> {
         Ok(None)

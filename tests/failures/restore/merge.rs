@@ -168,6 +168,29 @@ fn rows_on_both_sides_of_a_damaged_page_are_kept() {
 }
 
 #[test]
+fn an_inbox_that_has_lost_its_last_rows_is_still_newer_than_the_backup() {
+    let world = World::new();
+    let agent = world.start();
+    (0..40).for_each(|i| drop(world.insert(&format!("k{i}"))));
+    wait("all are sent", || world.count("SENT") == 40);
+    back_up(&world);
+    world.ends(&world.insert("newer"), "SENT", 1);
+    agent.stop();
+    let tally = inbox(&world, "SELECT * FROM tally");
+    let last =
+        "SELECT pageno FROM dbstat WHERE name = 'inbox' AND pagetype = 'leaf' ORDER BY path DESC LIMIT 2";
+    let size: u64 = inbox(&world, "PRAGMA page_size").parse().expect("a size");
+    let pages = inbox(&world, last);
+    let file = std::fs::File::options().write(true).open(world.database("inbox")).expect("opened");
+    for page in pages.lines().map(|page| page.parse::<u64>().expect("a page")) {
+        file.write_all_at(&vec![0xff; size as usize], (page - 1) * size).expect("overwritten");
+    }
+
+    has(&restore(&world), "inbox.db is damaged");
+    assert_eq!(inbox(&world, "SELECT * FROM tally"), tally);
+}
+
+#[test]
 fn a_removed_source_stays_removed_and_a_deleted_row_stays_on_hold() {
     let world = World::new();
     let _shop = shop(&world);

@@ -172,7 +172,11 @@ pub(super) fn inbox(
         is_same_move: ours.moved_from.is_some()
             && theirs.as_ref().is_some_and(|theirs| theirs.moved_from == ours.moved_from),
     };
-    let is_newer = theirs.as_ref().is_some_and(|theirs| theirs.messages >= ours.messages);
+    let is_newer = theirs.as_ref().is_some_and(|theirs| {
+        // Damage can take the highest row ids, from which messages are counted.
+        theirs.messages >= ours.messages
+            || !replaced.is_intact && trust.is_same_agent && theirs.turn >= ours.turn
+    });
 
     let turn = restored.begin(clock::wall_ms(), "").map_err(failed)?;
     let sources_before = inbox::sources(&turn).map_err(failed)?;

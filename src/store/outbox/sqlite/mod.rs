@@ -38,8 +38,9 @@ use self::write_back::{mark_published, write_changes};
 use super::drift::Drift;
 use super::requests::RequestTable;
 use super::waker::Waker;
-use super::{Look, OWN, Outbox, Row, Source, Taken, Wanted};
+use super::{Look, OWN, Outbox, Row, Source, Taken, Wanted, suppress};
 use crate::base::clock;
+use crate::model::message::LogPosition;
 use crate::store::db::{self, DbError, FilePlace, Use};
 use crate::store::inbox::StatusChange;
 
@@ -60,6 +61,8 @@ pub struct SqliteOutbox {
     /// The drift found when the file was last opened.
     drift: Drift,
     schema_cookie: i64,
+    /// The end of the opt-out log at the last glance.
+    opt_out_log: Option<LogPosition>,
     pace: Pace,
     retention_cursor: i64,
     /// The ids of the cancel and reschedule requests that were last synced to disk. Reading them again needs no sync.
@@ -80,6 +83,7 @@ impl SqliteOutbox {
             detector: drift::Detector::default(),
             drift: Drift::default(),
             schema_cookie: 0,
+            opt_out_log: None,
             pace: Pace::default(),
             retention_cursor: 0,
             synced_requests: HashSet::new(),
@@ -161,13 +165,15 @@ impl Outbox for SqliteOutbox {
         if self.connection.is_none() || !self.drift.is_empty() || self.drift.was_repaired {
             return Ok(None);
         }
-        let schema_cookie = self.schema_cookie;
-        self.with(|file| {
+        let (own, schema_cookie) = (self.is_own(), self.schema_cookie);
+        let (look, log) = self.with(|file| {
             let snapshot = file.snapshot()?;
             let is_plain =
                 snapshot.schema_cookie()? == schema_cookie && !requests::has_unanswered(&snapshot)?;
-            is_plain.then(|| look(&snapshot)).transpose()
-        })
+            Ok((is_plain.then(|| look(&snapshot)).transpose()?, opt_out_log(&snapshot, own)))
+        })?;
+        let has_same_opt_outs = std::mem::replace(&mut self.opt_out_log, log) == log;
+        Ok(look.filter(|_| has_same_opt_outs))
     }
 
     fn exchange(
@@ -177,9 +183,9 @@ impl Outbox for SqliteOutbox {
         wanted: &Wanted<'_>,
     ) -> Result<Vec<Row>, DbError> {
         let limit = wanted.most;
-        let (own, agent) = (self.is_own(), self.agent.clone());
+        let (own, agent, known_log) = (self.is_own(), self.agent.clone(), self.opt_out_log);
         std::thread::sleep(self.pace.pause(clock::mono()));
-        let (rows, activity, has_unclaimed, commit_began) = self.with(|connection| {
+        let (rows, activity, has_news, work_began, commit_began) = self.with(|connection| {
             if own {
                 // A status write-back needs no sync, because it is repeated if a power cut loses it.
                 connection.execute_batch(if limit > 0 {
@@ -189,6 +195,7 @@ impl Outbox for SqliteOutbox {
                 })?;
             }
             let tx = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+            let work_began = clock::mono();
             if meta(&tx, "served_by")? != Some(agent) {
                 return Err(db::other("another agent has just adopted this outbox"));
             }
@@ -197,17 +204,26 @@ impl Outbox for SqliteOutbox {
             mark_published(&tx, taken)?;
             write_changes(&tx, changes)?;
             let rows = if limit > 0 { claim::claim(&tx, version, limit)? } else { Vec::new() };
-            let has_unclaimed = limit == 0 && look(&tx)?.waiting > 0;
+            // Commits since the last look, whose hints are discarded with those of this commit.
+            let has_news = limit == 0 && look(&tx)?.waiting > 0
+                || requests::has_unanswered(&tx)?
+                || opt_out_log(&tx, own) != known_log;
             let commit_began = clock::mono();
             tx.commit()?;
-            Ok((rows, activity, has_unclaimed, commit_began))
+            Ok((rows, activity, has_news, work_began, commit_began))
         })?;
         self.watch.after_commit(!rows.is_empty());
-        if has_unclaimed {
+        if has_news {
             self.watch.look_soon();
         }
         let now = clock::mono();
-        self.pace.record(activity, rows.len().max(changes.len()), now - commit_began, now);
+        self.pace.record(
+            activity,
+            rows.len().max(changes.len()),
+            commit_began - work_began,
+            now - commit_began,
+            now,
+        );
         Ok(rows)
     }
 
@@ -267,9 +283,20 @@ fn look(file: &OutboxFile) -> rusqlite::Result<Look> {
     })
 }
 
-/// A number that changes when an application commits. In `outbox.db` only new messages count, so that a changed opt-out slows no backlog.
+/// The end of the log. If it cannot be read, the next sync of the opt-outs reports why.
+fn opt_out_log(file: &OutboxFile, is_own: bool) -> Option<LogPosition> {
+    is_own.then(|| suppress::log::head(file.connection()).ok()).flatten().flatten()
+}
+
+/// A number that changes when an application writes. In `outbox.db` only new messages and requests count, so that a changed opt-out
+/// slows no backlog.
 fn activity(file: &OutboxFile, is_own: bool) -> rusqlite::Result<i64> {
-    let sql = if is_own { "SELECT ifnull(max(id), 0) FROM outbox" } else { "PRAGMA data_version" };
+    let sql = match is_own {
+        true => {
+            "SELECT (SELECT ifnull(max(id), 0) FROM outbox) + (SELECT ifnull(max(id), 0) FROM outbox_request)"
+        }
+        false => "PRAGMA data_version",
+    };
     file.prepare_cached(sql)?.query_row([], |row| row.get(0))
 }
 

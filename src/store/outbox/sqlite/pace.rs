@@ -20,8 +20,8 @@ const PAUSE_MAX: Duration = Duration::from_millis(100);
 pub(super) struct Pace {
     activity: Option<i64>,
     active_until: Option<Instant>,
-    /// The durations of the last two commits. Only the shorter one is used, because the other may have included a checkpoint.
-    commits: [Duration; 2],
+    /// How long the last commits waited for the disk. Only the shortest counts, because the others may have met a checkpoint.
+    commits: [Duration; 4],
     resume_at: Option<Instant>,
 }
 
@@ -33,12 +33,21 @@ impl Pace {
         }
     }
 
-    /// Records a transaction of the relay. `activity` changes only through the commits of applications.
-    pub(super) fn record(&mut self, activity: i64, rows: usize, commit: Duration, now: Instant) {
+    /// Records a transaction of the relay. A change of `activity` means that an application has written.
+    pub(super) fn record(
+        &mut self,
+        activity: i64,
+        rows: usize,
+        work: Duration,
+        commit: Duration,
+        now: Instant,
+    ) {
         if self.activity.replace(activity).is_some_and(|last| last != activity) {
             self.active_until = Some(now + ACTIVE_FOR);
         }
-        self.commits = [self.commits[1], commit];
+        // Writing a batch can take as long as preparing it. If that passed for a slow disk, one large batch would justify the next.
+        self.commits.rotate_right(1);
+        self.commits[0] = commit.saturating_sub(work);
         let pauses = rows >= SMALL_BATCH as usize && self.has_active_writer(now);
         self.resume_at = pauses.then(|| now + self.usual_commit().clamp(PAUSE_MIN, PAUSE_MAX));
     }
@@ -56,7 +65,7 @@ impl Pace {
     }
 
     fn usual_commit(&self) -> Duration {
-        self.commits[0].min(self.commits[1])
+        self.commits.into_iter().min().unwrap_or_default()
     }
 }
 
@@ -73,15 +82,26 @@ mod tests {
             (1, 1, 1, 1, Some(SMALL_BATCH), 0),
             (5, 1, 128, 1, None, 0),
             (6, 2, 128, 40, Some(SMALL_BATCH), 6), // a checkpoint
-            (7, 3, 32, 40, None, 40),              // a slow disk
+            (6, 3, 16, 40, Some(SMALL_BATCH), 6),
+            (6, 4, 16, 40, Some(SMALL_BATCH), 6),
+            (7, 5, 32, 40, None, 40), // a slow disk
         ] {
             let now = start + Duration::from_secs(second);
-            pace.record(activity, rows, Duration::from_millis(commit_ms), now);
+            pace.record(activity, rows, Duration::ZERO, Duration::from_millis(commit_ms), now);
             assert_eq!(
                 (pace.batch_limit(now), pace.pause(now).as_millis()),
                 (limit, pause_ms),
                 "second {second}"
             );
         }
+    }
+
+    #[test]
+    fn large_batches_do_not_pass_for_a_slow_disk() {
+        let (mut pace, now) = (Pace::default(), Instant::now());
+        for activity in 0..10 {
+            pace.record(activity, 256, Duration::from_millis(10), Duration::from_millis(8), now);
+        }
+        assert_eq!(pace.batch_limit(now), Some(SMALL_BATCH));
     }
 }

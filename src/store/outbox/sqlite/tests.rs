@@ -15,7 +15,8 @@ impl Files {
     fn new() -> Self {
         let dir = tempfile::tempdir().expect("a folder");
         let (outbox, inbox) = (dir.path().join("outbox.db"), dir.path().join("inbox.db"));
-        let connection = db::create(&outbox, db::schema("outbox")).expect("created");
+        let connection =
+            db::create(&outbox, &[db::schema("outbox"), db::schema("opt-outs")].concat()).expect("created");
         bind(&connection, OWN, AGENT).expect("bound");
         db::create(&inbox, db::schema("inbox")).expect("created");
         let source = Source { name: OWN.into(), path: outbox };
@@ -128,4 +129,23 @@ fn f23_another_event_under_a_key_of_before_is_taken_over_and_hears_only_of_itsel
     files.end("PENDING", "EXPIRED");
     files.relay();
     assert_eq!(files.row().0, "EXPIRED");
+}
+
+#[test]
+fn a_request_or_an_opt_out_between_a_glance_and_an_exchange_is_seen_at_once() {
+    for sql in [
+        "INSERT INTO outbox_request (dedup_key, action) VALUES ('k', 'cancel')",
+        "INSERT INTO suppress (recipient) VALUES ('01000000001')",
+    ] {
+        let mut files = Files::new();
+        files.outbox.glance().expect("looked");
+        assert!(files.outbox.glance().expect("looked").is_some());
+        files.relay();
+        assert!(!files.outbox.watch.looks_soon());
+
+        files.program(sql);
+        files.relay();
+        assert!(files.outbox.watch.looks_soon(), "{sql}");
+        assert!(files.outbox.glance().expect("looked").is_none(), "{sql}");
+    }
 }

@@ -75,6 +75,11 @@ impl Watch {
         self.next_look = Some(self.first_pause);
     }
 
+    #[cfg(test)]
+    pub(super) fn looks_soon(&self) -> bool {
+        self.next_look.is_some_and(|pause| pause <= FIRST_PAUSE.1)
+    }
+
     /// Discards the events of the relay's own commit.
     pub(super) fn after_commit(&mut self, found_rows: bool) {
         self.has_hint();
