@@ -257,9 +257,11 @@ CREATE TABLE inbox (
   former_options TEXT,                        -- JSON array of each [not_before_ms, destination] that the agent has replaced
   phone         TEXT,                         -- the recipient in E.164, or else as a normalised id; redacted with it
   UNIQUE (source, dedup_key),
-  CONSTRAINT status_is_known CHECK (status IN ('PENDING', 'SENDING', 'SENT', 'FAILED', 'ERROR', 'HELD', 'PARKED', 'SKIPPED', 'EXPIRED', 'CANCELLED'))
+  CONSTRAINT status_is_known CHECK (status = 'PENDING' OR status = 'SENDING' OR status = 'SENT' OR status = 'FAILED' OR status = 'ERROR'
+    OR status = 'HELD' OR status = 'PARKED' OR status = 'SKIPPED' OR status = 'EXPIRED' OR status = 'CANCELLED')
 ) STRICT;
 
+-- No condition on this table has an `IN` list, for which SQLite would build a temporary table at every write.
 CREATE INDEX inbox_due ON inbox (status, destination, behind, urgency, due_ms) WHERE status = 'PENDING' OR status = 'SENDING';
 CREATE INDEX inbox_not_sent ON inbox (status, id, destination)
   WHERE status = 'ERROR' OR status = 'PARKED' OR status = 'HELD'
@@ -278,7 +280,7 @@ CREATE INDEX inbox_change ON inbox (source, change) WHERE change IS NOT NULL;
 CREATE INDEX inbox_to ON inbox (id / 2000, substr(recipient, -4)) WHERE recipient <> '';
 CREATE INDEX inbox_phone ON inbox (phone) WHERE phone IS NOT NULL;
 -- Only for the view `ended_message`. With `status = ...` as its condition, SQLite would prefer it to better indexes in other queries.
-CREATE INDEX inbox_ended ON inbox (status, updated_at_ms) WHERE status NOT IN ('PENDING', 'SENDING', 'HELD', 'PARKED');
+CREATE INDEX inbox_ended ON inbox (status, updated_at_ms) WHERE status <> 'PENDING' AND status <> 'SENDING' AND status <> 'HELD' AND status <> 'PARKED';
 
 -- Enforces the state transitions in src/model/lifecycle.rs. SENDING and ERROR can return to PENDING only with a new reason, so that a
 -- careless manual UPDATE cannot cause a duplicate send.
@@ -629,7 +631,7 @@ INSERT INTO opt_out_cursor VALUES (0, 0);
 -- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts),
 -- seen (the agent's last heartbeat), running (absent after a clean stop), outage (the current one) and last outage (its summary).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '15');
+INSERT INTO meta (key, value) VALUES ('schema', '16');
 
 -- The stable SQL interface, described in docs/operators/sql.md. These views must work in a stock sqlite3 3.37.
 
@@ -663,7 +665,7 @@ SELECT name FROM known WHERE name IS NOT NULL;
 
 -- Not part of the interface. The messages that `inbox_ended` finds by status and time.
 CREATE VIEW ended_message AS
-SELECT * FROM inbox INDEXED BY inbox_ended WHERE status NOT IN ('PENDING', 'SENDING', 'HELD', 'PARKED');
+SELECT * FROM inbox INDEXED BY inbox_ended WHERE status <> 'PENDING' AND status <> 'SENDING' AND status <> 'HELD' AND status <> 'PARKED';
 
 -- Not part of the interface. The only definition of why a message waits: the agent runs this text too, so it must also work on every
 -- earlier format. The first reason that applies is the one that will last longest.

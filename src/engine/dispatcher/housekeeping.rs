@@ -24,6 +24,7 @@ pub(super) struct Housekeeping {
     /// `None` in a command that runs without workers.
     next_heartbeat: Option<Instant>,
     max_age_sweep: SweepPosition,
+    checked_schema: Option<i64>,
 }
 
 impl Housekeeping {
@@ -34,6 +35,7 @@ impl Housekeeping {
             last_run: None,
             next_heartbeat,
             max_age_sweep: SweepPosition::default(),
+            checked_schema: None,
         }
     }
 
@@ -63,7 +65,7 @@ impl Housekeeping {
     /// Expires messages and deletes old data. `is_copy` means that the inbox was restored or copied, and waits for `adopt`.
     pub(super) fn expire(&mut self, planner: &Planner<'_>, is_copy: bool) -> rusqlite::Result<()> {
         let turn = planner.turn;
-        turn.check_can_record()?;
+        turn.check_can_record(&mut self.checked_schema)?;
         if self.is_heartbeat_due(planner.mono) {
             inspection::store_heartbeat(turn, turn.now_ms)?;
             planner.attempt("extend the calendar", |turn| {

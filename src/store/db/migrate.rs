@@ -29,6 +29,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0013_outages.sql"),
         include_str!("migrations/inbox/0014_sheet_rows.sql"),
         include_str!("migrations/inbox/0015_no_result.sql"),
+        include_str!("migrations/inbox/0016_conditions_without_lists.sql"),
     ]),
 };
 

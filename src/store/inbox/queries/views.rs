@@ -15,6 +15,8 @@ use crate::store::db::{self, Lossy};
 /// Larger counts would make the list of problems as slow as the backlog is long.
 pub(crate) const COUNT_MAX: u32 = 10_000;
 
+static TROUBLED_MESSAGE: LazyLock<&str> = LazyLock::new(|| select_of("troubled_message"));
+
 fn select_of(view: &str) -> &'static str {
     let (_, rest) =
         db::schema("inbox").split_once(&format!("CREATE VIEW {view} AS")).expect("schema.sql has the view");
@@ -84,7 +86,7 @@ pub(crate) fn troubled(
     let sql = format!(
         "WITH v_agent (now_ms) AS (VALUES (?1)){stand_in}
          SELECT count(*), min(updated_at_ms) FROM (SELECT updated_at_ms FROM ({}) WHERE problem = '{}' LIMIT {COUNT_MAX})",
-        select_of("troubled_message"),
+        *TROUBLED_MESSAGE,
         kind.as_str()
     );
     inbox.prepare_cached(&sql)?.query_row([now_ms], |row| {

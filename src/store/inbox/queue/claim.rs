@@ -57,11 +57,17 @@ impl Turn<'_> {
     }
 
     /// Fails if a schema change would prevent recording outcomes. Without this check, each restart would send messages and then fail.
-    pub(crate) fn check_can_record(&self) -> rusqlite::Result<()> {
+    /// `checked` remembers the schema that passed last.
+    pub(crate) fn check_can_record(&self, checked: &mut Option<i64>) -> rusqlite::Result<()> {
         INBOX.version(self)?;
-        [FINISH, INSERT_ATTEMPT, crate::store::inbox::ADD_TO_TALLY]
-            .into_iter()
-            .try_for_each(|sql| self.prepare(sql).map(drop))
+        let schema = self.prepare_cached("PRAGMA schema_version")?.query_row([], |row| row.get(0))?;
+        if *checked != Some(schema) {
+            [FINISH, INSERT_ATTEMPT, crate::store::inbox::ADD_TO_TALLY]
+                .into_iter()
+                .try_for_each(|sql| self.prepare(sql).map(drop))?;
+            *checked = Some(schema);
+        }
+        Ok(())
     }
 
     /// Records a request's outcome. False if the message is no longer SENDING.
