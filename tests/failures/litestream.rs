@@ -127,8 +127,20 @@ fn a_replica_with_the_page_size_of_release_0_2_0_continues_or_is_refused() {
     world.lose_disk();
     let refused = litestream::run(&world, &["approve"]);
     assert_eq!(refused.status.code(), Some(78), "{refused:?}");
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("another page size"), "{refused:?}");
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("different page size"), "{refused:?}");
     assert_eq!(litestream::run(&world, &["replicate"]).status.code(), Some(78));
     std::fs::remove_dir_all(world.path("replica")).expect("deleted");
     Litestream::start(&world).stop();
+}
+
+#[test]
+#[ignore = "needs Litestream"]
+fn a_conversion_to_another_page_size_ends_the_approval() {
+    let world = World::new();
+    Litestream::start(&world).stop();
+    let convert = "PRAGMA journal_mode = DELETE; PRAGMA page_size = 4096; VACUUM; PRAGMA journal_mode = WAL";
+    world.open("inbox").execute_batch(convert).expect("converted");
+    for command in ["approve", "replicate"] {
+        assert_eq!(litestream::run(&world, &[command]).status.code(), Some(78), "{command}");
+    }
 }

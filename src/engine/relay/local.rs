@@ -15,7 +15,7 @@ impl Link {
         let wait = self.wait_for_changes(look.last_change);
         if !claims && !stopping && !wait.is_zero() {
             if self.changes_wait_since.is_none() {
-                self.follow_opt_outs(); // when idle, in case that the last attempt failed
+                self.follow_opt_outs(); // when idle, in case the last attempt failed
             }
             return Ok(Some(wait));
         }

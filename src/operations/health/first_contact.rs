@@ -269,6 +269,12 @@ impl Progress<'_> {
                 Grade::Bad,
                 format!("the outcome is unknown: {why}. Check `url` and `timeout`, and see `onceward show`"),
             ),
+            _ if self.record.doubt.is_some() => (
+                Grade::Bad,
+                format!(
+                    "the outcome is unknown: {why}. It may be retried until its deadline; see `onceward show`"
+                ),
+            ),
             Status::Failed => (Grade::Bad, format!("the vendor refused the message: {why}")),
             Status::Skipped => (
                 Grade::Bad,

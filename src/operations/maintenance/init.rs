@@ -55,8 +55,8 @@ pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) 
     Ok(Made { inbox: made_inbox, outbox: made_outbox })
 }
 
-/// The page sizes of a new inbox and outbox. The successor of a lost file gets the size that this had, as far as the other file tells,
-/// because a Litestream replica cannot continue with another.
+/// The page sizes of a new inbox and outbox. If the surviving file has the former size, so had the lost one, and its successor keeps it:
+/// a Litestream replica cannot continue with a different page size.
 fn page_bytes(state_dir: &Path) -> [u32; 2] {
     let has_former_size = |path: PathBuf| {
         let size = |file: Connection| file.pragma_query_value(None, "page_size", |row| row.get(0));

@@ -100,23 +100,66 @@ fn it_notices_that_the_vendor_sends_no_reports() {
 }
 
 #[test]
-fn opt_outs_apply_and_the_message_never_fails_over() {
+fn a_refusal_and_an_opt_out_fail_the_acceptance() {
     let world = SOLAPI.behind_nat();
-    edit_settings(&world, "destination = 'vendor'", "destination = 'vendor'\nfallback = 'gateway'");
-    edit_settings(
-        &world,
-        "name = 'gateway'",
-        "name = 'gateway'\npayload = 'neutral'\nbody = '{\"text\": {{ text }}}'",
-    );
     let _agent = world.start();
     world.faults(&["vendor_code=1011"]);
     fails_at(&world, "acceptance", "refused");
     world.exits(0, &["suppress", "add", NUMBER]);
     fails_at(&world, "acceptance", "suppress list");
     assert_eq!(
-        world.ask("inbox", "SELECT group_concat(status || ' ' || destination) FROM inbox"),
-        Some("FAILED vendor,SKIPPED vendor".to_owned())
+        world.ask("inbox", "SELECT group_concat(status || ' ' || destination || ' ' || kind) FROM inbox"),
+        Some("FAILED vendor ONCEWARD_CHECK,SKIPPED vendor ONCEWARD_CHECK".to_owned())
     );
+}
+
+#[test]
+fn the_message_stays_at_its_destination_while_others_fail_over() {
+    let world = SOLAPI.behind_nat();
+    edit_settings(
+        &world,
+        "destination = 'vendor'",
+        "destination = 'vendor'
+fallback = 'gateway'",
+    );
+    edit_settings(
+        &world,
+        "name = 'gateway'",
+        "name = 'gateway'
+payload = 'neutral'
+body = '{\"text\": {{ text }}}'",
+    );
+    std::fs::write(world.path("password"), "wrong").expect("written");
+    let payload = ("payload", r#"'{"text": "hello"}'"#);
+    for (key, kind) in [("check", "'ONCEWARD_CHECK'"), ("ordinary", "'K'")] {
+        world.insert_with(key, &[("kind", kind), payload]);
+    }
+    let _agent = world.start();
+    let state = |key: &str| {
+        world.ask(
+            "inbox",
+            &format!("SELECT status || ' ' || destination FROM inbox WHERE dedup_key = '{key}'"),
+        )
+    };
+    wait("the ordinary message fails over", || {
+        world.skip(Duration::from_secs(10));
+        state("ordinary") == Some("SENT gateway".to_owned())
+    });
+    assert_eq!(state("check"), Some("PENDING vendor".to_owned()));
+}
+
+#[test]
+fn a_message_that_awaits_its_retry_after_a_lost_response_is_not_called_unsent() {
+    let world = World::with(
+        "idempotency_header = 'Idempotency-Key'
+[retry]
+quick = { times = 2, every = '1m' }",
+    );
+    world.faults(&["reset"]);
+    let _agent = world.start();
+    let done = world.command(&["check", "gateway", "--send-to", NUMBER, "--yes", "--json"]);
+    let failed = failures(&done);
+    assert!(failed.len() == 1 && failed[0].starts_with("acceptance: the outcome is unknown"), "{failed:?}");
 }
 
 #[test]
