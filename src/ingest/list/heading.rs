@@ -51,7 +51,7 @@ pub(super) fn is_annotation(text: &str) -> bool {
     )
 }
 
-/// Whether a row that starts with this cell is about the sender, even if it has a phone number.
+/// Whether a row that starts with this cell may be about the sender.
 pub(super) fn is_footer(text: &str) -> bool {
     is_match!(
         concat!(

@@ -1,6 +1,9 @@
 //! A list to send to: one sheet, one phone column, and columns that fill variables. Unlike a list of opt-outs, it is read
 //! narrowly, because a wrong guess would send a message to a stranger.
 
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+
 use super::cell::Content;
 use super::filter::{Condition, RowFilter};
 use super::heading::{self, Heading, comparable, is_annotation};
@@ -25,6 +28,16 @@ pub(crate) struct Mailing<'a> {
     pub(crate) phone_column: u32,
     pub(crate) filter: RowFilter,
     region: Region,
+    customers: OnceCell<Customers>,
+}
+
+/// What the rows with a phone number are like. It tells a footer from a customer whose number is missing.
+#[derive(Default)]
+struct Customers {
+    /// Of those that begin like a footer or a comment, such as `contact` or `#`.
+    first_words: BTreeSet<String>,
+    /// The last one that does not begin like a footer.
+    last_row: u32,
 }
 
 impl<'a> Mailing<'a> {
@@ -39,7 +52,7 @@ impl<'a> Mailing<'a> {
         }
         let phone_column =
             choices.column.map_or_else(|| phone_column::detect(&layout), |name| named(&layout, name))?;
-        Ok(Self { layout, phone_column, filter, region })
+        Ok(Self { layout, phone_column, filter, region, customers: OnceCell::new() })
     }
 
     /// Refuses a column that is both used and dismissed, and a column of consent that is neither.
@@ -92,12 +105,48 @@ impl<'a> Mailing<'a> {
         row.cells.iter().any(|cell| is_open(&cell.column) && heading::is_void(cell.text))
     }
 
-    pub(crate) fn is_footer(&self, row: &Row<'_>) -> bool {
+    /// Only a guess, because `Contact` can also be a type of customer.
+    pub(crate) fn begins_like_footer(&self, row: &Row<'_>) -> bool {
         row.cells.iter().find(|cell| cell.column != self.phone_column).is_some_and(|first| {
             heading::is_footer(first.text)
                 && (first.column == row.cells[0].column
                     || self.phone_column == 0 && first.text.starts_with('※'))
         })
+    }
+
+    /// Whether a row begins like a footer, and nothing suggests that it is a customer's.
+    pub(crate) fn is_footer(&self, row: &Row<'_>) -> bool {
+        self.begins_like_footer(row)
+            && !self.has_number(row)
+            && row.number > self.customers().last_row
+            && !self.begins_like_a_customer(row)
+    }
+
+    fn begins_like_a_customer(&self, row: &Row<'_>) -> bool {
+        first_word(row)
+            .is_some_and(|word| !word.starts_with('※') && self.customers().first_words.contains(&word))
+    }
+
+    fn customers(&self) -> &Customers {
+        self.customers.get_or_init(|| {
+            let mut customers = Customers::default();
+            for row in self.rows().filter(|row| self.has_number(row)) {
+                let is_labelled = self.begins_like_footer(&row);
+                if is_labelled || is_annotation(row.cells[0].text) {
+                    customers.first_words.extend(first_word(&row));
+                }
+                if !is_labelled {
+                    customers.last_row = row.number;
+                }
+            }
+            customers
+        })
+    }
+
+    /// Whether the phone cell is meant as a phone number, even as a wrong one.
+    fn has_number(&self, row: &Row<'_>) -> bool {
+        row.text_in(self.phone_column).is_some_and(|text| Content::of(text, self.region).is_number())
+            || self.number(row, self.region).is_ok()
     }
 
     /// Whether a CSV row has fewer fields than there are headings. The missing one may be any of them.
@@ -149,7 +198,7 @@ impl<'a> Mailing<'a> {
 
     /// Whether a row is a total, a comment or a repeated heading.
     pub(crate) fn is_annotation(&self, row: &Row<'_>) -> bool {
-        (self.repeats_headings(row) || is_annotation(row.cells[0].text))
+        (self.repeats_headings(row) || is_annotation(row.cells[0].text) && !self.begins_like_a_customer(row))
             && !row.cells.iter().any(|cell| Content::of(cell.text, self.region).is_number())
     }
 
@@ -220,6 +269,10 @@ impl<'a> Mailing<'a> {
         }
         Ok(number)
     }
+}
+
+fn first_word(row: &Row<'_>) -> Option<String> {
+    row.cells[0].text.split_whitespace().next().map(str::to_lowercase)
 }
 
 fn explain_number(text: &str, region: Region) -> Remark {

@@ -10,7 +10,7 @@ const ROWS_NAMED: usize = 10;
 pub(super) enum Doubt {
     /// Left out, because a cell that the message needs is struck through.
     Struck,
-    /// Left out although it has a phone number.
+    /// Sent, although it begins like a footer.
     Footer,
     /// Hidden or excluded by a condition, while its earlier message still waits.
     StaysQueued,
@@ -56,7 +56,8 @@ impl Doubt {
     fn words(self) -> (&'static str, &'static str, &'static str) {
         match self {
             Self::Struck => ("STRUCK_ROWS", "rows that are struck through are left out", "취소선이 있는 행은 보내지 않습니다"),
-            Self::Footer => ("FOOTER_ROWS", "rows that look like a footer are left out", "안내문이나 합계로 보이는 행은 보내지 않습니다"),
+            Self::Footer => ("FOOTER_ROWS", "these rows will be sent, although they begin like a footer. Delete any that is not a customer",
+                             "안내문이나 합계처럼 보이지만 발송합니다. 고객이 아닌 행은 지워 주세요"),
             Self::StaysQueued => ("STAYS_QUEUED", "hidden and excluded rows keep their earlier messages, which will be sent. To cancel one, delete its row and update",
                                   "숨겼거나 조건에서 제외한 행도 전에 등록한 메시지는 그대로 발송됩니다. 취소하려면 행을 지우고 다시 올려 주세요"),
             Self::StruckElsewhere => ("STRUCK_CELLS", "these rows will be sent, although they have a cell that is struck through", "취소선이 그어진 칸이 있지만 발송합니다"),

@@ -142,12 +142,7 @@ impl<'a> Plan<'a> {
             self.doubts.note(Doubt::Struck, row.number);
             self.report
                 .skip(row.number, remark!("STRUCK", "the row is struck through", "취소선이 있는 행입니다"));
-        } else if mailing.is_footer(row)
-            && !self.composer.key_of(row).is_some_and(|key| self.members.contains_key(&key))
-        {
-            if self.composer.key_of(row).is_some() {
-                self.doubts.note(Doubt::Footer, row.number);
-            }
+        } else if mailing.is_footer(row) {
             self.report.skip(row.number, not_a_customer());
         } else if let Some(column) = mailing.filter.excludes(row).filter(is_certain) {
             let name = mailing.describe(column);
@@ -315,6 +310,9 @@ impl<'a> Plan<'a> {
         }
         if self.composer.mailing.says_void(row, &self.composer.used) {
             self.doubts.note(Doubt::SaysVoid, row.number);
+        }
+        if self.composer.mailing.begins_like_footer(row) {
+            self.doubts.note(Doubt::Footer, row.number);
         }
     }
 

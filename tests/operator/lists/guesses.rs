@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::{clinic, codes, json, says, xlsx};
-use crate::support::{Done, World, rows_as_text};
+use super::{clinic, codes, json, says, send, wait_until_sent, xlsx};
+use crate::support::{Done, World, rows_as_text, side_by_side};
 
 const BOTH: &str = "#{name}: #{value}";
 
@@ -47,7 +47,7 @@ fn the_samples_give_their_right_results() {
         ("formats.xlsx", BOTH, &[], "3 UNSUPPORTED_FORMAT; 4 UNSUPPORTED_FORMAT; 가온: 9.30"),
         ("struck.xlsx", BOTH, &[], "3 STRUCK; STRUCK_ROWS; 가온: a"),
         ("spaces.csv", BOTH, &[], "가온: a"),
-        ("footer.csv", BOTH, &[], "3 NOT_A_CUSTOMER; FOOTER_ROWS; 가온: a"),
+        ("footer.csv", BOTH, &[], "FOOTER_ROWS; LANDLINE; 가온: a"),
         ("plain.csv", "hello", &["--at", "2036-03-02"], "NIGHT; hello"),
         ("plain.csv", "hello", &["--at", "tomorrow 3:00"], "NIGHT; hello"),
         ("plain.csv", "hello", &["--at", "12h"], "NIGHT; hello"),
@@ -134,52 +134,57 @@ fn a_phone_column_is_chosen_only_if_heading_and_content_agree_and_no_other_compe
 
 #[test]
 fn debris_and_guessed_encodings_never_reach_a_customer() {
-    let world = clinic("");
     let with_name = |name: &[u8]| {
         findings(&preview_bytes(
-            &world,
+            &clinic(""),
             [b"name,phone\n", name, b",+1 202 555 0143\n"].concat(),
             "#{name}",
             &[],
         ))
     };
-    for name in [
-        "None",
-        "undefined",
-        "\\N",
-        "NaT",
-        "0000-00-00",
-        "1,2E+11",
-        "=A1&B1",
-        "=SUM(1)",
-        "???",
-        "김?수",
-        "JosÃ©",
-        "Err:502",
-        "#N/A",
-        "NULL NULL",
-        "A_x000D_",
-        "1.23457E+11원",
-    ] {
-        let found = with_name(format!("\"{name}\"").as_bytes());
-        assert!(found.starts_with("2 ") && !found.contains("; "), "{name}: {found}");
-    }
-    for name in ["Nan", "Null", "José", "왜요?", "=1+1", "B12", "Élodie"] {
+    side_by_side(
+        [
+            "None",
+            "undefined",
+            "\\N",
+            "NaT",
+            "0000-00-00",
+            "1,2E+11",
+            "=A1&B1",
+            "=SUM(1)",
+            "???",
+            "김?수",
+            "JosÃ©",
+            "Err:502",
+            "#N/A",
+            "NULL NULL",
+            "A_x000D_",
+            "1.23457E+11원",
+        ],
+        |name| {
+            let found = with_name(format!("\"{name}\"").as_bytes());
+            assert!(found.starts_with("2 ") && !found.contains("; "), "{name}: {found}");
+        },
+    );
+    side_by_side(["Nan", "Null", "José", "왜요?", "=1+1", "B12", "Élodie"], |name| {
         assert_eq!(with_name(name.as_bytes()), name);
-    }
-    for name in ["가온", "김민준", "이서연", "박지후"] {
+    });
+    side_by_side(["가온", "김민준", "이서연", "박지후"], |name| {
         assert_eq!(with_name(&encoding_rs::EUC_KR.encode(name).0), name);
-    }
-    for (encoding, name) in [
-        (encoding_rs::GBK, "李明"),
-        (encoding_rs::GBK, "陈建国"),
-        (encoding_rs::EUC_JP, "佐藤"),
-        (encoding_rs::WINDOWS_1252, "Müller"),
-        (encoding_rs::EUC_KR, "홍"),
-    ] {
-        let found = with_name(&encoding.encode(name).0);
-        assert!(found == "2 UNCERTAIN_ENCODING" || found == "2 UNREADABLE_CELL", "{name}: {found}");
-    }
+    });
+    side_by_side(
+        [
+            (encoding_rs::GBK, "李明"),
+            (encoding_rs::GBK, "陈建国"),
+            (encoding_rs::EUC_JP, "佐藤"),
+            (encoding_rs::WINDOWS_1252, "Müller"),
+            (encoding_rs::EUC_KR, "홍"),
+        ],
+        |(encoding, name)| {
+            let found = with_name(&encoding.encode(name).0);
+            assert!(found == "2 UNCERTAIN_ENCODING" || found == "2 UNREADABLE_CELL", "{name}: {found}");
+        },
+    );
 }
 
 #[test]
@@ -219,6 +224,38 @@ fn every_row_is_counted_and_no_mark_goes_unremarked() {
         65,
         "10 rows: 4 left out, 2 invalid, 4 new.",
     );
+}
+
+#[test]
+fn a_valid_row_is_sent_even_if_it_begins_like_a_footer() {
+    let world = clinic("");
+    let labels = ["Lead", "Contact", "Contact", "담당자", "* 나래", "# 1842", "Total", "※ 문의", "Notes"];
+    let rows =
+        labels.iter().zip(1..).map(|(label, number)| format!("{label},P{number},010-2000-000{number}\n"));
+    let report = send(&world, &format!("Type,Name,Phone\n{}", String::from_iter(rows)), &[]);
+    assert_eq!((report["new"].as_u64(), codes(&report["left_out"])), (Some(9), vec![]), "{report}");
+    assert_eq!(codes(&report["warnings"]), ["FOOTER_ROWS"]);
+    let _agent = world.start();
+    wait_until_sent(&world, 9);
+}
+
+#[test]
+fn the_words_of_a_footer_do_not_hide_a_mistake_in_a_customers_row() {
+    let world = clinic("");
+    for (last_rows, expected) in [
+        ("Contact,B,010-2000-002", "3 INVALID_NUMBER; A"),
+        ("Contact,,010-2000-0002", "3 EMPTY_CELL; A"),
+        ("Contact,B,\nContact,C,010-2000-0003", "3 EMPTY_CELL; FOOTER_ROWS; A"),
+        ("Contact,B,010-2000-0002\ncontact,C,", "4 EMPTY_CELL; FOOTER_ROWS; A"),
+        ("# 1842,B,010-2000-0002\n# 1843,C,", "4 EMPTY_CELL; FOOTER_ROWS; A"),
+        ("* 나래,B,\nLead,C,010-2000-0003", "3 EMPTY_CELL; A"),
+        ("소계,1,\nLead,C,010-2000-0003", "3 NOT_A_CUSTOMER; A"),
+        ("작성자,나래,", "3 NOT_A_CUSTOMER; A"),
+        ("※ 문의: 02-2000-3000,,", "3 NOT_A_CUSTOMER; A"),
+    ] {
+        let csv = format!("Type,Name,Phone\nLead,A,010-2000-0001\n{last_rows}\n");
+        assert_eq!(findings(&preview_bytes(&world, csv, "#{name}", &[])), expected, "{last_rows}");
+    }
 }
 
 #[test]
