@@ -4,5 +4,4 @@ pub mod adapter;
 mod methods;
 pub mod operator;
 mod opt_outs;
-mod plain_vendor;
 pub mod store;

@@ -9,5 +9,6 @@ mod adapters;
 mod deduplicating;
 mod http_client;
 mod http_destination;
+mod one_thread;
 mod reports;
 mod unfetched_reports;

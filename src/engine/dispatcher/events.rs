@@ -167,6 +167,12 @@ impl ToDispatcher {
         channel::receive(&answer).unwrap_or_else(|| Err(WriteError::NotNow("the agent is stopping".into())))
     }
 
+    /// Runs `work` in the next turn, without waiting for it. It is lost if that turn fails.
+    pub(crate) fn write_later(&self, work: impl FnMut(&Turn<'_>) -> rusqlite::Result<()> + Send + 'static) {
+        let (reply, _) = crossbeam_channel::bounded(1);
+        self.send(Event::Write(Box::new(Work { work, done: None, reply })));
+    }
+
     /// Sends an event, which is dropped if the dispatcher has exited.
     pub fn send(&self, event: Event) {
         let _ = self.events.send(event);

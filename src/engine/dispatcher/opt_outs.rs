@@ -59,6 +59,16 @@ struct Readers {
 }
 
 impl ToDispatcher {
+    /// Reads `inbox.db` as of the last turn, on a connection of its own.
+    pub(crate) fn read<T>(
+        &self,
+        query: impl FnOnce(&Connection) -> rusqlite::Result<T>,
+    ) -> Result<T, DbError> {
+        let OptOutSync { inbox_path, inbox_place, .. } = &*self.opt_outs;
+        query(&Inbox::reopen_reader(inbox_path, inbox_place)?)
+            .map_err(|error| DbError::new(inbox_path, error))
+    }
+
     /// Returns once the index contains every opt-out that was committed before the call.
     pub(crate) fn sync_opt_outs(&self) -> Result<(), SyncError> {
         self.opt_outs.sync(&mut |update| self.write(move |turn| turn.update_opt_outs(&update)))

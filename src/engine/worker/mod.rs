@@ -1,6 +1,7 @@
 //! Runs one job at a time: a message (final check, one request, one outcome), a probe, a report fetch or a lookup.
 
 mod lookup;
+mod own_vendor;
 mod reports;
 mod reservation;
 
@@ -49,7 +50,7 @@ impl Worker {
 
     /// Runs one job and reports its result.
     pub fn work(&self, job: Job) {
-        let (destination, queries) = (self.destination, || (self.reports.queries_of)(&self.vendor));
+        let (destination, queries) = (self.destination, self.reports.queries.as_deref());
         match job {
             // After a panic, dropping `sending` reports an unknown outcome.
             Job::Send(sending, message, begin_before) => {
@@ -61,16 +62,21 @@ impl Worker {
                 self.dispatcher.send(Event::Probed { destination, outcome });
             }
             Job::FetchReports => {
-                let outcome =
-                    self.guard(|| self.reports.fetch(&*queries(), &self.dispatcher)).unwrap_or_else(|| {
-                        Err(NoReports { reason: ReasonCode::Internal.with(CRASHED), wait: None })
-                    });
+                let fetch = || match queries {
+                    Some(queries) => self.reports.fetch(queries, &self.dispatcher),
+                    None => own_vendor::fetch(&*self.vendor, &self.reports, &self.dispatcher),
+                };
+                let outcome = self.guard(fetch).unwrap_or_else(|| {
+                    Err(NoReports { reason: ReasonCode::Internal.with(CRASHED), wait: None })
+                });
                 self.dispatcher.send(Event::Fetched { destination, outcome });
             }
             Job::LookUp(id, message_id) => {
-                let answer = self
-                    .guard(|| self.reports.look_up(&*queries(), id, &self.dispatcher).ok().flatten())
-                    .flatten();
+                let look_up = || match queries {
+                    Some(queries) => self.reports.look_up(queries, id, &self.dispatcher).ok()?,
+                    None => own_vendor::look_up(&*self.vendor, id, &message_id, &self.dispatcher).ok()?,
+                };
+                let answer = self.guard(look_up).flatten();
                 self.dispatcher.send(Event::LookedUp { destination, id, message_id, answer });
             }
         }

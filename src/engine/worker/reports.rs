@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::reservation::reserve;
+use crate::adapters::NoReports;
 use crate::adapters::contract::{Page, Queries};
-use crate::adapters::{NoReports, Vendor};
 use crate::base::{clock, kill};
 use crate::config::{Capabilities, DestinationSettings, FollowUp};
 use crate::engine::dispatcher::ToDispatcher;
@@ -17,16 +17,14 @@ use crate::store::outbox::shared::ReportExchange;
 
 const ITEMS_IN_A_TURN: usize = 50;
 
-/// Finds the [`Queries`] of a worker's adapter. The public [`Vendor`] trait does not include them.
-type QueriesOf = Box<dyn Fn(&Arc<dyn Vendor>) -> Arc<dyn Queries> + Send + Sync>;
-
 /// Runs the polls and lookups of one destination. All of the destination's workers share it.
 pub struct Fetcher {
     destination: DestinationName,
-    pub(super) queries_of: QueriesOf,
+    /// `None` for a caller's own [`Vendor`](crate::adapters::Vendor), which `own_vendor.rs` serves.
+    pub(super) queries: Option<Arc<dyn Queries>>,
     pub(super) capabilities: Capabilities,
     timers: Mutex<Timers>,
-    exchange: Arc<ReportExchange>,
+    pub(super) exchange: Arc<ReportExchange>,
 }
 
 #[derive(Default)]
@@ -56,31 +54,27 @@ impl Timer {
 }
 
 impl Fetcher {
+    /// For a worker whose [`Vendor`](crate::adapters::Vendor) was not built by the agent. It polls whenever the dispatcher asks.
+    pub fn new(destination: &str) -> Self {
+        Self {
+            destination: DestinationName::new(destination),
+            queries: None,
+            capabilities: Capabilities::default(),
+            timers: Mutex::default(),
+            exchange: Arc::default(),
+        }
+    }
+
     pub(crate) fn with_queries(
         settings: &DestinationSettings,
         queries: Arc<dyn Queries>,
         exchange: Arc<ReportExchange>,
     ) -> Self {
-        Self::from_parts(
-            &settings.name,
-            settings.capabilities(),
-            exchange,
-            Box::new(move |_| queries.clone()),
-        )
-    }
-
-    pub(crate) fn from_parts(
-        destination: &str,
-        capabilities: Capabilities,
-        exchange: Arc<ReportExchange>,
-        queries_of: QueriesOf,
-    ) -> Self {
         Self {
-            destination: DestinationName::new(destination),
-            queries_of,
-            capabilities,
-            timers: Mutex::default(),
+            queries: Some(queries),
+            capabilities: settings.capabilities(),
             exchange,
+            ..Self::new(&settings.name)
         }
     }
 

@@ -72,7 +72,7 @@ pub use self::recovery::identity::{
 };
 pub use self::results::account::AccountBalance;
 pub(crate) use self::results::account::{AccountFacts, AccountState};
-pub(crate) use self::results::lookups::LookupFindings;
+pub(crate) use self::results::lookups::{LookupFindings, related_ids};
 pub use self::results::reports::ReportsTaken;
 pub use self::shared::ownership::{MAY_BE_SENT, busy, changed_after, could_be_sent, is_sending_from};
 use crate::base::kill;

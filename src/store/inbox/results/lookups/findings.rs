@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension, params};
 
-use crate::model::message::DestinationName;
+use crate::model::message::{DestinationName, MessageId};
 use crate::model::reports::{LookupQuery, Resemblance};
 use crate::store::inbox::actions::event_group::Lineage;
-use crate::store::inbox::{Signal, Turn, records};
+use crate::store::inbox::{Record, Signal, Turn, records};
 
 /// The longest that a request can take, which is the upper limit of the setting `timeout`.
 const REQUEST_MAX_MS: i64 = 300_000;
@@ -32,6 +32,14 @@ impl LookupFindings {
                 Ok(Self { resemblances, error: row.get("error")? })
             });
         Ok(found.optional()?.unwrap_or_default())
+    }
+}
+
+/// The other ids under which a vendor may have a message whose history is incomplete. Empty for any other message.
+pub(crate) fn related_ids(inbox: &Connection, id: i64) -> rusqlite::Result<Vec<MessageId>> {
+    match records(inbox, &[id])?.pop().filter(Record::has_incomplete_history) {
+        Some(record) => Ok(Lineage::of(inbox, &record)?.related_ids()),
+        None => Ok(Vec::new()),
     }
 }
 

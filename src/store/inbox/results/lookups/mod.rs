@@ -4,7 +4,7 @@ mod findings;
 
 use rusqlite::{OptionalExtension, params};
 
-pub(crate) use self::findings::LookupFindings;
+pub(crate) use self::findings::{LookupFindings, related_ids};
 use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, MessageId};
 use crate::model::reason::ReasonCode;
