@@ -118,7 +118,7 @@ struct Sequences {
 impl Inbox {
     /// Opens an existing inbox for writing, and migrates it to the current format.
     pub fn open(path: &Path) -> Result<Self, DbError> {
-        let mut connection = Self::connect(path)?;
+        let mut connection = INBOX.open(path, Use::Own)?;
         // The previous process may have ended after a failed sync.
         let wal_in_doubt = match wal::try_make_durable(&mut connection) {
             Ok(()) => false,
@@ -128,16 +128,6 @@ impl Inbox {
         let mut inbox = Self { wal_in_doubt, ..Self::new(path, connection)? };
         INBOX.migrate(&mut inbox.connection, path)?;
         Ok(inbox)
-    }
-
-    fn connect(path: &Path) -> Result<Connection, DbError> {
-        let connection = INBOX.open(path, Use::Own)?;
-        // The only CHECK constraint lists the statuses, which the type `Status` guarantees here. SQLite would evaluate it by building a
-        // temporary table for each change of status.
-        connection
-            .pragma_update(None, "ignore_check_constraints", true)
-            .map_err(|error| DbError::new(path, error))?;
-        Ok(connection)
     }
 
     /// Reads the last turn from `connection`. Call this after the WAL is rewritten, because that can recover one more committed turn.
@@ -165,7 +155,7 @@ impl Inbox {
 
     /// Reopens the file. Succeeds only if all of its commits are durable.
     pub(crate) fn reconnect(&mut self) -> Result<(), DbError> {
-        let mut connection = Self::connect(&self.path)?;
+        let mut connection = INBOX.open(&self.path, Use::Own)?;
         if self.wal_in_doubt {
             wal::make_durable(&mut connection)
                 // If the old connection closes last, it must not checkpoint this WAL.
