@@ -5,7 +5,9 @@
 
 use std::time::Duration;
 
-use crossbeam_channel::{Receiver, Select};
+use crossbeam_channel::{Receiver, RecvError, Select};
+
+use super::clock;
 
 /// Returns `None` once the channel is empty and closed.
 pub(crate) fn receive<T>(receiver: &Receiver<T>) -> Option<T> {
@@ -14,7 +16,29 @@ pub(crate) fn receive<T>(receiver: &Receiver<T>) -> Option<T> {
 
 /// Also returns `None` after the timeout.
 pub(crate) fn receive_within<T>(receiver: &Receiver<T>, timeout: Duration) -> Option<T> {
-    select(receiver).select_timeout(timeout).ok()?.recv(receiver).ok()
+    wait(receiver, timeout)?.ok()
+}
+
+/// The pause of a background thread. Returns true, at once, if the thread must stop because `stop` has an item or is closed.
+pub(crate) fn stops_within(stop: &Receiver<()>, timeout: Duration) -> bool {
+    wait(stop, timeout).is_some()
+}
+
+/// `None` after the timeout, towards which the time that a test skips counts too.
+fn wait<T>(receiver: &Receiver<T>, timeout: Duration) -> Option<Result<T, RecvError>> {
+    let Some(mut skip) = clock::next_skip() else {
+        return Some(select(receiver).select_timeout(timeout).ok()?.recv(receiver));
+    };
+    let (began, mut left) = (clock::mono(), timeout);
+    loop {
+        crossbeam_channel::select_biased! {
+            recv(receiver) -> result => return Some(result),
+            recv(skip) -> _ => {}
+            default(left) => return None,
+        }
+        skip = clock::next_skip()?;
+        left = timeout.checked_sub(clock::mono().saturating_duration_since(began))?;
+    }
 }
 
 fn select<T>(receiver: &Receiver<T>) -> Select<'_> {

@@ -6,6 +6,7 @@
 #[cfg(debug_assertions)]
 #[doc(hidden)]
 pub mod simulated;
+mod test_files;
 
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -13,6 +14,9 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
 use rustix::time::{ClockId, clock_gettime};
+
+use self::test_files::TestFile;
+pub(crate) use self::test_files::next_skip;
 
 /// An unsynchronised clock is trusted after this long without a jump.
 pub(crate) const STEADY: Duration = Duration::from_secs(600);
@@ -45,7 +49,7 @@ pub fn wall_ms() -> i64 {
         return now.ms;
     }
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    ms(since).saturating_add(test_value("ONCEWARD_CLOCK_FILE")).saturating_add(ms(skipped()))
+    ms(since).saturating_add(TestFile::Offset.value()).saturating_add(ms(skipped()))
 }
 
 /// The monotonic clock. Unlike `Instant::now`, it keeps running while the machine is suspended, so that leases expire.
@@ -69,7 +73,7 @@ pub(crate) fn uptime_ms(moment: Instant) -> i64 {
 pub(crate) fn boot_id() -> &'static str {
     static ID: OnceLock<String> = OnceLock::new();
     ID.get_or_init(|| match std::fs::read_to_string("/proc/sys/kernel/random/boot_id") {
-        Ok(id) if !id.trim().is_empty() && test_value("ONCEWARD_REBOOTED_FILE") == 0 => id.trim().to_owned(),
+        Ok(id) if !id.trim().is_empty() && TestFile::Rebooted.value() == 0 => id.trim().to_owned(),
         _ => format!("{}-{}", std::process::id(), since_boot().as_nanos()),
     })
 }
@@ -115,7 +119,7 @@ pub(crate) fn set_steady_for(span: Duration) {
 
 /// Whether a test has offset this process's wall clock.
 pub(crate) fn is_set_by_a_test() -> bool {
-    test_value("ONCEWARD_CLOCK_FILE") != 0
+    TestFile::Offset.value() != 0
 }
 
 static WATCH: Mutex<Option<Watch>> = Mutex::new(None);
@@ -144,7 +148,7 @@ impl Watch {
             return false;
         }
         let steady_for = mono.saturating_duration_since(self.steady_since);
-        let test_steady_ms = test_value("ONCEWARD_CLOCK_STEADY_FILE");
+        let test_steady_ms = TestFile::Steady.value();
         if test_steady_ms > 0 {
             return ms(steady_for) >= test_steady_ms;
         }
@@ -183,27 +187,7 @@ pub fn us(span: Duration) -> i64 {
 
 /// The time by which a test has advanced both clocks.
 fn skipped() -> Duration {
-    Duration::from_millis(test_value("ONCEWARD_SKIPPED_FILE").unsigned_abs())
-}
-
-/// Debug builds only: reads a number from the file that the environment variable names, on every call.
-#[cfg(debug_assertions)]
-fn test_value(variable: &'static str) -> i64 {
-    static FILES: Mutex<Vec<(&str, Option<String>)>> = Mutex::new(Vec::new());
-    let mut files = FILES.lock().unwrap_or_else(PoisonError::into_inner);
-    let known = files.iter().position(|(name, _)| *name == variable);
-    let at = known.unwrap_or_else(|| {
-        files.push((variable, std::env::var(variable).ok()));
-        files.len() - 1
-    });
-    let text = files[at].1.as_ref().and_then(|file| std::fs::read_to_string(file).ok());
-    text.and_then(|text| text.trim().parse().ok()).unwrap_or(0)
-}
-
-#[cfg(not(debug_assertions))]
-#[inline(always)]
-fn test_value(_variable: &'static str) -> i64 {
-    0
+    Duration::from_millis(TestFile::Skipped.value().unsigned_abs())
 }
 
 #[cfg(test)]

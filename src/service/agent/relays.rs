@@ -5,10 +5,11 @@ use std::path::PathBuf;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use crossbeam_channel::{Receiver, RecvTimeoutError};
+use crossbeam_channel::Receiver;
 use rusqlite::Connection;
 
 use super::{StartError, spawn};
+use crate::base::channel;
 use crate::base::current::Current;
 use crate::base::health::{CRASHED, Thread};
 use crate::config::Settings;
@@ -66,7 +67,7 @@ impl Relays {
             if let Some(Err(error)) = health.guard(Thread::Relay, || self.follow()) {
                 health.report(Thread::Relay, format!("cannot start or stop relays: {error}"));
             }
-            if stop.recv_timeout(POLL_EVERY) != Err(RecvTimeoutError::Timeout) {
+            if channel::stops_within(stop, POLL_EVERY) {
                 return end(self.running);
             }
         }

@@ -4,11 +4,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use crossbeam_channel::{Receiver, RecvTimeoutError};
+use crossbeam_channel::Receiver;
 use rusqlite::Connection;
 
 use super::StartError;
 use super::parts::Parts;
+use crate::base::channel;
 use crate::base::current::Current;
 use crate::base::health::Thread;
 use crate::config::{Settings, SettingsError};
@@ -124,7 +125,7 @@ impl Reloader {
 
     /// Runs until the sender of `stop` is dropped.
     pub(super) fn watch_secrets(&self, readers: &Pool, stop: &Receiver<()>) {
-        while stop.recv_timeout(REREAD_SECRETS_EVERY) == Err(RecvTimeoutError::Timeout) {
+        while !channel::stops_within(stop, REREAD_SECRETS_EVERY) {
             self.dispatcher
                 .health
                 .guard(Thread::Maintenance, || readers.get().map(|inbox| self.reread_secrets(&inbox)));

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use crossbeam_channel::{Receiver, RecvTimeoutError, bounded, select};
+use crossbeam_channel::{Receiver, bounded, select};
 
 use super::{POLL_EVERY, hook};
-use crate::base::clock;
 use crate::base::health::Thread;
+use crate::base::{channel, clock};
 use crate::config::{AlertSettings, Secret, Settings};
 use crate::engine::dispatcher::ToDispatcher;
 use crate::model::condition::Scope;
@@ -76,7 +76,7 @@ impl Heartbeat {
                 next = now + if has_called == Some(true) { interval } else { interval.min(POLL_EVERY) };
             }
             let wait = next.saturating_duration_since(clock::mono()).min(POLL_EVERY);
-            if self.stop.recv_timeout(wait) != Err(RecvTimeoutError::Timeout) {
+            if channel::stops_within(&self.stop, wait) {
                 return;
             }
         }

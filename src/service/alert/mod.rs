@@ -13,15 +13,15 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded};
+use crossbeam_channel::{Receiver, Sender, bounded};
 use rusqlite::Connection;
 
 pub(crate) use self::failed_start::report_failed_start;
 use self::heartbeat::{Heartbeat, Monitor};
 use self::hook::{DeliveryError, Hook};
 use self::memory::{Lasting, Memory, News};
-use crate::base::clock;
 use crate::base::health::Thread;
+use crate::base::{channel, clock};
 use crate::config::{AlertSettings, Settings};
 use crate::engine::dispatcher::ToDispatcher;
 use crate::model::lifecycle::Status;
@@ -130,7 +130,7 @@ impl Notifier {
     fn run(mut self) {
         loop {
             self.dispatcher.health.clone().guard(Thread::Alert, || self.round());
-            if self.stop.recv_timeout(POLL_EVERY) != Err(RecvTimeoutError::Timeout) {
+            if channel::stops_within(&self.stop, POLL_EVERY) {
                 return;
             }
         }

@@ -15,7 +15,7 @@ pub(crate) use self::endpoint::Endpoint;
 use self::endpoint::PushError;
 use crate::base::current::Current;
 use crate::base::health::{CRASHED, Thread};
-use crate::base::{clock, kill};
+use crate::base::{channel, clock, kill};
 use crate::engine::dispatcher::ToDispatcher;
 use crate::store::inbox;
 use crate::store::inbox::events::{self, Entry, Feed, Gap, Progress};
@@ -180,6 +180,6 @@ impl Pusher {
         self.tracker.lock().current.failure = Some(error.reason);
         self.tracker.store_after(Duration::ZERO);
         self.backoff = (self.backoff * 2).clamp(BACKOFF_MIN, BACKOFF_MAX);
-        let _ = self.stop.recv_timeout(self.backoff.max(error.retry_after.unwrap_or_default()));
+        channel::stops_within(&self.stop, self.backoff.max(error.retry_after.unwrap_or_default()));
     }
 }

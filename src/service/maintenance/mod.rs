@@ -10,10 +10,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use crossbeam_channel::{Receiver, RecvTimeoutError};
+use crossbeam_channel::Receiver;
 
 use crate::base::health::Thread;
-use crate::base::{clock, disk, kill, systemd};
+use crate::base::{channel, clock, disk, kill, systemd};
 use crate::engine::dispatcher::ToDispatcher;
 use crate::store::db::{self, DbError, FilePlace, Use};
 use crate::store::inbox::{self, Erasure, Inbox};
@@ -128,7 +128,7 @@ impl Maintenance {
 
     pub(crate) fn run(mut self, stop: &Receiver<()>) {
         let health = self.dispatcher.health.clone();
-        while stop.recv_timeout(ROUND_EVERY) == Err(RecvTimeoutError::Timeout) {
+        while !channel::stops_within(stop, ROUND_EVERY) {
             match health.guard(Thread::Maintenance, || self.round()) {
                 None | Some(Ok(()) | Err(DbError::Locked { .. })) => {}
                 Some(Err(error)) => health.report(Thread::Maintenance, error.to_string()),
