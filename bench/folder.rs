@@ -164,6 +164,17 @@ impl Folder {
         )
     }
 
+    /// Under Valgrind, which writes its count of instructions to `report` when the agent stops.
+    pub fn counted_agent(&self, report: &Path) -> Agent {
+        let report = format!("--cachegrind-out-file={}", report.display());
+        self.start(Command::new("valgrind").args([
+            "--tool=cachegrind",
+            "--cache-sim=no",
+            &report,
+            &self.program,
+        ]))
+    }
+
     fn start(&self, program: &mut Command) -> Agent {
         let mut child = program
             .arg("--config")

@@ -4,6 +4,7 @@
 mod cookbook;
 mod cpu;
 mod folder;
+mod instructions;
 mod latency;
 mod lists;
 mod opt_outs;
@@ -297,6 +298,7 @@ fn main() {
         std::env::args().skip(1).filter(|argument| !argument.starts_with("--")).collect();
     let parts: [(&str, fn()); _] = [
         ("work", work::run),
+        ("instructions", instructions::run),
         ("drain", drain),
         ("trickle", cpu::trickle),
         ("cpu", cpu::compare),

@@ -17,7 +17,7 @@ doc=$root/usr/share/doc/$package
 build_release() {
   export RUSTFLAGS="--remap-path-prefix=$PWD=/onceward --remap-path-prefix=$crates=/crates"
   export CFLAGS="-ffile-prefix-map=$PWD=/onceward -ffile-prefix-map=$crates=/crates"
-  cargo build --locked --release "$@" --bins --target-dir target/package/cargo
+  cargo build --locked --profile dist "$@" --bins --target-dir target/package/cargo
 }
 
 put() { install -D -m "${3:-644}" "$1" "$root/$2"; }

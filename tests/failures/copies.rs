@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use rusqlite::Connection;
+use rusqlite::{Connection, OptionalExtension};
 
-use crate::support::{World, programs, wait};
+use crate::support::{World, programs, side_by_side, wait};
 
 /// Moves or copies files as people do.
 fn shell(command: &str, arguments: &[&Path]) {
@@ -41,6 +41,8 @@ fn order(shop: &Path, key: &str) -> String {
 fn status_in(shop: &Path, key: &str) -> String {
     let shop = Connection::open(shop).expect("opens");
     shop.query_row("SELECT status FROM outbox WHERE dedup_key = ?1", [key], |row| row.get(0))
+        .optional()
+        .expect("it runs")
         .unwrap_or_default()
 }
 
@@ -52,7 +54,8 @@ fn is_sent(world: &World, shop: &Path, id: &str) {
         shop.query_row("SELECT status FROM outbox WHERE message_id = ?1", [id], |row| row.get::<_, String>(0))
     };
     wait(&format!("{id} is sent"), || {
-        world.status(id) == "SENT" && told().is_ok_and(|status| status == "SENT")
+        world.status(id) == "SENT"
+            && told().optional().expect("it runs").is_some_and(|status| status == "SENT")
     });
 }
 
@@ -269,26 +272,26 @@ fn f30_a_lost_inbox_is_made_anew_and_what_the_outbox_knows_is_kept() {
 
 #[test]
 fn f32_a_database_that_is_moved_away_stops_the_sending() {
-    for database in ["inbox", "outbox"] {
+    side_by_side(["inbox", "outbox"], |database| {
         let world = World::new();
         let later = (world.now_ms() + 3_600_000).to_string();
         let later = world.insert_with("later", &[("not_before_ms", &later)]);
         let agent = world.start();
         wait("it is taken over", || world.told(&later) == "PUBLISHED");
         shell("mv", &[&world.database(database), &world.path("moved")]);
-        wait("somebody says so", || agent.log().contains("moved or deleted"));
+        world.hurry("somebody says so", || agent.log().contains("moved or deleted"));
         world.skip(Duration::from_secs(3_600));
         std::thread::sleep(Duration::from_secs(2));
         assert_eq!(world.requests(&later), 0, "{database}.db is away");
         shell("mv", &[&world.path("moved"), &world.database(database)]);
         world.ends(&later, "SENT", 1);
         agent.stop();
-    }
+    });
 }
 
 #[test]
 fn f33_an_old_copy_of_an_application_sends_nothing_twice() {
-    for journal in ["WAL", "DELETE"] {
+    side_by_side(["WAL", "DELETE"], |journal| {
         let world = World::new();
         let agent = world.start();
         let shop = shop(&world, journal);
@@ -314,7 +317,7 @@ fn f33_an_old_copy_of_an_application_sends_nothing_twice() {
         let state: String = shop.query_row("PRAGMA integrity_check", [], |row| row.get(0)).expect("checked");
         assert_eq!(state, "ok", "{journal}");
         agent.stop();
-    }
+    });
 }
 
 #[test]

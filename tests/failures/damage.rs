@@ -22,7 +22,7 @@ fn an_outcome_that_cannot_be_recorded_is_kept_and_stops_claims() {
     wait("a request is in flight", || world.requests(&ids[0]) == 1);
     world.open("inbox").execute_batch("ALTER TABLE attempt RENAME COLUMN code TO other").unwrap();
     world.write("gate", "");
-    wait("the alert", || agent.log().contains("inbox.db cannot be written"));
+    world.hurry("the alert", || agent.log().contains("inbox.db cannot be written"));
     assert!(!is_ready(&world));
     assert_eq!((world.command(&["check"]).code, world.requests(&ids[1])), (1, 0));
     world.open("inbox").execute_batch("ALTER TABLE attempt RENAME COLUMN other TO code").unwrap();

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use rusqlite::OptionalExtension;
+
 use crate::support::{World, wait};
 
 const DAY: Duration = Duration::from_secs(86_400);
@@ -9,7 +11,12 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// How a destination is, and when it is tried next.
 fn state(world: &World) -> (String, i64) {
     let ask = "SELECT state, coalesce(until_ms, 0) FROM destination WHERE name = 'gateway'";
-    world.open("inbox").query_row(ask, [], |row| Ok((row.get(0)?, row.get(1)?))).unwrap_or_default()
+    world
+        .open("inbox")
+        .query_row(ask, [], |row| Ok((row.get(0)?, row.get(1)?)))
+        .optional()
+        .expect("it runs")
+        .unwrap_or_default()
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //! databases.
 //!
 //! Programs insert events into three databases, each event twice, and delete what is finished. People hold, release and
-//! cancel. The vendor breaks in all its ways, and the agent is killed twenty times. Then the faults cease, and all must end.
+//! cancel. The vendor breaks in all its ways, and the agent is killed again and again. Then the faults cease, and all must end.
 //! (Power cuts are in `tests/sim`.) `careless/` adds an operator who restores, moves, resends and erases.
 //!
 //! `JUDGE_MINUTES=60 cargo test --test judge -- --nocapture` goes on for an hour, with new numbers in each round.
@@ -21,11 +21,8 @@ use std::time::{Duration, Instant};
 use fastrand::Rng;
 use rusqlite::{Connection, TransactionBehavior, params};
 
-use support::{SOON, World, wait};
+use support::{SOON, World, load, wait};
 
-const KILLS: u32 = 20;
-/// In each database.
-const EVENTS: u32 = 1_000;
 const CUSTOMERS: u32 = 40;
 
 /// One customer is always refused with "not sent", another one for good.
@@ -56,6 +53,11 @@ const WISHES: &[&[&str]] = &[
     &["suppress", "add", "01000000019"],
     &["check", "--ledger"],
 ];
+
+/// In each database.
+fn events() -> u32 {
+    load::size(400, 1_000)
+}
 
 /// An outbox: its name and its file.
 type Database = (&'static str, PathBuf);
@@ -141,8 +143,8 @@ fn job(path: &Path, run: u32, mut dice: Rng) {
     let mut database = Connection::open(path).expect("opened");
     database.busy_timeout(SOON).expect("set");
     let mut next = 0;
-    while next < EVENTS {
-        let end = EVENTS.min(next + dice.u32(1..20));
+    while next < events() {
+        let end = events().min(next + dice.u32(1..20));
         let tx = database.transaction_with_behavior(TransactionBehavior::Immediate).expect("begun");
         for event in next..end {
             let customer = format!("0100000{:04}", event % CUSTOMERS);
@@ -179,7 +181,7 @@ fn has_two_prices(event: u32) -> bool {
 /// The agent lives for a moment, again and again, while people want something of it. Returns how often it was killed.
 fn kill_again_and_again(world: &World, dice: &mut Rng, is_over: impl Fn() -> bool) -> u32 {
     let (mut kills, mut people) = (0, Vec::new());
-    while kills < KILLS || !is_over() {
+    while kills < load::size(8, 20) || !is_over() {
         world.skip(Duration::from_secs(60)); // no pause outlasts a restart
         world.vendor.refuse(dice.u8(..6) == 0).expect("it obeys");
         let mut agent = world.launch(&[]);

@@ -6,7 +6,7 @@ use rusqlite::Connection;
 use rusqlite::types::FromSql;
 
 use crate::support::World;
-use crate::{Database, EVENTS, has_two_prices};
+use crate::{Database, has_two_prices};
 
 /// Panics if anything does not agree. Returns how many messages have ended how.
 pub fn judge(world: &World, databases: &[Database]) -> BTreeMap<String, u32> {
@@ -73,7 +73,7 @@ fn each_event_has_its_message(inbox: &Connection, source: &str) {
         "SELECT CAST(dedup_key AS INTEGER), count(*) FROM inbox WHERE source = '{source}' GROUP BY 1"
     );
     let found: Vec<(u32, u32)> = pairs(inbox, &events);
-    assert_eq!(found.len(), EVENTS as usize, "events of {source}");
+    assert_eq!(found.len(), crate::events() as usize, "events of {source}");
     for (event, messages) in found {
         assert_eq!(messages, 1 + u32::from(has_two_prices(event)), "messages for event {event} of {source}");
     }

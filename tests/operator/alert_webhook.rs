@@ -1,6 +1,6 @@
 //! Alert webhooks: rate limits, permanent errors, proxies and private CAs.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::scripted_server::{Authority, Flaw, Security, Server, Step};
 use crate::support::{Agent, World, wait};
@@ -34,11 +34,19 @@ fn retry_after_delays_the_retry() {
     let world = world("");
     let agent = start(&world, "http", &server);
     cause_alert(&world);
+    // No time is skipped between the post and the reading of its time.
+    wait("it is parked", || world.count("PARKED") == 1);
+    world.skip(Duration::from_secs(5));
     wait("the first post", || server.counts().1 == 1);
-    let first = Instant::now();
-    wait("the retry", || server.counts().1 == 2);
-    assert!(first.elapsed() >= Duration::from_secs(12), "{:?}", first.elapsed());
-    wait("the failure is cleared", || !is_failing(&world));
+    let first_ms = world.now_ms();
+    for _round in 0..2 {
+        std::thread::sleep(Duration::from_millis(500));
+        world.skip(Duration::from_secs(5));
+    }
+    std::thread::sleep(Duration::from_millis(500));
+    assert!(server.counts().1 == 1 || world.now_ms() - first_ms >= 12_000, "it was retried too early");
+    world.hurry("the retry", || server.counts().1 == 2);
+    world.hurry("the failure is cleared", || !is_failing(&world));
     assert!(!agent.log().contains("hunter2"));
 }
 
@@ -49,9 +57,8 @@ fn a_permanent_error_is_reported_and_not_retried() {
     let world = world("");
     let agent = start(&world, "http", &server);
     cause_alert(&world);
-    wait("the first post", || server.counts().1 == 1);
-    wait("another hook reports the failure", || {
-        world.skip(Duration::from_millis(200));
+    world.hurry("the first post", || server.counts().1 == 1);
+    world.hurry("another hook reports the failure", || {
         assert_eq!(server.counts().1, 1);
         agent.log().contains("alert: The alert webhook is failing")
     });
@@ -63,7 +70,7 @@ fn a_permanent_error_is_reported_and_not_retried() {
 
     world.faults(&["reset"]);
     world.insert("unknown");
-    wait("a new alert is posted", || agent.log().contains("not retried: ERROR"));
+    world.hurry("a new alert is posted", || agent.log().contains("not retried: ERROR"));
     agent.stop();
     assert!(is_failing(&world));
 

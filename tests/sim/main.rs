@@ -5,19 +5,18 @@
 //! Each run explores new worlds. `SIM_WORLDS` says how many.
 #![cfg(debug_assertions)] // the clocks of the simulation exist in debug builds only
 
+#[path = "../support/load.rs"]
+mod load;
 mod vendor;
 mod world;
 
 use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use world::readers::{self, INBOX, INBOX_WAL, OUTBOX_WAL};
 
 /// There is one disk for the whole process, so one test runs at a time.
 static DISK: Mutex<()> = Mutex::new(());
-
-/// How long a run goes on if nobody says how many worlds.
-const RUN: Duration = Duration::from_secs(40);
 
 /// A damaged file can break any check of a world.
 const ANY_FAILURE: &str = "";
@@ -35,16 +34,13 @@ fn no_world_sends_twice_or_loses_a_message() {
     }
     #[expect(clippy::disallowed_methods, reason = "new worlds in each run")]
     let first = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs()) * 1_000_000;
-    let worlds = number("SIM_WORLDS").unwrap_or(u64::MAX);
-    let begun = Instant::now();
+    let worlds = number("SIM_WORLDS").unwrap_or(load::size(16, 400));
     let mut figures = world::Figures::default();
     world::run(1_797_504_486_000_920, false); // it once found a log with a hole
-    let mut seed = first;
-    while seed - first < worlds && (worlds != u64::MAX || begun.elapsed() < RUN) {
+    for seed in first..first + worlds {
         figures.add(&world::run(seed, false));
-        seed += 1;
     }
-    println!("{} worlds from SIM_SEED={first} on: {figures:?}", seed - first);
+    println!("{worlds} worlds from SIM_SEED={first} on: {figures:?}");
     figures.have_tried_everything();
 }
 
@@ -53,8 +49,10 @@ fn no_world_sends_twice_or_loses_a_message() {
 fn a_disk_that_never_syncs_is_found_out() {
     let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
     // Such a disk also loses messages and damages files. Only the check for duplicates counts here.
-    let found = (0..2_000).any(|seed| fails_with(world::DUPLICATE, move || world::run_on_a_lying_disk(seed)));
-    assert!(found, "2,000 worlds on a disk that loses claims, and nothing was sent twice");
+    let found =
+        search_from(12).find(|&seed| fails_with(world::DUPLICATE, move || world::run_on_a_lying_disk(seed)));
+    let seed = found.expect("2,000 worlds on a disk that loses claims, and nothing was sent twice");
+    println!("world {seed} sends twice");
 }
 
 #[test]
@@ -81,11 +79,16 @@ fn a_hole_in_the_outbox_wal_is_repaired_despite_readers() {
 #[test]
 fn random_worlds_send_twice_if_the_wal_is_not_rewritten() {
     let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
-    let found = (0..2_000)
+    let found = search_from(20)
         .find(|&seed| fails_with(world::DUPLICATE, move || readers::run(seed, false, Some(INBOX_WAL))));
     let seed = found.expect("2,000 worlds with holes in the WAL, and nothing was sent twice");
     println!("world {seed} sends twice");
     readers::run(seed, false, None);
+}
+
+/// The seeds in which to look for a failure. The first one has failed before, but any change to the agent can move the failure.
+fn search_from(seed: u64) -> std::ops::Range<u64> {
+    seed..seed + 2_000
 }
 
 /// Whether a world fails with a message that contains `text`.

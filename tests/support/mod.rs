@@ -14,31 +14,31 @@
 #![allow(dead_code, reason = "each test uses its part of it")]
 
 pub mod litestream;
+pub mod load;
 pub mod manual;
 pub mod ports;
 pub mod programs;
+mod waiting;
 
 use std::fs::{File, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use onceward_sandbox::{Options, Sandbox};
 use rusqlite::types::{FromSql, ValueRef};
-use rusqlite::{Connection, OpenFlags};
+use rusqlite::{Connection, OpenFlags, OptionalExtension};
 
-/// Longest wait for what should happen at once: other tests run, too.
-pub const SOON: Duration = Duration::from_secs(180);
+pub use self::waiting::{SOON, wait};
 
-/// Looks again and again until it is so.
-#[track_caller]
-pub fn wait(what: &str, mut is_so: impl FnMut() -> bool) {
-    let end = Instant::now() + SOON;
-    while !is_so() {
-        assert!(Instant::now() < end, "it did not happen: {what}");
-        std::thread::sleep(Duration::from_millis(10));
-    }
+/// Runs independent cases at once, so that a test with many does not keep its binary waiting.
+pub fn side_by_side<T: Send>(cases: impl IntoIterator<Item = T>, test: impl Fn(T) + Sync) {
+    std::thread::scope(|scope| {
+        for case in cases {
+            scope.spawn(|| test(case));
+        }
+    });
 }
 
 /// Runs one statement and formats its result as psql and sqlite3 do: a line for each row, with `|` between columns.
@@ -167,14 +167,25 @@ impl World {
     }
 
     /// How many messages stand so in the inbox.
+    #[track_caller]
     pub fn count(&self, status: &str) -> i64 {
-        self.ask("inbox", &format!("SELECT count(*) FROM inbox WHERE status = '{status}'"))
-            .unwrap_or_default()
+        self.ask("inbox", &format!("SELECT count(*) FROM inbox WHERE status = '{status}'")).expect("a count")
     }
 
-    /// One value out of `inbox` or `outbox`.
+    /// One value out of `inbox` or `outbox`. `None` if there is no row, or the value is NULL. A query that fails, fails the test.
+    #[track_caller]
     pub fn ask<T: FromSql>(&self, database: &str, sql: &str) -> Option<T> {
-        self.open(database).query_row(sql, [], |row| row.get(0)).ok()
+        let connection = waiting::connection(&self.database(database), || self.open(database));
+        match connection.query_row(sql, [], |row| row.get(0)).optional() {
+            Ok(value) => value.flatten(),
+            Err(error) => panic!("{sql}: {error}"),
+        }
+    }
+
+    /// All rows of a query, as [`rows_as_text`] formats them.
+    #[track_caller]
+    pub fn rows(&self, database: &str, sql: &str) -> String {
+        rows_as_text(&waiting::connection(&self.database(database), || self.open(database)), sql).expect(sql)
     }
 
     /// Opens `inbox` or `outbox`, as anybody could.
@@ -206,6 +217,18 @@ impl World {
     /// Lets time pass for the program.
     pub fn skip(&self, time: Duration) {
         self.write("skipped", &(self.number("skipped") + time.as_millis() as i64).to_string());
+    }
+
+    /// Like [`wait`], for something that the program does after a pause: a second passes for it with each look.
+    #[track_caller]
+    pub fn hurry(&self, what: &str, mut is_so: impl FnMut() -> bool) {
+        wait(what, || {
+            is_so() || {
+                self.skip(Duration::from_secs(1));
+                std::thread::sleep(Duration::from_millis(40));
+                false
+            }
+        });
     }
 
     /// Puts the program's clock off by so much.

@@ -10,6 +10,9 @@ use std::os::unix::fs::{PermissionsExt, chown};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::Mutex;
+
+use ::postgres::{Client, NoTls, SimpleQueryMessage};
 
 use crate::support::{ports, programs, wait};
 
@@ -21,6 +24,8 @@ pub struct Server {
     folder: PathBuf,
     pub port: u16,
     child: Child,
+    /// The idle sessions of [`Server::query`].
+    sessions: Mutex<Vec<Client>>,
 }
 
 /// PostgreSQL and PgBouncer refuse to run as root.
@@ -81,7 +86,7 @@ impl Server {
 
     fn launch(folder: PathBuf) -> Self {
         let port = ports::reserve().port();
-        let server = Self { child: Self::spawn(&folder, port), folder, port };
+        let server = Self { child: Self::spawn(&folder, port), folder, port, sessions: Mutex::default() };
         server.wait_until_ready();
         server
     }
@@ -110,7 +115,7 @@ impl Server {
     }
 
     fn wait_until_ready(&self) {
-        wait("PostgreSQL is ready", || self.psql("SELECT 1").output().expect("psql").status.success());
+        wait("PostgreSQL is ready", || self.query("SELECT 1").is_ok());
     }
 
     /// Stops without a shutdown checkpoint, and restarts on the same port with crash recovery.
@@ -203,10 +208,37 @@ impl Server {
         psql
     }
 
-    /// What psql answers.
+    /// What psql answers. A failed statement fails the test.
     #[track_caller]
     pub fn sql(&self, sql: &str) -> String {
-        run(&mut self.psql(sql))
+        let is_query = sql.starts_with("SELECT") && !sql.contains(';');
+        match is_query.then(|| self.query(sql)) {
+            Some(Ok(rows)) => rows,
+            Some(Err(error)) if error.as_db_error().is_some_and(|error| error.severity() == "ERROR") => {
+                panic!("{sql}: {error:?}")
+            }
+            // The test has ended the kept session, or the server.
+            Some(Err(_)) | None => run(&mut self.psql(sql)),
+        }
+    }
+
+    /// Runs a query in a kept session, because starting psql and a backend for each poll would slow the agents down.
+    fn query(&self, sql: &str) -> Result<String, ::postgres::Error> {
+        let idle = self.sessions.lock().expect("sound").pop();
+        let settings =
+            format!("host=127.0.0.1 port={} user=postgres options='-c deadlock_timeout=10s'", self.port);
+        let mut session = idle.map_or_else(|| Client::connect(&settings, NoTls), Ok)?;
+        let mut lines = Vec::new();
+        for message in session.simple_query(sql)? {
+            if let SimpleQueryMessage::Row(row) = message {
+                lines.push(
+                    Vec::from_iter((0..row.len()).map(|column| row.get(column).unwrap_or_default()))
+                        .join("|"),
+                );
+            }
+        }
+        self.sessions.lock().expect("sound").push(session);
+        Ok(lines.join("\n").trim().to_owned())
     }
 
     /// Inserts events as a program does, the same again if it runs again.
@@ -250,6 +282,8 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
+        // A backend outlives a killed server for as long as its client stays.
+        self.sessions = Mutex::default();
         let _ = self.child.kill();
         let _ = self.child.wait();
         if std::thread::panicking() {

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-/// The agent. Cargo builds it only for the tests of its own package, so those of other packages need `cargo build` first.
+/// The agent. Cargo builds it only for the tests of its own package, so those of other packages need a build first.
 /// `ONCEWARD_UNDER_TEST` names another build, such as an earlier release.
 #[track_caller]
 pub fn onceward() -> PathBuf {
@@ -13,7 +13,7 @@ pub fn onceward() -> PathBuf {
         return path.into();
     }
     let path = std::env::current_exe().expect("the test's path").with_file_name("../onceward");
-    assert!(path.exists(), "run `cargo build` first");
+    assert!(path.exists(), "run `cargo build --profile test` first");
     path
 }
 

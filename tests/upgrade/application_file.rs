@@ -5,7 +5,7 @@ use crate::fixture::{self, assert_upgrade_completes};
 use crate::inspect::{Snapshot, bytes, execute, query, schema, version};
 use crate::release::Process;
 use crate::release::Release::Current;
-use crate::support::World;
+use crate::support::{World, side_by_side};
 
 #[track_caller]
 fn assert_equals_fresh(world: &World) {
@@ -44,7 +44,7 @@ fn no_other_command_changes_the_schema() {
 
 #[test]
 fn migrate_is_repeatable_with_the_agent_running_or_stopped() {
-    for is_running in [false, true] {
+    side_by_side([false, true], |is_running| {
         for command in [&["migrate"][..], &["migrate", "shop"]] {
             let world = fixture::world();
             let shop = world.path("shop.db");
@@ -62,7 +62,7 @@ fn migrate_is_repeatable_with_the_agent_running_or_stopped() {
             fixture::wait_for_status(&shop, "later", "SENT");
             fixture::assert_requests(&world, &[fixture::UNSENT, &["later"]].concat());
         }
-    }
+    });
 }
 
 #[test]

@@ -827,7 +827,9 @@ fn chaos(security: Security, ca_file: PathBuf, pool: bool, calls: u64, seed: u64
 /// `ONCEWARD_CHAOS_CALLS=160000` makes it as long as the experiment was.
 #[test]
 fn in_chaos_no_id_arrives_twice_and_not_sent_never_lies() {
-    let calls = std::env::var("ONCEWARD_CHAOS_CALLS").ok().map_or(4_000, |text| text.parse::<u64>().unwrap());
+    let calls = std::env::var("ONCEWARD_CHAOS_CALLS")
+        .ok()
+        .map_or(crate::support::load::size(2_000, 4_000), |text| text.parse::<u64>().unwrap());
     let trust = Trust::new();
     let mut seed = std::process::id().into();
     for tls in [Tls::Off, Tls::Good] {

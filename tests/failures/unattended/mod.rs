@@ -14,7 +14,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::support::{World, rows_as_text, wait};
+use crate::support::{World, wait};
 
 const HOUR_MS: i64 = 3_600_000;
 const HOUR: Duration = Duration::from_secs(3_600);
@@ -43,7 +43,7 @@ fn write_secret(world: &World, name: &str, text: &str) {
 }
 
 fn sql(world: &World, sql: &str) -> String {
-    rows_as_text(&world.open("inbox"), sql).expect("the query runs")
+    world.rows("inbox", sql)
 }
 
 fn state(world: &World, destination: &str) -> String {

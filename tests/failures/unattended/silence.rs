@@ -38,8 +38,16 @@ fn the_heartbeat_stops_while_the_agent_cannot_send() {
     wait("it closes", || state(&world, "gateway") == "CLOSED");
     is_silent(&monitor);
     world.vendor.refuse(false).expect("open");
+    world.hurry("it opens", || state(&world, "gateway") == "OPEN");
     beats(&monitor);
+}
 
+#[test]
+fn the_heartbeat_stops_while_sending_is_paused() {
+    let monitor = Receiver::start();
+    let world = monitored(&monitor, "/ping");
+    let _agent = world.start();
+    beats(&monitor);
     world.exits(0, &["pause"]);
     is_silent(&monitor);
     world.exits(0, &["resume"]);
@@ -145,7 +153,7 @@ fn a_lasting_problem_is_repeated_daily() {
     world.ends(&world.insert("unknown"), "ERROR", 1);
     world.insert("refused");
     let count = |text| agent.log().matches(text).count();
-    wait("the alert", || count("alert: gateway is closed") == 1);
+    world.hurry("the alert", || count("alert: gateway is closed") == 1);
     for day in 1..=2 {
         world.skip(24 * HOUR);
         wait("the repeat", || {

@@ -3,23 +3,30 @@
 use std::time::Instant;
 
 use super::*;
+use crate::support::load;
 
 /// Every three hours for three days.
 const STEPS: i64 = 24;
-const PER_STEP: i64 = 834;
 const RUNAWAY: i64 = 200;
 
+fn per_step() -> i64 {
+    load::size(84, 834)
+}
+
 /// Inserts the messages of the last three hours. Of every 20, one is urgent, two are advertising, four have a deadline, and four are
-/// reminders. Each of 2,000 customers gets about three a day, all with the same text.
+/// reminders. Each customer gets about three a day, all with the same text.
 fn insert_step(world: &World, step: i64) {
     let sql = r#"
         WITH RECURSIVE n(i) AS (SELECT ?1 * ?2 UNION ALL SELECT i + 1 FROM n WHERE i + 1 < (?1 + 1) * ?2),
              m AS (SELECT i, i % 20 AS sort, ?3 - 10800000 * ((?1 + 1) * ?2 - i) / ?2 AS at FROM n)
         INSERT INTO outbox (dedup_key, kind, recipient, payload, class, priority, created_at_ms, not_before_ms, expires_at_ms)
-        SELECT 'event:' || i, iif(sort BETWEEN 7 AND 10, 'REMINDER', 'ORDER'), printf('0105555%04d', i % 2001), '{"text":"hello"}',
+        SELECT 'event:' || i, iif(sort BETWEEN 7 AND 10, 'REMINDER', 'ORDER'), printf('0105555%04d', i % ?4), '{"text":"hello"}',
                iif(sort IN (1, 2), 'ADVERTISING', 'TRANSACTIONAL'), iif(sort = 0, 0, 5), at,
                iif(sort BETWEEN 7 AND 10, at + 600000, NULL), iif(sort BETWEEN 3 AND 6, at + 21600000, NULL) FROM m"#;
-    world.open("outbox").execute(sql, [step, PER_STEP, world.now_ms()]).expect("inserted");
+    world
+        .open("outbox")
+        .execute(sql, [step, per_step(), world.now_ms(), load::size(201, 2_001)])
+        .expect("inserted");
     let is_new = "SELECT count(*) FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING'";
     wait("they are ingested", || world.ask("outbox", is_new) == Some(0));
 }
@@ -123,7 +130,7 @@ fn three_days_offline_wake_nobody_and_are_summed_up_once() {
     skip_to(&world, 8);
     wait("the backlog is sent", || count("status = 'PENDING'") + count("status = 'SENDING'") == 0);
     println!("{}", sql(&world, "SELECT status, count(*) FROM inbox GROUP BY 1"));
-    assert_eq!(count("TRUE"), STEPS * PER_STEP + RUNAWAY + 4);
+    assert_eq!(count("TRUE"), STEPS * per_step() + RUNAWAY + 4);
     assert_eq!(
         [count("status = 'HELD'"), count("status = 'HELD' AND dedup_key GLOB 'runaway:*'")],
         [RUNAWAY - 1; 2]

@@ -4,15 +4,14 @@ use std::fs::File;
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
 
-use crate::support::{programs, wait};
+use crate::support::{ports, programs, wait};
 
 pub struct RabbitMq {
     folder: tempfile::TempDir,
     /// Its own, with TLS, for epmd (which tells Erlang programs where others are) and for other Erlang programs.
     ports: [u16; 4],
-    /// For the test. Below the ports that the system gives to others meanwhile.
+    /// For the test.
     pub free_port: u16,
     children: Vec<Child>,
     /// The conda environment that has RabbitMQ and Erlang. `None` selects the system's installation.
@@ -37,12 +36,9 @@ impl RabbitMq {
     }
 
     fn launch(prefix: Option<PathBuf>) -> Self {
-        static STARTED: AtomicU32 = AtomicU32::new(0);
-        let slot = std::process::id() * 10 + STARTED.fetch_add(1, Ordering::Relaxed);
-        let first = 10_000 + (slot % 4_000) as u16 * 5;
         let folder = tempfile::tempdir().expect("a folder");
-        let ports = [first, first + 1, first + 2, first + 3];
-        let mut server = Self { folder, ports, free_port: first + 4, children: Vec::new(), prefix };
+        let [ports @ .., free_port] = [(); 5].map(|()| ports::reserve().port());
+        let mut server = Self { folder, ports, free_port, children: Vec::new(), prefix };
         server.make_certificate();
         let epmd =
             server.run(&programs::find("epmd")).args(["-address", "127.0.0.1"]).spawn().expect("epmd runs");
@@ -125,7 +121,8 @@ impl RabbitMq {
 
     fn run(&self, program: &Path) -> Command {
         let folder: &Path = self.folder.path();
-        let on_loopback = "-kernel inet_dist_use_interface {127,0,0,1}";
+        // Idle schedulers would otherwise spin.
+        let flags = "-kernel inet_dist_use_interface {127,0,0,1} +sbwt none +sbwtdcpu none +sbwtdio none";
         let mut command = Command::new(program);
         if let Some(prefix) = &self.prefix {
             command.env("PATH", format!("{}/bin:/usr/bin:/bin", prefix.display()));
@@ -138,8 +135,8 @@ impl RabbitMq {
             .env("RABBITMQ_NODE_IP_ADDRESS", "127.0.0.1")
             .env("RABBITMQ_NODE_PORT", self.ports[0].to_string())
             .env("RABBITMQ_DIST_PORT", self.ports[3].to_string())
-            .env("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", on_loopback)
-            .env("RABBITMQ_CTL_ERL_ARGS", on_loopback)
+            .env("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", flags)
+            .env("RABBITMQ_CTL_ERL_ARGS", flags)
             .env("RABBITMQ_MNESIA_BASE", folder.join("data"))
             .env("RABBITMQ_LOG_BASE", folder)
             .env("RABBITMQ_LOGS", "-")

@@ -88,9 +88,7 @@ impl App {
     #[track_caller]
     pub fn expect(&self, messages: &str) {
         let sql = "SELECT substr(dedup_key, 1, instr(dedup_key || '#', '#')) || '=' || status FROM inbox ORDER BY 1";
-        wait(messages, || {
-            rows_as_text(&self.open("inbox"), sql).is_ok_and(|rows| rows.replace('\n', " ") == messages)
-        });
+        wait(messages, || self.rows("inbox", sql).replace('\n', " ") == messages);
         assert_eq!(self.vendor.ledger().totals().arrived, messages.matches("=SENT").count() as u64);
     }
 

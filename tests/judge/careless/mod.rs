@@ -15,7 +15,7 @@ use onceward_sandbox::{Options, Sandbox};
 use rusqlite::{Connection, params};
 
 use self::books::{Books, Event, Fate, Version};
-use crate::support::{Agent, Done, SOON, World, wait};
+use crate::support::{Agent, Done, SOON, World, load, wait};
 
 /// The first vendor's faults, by the ids that [`Fate`] gives to originals. Copies and corrections are delivered.
 const FAULTS: &[&str] = &["id=undelivered*,report=7308", "id=rejected*,code=2000", "id=lost*,reset"];
@@ -56,7 +56,7 @@ pub struct Branch {
 
 pub fn round(dice: Rng) {
     let mut branch = Branch::new(dice);
-    let mut scenes = [SCENES, SCENES].concat();
+    let mut scenes = SCENES.repeat(load::size(1, 2));
     branch.dice.shuffle(&mut scenes);
     scenes.insert(branch.dice.usize(..scenes.len() / 2), ("add a source", Branch::add_shop));
     for (name, scene) in [("backup", Branch::back_up as fn(&mut Branch))].into_iter().chain(scenes) {

@@ -63,10 +63,7 @@ fn a_failing_receiver_is_reported_and_later_gets_every_event_in_order() {
     let agent = world.start();
     send(&world, "a");
     send(&world, "b");
-    wait("the alert", || {
-        world.skip(Duration::from_millis(100));
-        agent.log().contains("alert: The event webhook is failing")
-    });
+    world.hurry("the alert", || agent.log().contains("alert: The event webhook is failing"));
     for command in ["status", "check"] {
         assert!(world.command(&[command]).out.contains("status 400"), "{command}");
     }

@@ -1,7 +1,7 @@
 //! `suppress import`: an opt-out works, or its writer is told that it does not.
 
 use super::{expect, file, fixture, sms_world};
-use crate::support::World;
+use crate::support::{World, side_by_side};
 
 #[track_caller]
 fn assert_three_are_blocked(world: &World, messages: &str) {
@@ -14,13 +14,13 @@ fn assert_three_are_blocked(world: &World, messages: &str) {
 #[test]
 fn ordinary_lists_block_their_customers() {
     let names = "name-first.csv semicolons.csv member-first.csv empty-column.csv cp949.csv title-rows.csv workbook.xlsx sheets.xlsx sheets.xls";
-    for list in names.split(' ').map(|name| fixture(&format!("optout-{name}"))) {
+    side_by_side(names.split(' ').map(|name| fixture(&format!("optout-{name}"))), |list| {
         for with_http in [false, true] {
             let world = sms_world(with_http);
             expect(&world, &["suppress", "import", &list], 0, &["3 opt-outs added"]);
             assert_three_are_blocked(&world, &fixture("to-three.jsonl"));
         }
-    }
+    });
 }
 
 #[test]

@@ -44,6 +44,6 @@ fn unknown(world: &World, key: &str, to: &str) {
     wait("its outcome is unknown", || world.status(&id) == "ERROR");
     world.faults(&[]);
     let sent = world.insert(&format!("after-{key}"));
-    wait("the destination works", || world.status(&sent) == "SENT");
+    world.hurry("the destination works", || world.status(&sent) == "SENT");
     agent.stop();
 }

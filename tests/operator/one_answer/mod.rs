@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::support::{Agent, World, manual, rows_as_text, wait};
+use crate::support::{Agent, World, manual, wait};
 
 const SOLAPI: &str = "[[destination]]\nname = 'sol'\ntype = 'solapi'\nurl = 'http://VENDOR'\napi_key = 'K'
                       api_secret = 'file:password'\nfrom = '0212345678'\nreports = { poll = '1s' }";
@@ -90,7 +90,7 @@ impl Scene {
     }
 
     fn sql(&self, sql: &str) -> String {
-        rows_as_text(&self.world.open("inbox"), sql).expect("the query runs")
+        self.world.rows("inbox", sql)
     }
 
     /// Waits until the message `it` has this status in the inbox.

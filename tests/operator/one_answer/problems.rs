@@ -48,7 +48,7 @@ fn the_page_counts_the_same_messages_as_sql_until_they_are_dealt_with() {
     let scene = Scene::start(world);
     let cookie = scene.log_in();
     let problems = || scene.sql("SELECT problem FROM v_attention WHERE reason <> '' ORDER BY 1");
-    slowly("all three end", || problems() == "REJECTED\nUNDELIVERED\nUNKNOWN_OUTCOME");
+    scene.world.hurry("all three end", || problems() == "REJECTED\nUNDELIVERED\nUNKNOWN_OUTCOME");
     assert_eq!(scene.sql("SELECT count(*) FROM v_trouble WHERE why <> ''"), "3");
     assert!(scene.get("/?lang=en", &cookie).contains("3 messages need attention"));
     assert_eq!(scene.sql("SELECT sum(count) FROM v_today"), "3");
@@ -392,12 +392,12 @@ fn is_in_every_view(kind: ProblemKind) {
         }
         let sql =
             format!("SELECT severity FROM v_problem WHERE kind = '{name}' AND what <> '' AND to_do <> ''");
-        slowly("SQL has it", || scene.sql(&sql) == severity);
+        world.hurry("SQL has it", || scene.sql(&sql) == severity);
     }
 
     if let Some((text, seconds)) = alert(kind, headline) {
         slowly("the alert is raised", || {
-            world.skip(Duration::from_secs(seconds / 4));
+            world.skip(Duration::from_secs((seconds / 4).max(2)));
             scene.agent().log().lines().any(|line| line.contains("alert: ") && line.contains(text))
         });
     }

@@ -71,7 +71,8 @@ pub fn hole_in_the_inbox_file(disabled_rewrite: Option<&'static str>) {
 
 /// Like [`hole_in_the_inbox_wal`], with an insert that is acknowledged but not yet ingested when the power fails.
 pub fn hole_in_the_outbox_wal(disabled_rewrite: Option<&'static str>) {
-    let mut world = World::new(0, false);
+    // With a damaged outbox it never comes to rest. With the rewrite, it has to within the same rounds.
+    let mut world = World { rounds_to_rest: 100, ..World::new(0, false) };
     world.insert();
     world.come_to_rest();
     simvfs::forgets_only_in("outbox.db");
