@@ -6,11 +6,13 @@ use std::path::{Path, PathBuf};
 use crate::support::manual;
 
 /// The Markdown files outside `docs/`.
-const OTHER_PAGES: [&str; 7] = [
+const OTHER_PAGES: [&str; 9] = [
     "ARCHITECTURE.md",
     "CHANGELOG.md",
+    "CONTRIBUTING.md",
     "README.md",
     "README.ko.md",
+    "SECURITY.md",
     "crates/client/README.md",
     "examples/gateway/README.md",
     "examples/shop/README.md",

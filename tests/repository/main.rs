@@ -7,4 +7,5 @@ mod api;
 mod documents;
 mod layers;
 mod links;
+mod releases;
 mod tutorial;

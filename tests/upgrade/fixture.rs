@@ -45,12 +45,12 @@ const EXPECTED: &[(&str, &[&str])] = &[
     ("PARKED", &["parked"]),
 ];
 
-fn path(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/upgrade/fixtures/0.1.0").join(name)
+pub fn folder(release: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/upgrade/fixtures").join(release)
 }
 
 pub fn text(name: &str) -> String {
-    std::fs::read_to_string(path(name)).expect(name)
+    std::fs::read_to_string(folder("0.1.0").join(name)).expect(name)
 }
 
 /// A machine on which 0.1.0 was killed and the current build has not run yet.
@@ -61,12 +61,17 @@ pub fn world() -> World {
     world
 }
 
-/// Copies the fixtures, and adapts the two things that depend on the machine: its id, and the path of `shop.db`.
 pub fn install(world: &World) {
+    install_from(world, "0.1.0", NOW_MS);
+}
+
+/// Copies a release's fixtures, and adapts the two things that depend on the machine: its id, and the path of `shop.db`.
+pub fn install_from(world: &World, release: &str, now_ms: i64) {
+    let read = |name| std::fs::read(folder(release).join(name)).expect(name);
     for name in FILES {
         let copy = world.path(name);
         std::fs::create_dir_all(copy.parent().expect("a folder")).expect("created");
-        std::fs::write(copy, std::fs::read(path(name)).expect(name)).expect("copied");
+        std::fs::write(copy, read(*name)).expect("copied");
     }
     let shop = world.path("shop.db").canonicalize().expect("shop.db exists");
     for inbox in [world.database("inbox"), world.path("backup/inbox.db")] {
@@ -74,8 +79,9 @@ pub fn install(world: &World) {
     }
     let machine_id = std::fs::read_to_string("/etc/machine-id").unwrap_or_default();
     let witness = "state-witness/witness";
-    world.write(witness, &text(witness).replace(&"0".repeat(32), machine_id.trim()));
-    world.set_clock_off(NOW_MS - onceward::clock::wall_ms());
+    world
+        .write(witness, &String::from_utf8_lossy(&read(witness)).replace(&"0".repeat(32), machine_id.trim()));
+    world.set_clock_off(now_ms - onceward::clock::wall_ms());
 }
 
 pub fn outboxes(world: &World) -> [PathBuf; 2] {

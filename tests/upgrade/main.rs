@@ -16,6 +16,7 @@ mod release;
 mod application_file;
 mod downgrade;
 mod from_0_2_0;
+mod from_0_3_0;
 mod interrupted;
 mod messages;
 mod own_files;

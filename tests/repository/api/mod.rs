@@ -1,6 +1,6 @@
 //! The public Rust API of every release still exists, with its signatures. The test is that these files compile.
 //!
-//! `pin.py` writes one file per release, with the lines that earlier releases lack.
+//! `pin.py` writes one file per release, with the lines that earlier releases lack, and `unreleased.rs`.
 #![cfg(all(debug_assertions, feature = "postgres"))] // the configuration that has every public item
 #![allow(unused, clippy::all, reason = "generated code that never runs")]
 
@@ -43,4 +43,5 @@ impl<T: ?Sized> Same<T> for &T {}
 
 include!("release_0_1_0.rs");
 include!("release_0_2_0.rs");
-include!("unreleased_0_3_0.rs");
+include!("release_0_3_0.rs");
+include!("unreleased.rs");

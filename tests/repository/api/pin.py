@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Writes Rust code that compiles only while the public API of a release still exists.
 
-    tests/repository/api/pin.py COMMIT NAME
+    tests/repository/api/pin.py COMMIT NAME    pins COMMIT in NAME.rs. Add NAME to mod.rs
+    tests/repository/api/pin.py --check        fails if the working tree has public API that no file here lists
+    tests/repository/api/pin.py --accept       lists that API in unreleased.rs
 
-This reads rustdoc's JSON for COMMIT, and writes NAME.rs beside this script, without the lines that another file here
-already has. Add NAME to mod.rs. The pins cover:
+This reads rustdoc's JSON, and writes the file beside this script, without the lines that a release already has. The pins cover:
 
 - every public path, also those that the documentation hides;
 - the signatures of functions and methods, and the types of constants and fields;
@@ -20,9 +21,11 @@ import re
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[2]
 CRATES = ["onceward", "onceward-bridge", "onceward-client", "onceward-sandbox", "onceward-wal", "onceward-wire", "kernel-clock"]
 # rustdoc names a foreign item by the module that defines it, which is often private.
 PUBLIC_NAMES = [
@@ -330,28 +333,54 @@ class Crate:
                 yield from self.implementations(name, inner)
 
 
-def document(commit):
-    """rustdoc's JSON for each of our libraries at that commit."""
-    target = Path(os.environ.get("CARGO_TARGET_DIR", HERE.parents[2] / "target" / "api"))
-    flags = {"RUSTC_BOOTSTRAP": "1", "RUSTDOCFLAGS": "-Z unstable-options --output-format json --document-hidden-items"}
+def pins_of(source, target):
+    """The pins of each of our libraries in that source tree."""
+    manifests = [source / "Cargo.toml", *source.glob("crates/*/Cargo.toml")]
+    libraries = {re.search(r'name = "(.*)"', path.read_text())[1] for path in manifests if (path.parent / "src/lib.rs").exists()}
+    crates = [crate for crate in CRATES if crate in libraries]
+    # Cargo gives a test these variables, and build scripts that read them would run again.
+    environment = {name: value for name, value in os.environ.items() if not re.match("CARGO_(PKG|MANIFEST)_|OUT_DIR$", name)}
+    # Cargo does not track the JSON files. A new flag for each run keeps it from taking those of another commit for fresh.
+    flags = f"-Z unstable-options --output-format json --document-hidden-items --cfg run_{time.time_ns()}"
+    environment |= {"RUSTDOC": str(HERE / "unstable-rustdoc"), "RUSTDOCFLAGS": flags}
+    packages = [f"--package={crate}" for crate in crates]
+    command = ["cargo", "doc", "--quiet", "--locked", "--no-deps", "--lib", *packages, "--target-dir", target]
+    subprocess.run(command, cwd=source, env=environment, check=True)
+    documents = [json.loads((target / "doc" / f"{crate.replace('-', '_')}.json").read_text()) for crate in crates]
+    return list(dict.fromkeys(line for document in documents for line in Crate(document).pins()))
+
+
+def pins_of_commit(commit, target):
     with tempfile.TemporaryDirectory() as source:
-        archive = subprocess.run(["git", "archive", commit], cwd=HERE.parents[2], check=True, capture_output=True)
+        archive = subprocess.run(["git", "archive", commit], cwd=ROOT, check=True, capture_output=True)
         subprocess.run(["tar", "--extract", "--touch"], cwd=source, input=archive.stdout, check=True)
-        manifests = [path for path in Path(source).glob("**/Cargo.toml") if (path.parent / "src/lib.rs").exists()]
-        libraries = {re.search(r'name = "(.*)"', path.read_text())[1] for path in manifests}
-        for crate in (crate for crate in CRATES if crate in libraries):
-            command = ["cargo", "doc", "--quiet", "--locked", "--no-deps", "--lib", "-p", crate, "--target-dir", target]
-            subprocess.run(command, cwd=source, env=os.environ | flags, check=True)
-            yield json.loads((target / "doc" / f"{crate.replace('-', '_')}.json").read_text())
+        return pins_of(Path(source), target)
+
+
+def not_in(files, pins):
+    known = {line for file in files for line in file.read_text().splitlines()}
+    return [line for line in pins if line not in known]
+
+
+def write(file, comment, pins):
+    others = [other for other in HERE.glob("release_*.rs") if other != file]
+    file.write_text("\n".join([f"// {comment}", *not_in(others, pins), ""]))
 
 
 def main():
-    if len(sys.argv) != 3:
-        raise SystemExit(__doc__)
-    commit, output = sys.argv[1], HERE / f"{sys.argv[2]}.rs"
-    known = {line for file in HERE.glob("*.rs") if file != output for line in file.read_text().splitlines()}
-    lines = dict.fromkeys(line for one in document(commit) for line in Crate(one).pins() if line not in known)
-    output.write_text("\n".join([f"// Written by pin.py from commit {commit}. Never remove or change a line.", *lines, ""]))
+    target = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).resolve()
+    match sys.argv[1:]:
+        case ["--check"]:
+            if new := not_in(HERE.glob("*.rs"), pins_of(ROOT, target)):
+                advice = "This API is public, but not listed. Make it pub(crate), or promise it with tests/repository/api/pin.py --accept:"
+                raise SystemExit("\n".join([advice, *new]))
+        case ["--accept"]:
+            write(HERE / "unreleased.rs", "Written by pin.py --accept: public since the last release.", pins_of(ROOT, target))
+        case [commit, name]:
+            comment = f"Written by pin.py from commit {commit}. Never remove or change a line."
+            write(HERE / f"{name}.rs", comment, pins_of_commit(commit, target))
+        case _:
+            raise SystemExit(__doc__)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,1 @@
+// Written by pin.py --accept: public since the last release.
