@@ -1,0 +1,31 @@
+# Calls .ci/run for the other workflows. It passes actionlint, but has never run.
+name: Run
+on:
+  workflow_call:
+    inputs:
+      parts:
+        type: string
+        default: ""
+permissions:
+  contents: read
+jobs:
+  run:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    container:
+      image: rust:1.95-bookworm
+      # For loop devices, mount namespaces and systemd-nspawn. Without an init, killed servers would stay as zombies.
+      options: --privileged --init --volume /dev:/dev
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the linters and the upgrade tests use earlier releases
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: git config --global --add safe.directory '*' && rustup component add clippy rustfmt
+      - run: .ci/run ${PARTS:+"$PARTS"}
+        shell: bash
+        env:
+          PARTS: ${{ inputs.parts }}
