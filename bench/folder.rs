@@ -167,12 +167,10 @@ impl Folder {
     /// Under Valgrind, which writes its count of instructions to `report` when the agent stops.
     pub fn counted_agent(&self, report: &Path) -> Agent {
         let report = format!("--cachegrind-out-file={}", report.display());
-        self.start(Command::new("valgrind").args([
-            "--tool=cachegrind",
-            "--cache-sim=no",
-            &report,
-            &self.program,
-        ]))
+        // Valgrind 3.19 does not emulate prctl(PR_GET_AUXV), so rustix would read a vDSO that is not mapped. If the call fails, it reads /proc.
+        let strace = ["-D", "-o", "/dev/null", "-e", "trace=prctl", "-e", "inject=prctl:error=EINVAL"];
+        let valgrind = ["valgrind", "--tool=cachegrind", "--cache-sim=no", &report, &self.program];
+        self.start(Command::new("strace").args(strace).args(valgrind))
     }
 
     fn start(&self, program: &mut Command) -> Agent {

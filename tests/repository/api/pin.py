@@ -44,8 +44,8 @@ PUBLIC_NAMES = [
     (r"^clap_builder::derive::", "clap::"),
     (r"^(percent_encoding|onceward_wire)::\w+::", r"\1::"),
     (r"^rustix::backend::.*::Errno$", "rustix::io::Errno"),
-    (r"^onceward::config::\w+::", "onceward::config::"),
-    (r"^onceward::outbox::postgres::server::", "onceward::outbox::postgres::"),
+    (r"^onceward::(config|settings)::\w+::", "onceward::config::"),
+    (r"^onceward::(store::)?outbox::postgres::server::", "onceward::outbox::postgres::"),
     (r"^tokio_postgres::(client|row|error)::", "tokio_postgres::"),
 ]
 # Our functions take these structs, but callers get them from other functions of ours, so they may gain fields.

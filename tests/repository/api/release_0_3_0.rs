@@ -41,8 +41,6 @@ pin! { fn f() { is::<&[onceward::wait::WaitReason]>(&onceward::wait::WaitReason:
 pin! { fn f(a0: onceward::wait::WaitReason) -> &'static str { onceward::wait::WaitReason::as_str(a0) } }
 pin! { fn f(a0: &str) -> Option<onceward::wait::WaitReason> { onceward::wait::WaitReason::parse(a0) } }
 implements! { onceward::wait::WaitReason: Clone + Copy + Eq + PartialEq + Send + Sync + schemars::JsonSchema + serde::de::DeserializeOwned + serde::ser::Serialize + std::cmp::Ord + std::cmp::PartialOrd + std::fmt::Debug }
-pin! { fn f(it: &onceward_bridge::receiver::Receiver) { use onceward_bridge::receiver::Receiver as Enum; match it { Enum::Agent { 0: f0 } => { is::<std::path::PathBuf>(f0); } Enum::Postgres { 0: f0 } => { is::<Box<onceward::store::outbox::postgres::server::Server>>(f0); } } } }
-pin! { fn f(a0: &onceward::settings::secret::Secret, a1: Option<std::path::PathBuf>) -> onceward_bridge::receiver::Receiver { onceward_bridge::receiver::Receiver::postgres(a0, a1) } }
 use onceward_wal::LastCommit as _;
 use onceward_wal::LockedWal as _;
 pin! { fn f(it: &onceward_wal::LastCommit) { is::<u32>(&it.frame); } }
