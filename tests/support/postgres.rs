@@ -218,7 +218,15 @@ impl Server {
                 panic!("{sql}: {error:?}")
             }
             // The test has ended the kept session, or the server.
-            Some(Err(_)) | None => run(&mut self.psql(sql)),
+            Some(Err(_)) => run(&mut self.psql(sql)),
+            None => {
+                let output = run(&mut self.psql(sql));
+                // The defaults of a role or a database apply only to new sessions.
+                if sql.contains("ALTER ROLE") || sql.contains("ALTER DATABASE") {
+                    self.sessions.lock().expect("sound").clear();
+                }
+                output
+            }
         }
     }
 
