@@ -1,6 +1,6 @@
 //! Alert webhooks: rate limits, permanent errors, proxies and private CAs.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::scripted_server::{Authority, Flaw, Security, Server, Step};
 use crate::support::{Agent, World, wait};
@@ -34,18 +34,11 @@ fn retry_after_delays_the_retry() {
     let world = world("");
     let agent = start(&world, "http", &server);
     cause_alert(&world);
-    // No time is skipped between the post and the reading of its time.
-    wait("it is parked", || world.count("PARKED") == 1);
-    world.skip(Duration::from_secs(5));
+    // In real time, because skipped time could hide a retry that comes too early.
     wait("the first post", || server.counts().1 == 1);
-    let first_ms = world.now_ms();
-    for _round in 0..2 {
-        std::thread::sleep(Duration::from_millis(500));
-        world.skip(Duration::from_secs(5));
-    }
-    std::thread::sleep(Duration::from_millis(500));
-    assert!(server.counts().1 == 1 || world.now_ms() - first_ms >= 12_000, "it was retried too early");
-    world.hurry("the retry", || server.counts().1 == 2);
+    let first = Instant::now();
+    wait("the retry", || server.counts().1 == 2);
+    assert!(first.elapsed() >= Duration::from_secs(12), "{:?}", first.elapsed());
     world.hurry("the failure is cleared", || !is_failing(&world));
     assert!(!agent.log().contains("hunter2"));
 }
