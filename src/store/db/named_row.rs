@@ -38,7 +38,9 @@ impl<'a> NamedRow<'a> {
     }
 
     fn index(&self, column: &str) -> Result<usize> {
-        let index = self.names.iter().position(|name| name.eq_ignore_ascii_case(column));
+        // Only an application's table can spell a name differently, and the exact comparison is much cheaper.
+        let exact = self.names.iter().position(|name| *name == column);
+        let index = exact.or_else(|| self.names.iter().position(|name| name.eq_ignore_ascii_case(column)));
         index.ok_or_else(|| Error::InvalidColumnName(column.to_owned()))
     }
 }
