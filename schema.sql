@@ -92,6 +92,13 @@ WHEN OLD.status = 'PUBLISHING' OR OLD.status = 'PUBLISHED'
 BEGIN
   SELECT RAISE(ABORT, 'onceward: the agent has this message already; use onceward cancel, or wait for its final status');
 END;
+-- The key `writing` exists only within the agent's own transactions. A test database has no agent.
+CREATE TRIGGER outbox_status BEFORE UPDATE OF status, message_id ON outbox
+WHEN (OLD.status = 'PUBLISHING' OR OLD.status = 'PUBLISHED') AND (NEW.status IS NOT OLD.status OR NEW.message_id IS NOT OLD.message_id)
+ AND NOT EXISTS (SELECT 1 FROM outbox_meta WHERE key = 'writing') AND EXISTS (SELECT 1 FROM outbox_meta WHERE key = 'served_by')
+BEGIN
+  SELECT RAISE(ABORT, 'onceward: the agent has this message already; insert into outbox_request to cancel it');
+END;
 
 -- Requests to cancel or reschedule a message, inserted in the transaction that changes the event:
 --   INSERT INTO outbox_request (dedup_key, action, not_before_ms) VALUES (?, 'reschedule', ?);
@@ -146,7 +153,7 @@ END;
 -- Keys: schema (format version), name (source name), served_by (agent id), told (cursor of the last status change written back).
 -- BLOB affinity stores both text and numbers unchanged.
 CREATE TABLE outbox_meta (key TEXT PRIMARY KEY NOT NULL, value BLOB) WITHOUT ROWID;
-INSERT INTO outbox_meta (key, value) VALUES ('schema', 6), ('told', 0);
+INSERT INTO outbox_meta (key, value) VALUES ('schema', 7), ('told', 0);
 
 -- part: opt-outs
 -- The opt-out list, in outbox.db only. Messages that match a row are SKIPPED. An empty destination, channel or class matches all.
@@ -563,7 +570,8 @@ CREATE TABLE source (
   added_at_ms INTEGER NOT NULL,
   state       TEXT NOT NULL DEFAULT 'OK',     -- or TROUBLE
   reason      TEXT,
-  since_ms    INTEGER
+  since_ms    INTEGER,
+  follows     TEXT                            -- for a followed source: the application's file. `path` is then its mirror
 ) STRICT, WITHOUT ROWID;
 INSERT INTO source (name, path, added_at_ms) VALUES ('outbox', 'outbox/outbox.db', 0);
 
@@ -631,7 +639,7 @@ INSERT INTO opt_out_cursor VALUES (0, 0);
 -- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts),
 -- seen (the agent's last heartbeat), running (absent after a clean stop), outage (the current one) and last outage (its summary).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '16');
+INSERT INTO meta (key, value) VALUES ('schema', '17');
 
 -- The stable SQL interface, described in docs/operators/sql.md. These views must work in a stock sqlite3 3.37.
 

@@ -1,31 +1,42 @@
 //! `backup`, `restore`, `adopt`, `migrate`, `source` and `purge`.
 
+use std::io::IsTerminal;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
+
+use clap::ValueEnum;
 
 use super::flow::source_row;
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::config::Settings;
 use crate::operations::maintenance::{backup, moving, restore, rotation};
+use crate::operations::sources::follow::Followed;
 use crate::operations::text::words;
 use crate::operations::{
-    AddSourceTable, Adopt, AdoptMoved, ImportKeys, Kind, ListSources, Migrate, MigrationScript, Purge,
-    Reassign, Refusal, RemoveSource,
+    AddSourceTable, Adopt, AdoptMoved, FollowSource, ImportKeys, Kind, ListSources, Migrate, MigrationScript,
+    Purge, Reassign, Refusal, RemoveSource,
 };
 use crate::service::problems::Recorder;
+use crate::store::outbox::follow::Existing;
 use crate::store::outbox::shared::SharingAgent;
 
 /// What to do with outboxes.
 #[derive(clap::Subcommand)]
 pub enum Source {
-    /// Create the outbox tables in an application's SQLite database and start sending from it
-    #[command(after_help = "Example:\n  onceward source add shop /srv/shop/shop.db")]
+    /// Start sending from an application's SQLite database
+    #[command(after_help = "Example:\n  onceward source add shop /srv/shop/shop.db --follow")]
     Add {
         /// Name of the source; it cannot be changed later
         name: String,
         /// The application's database
         file: PathBuf,
+        /// Only read the application's table onceward_log. Without this, the agent creates outbox tables in the file, and writes to them
+        #[arg(long, conflicts_with = "table")]
+        follow: bool,
+        /// What to do with the rows that onceward_log already has [default: ask]
+        #[arg(long, value_name = "CHOICE", requires = "follow")]
+        existing: Option<Existing>,
         /// Name of the outbox table, and prefix of Onceward's other tables [default: outbox]
         #[arg(long, value_name = "NAME")]
         table: Option<String>,
@@ -46,11 +57,14 @@ pub enum Source {
 
 pub fn source(context: &Context, what: Source) -> Result<(), Refusal> {
     match what {
-        Source::Add { name, file, table } => {
+        Source::Add { name, file, follow: is_followed, existing, table } => {
             // The agent runs in a different working directory.
             let path = std::path::absolute(&file)
                 .map_err(|error| Refusal::new(Kind::Usage, format!("{}: {error}", file.display())))?;
-            outln!("{}", context.ask(&AddSourceTable { name, path, table })?);
+            match is_followed {
+                true => follow(context, FollowSource { name, path, existing, last_id: None })?,
+                false => outln!("{}", context.ask(&AddSourceTable { name, path, table })?),
+            }
         }
         Source::Remove(request) => outln!("{}", context.ask(&request)?),
         Source::Reassign(request) => outln!("{}", context.ask(&request)?),
@@ -58,6 +72,28 @@ pub fn source(context: &Context, what: Source) -> Result<(), Refusal> {
         Source::List { json } => list(context, json)?,
     }
     Ok(())
+}
+
+fn follow(context: &Context, mut request: FollowSource) -> Result<(), Refusal> {
+    const CHOICES: &str = "skip (never send them), hold (review them) or send (nothing has sent them yet)";
+    loop {
+        let (question, last_id) = match context.ask(&request)? {
+            Followed::Added(text) => {
+                outln!("{text}");
+                return Ok(());
+            }
+            Followed::NeedsChoice { question, last_id } => (question, last_id),
+        };
+        if !std::io::stdin().is_terminal() {
+            return Err(Refusal::new(Kind::Usage, format!("{question}. Add --existing with {CHOICES}")));
+        }
+        errln!("{question}.\nType {CHOICES}:");
+        let mut line = String::new();
+        std::io::stdin().read_line(&mut line)?;
+        let choice = Existing::from_str(line.trim(), true)
+            .map_err(|_| Refusal::new(Kind::No, "the source was not added"))?;
+        (request.existing, request.last_id) = (Some(choice), Some(last_id));
+    }
 }
 
 fn list(context: &Context, json: bool) -> Result<(), Refusal> {
@@ -137,11 +173,11 @@ pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     }
     let Some(keep) = args.keep else {
         backup::backup(state_dir, zone, &args.folder)?;
-        outln!("Backed up both databases to {}.", args.folder.display());
+        outln!("Backed up the databases to {}.", args.folder.display());
         return Ok(());
     };
     let rotated = rotation::rotate(state_dir, zone, &args.folder, keep)?;
-    outln!("Backed up both databases to {}.", rotated.created.display());
+    outln!("Backed up the databases to {}.", rotated.created.display());
     for folder in &rotated.deleted {
         outln!("Deleted the older backup {}.", folder.display());
     }

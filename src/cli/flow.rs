@@ -87,7 +87,7 @@ pub fn source_row(one: &SourceStatus) -> Vec<String> {
         one.name.clone(),
         one.state.clone(),
         one.waiting.map_or_else(|| "?".to_owned(), |count| count.to_string()),
-        one.path.clone(),
+        one.follows.as_ref().unwrap_or(&one.path).clone(),
         one.reason.clone().unwrap_or_default(),
     ]
 }

@@ -18,7 +18,7 @@ named_enum! {
         NotRunning = "NOT_RUNNING",
         /// `inbox.db` cannot be written, or was moved or replaced.
         InboxUnwritable = "INBOX_UNWRITABLE",
-        /// `outbox.db`, which has the opt-out list, was moved or replaced.
+        /// `outbox.db`, which has the opt-out list, was moved or replaced, or its `-wal` or `-shm` was.
         OutboxMoved = "OUTBOX_MOVED",
         /// Less than 64 MiB are free.
         DiskFull = "DISK_FULL",
@@ -46,6 +46,8 @@ named_enum! {
         SourceUnusable = "SOURCE_UNUSABLE",
         /// An outbox works, but its relay has a warning.
         SourceWarning = "SOURCE_WARNING",
+        /// Rows of a followed table were missed, within the last seven days.
+        RowsMissed = "ROWS_MISSED",
         /// Some opt-outs cannot match any message.
         OptOutsInvalid = "OPT_OUTS_INVALID",
         /// Messages are in ERROR.

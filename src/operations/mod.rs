@@ -62,6 +62,7 @@ pub use self::refusal::{Kind, Refusal};
 pub(crate) use self::sources::AddSourceTable;
 pub(crate) use self::sources::adopt::AdoptMoved;
 pub use self::sources::adopt::{Adopt, Adopted};
+pub(crate) use self::sources::follow::FollowSource;
 pub(crate) use self::sources::import_keys::ImportKeys;
 pub use self::sources::sharing::Reassign;
 pub use self::sources::{AddSource, ListSources, RemoveSource};
@@ -134,7 +135,7 @@ requests! {
     Enqueue ListSources AddSourceTable RemoveSource Adopt AdoptMoved ReleaseRestored Ledger Check TryAlerts Metrics CreateLogin Purge ReadEvents ChangeOverLimit
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
-    Reassign ImportKeys SwitchAllServers
+    Reassign ImportKeys SwitchAllServers FollowSource
     ListLogins RevokeLogins Reload QueueSelection ChangeSelection
     PreviewList SendList ListBatches ShowBatch
 }

@@ -85,7 +85,9 @@ impl Verdicts {
             | VendorOptOutsFailing | SandboxVendor | HtmlResponses => {
                 (Grade::Warning, format!("destination {subject}"), whole)
             }
-            SourceUnusable | SourceWarning => (Grade::Warning, format!("source {subject}"), explanation),
+            SourceUnusable | SourceWarning | RowsMissed => {
+                (Grade::Warning, format!("source {subject}"), explanation)
+            }
             UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired => {
                 (Grade::Warning, "messages".into(), whole)
             }

@@ -13,4 +13,5 @@ mod frameworks;
 mod namespace;
 mod producers;
 mod root;
+mod shared_files;
 mod systemd;

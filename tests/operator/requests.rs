@@ -549,7 +549,7 @@ fn the_ledger_finds_what_does_not_agree() {
     }
     let books = world.ask(Ledger::default());
     assert!(books.agree, "{books:?}");
-    outbox.execute("UPDATE outbox SET status = 'SENT' WHERE dedup_key = 'k1'", []).expect("written");
+    outbox.execute_batch("INSERT INTO outbox_meta VALUES ('writing', 1); UPDATE outbox SET status = 'SENT' WHERE dedup_key = 'k1'").expect("written");
     world
         .operator
         .write(|turn| turn.execute("DELETE FROM inbox WHERE dedup_key = 'k2'", []))

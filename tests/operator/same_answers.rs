@@ -95,6 +95,7 @@ enqueue | {"messages":[{"dedup_key":"","kind":"K","recipient":"1","payload":{}}]
 add_opt_outs | {"recipients":["01012345678"]} | suppress add 01012345678 | POST /v1/opt-outs {"recipients":["01012345678"]}
 import_opt_outs | {"recipients":["01012345678"]} | suppress add 01012345678 | POST /v1/opt-outs {"recipients":["01012345678"]} | /opt-outs/add number=01012345678
 remove_opt_outs | {"recipients":["010-1234-5678"]} | suppress remove 010-1234-5678 | POST /v1/opt-outs/remove {"recipients":["010-1234-5678"]}
+follow_source | {"name":"shop","path":"FOLDER/shop.db"} | source add shop FOLDER/shop.db --follow
 add_source | {"name":"shop","path":"FOLDER/nothing.db"} | source add shop FOLDER/nothing.db
 add_source | {"name":"shop","path":"FOLDER/shop.db"} | source add shop FOLDER/shop.db
 add_source | {"name":"shop","path":"FOLDER/shop.db","table":"sms"} | source add shop FOLDER/shop.db --table sms

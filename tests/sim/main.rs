@@ -13,6 +13,7 @@ mod world;
 use std::sync::{Mutex, PoisonError};
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use world::followed;
 use world::readers::{self, INBOX, INBOX_WAL, OUTBOX_WAL};
 
 /// There is one disk for the whole process, so one test runs at a time.
@@ -30,6 +31,7 @@ fn no_world_sends_twice_or_loses_a_message() {
     let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(seed) = number("SIM_SEED") {
         world::run(seed, true);
+        followed::run(seed, true);
         return;
     }
     #[expect(clippy::disallowed_methods, reason = "new worlds in each run")]
@@ -39,6 +41,7 @@ fn no_world_sends_twice_or_loses_a_message() {
     world::run(1_797_504_486_000_920, false); // it once found a log with a hole
     for seed in first..first + worlds {
         figures.add(&world::run(seed, false));
+        figures.add(&followed::run(seed, false));
     }
     println!("{worlds} worlds from SIM_SEED={first} on: {figures:?}");
     figures.have_tried_everything();
@@ -84,6 +87,23 @@ fn random_worlds_send_twice_if_the_wal_is_not_rewritten() {
     let seed = found.expect("2,000 worlds with holes in the WAL, and nothing was sent twice");
     println!("world {seed} sends twice");
     readers::run(seed, false, None);
+}
+
+#[test]
+fn nothing_is_sent_for_a_row_beside_a_hot_journal() {
+    let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
+    assert!(followed::die_in_each_step_of_a_commit() > 0, "no step left a hot journal");
+}
+
+#[test]
+fn followed_rows_are_taken_back_if_the_agent_does_not_sync_them() {
+    let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
+    let found = search_from(0)
+        .find(|&seed| fails_with(followed::TAKEN_BACK, move || followed::run_without_sync(seed)));
+    println!(
+        "world {} sends a lost row",
+        found.expect("2,000 worlds without a sync, and no row was taken back")
+    );
 }
 
 /// The seeds in which to look for a failure. The first one has failed before, but any change to the agent can move the failure.

@@ -1,5 +1,6 @@
 //! One world: programs, the agent, the vendor, people, the clock and the disk, moved on step by step.
 
+pub mod followed;
 pub mod readers;
 
 use std::cell::{Cell, RefCell};
@@ -47,11 +48,13 @@ pub struct Figures {
     pub failed_starts: u64,
     pub kills_with_readers: u64,
     pub power_cuts_with_readers: u64,
+    pub followed_events: u64,
 }
 
 impl Figures {
     pub fn add(&mut self, other: &Self) {
         self.events += other.events;
+        self.followed_events += other.followed_events;
         self.requests += other.requests;
         self.sent += other.sent;
         self.errors += other.errors;
@@ -66,6 +69,7 @@ impl Figures {
     pub fn have_tried_everything(&self) {
         let all = [
             self.events,
+            self.followed_events,
             self.requests,
             self.sent,
             self.errors,
@@ -103,7 +107,10 @@ struct Stage {
     settings: Settings,
     outbox: PathBuf,
     inbox: PathBuf,
-    images: [Vec<u8>; 2],
+    /// A followed file, and its source.
+    application: PathBuf,
+    mirror: Source,
+    images: [(String, Vec<u8>); 4],
     _folder: tempfile::TempDir,
 }
 
@@ -128,7 +135,9 @@ fn stage() -> &'static Stage {
         std::fs::write(&config, text).expect("written");
         let settings = Settings::load(&config).expect("sound");
         let (outbox, inbox) = (sqlite::own_path(folder.path()), inbox::path(folder.path()));
-        for path in [&outbox, &inbox] {
+        let application = folder.path().join("shop.db");
+        let mirror = Source { name: "shop".into(), path: folder.path().join("mirrors/shop.mirror.db") };
+        for path in [&outbox, &inbox, &application, &mirror.path] {
             std::fs::create_dir_all(path.parent().expect("a folder")).expect("made");
             std::fs::write(path, "its content is in the simulated disk").expect("written");
         }
@@ -139,9 +148,19 @@ fn stage() -> &'static Stage {
         made.execute_batch("PRAGMA journal_mode = DELETE; PRAGMA page_size = 1024; VACUUM; PRAGMA journal_mode = WAL").expect("converted");
         sqlite::bind(&made, OWN, AGENT).expect("bound");
         drop(made);
-        drop(db::create(&inbox, db::schema("inbox")).expect("an inbox"));
-        let image = |path: &PathBuf| simvfs::content(&path.to_string_lossy()).expect("made");
-        Stage { settings, images: [image(&outbox), image(&inbox)], outbox, inbox, _folder: folder }
+        let made = db::create(&inbox, db::schema("inbox")).expect("an inbox");
+        inbox::set_agent_id(&made, AGENT).expect("set");
+        let add = "INSERT INTO source (name, path, added_at_ms, follows) VALUES ('shop', 'mirrors/shop.mirror.db', 0, ?1)";
+        made.execute(add, [application.to_str()]).expect("added");
+        drop(made);
+        Connection::open(&application).and_then(|made| made.execute_batch(include_str!("../../schema.follow.sql"))).expect("a log");
+        let made = db::create(&mirror.path, &[db::schema("outbox"), include_str!("../../src/store/outbox/follow/mirror.sql")].concat()).expect("a mirror");
+        sqlite::bind(&made, &mirror.name, AGENT).expect("bound");
+        made.execute("INSERT INTO outbox_meta VALUES ('log', ?1)", [followed::CURSOR]).expect("stored");
+        drop(made);
+        let image = |path: &PathBuf| (path.display().to_string(), simvfs::content(&path.to_string_lossy()).expect("made"));
+        let images = [&outbox, &inbox, &application, &mirror.path].map(image);
+        Stage { settings, images, outbox, inbox, application, mirror, _folder: folder }
     })
 }
 
@@ -182,6 +201,8 @@ struct World {
     dice: Dice,
     vendor: Simulated,
     agent: Option<Agent>,
+    /// The one source that the agent serves.
+    source: Source,
     /// Events whose insert was acknowledged to the program.
     events: BTreeSet<String>,
     /// Read transactions of another process.
@@ -214,8 +235,7 @@ impl World {
         let stage = stage();
         SEED.set(seed);
         DISPATCHER.take();
-        let names = [stage.outbox.to_string_lossy(), stage.inbox.to_string_lossy()];
-        simvfs::reset(&[(&names[0], &stage.images[0]), (&names[1], &stage.images[1])], seed);
+        simvfs::reset(&stage.images.each_ref().map(|(name, image)| (&name[..], &image[..])), seed);
         TIME.set((Instant::now(), clock::built_ms() + 86_400_000));
         pass(Duration::from_millis(1));
         simulated::on_wait(turn);
@@ -223,6 +243,7 @@ impl World {
             dice: Dice(seed),
             vendor: Simulated::default(),
             agent: None,
+            source: Source { name: OWN.into(), path: stage.outbox.clone() },
             events: BTreeSet::new(),
             readers: Vec::new(),
             faults_before_start: 0,
@@ -408,7 +429,7 @@ impl World {
             poll: Duration::from_secs(5),
             enough: Vec::new(),
         };
-        let source = Source { name: OWN.into(), path: outbox.clone() };
+        let source = self.source.clone();
         let own = SqliteOutbox::new(source.clone(), AGENT, waker.clone());
         let reader = Inbox::open_reader(inbox).map_err(|error| error.to_string())?;
         let relay = Relay::new(source, Box::new(own), waker, reader, Arc::new(shared));
@@ -458,7 +479,7 @@ impl World {
                 return;
             }
         }
-        let outbox = db::open(&stage().outbox, Use::Reading).expect("opens");
+        let outbox = db::open(&self.source.path, Use::Reading).expect("opens");
         let told: i64 = outbox
             .query_row("SELECT value FROM outbox_meta WHERE key = 'told'", [], |row| row.get(0))
             .expect("reads");
@@ -470,7 +491,7 @@ impl World {
             connection.query_row(sql, [], |row| row.get::<_, i64>(0)).expect("reads")
         };
         let inbox = Inbox::open_reader(&stage().inbox).expect("opens");
-        let outbox = db::open(&stage().outbox, Use::Reading).expect("opens");
+        let outbox = db::open(&self.source.path, Use::Reading).expect("opens");
         let told: i64 = moving(&outbox, "SELECT value FROM outbox_meta WHERE key = 'told'");
         moving(
             &inbox,
@@ -480,7 +501,7 @@ impl World {
                 &outbox,
                 "SELECT count(*) FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING'",
             ) == 0
-            && inbox::changes_after(&inbox, OWN, told, 1).expect("reads").is_empty()
+            && inbox::changes_after(&inbox, &self.source.name, told, 1).expect("reads").is_empty()
     }
 
     fn statuses(&self) -> Vec<(String, MessageId, Status, String)> {
@@ -520,7 +541,7 @@ impl World {
         }
         let arrived: u32 = self.vendor.script().known.values().map(|truth| truth.arrived).sum();
         assert_eq!(arrived, arrived_for_known, "a request without a record");
-        let outbox = db::open(&stage().outbox, Use::Reading).expect("opens");
+        let outbox = db::open(&self.source.path, Use::Reading).expect("opens");
         let mut rows = outbox.prepare("SELECT dedup_key, status FROM outbox").expect("reads");
         let rows = rows
             .query_map([], |row| Ok((row.get::<_, String>(0)?, row.get::<_, String>(1)?)))

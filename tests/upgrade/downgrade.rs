@@ -76,6 +76,12 @@ fn upgrading_again_after_a_downgrade_loses_nothing() {
 fn the_way_back_with_a_new_inbox_sends_nothing_twice() {
     let world = used_by_the_current_release();
     let [own, shop] = fixture::outboxes(&world);
+    for outbox in [&own, &shop] {
+        crate::inspect::execute(
+            outbox,
+            "DROP TRIGGER outbox_status; UPDATE outbox_meta SET value = 6 WHERE key = 'schema'",
+        );
+    }
     std::fs::rename(world.database("inbox"), world.path("state/inbox/newer.db")).expect("moved");
     Old.run(&world, &["init"]);
     let agent = Old.start(&world);

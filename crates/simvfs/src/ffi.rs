@@ -200,8 +200,11 @@ unsafe extern "C" fn check_reserved(file: *mut ffi::sqlite3_file, found: *mut c_
     }
 }
 
-unsafe extern "C" fn file_control(_file: *mut ffi::sqlite3_file, _op: c_int, _arg: *mut c_void) -> c_int {
-    ffi::SQLITE_NOTFOUND
+unsafe extern "C" fn file_control(_file: *mut ffi::sqlite3_file, op: c_int, _arg: *mut c_void) -> c_int {
+    match op {
+        onceward_wal::SYNC_FOLDER => result(disk().sync_folder(), ffi::SQLITE_IOERR_DIR_FSYNC),
+        _ => ffi::SQLITE_NOTFOUND,
+    }
 }
 
 unsafe extern "C" fn sector_size(_file: *mut ffi::sqlite3_file) -> c_int {

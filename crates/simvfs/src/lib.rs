@@ -487,6 +487,16 @@ impl Disk {
         Ok(())
     }
 
+    fn sync_folder(&mut self) -> Done {
+        if self.strike()?.is_some() {
+            return Err(Refusal::Io);
+        }
+        self.ghosts.clear();
+        self.names.values().for_each(|number| self.files[*number].named = true);
+        self.free_the_unused();
+        Ok(())
+    }
+
     /// Contents nobody can reach any more go; numbers stay.
     fn free_the_unused(&mut self) {
         let mut used = vec![false; self.files.len()];

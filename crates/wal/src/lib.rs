@@ -1,11 +1,23 @@
-//! Access to the WAL and the wal-index of a SQLite database. A crate of its own, because calling SQLite's VFS needs unsafe code.
+//! Access to the files and locks of a SQLite database. A crate of its own, because calling SQLite's VFS needs unsafe code.
 //!
 //! It uses the connection's file handles: closing any other descriptor for the wal-index would release SQLite's POSIX locks.
+
+/// Calls a VFS method of an open file, and converts its result code.
+macro_rules! call {
+    ($file:expr, $method:ident $(, $argument:expr)*) => {
+        check((*(*$file).pMethods).$method.map_or(ffi::SQLITE_MISUSE, |method| method($file $(, $argument)*)))
+    };
+}
+
+pub mod byte_locks;
+mod database;
 
 use std::ffi::{c_int, c_void};
 use std::ptr;
 
 use rusqlite::{Connection, Error, Result, Transaction, TransactionBehavior, ffi};
+
+pub use self::database::{DatabaseFile, SYNC_FOLDER, SideFile, sleep_ms};
 
 // The layout of the wal-index, as in SQLite's `wal.c`. All versions of SQLite that share a database must agree on it.
 const INDEX_VERSION: u32 = 3_007_000;
@@ -31,13 +43,6 @@ pub struct LockedWal<'a> {
     index: *mut c_void,
     /// Keeps the file open and the region mapped. Its exclusive borrow of the connection rules out any other call into SQLite.
     _transaction: Transaction<'a>,
-}
-
-/// Calls a VFS method of an open file, and converts its result code.
-macro_rules! call {
-    ($file:expr, $method:ident $(, $argument:expr)*) => {
-        check((*(*$file).pMethods).$method.map_or(ffi::SQLITE_MISUSE, |method| method($file $(, $argument)*)))
-    };
 }
 
 impl<'a> LockedWal<'a> {

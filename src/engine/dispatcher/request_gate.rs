@@ -1,17 +1,20 @@
 //! Blocks a scheduled message until its relay has read the requests to cancel or reschedule, in a read that began once the message was due.
 //! A request that was committed before the due time therefore always takes effect. Relays report their reads here, and the dispatcher
-//! checks them before each claim.
+//! checks them before each claim. In a followed source, the relay must also have read the message's own row again.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::base::clock;
+use crate::store::inbox::actions::requests::BlockedMessage;
 use crate::store::inbox::{Turn, Waiting};
 use crate::store::outbox::waker::Waker;
 
 /// If the last read of the requests is older than this, no scheduled message may be claimed, because the relay may be stuck.
 const READ_VALID_FOR: Duration = Duration::from_secs(5);
+/// A message that still waits for a worker after this time has its row read once more.
+const ROW_CHECK_VALID_FOR: Duration = Duration::from_secs(600);
 /// How long the agent waits at startup for each relay's first read. A locked outbox delays unscheduled messages by about this long.
 const START_TIMEOUT_MS: u32 = 1_000;
 
@@ -24,6 +27,14 @@ struct SourceGate {
     /// `None` until the relay first reports.
     progress: Option<RequestProgress>,
     has_blocked_messages: bool,
+    /// `None` unless the source is followed.
+    checked_rows: Option<CheckedRows>,
+}
+
+/// The messages whose rows were read again once they were due.
+struct CheckedRows {
+    due_ms_by_id: HashMap<i64, i64>,
+    since: Instant,
 }
 
 /// What a relay knows about the requests in its outbox.
@@ -43,7 +54,23 @@ pub(crate) enum RequestProgress {
 
 impl RequestGate {
     pub(crate) fn register(&self, source: &str, relay: Waker) {
-        self.with(source, |gate| gate.relay = Some(relay));
+        self.with(source, |gate| (gate.relay, gate.checked_rows) = (Some(relay), None));
+    }
+
+    pub(crate) fn require_row_checks(&self, source: &str, is_required: bool) {
+        let new = || CheckedRows { due_ms_by_id: HashMap::new(), since: clock::mono() };
+        self.with(source, |gate| {
+            gate.checked_rows = is_required.then(|| gate.checked_rows.take().unwrap_or_else(new))
+        });
+    }
+
+    pub(crate) fn rows_checked(&self, source: &str, messages: &[BlockedMessage]) {
+        self.with(source, |gate| {
+            if let Some(checked) = &mut gate.checked_rows {
+                checked.expire();
+                checked.due_ms_by_id.extend(messages.iter().map(|one| (one.id, one.due_ms)));
+            }
+        });
     }
 
     pub(crate) fn progress(&self, source: &str) -> Option<RequestProgress> {
@@ -81,7 +108,12 @@ impl RequestGate {
         let is_scheduled = waiting.message.not_before_ms > waiting.message.created_at_ms;
         let due_ms = is_scheduled.then(|| turn.due_ms(waiting.id)).transpose()?;
         let is_open = self.with(&waiting.source, |gate| {
-            let is_open = gate.is_open_for(waiting.id, due_ms);
+            let is_open = gate.is_open_for(waiting.id, due_ms)
+                && gate
+                    .checked_rows
+                    .as_mut()
+                    .zip(due_ms)
+                    .is_none_or(|(checked, due_ms)| checked.take(waiting.id, due_ms));
             if !is_open && !std::mem::replace(&mut gate.has_blocked_messages, true) {
                 gate.relay.iter().for_each(Waker::interrupt);
             }
@@ -96,6 +128,26 @@ impl RequestGate {
             Some(gate) => work(gate),
             None => work(gates.entry(source.to_owned()).or_default()),
         }
+    }
+}
+
+impl CheckedRows {
+    fn take(&mut self, id: i64, due_ms: i64) -> bool {
+        self.expire();
+        self.due_ms_by_id.remove(&id) == Some(due_ms)
+    }
+
+    fn expire(&mut self) {
+        if clock::mono().saturating_duration_since(self.since) > ROW_CHECK_VALID_FOR {
+            *self = Self { due_ms_by_id: HashMap::new(), since: clock::mono() };
+        }
+    }
+}
+
+impl RequestProgress {
+    /// For a read that begins now.
+    pub(crate) fn now() -> Self {
+        Self::Read { wall_ms: clock::wall_ms(), mono: clock::mono() }
     }
 }
 

@@ -121,6 +121,11 @@ impl Link {
                 .delete_old_except(before_ms, &is_retained)
                 .map_err(|error| error.source_reason())?;
             let more = self.request_table(|table| table.delete_answered(before_ms))? || more;
+            let mirror = self.follower.as_mut().and_then(|follower| follower.mirror.as_mut());
+            let more = mirror
+                .map_or(Ok(false), |mirror| mirror.delete_old(before_ms))
+                .map_err(|error| error.source_reason())?
+                || more;
             self.next_delete = now + if more { RETRY } else { DELETE_EVERY };
         }
         Ok(())

@@ -4,12 +4,44 @@ use std::time::Duration;
 
 use super::intake::Judged;
 use super::{BATCH, Link, inbox_failed};
+use crate::engine::dispatcher::{Event, RequestProgress};
 use crate::model::message::MessageId;
+use crate::model::reason::ReasonCode;
+use crate::store::outbox::Row;
+use crate::store::outbox::follow::TABLE;
 use crate::store::{inbox, outbox};
 
 impl Link {
     pub(super) fn round(&mut self, stopping: bool) -> Result<Option<Duration>, String> {
-        let look = self.look_and_answer(|_, _| true)?;
+        let began = RequestProgress::now();
+        match self.copy_log() {
+            Ok(true) => self.serve(began, stopping),
+            Ok(false) if stopping => self.write_back_only().map(|()| None),
+            Ok(false) => self.report_catching_up().map(|()| None),
+            Err(trouble) => {
+                self.report_progress(RequestProgress::Unreadable)?;
+                let _ = self.write_back_only();
+                Err(trouble)
+            }
+        }
+    }
+
+    /// For a mirror that may lack a cancellation. It still gets results, and loses wiped text.
+    fn write_back_only(&mut self) -> Result<(), String> {
+        let mut last_change = self.look_and_answer(|_, _| false)?.last_change;
+        loop {
+            let updates = self.take_updates(last_change)?;
+            self.exchange(&updates, 0, &[])?;
+            if updates.is_last_with(&[]) {
+                return Ok(());
+            }
+            last_change = updates.last_change;
+        }
+    }
+
+    fn serve(&mut self, began: RequestProgress, stopping: bool) -> Result<Option<Duration>, String> {
+        let look = self.look_and_answer_since(began, |_, _| true)?;
+        self.warn_about_unread_log();
         self.restore_keys()?;
         let claims = !stopping && self.can_claim(&look);
         let wait = self.wait_for_changes(look.last_change);
@@ -29,16 +61,39 @@ impl Link {
         let is_complete = updates.is_last_with(&rows);
         if !rows.is_empty() {
             self.apply_requests_before_replacements()?;
-            self.hand_over(rows, |turn, source, arrivals| {
-                let ingest =
-                    |new: &Judged| turn.take_over_rendered(source, &new.arrival, new.rendered.as_ref());
-                arrivals.iter().map(ingest).collect()
-            })?;
+            self.ingest(rows)?;
         }
         let idle_wait = self.finish_round(is_idle)?;
         // The exchange has seen every earlier commit, so another look at once is not needed.
         let next_wait = is_complete.then(|| self.wait_for_changes(updates.last_change));
         Ok(idle_wait.or(next_wait.filter(|wait| !wait.is_zero())))
+    }
+
+    fn ingest(&mut self, rows: Vec<Row>) -> Result<(), String> {
+        let has_doubt =
+            rows.iter().any(|row| row.initial.as_ref().is_some_and(|initial| initial.implies_doubt()));
+        self.hand_over(rows, |turn, source, arrivals| {
+            let ingest = |new: &Judged| {
+                let take_over = || turn.take_over_rendered(source, &new.arrival, new.rendered.as_ref());
+                if new.arrival.initial.implies_doubt() { turn.adopt_late(take_over) } else { take_over() }
+            };
+            arrivals.iter().map(ingest).collect()
+        })?;
+        if has_doubt {
+            self.context.dispatcher.send(Event::TryNow(None)); // starts a round of lookups
+        }
+        Ok(())
+    }
+
+    /// The application has changed to a log, or the agent was restored from before that change.
+    fn warn_about_unread_log(&mut self) {
+        if self.follower.is_none() {
+            self.notice = self.outbox.as_file().filter(|file| file.has_unread_log()).map(|_| {
+                ReasonCode::RowsUnread.with(format_args!(
+                    "its file has rows in {TABLE}, which only `onceward source add --follow` reads. Until then, they and its scheduled messages wait"
+                ))
+            });
+        }
     }
 
     /// A failure is reported later, when a message needs the index.

@@ -1,10 +1,11 @@
 //! Ingests messages from an outbox and writes status changes back, with one thread per outbox.
 //!
 //! A crash loses nothing, because the outbox itself records which rows are ingested and which changes are written back. A *round* is one
-//! pass of the relay's loop: see `local.rs` for an outbox file, and `shared/` for a shared outbox.
+//! pass of the relay's loop: see `local.rs` for an outbox file, `follow.rs` for what a followed source adds to that, and `shared/` for a shared outbox.
 
 mod drift;
 mod exchange;
+mod follow;
 mod intake;
 mod local;
 mod requests;
@@ -17,6 +18,7 @@ use std::time::{Duration, Instant};
 
 use rusqlite::Connection;
 
+use self::follow::Follower;
 pub use self::intake::Intake;
 use self::shared::Membership;
 use crate::base::clock;
@@ -25,6 +27,7 @@ use crate::engine::dispatcher::{NamesVersion, ToDispatcher, WriteError};
 use crate::model::condition::SourceCondition;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::{SourceKind, Turn};
+use crate::store::outbox::follow::files;
 use crate::store::outbox::waker::Waker;
 use crate::store::outbox::{Outbox, Source, Taken};
 
@@ -80,6 +83,8 @@ struct Link {
     next_delete: Instant,
     has_restored_keys: bool,
     drift: drift::DriftState,
+    /// Set if the outbox is a mirror.
+    follower: Option<Follower>,
 }
 
 impl Relay {
@@ -94,6 +99,7 @@ impl Relay {
         context.dispatcher.requests.register(&source.name, waker.clone());
         let membership = (source.kind() == SourceKind::Shared).then(Membership::default);
         let link = Link {
+            follower: files::is_mirror(&source.path).then(Follower::default),
             source,
             outbox,
             waker,

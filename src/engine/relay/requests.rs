@@ -2,7 +2,7 @@
 //! requests does not keep new messages waiting.
 
 use super::{Link, inbox_failed};
-use crate::base::{clock, kill};
+use crate::base::kill;
 use crate::engine::dispatcher::RequestProgress;
 use crate::store::db::DbError;
 use crate::store::inbox::actions::requests::{Answer, OutboxRequest, revision};
@@ -39,10 +39,23 @@ impl Link {
         &mut self,
         may_answer: impl FnOnce(&mut Self, &Look) -> bool,
     ) -> Result<Look, LookError> {
-        let began = RequestProgress::Read { wall_ms: clock::wall_ms(), mono: clock::mono() };
+        self.look_and_answer_since(RequestProgress::now(), may_answer)
+    }
+
+    /// `began` is a time before which every committed request is in the outbox.
+    pub(super) fn look_and_answer_since(
+        &mut self,
+        began: RequestProgress,
+        may_answer: impl FnOnce(&mut Self, &Look) -> bool,
+    ) -> Result<Look, LookError> {
         let look = self.look_at_once_or_in_steps().and_then(|(look, may_have_requests)| {
             if may_answer(self, &look) {
-                self.answer_requests(began, may_have_requests)?;
+                // A log that is not read may have a cancellation.
+                let has_unread_log = self.outbox.as_file().is_some_and(|file| file.has_unread_log());
+                self.answer_requests(
+                    if has_unread_log { RequestProgress::Unreadable } else { began },
+                    may_have_requests,
+                )?;
             }
             Ok(look)
         });
@@ -71,11 +84,8 @@ impl Link {
             self.resume_after_repair()?;
             return self.report_progress(began);
         }
-        let (gate, source) = (&self.context.dispatcher.requests, self.source.name.clone());
-        if gate.progress(&source).is_none() {
-            let last_row = inbox::last_row(&self.inbox).map_err(inbox_failed)?;
-            gate.report(&source, RequestProgress::CatchingUp { last_row });
-        }
+        self.report_catching_up()?;
+        let source = self.source.name.clone();
         let is_complete = requests.len() < BATCH as usize;
         let mut answers = self.write(move |turn| turn.apply_requests(&source, &requests))?;
         let _ = kill::point("relay-before-answers");
@@ -105,14 +115,28 @@ impl Link {
         self.write(move |turn| turn.apply_requests(&source, &requests)).map(drop)
     }
 
-    fn report_progress(&self, progress: RequestProgress) -> Result<(), String> {
+    /// At the start, keeps even unscheduled messages waiting until the requests have been applied.
+    pub(super) fn report_catching_up(&self) -> Result<(), String> {
         let (gate, source) = (&self.context.dispatcher.requests, &self.source.name);
-        let was_catching_up = matches!(gate.progress(source), Some(RequestProgress::CatchingUp { .. }));
-        gate.report(source, progress);
-        if matches!(progress, RequestProgress::Unreadable) && !was_catching_up {
+        if gate.progress(source).is_none() {
+            let last_row = inbox::last_row(&self.inbox).map_err(inbox_failed)?;
+            gate.report(source, RequestProgress::CatchingUp { last_row });
+        }
+        Ok(())
+    }
+
+    pub(super) fn report_progress(&mut self, progress: RequestProgress) -> Result<(), String> {
+        let (gate, source) = (self.context.dispatcher.requests.clone(), self.source.name.clone());
+        let was_catching_up = matches!(gate.progress(&source), Some(RequestProgress::CatchingUp { .. }));
+        gate.report(&source, progress);
+        let is_unreadable = matches!(progress, RequestProgress::Unreadable);
+        if is_unreadable && !was_catching_up {
             return Ok(());
         }
-        gate.unblock_with(source, || {
+        gate.unblock_with(&source, || {
+            if !is_unreadable {
+                self.check_due_rows()?;
+            }
             let source = source.clone();
             self.write(move |turn| turn.unblock(Some(&source)))
         })

@@ -143,7 +143,7 @@ codes! {
     Adopted = "ADOPTED",
     /// A lost agent owned the message and may have sent it.
     Reassigned = "REASSIGNED",
-    /// The shared outbox cannot rule out that another agent sent the message.
+    /// The source cannot rule out that another agent sent the message.
     MayBeSent = "MAY_BE_SENT",
     /// Another agent owns the message now.
     GivenAway = "GIVEN_AWAY",
@@ -225,8 +225,12 @@ OriginalDelivered = "ORIGINAL_DELIVERED",
     SourceUnusable = "SOURCE_UNUSABLE",
     /// The outbox's schema differs from the expected one.
     SourceDrift = "SOURCE_DRIFT",
-    /// The message's outbox row was changed or deleted while the schema had drifted.
+    /// The message's row was changed or deleted while the schema had drifted, or was edited in a followed table.
     RowChanged = "ROW_CHANGED",
+    /// Rows of a followed table were deleted before they were read, or are older than the retained keys.
+    RowsMissed = "ROWS_MISSED",
+    /// The application inserts into a table that the agent does not read.
+    RowsUnread = "ROWS_UNREAD",
     /// The source is no longer in the settings.
     SourceRemoved = "SOURCE_REMOVED",
     /// The shared outbox was just set up or has failed over.

@@ -4,7 +4,8 @@
 use super::{Holds, ReasonCode};
 
 /// Every column but `dedup_key`, which is stored without loss even if it is invalid.
-const COLUMNS: [&str; 12] = [
+const COLUMNS: [&str; 13] = [
+    "action",
     "message_id",
     "kind",
     "recipient",

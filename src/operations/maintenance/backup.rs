@@ -1,4 +1,4 @@
-//! `backup`: copies both databases into a folder as plain SQLite files. It bypasses the agent, so that root can save anywhere.
+//! `backup`: copies both databases and the mirrors into a folder as plain SQLite files. It bypasses the agent, so that root can save anywhere.
 
 use std::fs::{File, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -15,9 +15,10 @@ use crate::store::db::migrate::{INBOX, OUTBOX, Store};
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::inbox::{self, Witnessed};
+use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite;
 
-/// Copies both databases into a new folder, at any time.
+/// Copies both databases and the mirrors into a new folder, at any time.
 pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
     copy_both(state_dir, zone, folder)?;
     last_backup::record(state_dir);
@@ -29,10 +30,11 @@ pub(super) fn copy_both(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Res
         store.open(&path, Use::Reading)?;
     }
     make_empty_folder(folder)?;
-    // Outbox first: any message ingested by then is in the inbox, which is copied later.
-    for Database { path, name, .. } in databases(state_dir) {
+    let mirrors = mirrors(state_dir, &files::folder(state_dir))?;
+    // Outboxes first: any message ingested by then is in the inbox, which is copied later.
+    for Database { path, name, .. } in mirrors.iter().chain(&databases(state_dir)) {
         let copy = folder.join(name);
-        copy_database(&path, &copy)?;
+        copy_database(path, &copy)?;
         std::fs::set_permissions(&copy, Permissions::from_mode(0o600))
             .map_err(|error| cannot(&copy, &error))?;
     }
@@ -41,9 +43,13 @@ pub(super) fn copy_both(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Res
     let why = format!("inbox.db was restored from a backup of {}", time.strftime("%Y-%m-%d %H:%M"));
     mark_as_backup(&outbox, &inbox, &why)?;
     FinalMark::remove(&db::open(&inbox, Use::Application)?).map_err(|error| DbError::new(&inbox, error))?;
-    [outbox.as_path(), &inbox, folder].into_iter().try_for_each(|path| {
-        File::open(path).and_then(|file| file.sync_all()).map_err(|error| cannot(path, &error))
-    })
+    mirrors
+        .iter()
+        .map(|mirror| folder.join(&mirror.name))
+        .chain([outbox, inbox, folder.to_owned()])
+        .try_for_each(|path| {
+            File::open(&path).and_then(|file| file.sync_all()).map_err(|error| cannot(&path, &error))
+        })
 }
 
 pub(super) fn make_empty_folder(folder: &Path) -> Result<(), Refusal> {
@@ -61,21 +67,33 @@ pub(super) fn make_empty_folder(folder: &Path) -> Result<(), Refusal> {
 
 pub(super) struct Database {
     pub(super) path: PathBuf,
-    pub(super) name: &'static str,
+    pub(super) name: String,
     pub(super) mode: u32,
     pub(super) store: Store,
 }
 
 pub(super) fn databases(state_dir: &Path) -> [Database; 2] {
     [
-        Database { path: sqlite::own_path(state_dir), name: "outbox.db", mode: 0o660, store: OUTBOX },
+        Database { path: sqlite::own_path(state_dir), name: "outbox.db".into(), mode: 0o660, store: OUTBOX },
         Database {
             path: inbox::path(state_dir),
-            name: "inbox.db",
+            name: "inbox.db".into(),
             mode: if inbox::is_readable_by_group(state_dir) { 0o640 } else { 0o600 },
             store: INBOX,
         },
     ]
+}
+
+/// The places in the state directory of the mirrors that are in `folder`.
+pub(super) fn mirrors(state_dir: &Path, folder: &Path) -> Result<Vec<Database>, Refusal> {
+    let sources = files::sources_in(folder).map_err(|error| Refusal::unreadable(folder, &error))?;
+    let database = |source: &String| Database {
+        path: files::of(state_dir, source).path,
+        name: files::file_name(source),
+        mode: files::MODE,
+        store: OUTBOX,
+    };
+    Ok(sources.iter().map(database).collect())
 }
 
 /// Makes a consistent snapshot. Fails on a damaged file.

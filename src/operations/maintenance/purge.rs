@@ -58,7 +58,7 @@ impl Request for Purge {
     }
 }
 
-/// Removes remnants of wiped messages from both files. Returns the files whose WAL a reader still holds.
+/// Removes remnants of wiped messages from our own files. Returns the files whose WAL a reader still holds.
 pub(super) fn erase(operator: &Operator) -> Result<Vec<PathBuf>, Refusal> {
     let files = OwnFiles::new(&operator.settings.agent.state_dir);
     let erasure = Erasure::read(&*operator.read()?)?;
@@ -67,7 +67,9 @@ pub(super) fn erase(operator: &Operator) -> Result<Vec<PathBuf>, Refusal> {
         if change != awaited {
             (awaited, since) = (change, clock::mono());
         } else if clock::mono() > since + RELAY_STALL_TIMEOUT {
-            return Err(Refusal::try_again("outbox.db is not being updated (see `onceward status`)"));
+            return Err(Refusal::try_again(
+                "outbox.db or a mirror is not being updated (see `onceward status`)",
+            ));
         }
         std::thread::sleep(POLL);
     }

@@ -21,6 +21,7 @@ use crate::model::fingerprint::hex;
 use crate::operations::Refusal;
 use crate::service::last_backup;
 use crate::store::inbox::{self, Inbox};
+use crate::store::outbox::follow::files;
 
 const MANIFEST: &str = "backup.json";
 const FILES: [&str; 3] = [MANIFEST, "inbox.db", "outbox.db"];
@@ -145,7 +146,9 @@ fn sizes(folder: &Path) -> io::Result<BTreeMap<String, u64>> {
 /// Removes the scratch directory by the names of its files, never recursively.
 fn discard(scratch: &Path) -> Result<(), Refusal> {
     if scratch.symlink_metadata().is_ok_and(|found| found.is_dir()) {
-        FILES.iter().try_for_each(|name| remove(&scratch.join(name)))?;
+        let mirrors = files::sources_in(scratch).map_err(|error| cannot(scratch, &error))?;
+        let mut names = mirrors.iter().map(|source| files::file_name(source)).chain(FILES.map(str::to_owned));
+        names.try_for_each(|name| remove(&scratch.join(name)))?;
     }
     match fs::remove_dir(scratch) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(cannot(scratch, &error)),

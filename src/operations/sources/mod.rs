@@ -1,6 +1,7 @@
 //! `source`: outboxes in applications' SQLite files. A running agent picks up changes within a second.
 
 pub(crate) mod adopt;
+pub(crate) mod follow;
 pub(crate) mod import_keys;
 pub(crate) mod sharing;
 pub(crate) mod status;
@@ -14,10 +15,13 @@ use serde::{Deserialize, Serialize};
 use self::status::SourceStatus;
 use super::{Kind, Operator, Refusal, Request};
 use crate::config::SourceSettings;
-use crate::store::db::DbError;
+use crate::store::db::{self, DbError, location};
+use crate::store::inbox::admin::sources::followed_file;
 use crate::store::inbox::{self, By, SourceKind};
 use crate::store::outbox::OWN;
+use crate::store::outbox::follow::{Mirror, files};
 use crate::store::outbox::sqlite::install::{Installed, install_as};
+use crate::store::outbox::sqlite::waiting;
 
 /// Creates the outbox tables in an application's database, and registers it as a source.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -73,19 +77,28 @@ impl Request for AddSourceTable {
         check_name(name)?;
         let table = self.table.as_deref().map(str::parse::<TableName>).transpose();
         let table = table.map_err(|error| Refusal::new(Kind::Usage, error.to_string()))?;
-        let path = self.real_path(&operator.settings.agent.state_dir)?;
+        let path = real_path(&self.path, &operator.settings.agent.state_dir, with_advice)?;
+        check_not_registered(operator, name, &path)?;
         let reader = operator.read()?;
-        for other in inbox::sources(&reader)? {
-            if (other.name == *name) != (other.path == path) {
-                let text = format!(
-                    "the source {0} is already registered as {1}. To change its path, run `onceward source remove {0}` first",
-                    other.name, other.path
-                );
-                return Err(Refusal::new(Kind::Conflict, text));
-            }
+        if followed_file(&reader, name)?.is_some() {
+            let text = format!(
+                "the source {name} is followed. Add --follow, or run `onceward source remove {name}` first"
+            );
+            return Err(Refusal::new(Kind::Conflict, text));
+        }
+        let former_mirror =
+            Some(files::of(&operator.settings.agent.state_dir, name)).filter(|mirror| mirror.path.exists());
+        if let Some(mirror) = &former_mirror
+            && waiting::count(&mirror.path, |key| inbox::has_key(&reader, name, key))?.0 > 0
+        {
+            return Err(Refusal::try_again(format!(
+                "the mirror of the former source {name} has rows that are not ingested yet. See `onceward status`"
+            )));
         }
         let agent = inbox::agent_id(&reader)?;
         let installed = install_as(Path::new(&path), name, &agent, table).map_err(with_advice)?;
+        // Two outboxes cannot share a name. The inbox keeps the keys.
+        former_mirror.iter().try_for_each(Mirror::delete)?;
         // New tables in a registered file: the rows of its queued messages are gone.
         let was_reset = installed.is_new && inbox::sources(&reader)?.iter().any(|known| known.name == *name);
         let by = By { who: who.to_owned(), did: "ADD_SOURCE", note: None };
@@ -98,7 +111,9 @@ impl Request for AddSourceTable {
             }
             turn.audit(&by, &source, None, Some(&file))
         })?;
-        Ok(describe(&installed, name, &path, &agent))
+        let warnings =
+            location::warnings(Path::new(&path)).into_iter().chain(location::group_warning(Path::new(&path)));
+        Ok(with_warnings(describe(&installed, name, &path, &agent), &path, warnings))
     }
 }
 
@@ -114,7 +129,7 @@ fn describe(
         format!(
             "Applications can now insert messages into the {table} table in {path}.\n\
              The agent also writes to this file. Set a busy timeout and start transactions with BEGIN IMMEDIATE, or one that reads \
-             before it writes can fail with \"database is locked\"."
+             before it writes can fail with \"database is locked\". A source that is added with --follow needs neither."
         )
     } else {
         format!(
@@ -125,26 +140,47 @@ fn describe(
     }
 }
 
-impl AddSourceTable {
-    fn real_path(&self, state_dir: &Path) -> Result<String, Refusal> {
-        let shown = self.path.display();
-        let path = self.path.canonicalize().map_err(|error| match error.kind() {
-            std::io::ErrorKind::NotFound => Refusal::not_found(format!(
-                "{shown}: no such file. Start the application first, so that it creates its database"
-            )),
-            std::io::ErrorKind::PermissionDenied => with_advice(DbError::NotPermitted(self.path.clone())),
-            _ => Refusal::new(Kind::Io, format!("{shown}: {error}")),
-        })?;
-        if state_dir.canonicalize().is_ok_and(|own| path.starts_with(own)) {
-            return Err(Refusal::new(
-                Kind::Usage,
-                format!("{shown} is the agent's own database and does not need `source add`"),
-            ));
-        }
-        path.into_os_string()
-            .into_string()
-            .map_err(|_| Refusal::new(Kind::Usage, format!("{shown}: the path must be valid UTF-8")))
+fn with_warnings(text: String, path: &str, warnings: impl IntoIterator<Item = String>) -> String {
+    warnings.into_iter().fold(text, |text, warning| format!("{text}\nWarning: {path} {warning}."))
+}
+
+fn real_path(path: &Path, state_dir: &Path, with_advice: fn(DbError) -> Refusal) -> Result<String, Refusal> {
+    let shown = path.display();
+    let real = path.canonicalize().map_err(|error| match error.kind() {
+        std::io::ErrorKind::NotFound => Refusal::not_found(format!(
+            "{shown}: no such file. Start the application first, so that it creates its database"
+        )),
+        std::io::ErrorKind::PermissionDenied => with_advice(DbError::NotPermitted(path.to_owned())),
+        _ => Refusal::new(Kind::Io, format!("{shown}: {error}")),
+    })?;
+    if state_dir.canonicalize().is_ok_and(|own| real.starts_with(own)) || files::is_mirror(&real) {
+        return Err(Refusal::new(
+            Kind::Usage,
+            format!("{shown} is the agent's own database and does not need `source add`"),
+        ));
     }
+    real.into_os_string()
+        .into_string()
+        .map_err(|_| Refusal::new(Kind::Usage, format!("{shown}: the path must be valid UTF-8")))
+}
+
+/// Fails if the name has another file, or the file another name. A hard link or a bind mount is the same file.
+fn check_not_registered(operator: &Operator, name: &str, path: &str) -> Result<(), Refusal> {
+    let reader = operator.read()?;
+    let id = db::place(Path::new(path));
+    for other in inbox::sources(&reader)? {
+        let file = followed_file(&reader, &other.name)?.unwrap_or(other.path);
+        let is_same_file =
+            file == path || other.name != name && id.is_some() && db::place(Path::new(&file)) == id;
+        if (other.name == name) != is_same_file {
+            let text = format!(
+                "the source {0} is already registered as {file}. To change its path, run `onceward source remove {0}` first",
+                other.name
+            );
+            return Err(Refusal::new(Kind::Conflict, text));
+        }
+    }
+    Ok(())
 }
 
 /// Adds advice for the usual cause: the service may write only to its own folder.
@@ -152,7 +188,7 @@ fn with_advice(error: DbError) -> Refusal {
     let advice = match &error {
         DbError::NotPermitted(path) => format!(
             ". The agent's user needs write access to the file and its directory. Under systemd, also run `systemctl edit \
-             onceward` and add: [Service] ReadWritePaths={}",
+             onceward` and add: [Service] ReadWritePaths={}. With --follow, read access is enough",
             path.parent().unwrap_or(path).display()
         ),
         _ => String::new(),

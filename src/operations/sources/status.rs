@@ -7,6 +7,7 @@ use crate::model::condition::SourceCondition;
 use crate::model::reason::{Reason, ReasonCode};
 use crate::operations::sources::store::{AnySource, Timeout};
 use crate::operations::{Operator, Refusal};
+use crate::store::inbox::admin::sources::followed_file;
 use crate::store::inbox::{Load, SourceKind, SourceState};
 use crate::store::outbox::drift::Drift;
 use crate::store::outbox::shared::SharingAgent;
@@ -21,6 +22,9 @@ pub struct SourceStatus {
     pub name: String,
     /// The outbox's file path or URL.
     pub path: String,
+    /// For a followed source, the application's file. `path` is then its mirror.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub follows: Option<String>,
     /// OK, or what is wrong.
     pub state: String,
     /// The reason for the state.
@@ -72,6 +76,7 @@ impl SourceStatus {
         Self {
             name: source.name,
             path: source.path,
+            follows: None,
             state: if is_newly_failed { SourceCondition::Trouble.as_str().into() } else { source.state },
             reason: failed.or(source.reason),
             reason_code: failure_code.or(source.reason_code),
@@ -110,7 +115,8 @@ fn status(operator: &Operator, reader: &Connection, mut source: AnySource<'_>) -
     if may_have_drifted && let Ok(drift) = source.drift() {
         show_drift(&mut state, &drift);
     }
-    SourceStatus::new(state, backlog.map_err(|error| error.reason))
+    let follows = followed_file(reader, &state.name).ok().flatten();
+    SourceStatus { follows, ..SourceStatus::new(state, backlog.map_err(|error| error.reason)) }
 }
 
 /// A running relay reports drift at once, but a repair only after a moment.

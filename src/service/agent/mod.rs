@@ -21,6 +21,7 @@ use crate::engine::dispatcher::{Dispatcher, Event, Rules, ToDispatcher};
 use crate::service::alert::Alerts;
 use crate::service::maintenance::{Maintenance, OwnFiles};
 use crate::service::problems::Recorder;
+use crate::store::db::guard::{Guard, Writers};
 use crate::store::db::migrate::OUTBOX;
 use crate::store::db::pool::Pool;
 use crate::store::db::{self, DbError, Use};
@@ -41,6 +42,7 @@ pub struct Agent {
     background_runs: Sender<()>,
     reloader: Reloader,
     readers: Arc<Pool>,
+    guards: Vec<Arc<Guard>>,
     /// Declared last, so that it is released last.
     _lock: Lock,
 }
@@ -80,6 +82,7 @@ impl Agent {
             suspend_drifted_sources(&inbox, state_dir)?;
             shared::prepare(&mut inbox, settings)?;
         }
+        let guards = start_guards(state_dir)?;
         let readers = Arc::new(Pool::new(&inbox::path(state_dir)));
         readers.get()?; // from now on it notices a replaced file
         let files = OwnFiles::new(state_dir);
@@ -127,7 +130,16 @@ impl Agent {
             let (reloader, readers) = (reloader.clone(), readers.clone());
             background.push(spawn("secrets", move || reloader.watch_secrets(&readers, &stop))?);
         }
-        Ok(Self { to_dispatcher, dispatcher, background, background_runs, reloader, readers, _lock: lock })
+        Ok(Self {
+            to_dispatcher,
+            dispatcher,
+            background,
+            background_runs,
+            reloader,
+            readers,
+            guards,
+            _lock: lock,
+        })
     }
 
     pub(crate) fn reloader(&self) -> &Reloader {
@@ -145,7 +157,7 @@ impl Agent {
     }
 
     /// Starts no new requests, waits for those in flight, and records their outcomes.
-    pub fn stop(self) {
+    pub fn stop(mut self) {
         // From here on every reload is refused, so the lock below is soon free.
         self.to_dispatcher.send(Event::Stop);
         let mut services = self.reloader.services();
@@ -165,6 +177,7 @@ impl Agent {
         if let Err(error) = Recorder::record_stop(&settings, &self.readers, &self.to_dispatcher) {
             log::debug!("v_problem is not up to date: {error}");
         }
+        self.guards.retain(|guard| guard.must_close_last());
         drop(self.readers); // the dispatcher's connection must close last, to checkpoint the WAL
         self.to_dispatcher.feed.close();
         self.to_dispatcher.send(Event::End);
@@ -187,7 +200,18 @@ fn open_and_migrate(state_dir: &Path) -> Result<Inbox, StartError> {
         }
         migrated => drop(migrated?),
     }
+    sqlite::rescue::merge(&mut outbox, &outbox_path)?;
     Ok(inbox)
+}
+
+fn start_guards(state_dir: &Path) -> Result<Vec<Arc<Guard>>, DbError> {
+    let mut guards = vec![Guard::start(&inbox::path(state_dir), Writers::Agent)?];
+    match Guard::start(&sqlite::own_path(state_dir), Writers::Applications) {
+        // A restored file is not in WAL mode yet, and a producer's transaction can delay the change.
+        Err(error @ DbError::Locked { .. }) => log::warn!("{error}"),
+        guard => guards.push(guard?),
+    }
+    Ok(guards)
 }
 
 /// The dispatcher would otherwise send queued messages before a relay has seen the drift. Shared outboxes wait for their relay anyway.

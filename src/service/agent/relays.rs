@@ -1,4 +1,4 @@
-//! Runs one relay per row of the table `source`, and none while the inbox waits for `adopt`. The table is polled, so a command's changes
+//! Runs one relay per row of the table `source` and per mirror of a removed source, and none while the inbox waits for `adopt`. The table is polled, so a command's changes
 //! take effect without a restart.
 
 use std::path::PathBuf;
@@ -19,6 +19,7 @@ use crate::model::condition::SourceCondition;
 use crate::model::reason::ReasonCode;
 use crate::store::db::FilePlace;
 use crate::store::inbox::{self, Inbox, SourceKind};
+use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite::SqliteOutbox;
 use crate::store::outbox::waker::{Waker, Wakers};
 use crate::store::outbox::{self, Outbox, Source};
@@ -115,11 +116,15 @@ impl Relays {
             return Ok((Vec::new(), agent));
         }
         let rows = inbox::sources(&self.inbox)?;
+        let removed = files::of_removed(&self.state_dir, &rows);
         let source = |row: inbox::SourceState| match row.kind() {
             SourceKind::Shared => Source { path: row.path.into(), name: row.name },
             SourceKind::File => Source { path: self.state_dir.join(row.path), name: row.name },
         };
-        Ok((rows.into_iter().map(source).filter(|source| self.can_serve(source)).collect(), agent))
+        Ok((
+            rows.into_iter().map(source).chain(removed).filter(|source| self.can_serve(source)).collect(),
+            agent,
+        ))
     }
 
     /// A command loads no secrets, so it cannot serve shared outboxes.

@@ -20,7 +20,7 @@ pub(super) fn alert(problem: &Problem) -> Option<Lasting> {
     use ProblemKind::*;
     let after = match problem.kind {
         NeedsAdopt | DiskFull | DiskLow | ThreadFailed | AccountTrouble | KindsWait | FailingOver | Late
-        | HtmlResponses | SourceDrift | OptOutsInvalid | BalanceLow => Duration::ZERO,
+        | HtmlResponses | SourceDrift | RowsMissed | OptOutsInvalid | BalanceLow => Duration::ZERO,
         InboxUnwritable | OutboxMoved => POLL_EVERY,
         DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing | EventWebhookFailing => GRACE,
         ClockUntrusted | WalBlocked | SettingsInvalid => SLOW,

@@ -1,7 +1,7 @@
-//! Housekeeping on the bytes of `inbox.db` and `outbox.db`: erases what is left of deleted text, and shrinks the WAL files.
+//! Housekeeping on the bytes of `inbox.db`, `outbox.db` and the mirrors: erases what is left of deleted text, and shrinks the WAL files.
 //!
 //! `secure_delete` overwrites a deleted row, but not the copies that page splits have left, nor old frames in the WAL. So after
-//! retention has wiped messages, both files are rebuilt with VACUUM, and their WALs are truncated once readers have left. Neither step
+//! retention has wiped messages, the files are rebuilt with VACUUM, and their WALs are truncated once readers have left. Neither step
 //! changes a row, so the dispatcher remains the only writer of the inbox's content.
 
 mod opt_outs;
@@ -17,7 +17,8 @@ use crate::base::{channel, clock, disk, kill, systemd};
 use crate::engine::dispatcher::ToDispatcher;
 use crate::store::db::{self, DbError, FilePlace, Use};
 use crate::store::inbox::{self, Erasure, Inbox};
-use crate::store::outbox::{OWN, sqlite};
+use crate::store::outbox::follow::files as mirrors;
+use crate::store::outbox::{OWN, Source, sqlite};
 
 const ROUND_EVERY: Duration = Duration::from_secs(2);
 const REBUILD_RETRY: Duration = Duration::from_secs(60);
@@ -32,15 +33,25 @@ static REBUILDING: Mutex<()> = Mutex::new(());
 pub(crate) struct OwnFiles {
     inbox: PathBuf,
     outbox: PathBuf,
+    state_dir: PathBuf,
 }
 
 impl OwnFiles {
     pub(crate) fn new(state_dir: &Path) -> Self {
-        Self { inbox: inbox::path(state_dir), outbox: sqlite::own_path(state_dir) }
+        Self {
+            inbox: inbox::path(state_dir),
+            outbox: sqlite::own_path(state_dir),
+            state_dir: state_dir.to_owned(),
+        }
     }
 
-    pub(crate) fn both(&self) -> [&Path; 2] {
+    fn both(&self) -> [&Path; 2] {
         [&self.inbox, &self.outbox]
+    }
+
+    pub(crate) fn all(&self) -> Vec<PathBuf> {
+        let mirrors = mirrors::all(&self.state_dir).into_iter().map(|mirror| mirror.path);
+        self.both().into_iter().map(Path::to_owned).chain(mirrors).collect()
     }
 
     fn erasure(&self) -> Result<Erasure, DbError> {
@@ -59,12 +70,28 @@ impl OwnFiles {
         marked.inspect_err(|_| inbox.distrust_wal()).map_err(|error| DbError::new(&self.inbox, error))
     }
 
-    /// The first change that the relay must still write back before `outbox.db` has wiped the same messages as the inbox.
+    /// The first change that a relay must still write back before `outbox.db` and the mirrors have wiped the same messages as the inbox.
     pub(crate) fn awaited_change(&self, erasure: Erasure) -> Result<Option<i64>, DbError> {
-        let written = sqlite::waiting::page(&self.outbox, 0, 0)?.last_change;
-        let next = inbox::changes_after(&Inbox::open_reader(&self.inbox)?, OWN, written, 1)
-            .map_err(|error| DbError::new(&self.inbox, error))?;
-        Ok(next.first().map(|next| next.change).filter(|change| *change <= erasure.wiped))
+        let failed = |error| DbError::new(&self.inbox, error);
+        let inbox = Inbox::open_reader(&self.inbox)?;
+        let agent = inbox::agent_id(&inbox).map_err(failed)?;
+        let mut outboxes = mirrors::all(&self.state_dir);
+        // Nothing is written back to the others.
+        outboxes.retain(|mirror| {
+            sqlite::adopt::served_by(mirror).is_ok_and(|owner| owner.as_ref() == Some(&agent))
+        });
+        outboxes.push(Source { name: OWN.into(), path: self.outbox.clone() });
+        let mut awaited = Vec::new();
+        for Source { name, path } in outboxes {
+            let written = sqlite::waiting::page(&path, 0, 0)?.last_change;
+            awaited.extend(
+                inbox::changes_after(&inbox, &name, written, 1)
+                    .map_err(failed)?
+                    .iter()
+                    .map(|next| next.change),
+            );
+        }
+        Ok(awaited.into_iter().min().filter(|change| *change <= erasure.wiped))
     }
 
     /// Rebuilds each file of at most `bytes_max` if text was wiped since the last rebuild. No change of `erasure` may still be awaited.
@@ -78,9 +105,9 @@ impl OwnFiles {
         if !self.erasure()?.needs_rebuild() {
             return Ok(());
         }
-        let (small, large): (Vec<&Path>, Vec<&Path>) =
-            self.both().into_iter().partition(|path| size(path) <= bytes_max);
-        small.into_iter().try_for_each(rebuild)?;
+        let (small, large): (Vec<_>, Vec<_>) =
+            self.all().into_iter().partition(|path| size(path) <= bytes_max);
+        small.iter().try_for_each(|path| rebuild(path))?;
         if large.is_empty() {
             // If the dispatcher is still backing off from our lock, the only cost is one more rebuild.
             let _ = dispatcher.write(move |turn| turn.mark_rebuilt(erasure.wiped));
@@ -91,9 +118,9 @@ impl OwnFiles {
     /// Returns the files in which a reader or writer kept the WAL from being truncated.
     pub(crate) fn truncate_wals(&self) -> Result<Vec<PathBuf>, DbError> {
         let mut blocked = Vec::new();
-        for path in self.both() {
-            if !truncate_wal(path)? {
-                blocked.push(path.to_owned());
+        for path in self.all() {
+            if !truncate_wal(&path)? {
+                blocked.push(path);
             }
         }
         Ok(blocked)
@@ -105,7 +132,7 @@ pub(crate) struct Maintenance {
     places: [FilePlace; 2],
     inbox: rusqlite::Connection,
     dispatcher: ToDispatcher,
-    /// The state in which both WALs were last truncated.
+    /// The state in which all WALs were last truncated.
     truncated: Option<Erasure>,
     /// The state in which the files that are small enough were last rebuilt.
     rebuilt: Option<Erasure>,
@@ -147,7 +174,7 @@ impl Maintenance {
         if self.dispatcher.sync_opt_outs().is_ok() {
             self.dispatcher.opt_outs.trim_log()?;
         }
-        for path in self.files.both() {
+        for path in &self.files.all() {
             if size(&db::beside(path, "-wal")) > WAL_BYTES_MAX {
                 truncate_wal(path)?;
             }

@@ -86,7 +86,7 @@ impl Survey<'_> {
             Some(Suspension::OutboxMoved(why)) => {
                 add(&mut found, OutboxMoved, Critical, "", "outbox.db was moved or replaced")
                     .because(why)
-                    .advise("No source sends without that file, which has the opt-outs. Put it back, or restart the agent");
+                    .advise("No source sends until then, because that file has the opt-outs");
             }
             None | Some(Suspension::NoWorkers | Suspension::DiskFull | Suspension::NeedsAdopt) => {}
         }

@@ -26,6 +26,11 @@ impl Survey<'_> {
                     "Fix the cause, which `onceward source list` shows. Until then, new messages wait there"
                         .into(),
                 ),
+                (Some(ReasonCode::RowsMissed), true) => (
+                    RowsMissed,
+                    format!("Rows of the source {name} may not have been sent"),
+                    "Insert any that are still needed again, under the same keys. To dismiss this, repeat `onceward source add --follow`".into(),
+                ),
                 (_, true) if source.reason.is_some() => (
                     SourceWarning,
                     format!("Messages wait in the outbox {name}"),

@@ -17,6 +17,26 @@ pub fn in_words(path: &Path) -> String {
     if named.is_empty() { String::new() } else { format!("; held by {}", named.join(", ")) }
 }
 
+/// The other processes that have a reader's lock on the database, but no lock on its `-shm` file. In WAL mode, a connection has both.
+pub(super) fn without_index(path: &Path) -> Vec<u32> {
+    let list = std::fs::read_to_string("/proc/locks").unwrap_or_default();
+    let holders = |file: Id| {
+        Vec::from_iter(list.lines().filter_map(|line| {
+            match line.split_whitespace().collect::<Vec<_>>().as_slice() {
+                &[_, "POSIX", _, "READ", pid, id, ..] if file.is_some() && file_id(id) == file => {
+                    pid.parse().ok()
+                }
+                _ => None,
+            }
+        }))
+    };
+    let with_index = holders(place(&beside(path, "-shm")));
+    holders(place(path))
+        .into_iter()
+        .filter(|pid| !with_index.contains(pid) && *pid != std::process::id())
+        .collect()
+}
+
 /// The process that holds a `flock` on a directory, such as `pid 12 [onceward]`.
 pub fn of_folder(path: &Path) -> Option<String> {
     let list = std::fs::read_to_string("/proc/locks").ok()?;

@@ -30,6 +30,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0014_sheet_rows.sql"),
         include_str!("migrations/inbox/0015_no_result.sql"),
         include_str!("migrations/inbox/0016_conditions_without_lists.sql"),
+        include_str!("migrations/inbox/0017_followed_sources.sql"),
     ]),
 };
 
@@ -44,6 +45,7 @@ pub(crate) const OUTBOX: Store = Store {
         include_str!("migrations/outbox/0004_requests.sql"),
         include_str!("migrations/outbox/0005_column_types.sql"),
         include_str!("migrations/outbox/0006_priority.sql"),
+        include_str!("migrations/outbox/0007_status_guard.sql"),
     ]),
 };
 

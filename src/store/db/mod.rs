@@ -2,12 +2,17 @@
 //!
 //! Only SQLite may open a database file. Closing any other descriptor of that file would release SQLite's locks, allowing two writers.
 
+pub(crate) mod descriptors;
+pub(crate) mod guard;
 pub mod holder;
+pub(crate) mod location;
 mod lossy;
 pub(crate) mod migrate;
 mod named_row;
 pub mod pool;
 mod raw_text;
+pub(crate) mod read_only;
+pub(crate) mod side_files;
 pub(crate) mod sql_text;
 pub(crate) mod wal;
 
@@ -139,8 +144,11 @@ pub fn is_about_the_file(error: &rusqlite::Error) -> bool {
 
 /// Whether the file and its directory, where SQLite creates the WAL, are writable.
 fn may_write(path: &Path) -> bool {
-    let allowed = |path: &Path| rustix::fs::access(path, rustix::fs::Access::WRITE_OK).is_ok();
-    allowed(path) && path.parent().is_none_or(allowed)
+    is_writable(path) && path.parent().is_none_or(is_writable)
+}
+
+pub(crate) fn is_writable(path: &Path) -> bool {
+    rustix::fs::access(path, rustix::fs::Access::WRITE_OK).is_ok()
 }
 
 /// What a connection is for.
@@ -169,14 +177,18 @@ pub fn check_file(path: &Path) -> Result<(), DbError> {
 /// Opens an existing file.
 pub fn open(path: &Path, purpose: Use) -> Result<Connection, DbError> {
     check_file(path)?;
+    guard::check(path).map_err(|why| DbError::unusable(path, why))?;
     let flags = match purpose {
         Use::Reading => OpenFlags::SQLITE_OPEN_READ_ONLY,
-        _ => OpenFlags::SQLITE_OPEN_READ_WRITE,
+        _ if is_writable(path) => OpenFlags::SQLITE_OPEN_READ_WRITE,
+        // SQLite would open it for reading, and leave side files that the file's owner cannot write.
+        _ => return Err(DbError::NotPermitted(path.to_owned())),
     };
-    let connection = Connection::open_with_flags(path, flags | OpenFlags::SQLITE_OPEN_NO_MUTEX);
-    connection
-        .and_then(|connection| prepare(connection, purpose))
-        .map_err(|source| DbError::new(path, source))
+    let failed = |source| DbError::new(path, source);
+    let connection =
+        Connection::open_with_flags(path, flags | OpenFlags::SQLITE_OPEN_NO_MUTEX).map_err(failed)?;
+    side_files::prepare(&connection, path, purpose)?;
+    prepare(connection, purpose).map_err(failed)
 }
 
 /// Opens or creates a database of our own and runs `schema` in it if it is new.
@@ -278,10 +290,10 @@ impl FilePlace {
         Self { path: path.to_owned(), id: place(path) }
     }
 
-    /// Fails if the path now names another file, or none.
+    /// Fails if the path now names another file, or none. In an agent, it also fails if a `-wal` or `-shm` file was replaced.
     pub fn check(&self) -> Result<(), String> {
         match place(&self.path) {
-            id if id == self.id => Ok(()),
+            id if id == self.id => guard::check(&self.path),
             None => Err(
                 "the file was moved or deleted while the agent was running. Put it back, or restore a backup"
                     .into(),

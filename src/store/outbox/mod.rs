@@ -1,7 +1,9 @@
 //! The tables that applications insert into, behind the [`Outbox`] trait. `sqlite/` serves one agent, `shared/` and `postgres/` several.
+//! `follow/` fills a SQLite outbox from a table that the agent only reads.
 
 pub(crate) mod batches;
 pub(crate) mod drift;
+pub(crate) mod follow;
 pub mod opt_outs;
 #[cfg(feature = "postgres")]
 pub mod postgres;
@@ -156,6 +158,11 @@ pub trait Outbox: Send {
     /// The additional operations of a shared outbox.
     #[doc(hidden)]
     fn shared(&mut self) -> Option<&mut dyn shared::SharedOutbox> {
+        None
+    }
+    /// The additional operations of a SQLite outbox.
+    #[doc(hidden)]
+    fn as_file(&mut self) -> Option<&mut sqlite::SqliteOutbox> {
         None
     }
     /// The look, in one transaction, if the schema is intact, no request is unanswered and no opt-out has changed. After `None`, ask for

@@ -135,6 +135,11 @@ impl Words {
             SourceDrift | SourceUnusable => {
                 ask_admin(say!(self, "{name} cannot be read", "{name}에서 가져올 수 없음"))
             }
+            RowsMissed => ask_admin(say!(
+                self,
+                "Some messages of {name} may not have been sent",
+                "{name}의 일부 메시지가 발송되지 않았을 수 있습니다"
+            )),
             SourceWarning => ask_admin(say!(
                 self,
                 "Messages are waiting in {name}",

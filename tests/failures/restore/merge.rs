@@ -35,7 +35,7 @@ fn results_sources_waiting_messages_and_decisions_survive() {
     sell(&shop, "sale");
 
     let report = restore(&world);
-    has(&report, "7 messages, 4 rows of outbox.db, the source shop");
+    has(&report, "7 messages, 4 outbox rows, the source shop");
     assert!(!report.contains("Could not read"), "{report}");
     has(&world.exits(0, &["adopt"]), "none of them was sent");
     assert_eq!(doubts(&world), "");

@@ -91,7 +91,7 @@ fn a_repair_is_atomic_and_keeps_what_the_application_added() {
 #[test]
 fn a_file_that_lost_its_owner_is_not_taken_from_another_agent() {
     let (first, second) = (with_queued(&["a"]), App::new());
-    first.sql("UPDATE outbox SET status = 'PUBLISHING'; DELETE FROM outbox_meta");
+    first.sql("DELETE FROM outbox_meta; UPDATE outbox SET status = 'PUBLISHING'");
     second.onceward(&format!("source add shop {}", first.path("app.db").display()));
     assert!(second.onceward("migrate shop").contains("onceward adopt"));
     let _agent = second.start();

@@ -134,7 +134,7 @@ impl Books {
     /// A dead disk takes the later decisions with it, and the later events of `outbox.db`.
     pub fn lose_all_after(&mut self, scene: u32) {
         self.stops.retain(|stop| stop.scene <= scene);
-        self.events.retain(|event| event.scene <= scene || event.source == "shop");
+        self.events.retain(|event| event.scene <= scene || event.source != "outbox");
     }
 
     /// The keys of the HELD messages whose vendor cannot be asked. For the others, no warning excuses a duplicate.

@@ -4,6 +4,7 @@
 //! that no customer got a text twice or after it was stopped, and every event that a surviving file knew must be accounted for.
 
 mod books;
+mod followed;
 mod recovery;
 mod reminders;
 mod views;
@@ -38,6 +39,7 @@ const SCENES: &[Scene] = &[
     ("backup", Branch::back_up),
     ("restore", Branch::restore),
     ("dead disk", Branch::lose_disk),
+    ("restore the followed application", Branch::restore_clinic),
     ("move", Branch::move_to_a_new_server),
 ];
 
@@ -51,6 +53,7 @@ pub struct Branch {
     backups: Vec<recovery::Backup>,
     /// Whether the application's own database is a source yet.
     has_shop: bool,
+    clinic: followed::Clinic,
     sheet: reminders::Sheet,
 }
 
@@ -92,8 +95,10 @@ impl Branch {
         let route = "[[route]]\nkind = 'ORDER'\ndestination = 'first'\nfallback = 'second'\nfallback_after = '1s'\n[[route]]";
         world.write("onceward.toml", &settings.replace("[[route]]", route));
         world.faults(FAULTS);
+        let clinic = followed::Clinic::new(&world);
         let agent = Some(world.start());
         Self {
+            clinic,
             agent,
             world,
             fallback,
@@ -131,7 +136,11 @@ impl Branch {
     }
 
     fn outbox(&self, source: &str) -> Connection {
-        let path = if source == "shop" { self.world.path("shop.db") } else { self.world.database("outbox") };
+        let path = if source == "outbox" {
+            self.world.database("outbox")
+        } else {
+            self.world.path(&format!("{source}.db"))
+        };
         let outbox = Connection::open(path).expect("opened");
         outbox.busy_timeout(SOON).expect("set");
         outbox
@@ -147,7 +156,11 @@ impl Branch {
 
     fn insert_events(&mut self) {
         for fate in Fate::ALL {
-            let source = if self.has_shop && self.dice.bool() { "shop" } else { "outbox" };
+            let source = match self.dice.u8(..3) {
+                0 if self.has_shop => "shop",
+                1 if self.clinic.is_followed => followed::SOURCE,
+                _ => "outbox",
+            };
             let event = self.books.add_event(source, fate);
             self.insert(&event, Version::Original);
         }
@@ -156,7 +169,10 @@ impl Branch {
     /// Returns once the agent has the message. A source that it no longer serves is found in the end.
     fn insert(&self, event: &Event, version: Version) {
         let outbox = self.outbox(event.source);
-        let sql = "INSERT INTO outbox (dedup_key, kind, recipient, payload, message_id, not_before_ms) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
+        let table = if event.source == followed::SOURCE { "onceward_log" } else { "outbox" };
+        let sql = &format!(
+            "INSERT INTO {table} (dedup_key, kind, recipient, payload, message_id, not_before_ms) VALUES (?1, ?2, ?3, ?4, ?5, ?6)"
+        );
         let payload = serde_json::json!({"text": event.text(version)}).to_string();
         let kind = if event.fate == Fate::Unverifiable { "NOTICE" } else { "ORDER" };
         let not_before_ms = (event.fate == Fate::Scheduled).then(|| self.world.now_ms() + 9 * 86_400_000);
@@ -166,6 +182,9 @@ impl Branch {
                 params![event.key(), kind, event.recipient(), payload, event.message_id(), not_before_ms],
             )
             .expect("inserted");
+        if event.source == followed::SOURCE {
+            return self.wait_for_clinic();
+        }
         let is_served =
             self.world.ask("inbox", &format!("SELECT 1 FROM source WHERE name = '{}'", event.source))
                 == Some(1);

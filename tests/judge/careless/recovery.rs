@@ -15,6 +15,7 @@ impl Branch {
     pub fn back_up(&mut self) {
         let folder = self.new_folder();
         self.world.exits(0, &["backup", &folder]);
+        self.back_up_clinic();
         self.backups.push(Backup { folder, scene: self.books.scene });
     }
 

@@ -132,6 +132,16 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
             std::fs::remove_file(shop).expect("removed");
             scene
         }
+        RowsMissed => {
+            let world = World::new();
+            let (path, log) = (world.path("shop.db"), world.exits(0, &["schema", "--follow"]));
+            let shop = rusqlite::Connection::open(&path).expect("opened");
+            shop.execute_batch(&log).expect("made");
+            world.exits(0, &["source", "add", "shop", &path.display().to_string(), "--follow"]);
+            shop.execute_batch("INSERT INTO onceward_log DEFAULT VALUES; DELETE FROM onceward_log")
+                .expect("pruned");
+            Scene::start(world)
+        }
         SourceWarning => {
             let server = Server::start();
             let world = World::with(&Server::settings(server.port));

@@ -1,6 +1,7 @@
 //! `erase`: removes one customer's number and texts. Each step is atomic and can be repeated, and the inbox comes first, so an
 //! interrupted run has stopped the messages and is completed by running it again.
 
+mod log;
 mod outcome;
 mod shared;
 mod sweep;
@@ -67,7 +68,7 @@ impl Request for Erase {
                 Err(refusal) => sweep.leave(Remainder::FileBytes, &refusal.text),
             }
         }
-        for path in OwnFiles::new(&operator.settings.agent.state_dir).both() {
+        for path in &OwnFiles::new(&operator.settings.agent.state_dir).all() {
             sweep.leave_file(path, blocked.iter().any(|one| one == path));
         }
         sweep.finish()

@@ -16,7 +16,9 @@ use crate::operations::maintenance::purge::retry_truncation;
 use crate::operations::sources::store::Timeout;
 use crate::operations::{Operator, Refusal};
 use crate::store::db::{self, DbError};
+use crate::store::inbox::admin::sources::followed_file;
 use crate::store::inbox::{self, By, Record, SourceKind};
+use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite::erase::{CustomerRow, Eraser};
 use crate::store::outbox::{OWN, Place, Source};
 
@@ -73,12 +75,22 @@ impl<'a> Sweep<'a> {
         for source in sources.iter().map(|source| source.state()) {
             let erased = match source.kind() {
                 SourceKind::File => {
-                    self.file(&Source { name: source.name.clone(), path: source.path.clone().into() })
+                    let source = Source { name: source.name.clone(), path: source.path.clone().into() };
+                    if let Some(file) = followed_file(&*operator.read()?, &source.name)? {
+                        let unread = self.log(&source.name, Path::new(&file), &source.path);
+                        found += unread.unwrap_or_else(|refusal| self.unreachable(&source.name, &refusal));
+                    }
+                    self.file(&source)
                 }
                 // Other agents own some of its messages, and must be asked to cancel them.
                 SourceKind::Shared => self.shared(&source.name),
             };
             found += erased.unwrap_or_else(|refusal| self.unreachable(&source.name, &refusal));
+        }
+        for mirror in
+            files::of_removed(&operator.settings.agent.state_dir, &inbox::sources(&*operator.read()?)?)
+        {
+            found += self.file(&mirror).unwrap_or_else(|refusal| self.unreachable(&mirror.name, &refusal));
         }
         Ok(found)
     }
@@ -154,6 +166,8 @@ impl<'a> Sweep<'a> {
         // VACUUM can renumber the rows of an application's own tables, so that decision is not ours.
         if source.name != OWN {
             self.leave(Remainder::ApplicationFile, &source.name);
+        }
+        if source.name != OWN && !files::is_mirror(&source.path) {
             let is_blocked = |result: &rusqlite::Result<()>| result.as_ref().is_err_and(db::is_busy);
             let truncated =
                 if self.writes { retry_truncation(|| eraser.truncate_wal(), is_blocked) } else { Ok(()) };

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use rusqlite::{Connection, ErrorCode};
 
-use super::rules::{self, Rule};
+use super::rules::{self, Rule, Table};
 use super::{Restored, salvage};
 use crate::base::clock;
 use crate::operations::Refusal;
@@ -19,8 +19,8 @@ use crate::store::outbox::{OWN, suppress};
 /// A sound copy of what is readable in a file that is being replaced. It is deleted when it is dropped.
 pub(super) struct Replaced {
     path: PathBuf,
-    name: &'static str,
-    is_intact: bool,
+    name: String,
+    pub(super) is_intact: bool,
     /// False if it could not be brought to the current format. Its opt-outs are read all the same.
     is_current: bool,
 }
@@ -38,9 +38,9 @@ impl Replaced {
         restored: &Path,
         report: &mut Restored,
     ) -> Result<Option<Self>, Refusal> {
-        let (name, path) = (database.name, db::beside(&database.path, ".replaced"));
+        let (name, path) = (database.name.as_str(), db::beside(&database.path, ".replaced"));
         remove(&path)?;
-        let mut replaced = Self { path, name, is_intact: true, is_current: true };
+        let mut replaced = Self { path, name: name.to_owned(), is_intact: true, is_current: true };
         let copied = db::check_file(&database.path).and_then(|()| {
             salvage::copy_readable(&database.path, &replaced.path)
                 .map_err(|error| DbError::new(&database.path, error))
@@ -213,7 +213,13 @@ pub(super) fn inbox(
     Ok(is_complete)
 }
 
-pub(super) fn outbox(path: &Path, replaced: &Replaced, report: &mut Restored) -> Result<(), DbError> {
+/// `tables` are the rules for this kind of outbox.
+pub(super) fn outbox(
+    path: &Path,
+    replaced: &Replaced,
+    tables: &[&Table],
+    report: &mut Restored,
+) -> Result<(), DbError> {
     if !replaced.is_current {
         return Ok(());
     }
@@ -223,7 +229,7 @@ pub(super) fn outbox(path: &Path, replaced: &Replaced, report: &mut Restored) ->
     let mut tx = restored.transaction().map_err(failed)?;
     let triggers = drop_triggers(&tx).map_err(failed)?;
     let (is_newer, rows_before) = (is_later_state(&tx).unwrap_or(false), count_rows(&tx).map_err(failed)?);
-    for table in rules::OUTBOX {
+    for table in tables {
         let merged = tx
             .savepoint()
             .and_then(|step| step.execute_batch(&table.rule.sql(is_newer)).and_then(|()| step.commit()));
@@ -232,7 +238,7 @@ pub(super) fn outbox(path: &Path, replaced: &Replaced, report: &mut Restored) ->
             merged.map_err(failed),
         )?;
     }
-    report.outbox_rows = count_rows(&tx).map_err(failed)? - rows_before;
+    report.outbox_rows += count_rows(&tx).map_err(failed)? - rows_before;
     tx.execute_batch(&triggers).and_then(|()| tx.commit()).map_err(failed)
 }
 

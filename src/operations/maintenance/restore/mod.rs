@@ -3,6 +3,7 @@
 //! Everything happens in copies beside the databases. Only the last step replaces a file, so an interrupted restore can be repeated.
 
 mod merge;
+mod mirrors;
 mod rules;
 mod salvage;
 
@@ -45,7 +46,8 @@ pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> 
     let _lock = Lock::take(state_dir)?;
     let databases @ [outbox, inbox] = &databases(state_dir);
     let [new_outbox, new_inbox] = &copy_backup(folder, databases)?;
-    for Database { path, .. } in databases {
+    let mirrors = mirrors::copy_backup(state_dir, folder)?;
+    for Database { path, .. } in databases.iter().chain(mirrors.iter().map(|(mirror, _)| mirror)) {
         check_unused(path)?;
     }
 
@@ -67,7 +69,10 @@ pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> 
             let is_complete = old_inbox.as_ref().map_or(Ok(false), |old| {
                 merge::inbox(state_dir, [new_outbox, new_inbox], old, &mut report)
             })?;
-            old_outbox.as_ref().map_or(Ok(()), |old| merge::outbox(new_outbox, old, &mut report))?;
+            old_outbox.as_ref().map_or(Ok(()), |old| {
+                merge::outbox(new_outbox, old, &Vec::from_iter(rules::OUTBOX), &mut report)
+            })?;
+            mirrors.iter().try_for_each(|(mirror, new)| mirrors::merge(mirror, new, &mut report))?;
             // Only a plain `adopt` reads the statuses of these rows.
             if report.outbox_rows > 0 && !is_complete {
                 FinalMark::remove(&db::open(new_inbox, Use::Application)?)?;
@@ -76,8 +81,11 @@ pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> 
         }
     }
 
-    // Inbox first: once it is replaced nothing is sent, even after a crash between the two.
-    for (Database { path, mode, .. }, new) in [(inbox, new_inbox), (outbox, new_outbox)] {
+    // Inbox first: once it is replaced nothing is sent, even after a crash. `outbox.db` last, because it shows `adopt` that all are.
+    let mirrors = mirrors.iter().map(|(mirror, new)| (mirror, new));
+    for (Database { path, mode, .. }, new) in
+        [(inbox, new_inbox)].into_iter().chain(mirrors).chain([(outbox, new_outbox)])
+    {
         put_in_place(new, path, *mode)?;
         let _ = kill::point("restore-one-in-place");
     }
@@ -144,7 +152,7 @@ impl fmt::Display for Restored {
         writeln!(f, "Restored. The previous databases were kept, with .old- in their names.")?;
         let kept = [
             (self.messages as u32, "message", "messages"),
-            (self.outbox_rows, "row of outbox.db", "rows of outbox.db"),
+            (self.outbox_rows, "outbox row", "outbox rows"),
             (self.opt_outs as u32, "opt-out", "opt-outs"),
         ];
         let mut kept: Vec<String> = kept

@@ -54,12 +54,12 @@ macro_rules! batches {
 pub(super) const INBOX: &[Table] = &[
     // A source stays removed unless it was added again later.
     table("source", Rule::UnionAndNewer(
-        "INSERT OR IGNORE INTO main.source (name, path, added_at_ms) SELECT name, path, added_at_ms FROM replaced.source;
+        "INSERT OR IGNORE INTO main.source (name, path, added_at_ms, follows) SELECT name, path, added_at_ms, follows FROM replaced.source;
          DELETE FROM main.source WHERE 'REMOVE_SOURCE' = (
              SELECT did FROM (SELECT at_ms, id, did, target FROM main.audit UNION ALL SELECT at_ms, id, did, target FROM replaced.audit)
               WHERE target = source.name AND did IN ('ADD_SOURCE', 'REMOVE_SOURCE') ORDER BY at_ms DESC, id DESC LIMIT 1)
             AND name NOT IN (SELECT name FROM replaced.source JOIN replaced.audit ON target = name AND did = 'REMOVE_SOURCE')",
-        "UPDATE main.source SET path = r.path FROM replaced.source AS r WHERE r.name = source.name AND r.path <> source.path",
+        "UPDATE main.source SET path = r.path, follows = r.follows FROM replaced.source AS r WHERE r.name = source.name",
     )),
     table("inbox", Rule::Messages),
     table("doubt", Rule::Nothing), // with its message
@@ -252,6 +252,15 @@ pub(super) const OUTBOX: &[Table] = &[
           WHERE request_id IS NULL OR request_id NOT IN (SELECT request_id FROM main.outbox_request WHERE request_id IS NOT NULL) ORDER BY id",
     )),
     table("outbox_meta", Rule::Union(batches!("outbox_meta"))),
+];
+
+/// What a mirror has besides [`OUTBOX`]. It applies only to an intact file, because a record without its message would hide a row.
+#[rustfmt::skip]
+pub(super) const MIRROR: &[Table] = &[
+    table("log_row", Rule::UnionAndNewer(
+        "INSERT OR IGNORE INTO main.log_row SELECT * FROM replaced.log_row",
+        "INSERT OR REPLACE INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key = 'log'",
+    )),
 ];
 
 #[cfg(test)]

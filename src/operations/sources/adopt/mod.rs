@@ -3,6 +3,7 @@
 //!
 //! It can be interrupted at any point and repeated. Sending resumes only after its last step.
 
+mod mirrors;
 mod moved;
 mod review;
 
@@ -11,13 +12,14 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::moved::AdoptMoved;
 use self::review::Review;
 use crate::base::kill;
-use crate::engine::dispatcher::Event;
+use crate::engine::dispatcher::{Event, RequestProgress};
 use crate::ingest::route;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::doubt::trace;
 use crate::store::inbox::recovery::adopt::{AdoptedRow, Knowledge};
 use crate::store::inbox::{self, By, Witnessed};
+use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite::{adopt, own_path};
 use crate::store::outbox::{OWN, Source};
 
@@ -108,20 +110,27 @@ fn take_all(operator: &Operator, by: &By) -> Result<Adopted, Refusal> {
         (inbox::agent_id(&reader)?, Witnessed::read(&reader)?, operator.sources(&reader)?)
     };
     let mut adopted = Adopted::default();
-    for source in sources {
-        let source = Source { name: source.name, path: source.path.into() };
-        let taken = adopt::served_by(&source).map_err(Refusal::from).and_then(|owner| {
-            if owner.as_ref() == Some(&agent) {
-                return Ok(false);
-            }
-            let complete_after_ms = witnessed
-                .as_ref()
-                .filter(|one| owner.as_ref() == Some(&one.agent))
-                .map(|one| one.complete_after_ms);
-            // `restore` has compared the messages of `outbox.db` already.
-            let is_current = complete_after_ms.is_some() || witnessed.is_some() && source.name == OWN;
-            take(operator, &source, &agent, Knowledge { is_current, complete_after_ms }, by).map(|()| true)
-        });
+    let removed = files::of_removed(&operator.settings.agent.state_dir, &inbox::sources(&*operator.read()?)?);
+    for source in sources
+        .into_iter()
+        .map(|source| Source { name: source.name, path: source.path.into() })
+        .chain(removed)
+    {
+        let taken = mirrors::create_if_lost(&source).and_then(|()| Ok(adopt::served_by(&source)?)).and_then(
+            |owner| {
+                if owner.as_ref() == Some(&agent) {
+                    return Ok(false);
+                }
+                let complete_after_ms = witnessed
+                    .as_ref()
+                    .filter(|one| owner.as_ref() == Some(&one.agent))
+                    .map(|one| one.complete_after_ms);
+                // `restore` has compared the messages of `outbox.db` already.
+                let is_current = complete_after_ms.is_some() || witnessed.is_some() && source.name == OWN;
+                take(operator, &source, &agent, Knowledge { is_current, complete_after_ms }, by)
+                    .map(|()| true)
+            },
+        );
         match taken {
             Ok(true) => adopted.sources.push(source.name),
             Ok(false) => {}
@@ -141,6 +150,9 @@ fn take(
     // Stop the other agent's claims first, or it could send messages that the scan below has already read.
     adopt::take(source, &format!("{agent}, which has not taken all of it over yet"))?;
     hold(operator, Some(&source.name), !knowledge.is_current)?;
+    if files::is_mirror(&source.path) {
+        mirrors::doubt_unknown_rows(operator, source)?;
+    }
     let names = Names::read(&*operator.read()?)?;
     let backup_rows = if source.name == OWN { trace::backup_rows(&*operator.read()?)? } else { 0 };
     let mut after = 0;
@@ -169,6 +181,9 @@ fn take(
         operator.write(move |turn| turn.make_removals_final(&name))?;
     }
     replay_cancels(operator, source)?;
+    // A release must not overtake a cancellation that the relay has yet to apply.
+    let last_row = inbox::last_row(&*operator.read()?)?;
+    operator.running()?.requests.report(&source.name, RequestProgress::CatchingUp { last_row });
     let _ = kill::point("adopt-before-last-step");
     // Rows inserted since then are new, and are ingested as usual.
     Ok(adopt::take(source, agent)?)

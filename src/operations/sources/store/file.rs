@@ -7,14 +7,17 @@ use rusqlite::Connection;
 use super::{SourceStore, Unreadable};
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
+use crate::operations::sources::follow::NO_AUTOINCREMENT;
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Operator, Refusal, Selection};
 use crate::store::db::migrate::{Migrations, OUTBOX};
-use crate::store::db::{DbError, Use};
+use crate::store::db::{DbError, Use, location, side_files};
 use crate::store::inbox::admin::batches::{Member, MemberQuery};
+use crate::store::inbox::admin::sources::followed_file;
 use crate::store::inbox::{self, Load, Record, SourceState};
 use crate::store::outbox::batches::Definition;
 use crate::store::outbox::drift::Drift;
+use crate::store::outbox::follow::{Mirror, SqliteLog};
 use crate::store::outbox::shared::SharedRow;
 use crate::store::outbox::sqlite::migrate::Migration;
 use crate::store::outbox::sqlite::waiting::{self, OutboxPage};
@@ -35,6 +38,29 @@ impl<'a> FileSource<'a> {
 
     fn path(&self) -> &Path {
         self.state.path.as_ref()
+    }
+
+    fn log(&self, inbox: &Connection) -> Option<SqliteLog> {
+        followed_file(inbox, &self.state.name).ok()?.map(|file| SqliteLog::new(Path::new(&file)))
+    }
+
+    /// Tests the file that the application writes.
+    fn check_shared_file(&self, log: Option<&SqliteLog>, what: &str, verdicts: &mut Verdicts) {
+        let path = log.map_or(self.path(), SqliteLog::path);
+        let mut warnings = location::warnings(path);
+        match log.map(SqliteLog::describe) {
+            Some(Ok(table)) => {
+                warnings.extend((!table.has_autoincrement).then(|| NO_AUTOINCREMENT.to_owned()))
+            }
+            None if self.state.name != OWN => warnings.extend(location::group_warning(path)),
+            _ => {}
+        }
+        warnings
+            .iter()
+            .for_each(|warning| verdicts.add(Grade::Warning, what, format!("{} {warning}", path.display())));
+        if side_files::has_stray_user(path) {
+            verdicts.add(Grade::Bad, what, format!("{}: {}", path.display(), side_files::NOT_SHARED));
+        }
     }
 
     fn unowned(&self, row: Row) -> SharedRow {
@@ -69,13 +95,22 @@ impl SourceStore for FileSource<'_> {
     }
 
     fn backlog(&mut self, inbox: &Connection) -> Result<Load, Unreadable> {
-        match waiting::count(self.path(), |key| inbox::has_key(inbox, &self.state.name, key)) {
-            Ok((waiting, oldest_ms)) => Ok(Load { waiting, oldest_ms, ..Load::default() }),
-            Err(error) => Err(Unreadable {
-                reason: error.source_reason(),
-                may_be_drift: matches!(error, DbError::Sqlite { .. }),
-            }),
-        }
+        let count = || -> Result<Load, DbError> {
+            // In the order in which rows move, so that none is missed.
+            let (uncopied, first_ms) =
+                self.log(inbox).map_or(Ok((0, None)), |mut log| Mirror::backlog(self.path(), &mut log))?;
+            let (waiting, oldest_ms) =
+                waiting::count(self.path(), |key| inbox::has_key(inbox, &self.state.name, key))?;
+            Ok(Load {
+                waiting: waiting.saturating_add(uncopied),
+                oldest_ms: oldest_ms.or(first_ms),
+                ..Load::default()
+            })
+        };
+        count().map_err(|error| Unreadable {
+            reason: error.source_reason(),
+            may_be_drift: matches!(error, DbError::Sqlite { .. }),
+        })
     }
 
     fn find(&mut self, name: &str) -> Result<Option<SharedRow>, Refusal> {
@@ -104,7 +139,9 @@ impl SourceStore for FileSource<'_> {
     fn check(&mut self, verdicts: &mut Verdicts) {
         let source = &self.state;
         let what = format!("source {}", source.name);
-        match sqlite::drift::inspect(self.path()) {
+        let log = self.operator.read().ok().and_then(|inbox| self.log(&inbox));
+        let followed = log.as_ref().map_or(Ok(()), |log| log.describe().map(drop));
+        match followed.and_then(|()| sqlite::drift::inspect(self.path())) {
             Err(error) => verdicts.add(Grade::Bad, &what, error.to_string()),
             Ok(drift) if drift.stops_sending() => verdicts.schema(&source.name, &drift, &OUTBOX.migrations),
             Ok(_) if !source.is_ok() && source.reason_code != Some(ReasonCode::SourceDrift) => {
@@ -116,11 +153,15 @@ impl SourceStore for FileSource<'_> {
             }
             Ok(drift) => {
                 if source.name != OWN {
-                    verdicts.add(Grade::Ok, &what, &source.path);
+                    let text = log
+                        .as_ref()
+                        .map(|log| format!("follows {} into {}", log.path().display(), source.path));
+                    verdicts.add(Grade::Ok, &what, text.as_ref().unwrap_or(&source.path));
                 }
                 verdicts.schema(&source.name, &drift, &OUTBOX.migrations);
             }
         }
+        self.check_shared_file(log.as_ref(), &what, verdicts);
     }
 
     fn migrations(&mut self) -> Result<&'static Migrations, Refusal> {

@@ -9,4 +9,4 @@ pub(crate) mod logins;
 pub(crate) mod names;
 pub(crate) mod outages;
 pub(crate) mod sheet_rows;
-pub(super) mod sources;
+pub(crate) mod sources;

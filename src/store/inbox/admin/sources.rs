@@ -1,8 +1,10 @@
 //! Writes the table `source`, which lists this agent's outboxes. `queries/overview.rs` reads it.
 
-use rusqlite::params;
+use rusqlite::{Connection, OptionalExtension, params};
 
-use crate::store::inbox::Turn;
+use crate::store::db::Lossy;
+use crate::store::db::migrate::INBOX;
+use crate::store::inbox::{Turn, last_adoption_ms};
 
 /// The kinds of outbox. They differ in who may claim a row, not only in the database.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -26,7 +28,43 @@ pub(crate) const OWN: &str = "outbox";
 /// [`SourceKind::Shared`] as a condition on the table `source`.
 pub(in crate::store::inbox) const IS_SHARED: &str = "source.path GLOB '*://*'";
 
+/// The application's file, if this is a followed source. Handles old formats, because read-only commands do not migrate.
+pub(crate) fn followed_file(inbox: &Connection, source: &str) -> rusqlite::Result<Option<String>> {
+    if INBOX.version(inbox)? < 17 {
+        return Ok(None);
+    }
+    let file = inbox
+        .prepare_cached("SELECT follows FROM source WHERE name = ?1")?
+        .query_row([source], |row| row.lossy(0));
+    Ok(file.optional()?.flatten())
+}
+
+/// The names under which this file has been added.
+pub(crate) fn former_names(inbox: &Connection, file: &str) -> rusqlite::Result<Vec<String>> {
+    inbox
+        .prepare("SELECT DISTINCT target FROM audit WHERE did = 'ADD_SOURCE' AND after = ?1")?
+        .query_map([file], |row| row.lossy(0))?
+        .collect()
+}
+
+/// The time since which the inbox has every message that was sent from this source.
+pub(crate) fn known_since_ms(inbox: &Connection, source: &str) -> rusqlite::Result<i64> {
+    let added_ms: i64 =
+        inbox.query_row("SELECT added_at_ms FROM source WHERE name = ?1", [source], |row| row.get(0))?;
+    Ok(added_ms.max(last_adoption_ms(inbox)?.unwrap_or(added_ms)))
+}
+
 impl Turn<'_> {
+    /// Registers a followed source, or makes a registered outbox one.
+    pub(crate) fn follow_source(&self, name: &str, mirror: &str, file: &str) -> rusqlite::Result<()> {
+        self.add_source(name, mirror)?;
+        self.execute(
+            "UPDATE source SET follows = ?2, added_at_ms = ?3 WHERE name = ?1 AND follows IS NULL",
+            params![name, file, self.now_ms],
+        )
+        .map(drop)
+    }
+
     /// Registers an outbox, or changes its path.
     pub fn add_source(&self, name: &str, path: &str) -> rusqlite::Result<()> {
         self.prepare_cached(

@@ -49,6 +49,10 @@ impl InitialStatus {
         }
     }
 
+    pub(crate) fn implies_doubt(&self) -> bool {
+        reason::code(self.reason()).is_some_and(ReasonCode::implies_doubt)
+    }
+
     pub(crate) fn reason(&self) -> Option<&str> {
         match self {
             Self::Wait => None,
@@ -191,7 +195,7 @@ impl Turn<'_> {
         }
         if let InitialStatus::Hold(_) | InitialStatus::Ended(..) = initial {
             // An outbox row can record doubt only in its reason.
-            if reason::code(initial.reason()).is_some_and(ReasonCode::implies_doubt) {
+            if initial.implies_doubt() {
                 self.add_doubt(id, Cause::Unrecorded)?;
             }
             self.apply_reports(id)?;

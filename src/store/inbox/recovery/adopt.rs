@@ -4,7 +4,7 @@ use rusqlite::{Connection, params};
 
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
-use crate::model::message::Message;
+use crate::model::message::{Message, MessageId};
 use crate::model::reason::{self, Holds, ReasonCode};
 use crate::store::inbox::actions::event_group;
 use crate::store::inbox::doubt::{Cause, trace};
@@ -91,7 +91,8 @@ impl Turn<'_> {
             _ if is_current && matches!(row.state, RowState::Open { .. }) => Ok(()),
             RowState::Open { is_ingested, holds } => {
                 let is_new = knowledge.complete_after_ms.is_some_and(|ms| row.message.created_at_ms > ms)
-                    && !is_ingested;
+                    && !is_ingested
+                    && !Holds::parse(Some(holds)).iter().any(|hold| hold.code.implies_doubt());
                 self.add_holds(id, &Holds::parse(Some(holds)))?;
                 self.hold_for_restore(id, !is_new)?;
                 // The row may repeat an insert that the restore lost, and that was sent under another id.
@@ -106,6 +107,25 @@ impl Turn<'_> {
                 self.adopt_erasure(id, &row.message, by)
             }
         }
+    }
+
+    /// Runs `ingest` for a row that a mirror has put in doubt, and records what `adopt` would have recorded for it.
+    pub(crate) fn adopt_late(
+        &self,
+        ingest: impl FnOnce() -> rusqlite::Result<MessageId>,
+    ) -> rusqlite::Result<MessageId> {
+        let last_known = self.last_row()?;
+        let message_id = ingest()?;
+        let id = self.last_row()?;
+        if id > last_known {
+            self.note_lost_history()?;
+            // The application may have been restored too, and have inserted the event again.
+            if trace::generated_at_ms(&message_id).is_some() {
+                self.lose_trace(id)?;
+            }
+            self.recover_copies_of(id)?;
+        }
+        Ok(message_id)
     }
 
     /// A wiped outbox row may mean that the restore lost an `erase`. So for such a row, erases the event's messages to that recipient.

@@ -229,9 +229,14 @@ impl Turn<'_> {
     /// Resumes sending after `adopt`. The witness is rewritten first, so a failed commit leaves the inbox suspended.
     pub fn clear_copy_mark(&self) -> rusqlite::Result<()> {
         if !Witnessed::read(self)?.is_some_and(|witnessed| witnessed.continues_backup) {
-            set_meta(self, "adopted up to", &self.last_row()?.to_string())?;
+            self.note_lost_history()?;
         }
         self.resume_sending()
+    }
+
+    /// Makes [`predates_adoption`] true of every present message.
+    pub(super) fn note_lost_history(&self) -> rusqlite::Result<()> {
+        set_meta(self, "adopted up to", &self.last_row()?.to_string())
     }
 
     /// Like [`Turn::clear_copy_mark`], for an inbox with a complete history.

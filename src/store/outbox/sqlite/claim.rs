@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use rusqlite::OptionalExtension;
 
+use super::row::read_copied;
 use super::{MESSAGE, OutboxFile, read};
 use crate::store::outbox::{Place, Row};
 
@@ -35,11 +36,13 @@ pub(super) fn claim(tx: &OutboxFile, version: u32, limit: u32) -> rusqlite::Resu
         tx.prepare_cached(BY_ID)?.query_map([limit], |row| row.get(0))?.collect::<rusqlite::Result<_>>()?
     };
     let mut mark = tx.prepare_cached("UPDATE outbox SET status = 'PUBLISHING' WHERE id = ?1")?;
-    let mut select = tx.prepare_cached(&format!("SELECT message_id, {MESSAGE} FROM outbox WHERE id = ?1"))?;
+    let mut select =
+        tx.prepare_cached(&format!("SELECT message_id, {MESSAGE}, reason FROM outbox WHERE id = ?1"))?;
+    let read_original = if tx.is_mirror() { read_copied } else { read };
     let mut rows = Vec::with_capacity(ids.len());
     for &id in &ids {
         mark.execute([id])?;
-        rows.extend(select.query_row([id], |row| read(row, Place::Outbox(id))).optional()?);
+        rows.extend(select.query_row([id], |row| read_original(row, Place::Outbox(id))).optional()?);
     }
     // Rows of `outbox_conflict` are claimed only when no other row is left, so a key's original is always ingested before its conflicts.
     let left = limit - ids.len() as u32;

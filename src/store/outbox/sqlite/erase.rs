@@ -65,6 +65,11 @@ impl Eraser {
     /// `outbox_conflict` are wiped instead of deleted, because the relay deletes them by id and SQLite could reuse a freed id.
     pub(crate) fn wipe(&self, rows: &[CustomerRow], erased: &[Option<Record>]) -> rusqlite::Result<()> {
         let tx = self.0.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        tx.as_agent(|| self.wipe_rows(rows, erased))?;
+        tx.commit()
+    }
+
+    fn wipe_rows(&self, rows: &[CustomerRow], erased: &[Option<Record>]) -> rusqlite::Result<()> {
         for (row, record) in rows.iter().zip(erased) {
             if (row.is_open && record.is_none()) || !self.is_unchanged(row)? {
                 continue;
@@ -72,20 +77,20 @@ impl Eraser {
             if let (Place::Outbox(id), Some(record)) = (row.place, record) {
                 let reason =
                     reason_in_outbox(record.status, record.delivery.as_deref(), record.reason.as_deref());
-                tx.execute(
+                self.0.execute(
                     &format!("UPDATE outbox SET status = ?2, reason = ?3, message_id = ?4, updated_at_ms = ?5 WHERE id = ?1 AND {IS_OPEN}"),
                     params![id, record.status, reason, record.message.message_id, record.updated_at_ms],
                 )?;
             }
             let table = if matches!(row.place, Place::Outbox(_)) { "outbox" } else { "outbox_conflict" };
-            tx.execute(
+            self.0.execute(
                 &format!(
                     "UPDATE {table} SET recipient = '', payload = ?2, ordering_key = NULL WHERE id = ?1"
                 ),
                 params![row.place.id(), fingerprint::of(&row.message)],
             )?;
         }
-        tx.commit()
+        Ok(())
     }
 
     /// Whether the row still has the key and content that it was found with. The application may have changed it since.

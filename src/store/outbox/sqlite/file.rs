@@ -11,11 +11,15 @@ use rusqlite::{
 };
 
 use crate::store::db::migrate::OUTBOX;
+use crate::store::db::side_files::SideFiles;
 use crate::store::db::{self, DbError, Use};
+use crate::store::outbox::follow::files;
 
 pub(crate) struct OutboxFile {
     connection: Connection,
     table: TableName,
+    is_mirror: bool,
+    side_files: Option<SideFiles>,
 }
 
 pub(crate) struct OutboxTransaction<'a> {
@@ -25,20 +29,46 @@ pub(crate) struct OutboxTransaction<'a> {
 
 impl OutboxFile {
     pub(crate) fn new(connection: Connection, table: TableName) -> Self {
-        Self { connection, table }
+        Self { connection, table, is_mirror: false, side_files: None }
     }
 
     /// Opens a file of any supported format version.
     pub(crate) fn open(path: &Path, purpose: Use) -> Result<Self, DbError> {
-        if purpose == Use::Own {
-            return Ok(Self::new(OUTBOX.open(path, purpose)?, TableName::default()));
-        }
         let failed = |error| DbError::new(path, error);
-        let connection = db::open(path, purpose)?;
-        let table = TableName::find(&connection).map_err(failed)?.unwrap_or_default();
-        let file = Self::new(connection, table);
+        let is_mirror = files::is_mirror(path);
+        let mut file = match purpose {
+            Use::Own => Self::new(OUTBOX.open(path, purpose)?, TableName::default()),
+            // The agent's group may only read a mirror.
+            _ if is_mirror && !db::is_writable(path) => {
+                Self::new(db::open(path, Use::Reading)?, TableName::default())
+            }
+            _ => {
+                let connection = db::open(path, purpose)?;
+                let table = TableName::find(&connection).map_err(failed)?.unwrap_or_default();
+                Self::new(connection, table)
+            }
+        };
         file.version().map_err(failed)?;
+        (file.is_mirror, file.side_files) = (is_mirror, Some(SideFiles::of(path)));
         Ok(file)
+    }
+
+    pub(crate) fn is_mirror(&self) -> bool {
+        self.is_mirror
+    }
+
+    /// Whether its `-wal` or `-shm` was deleted or replaced. Other programs no longer see what this connection writes.
+    pub(crate) fn has_lost_side_files(&self) -> bool {
+        self.side_files.as_ref().is_some_and(|files| files.replaced().is_some())
+    }
+
+    /// Runs `work` past the trigger `outbox_status`, which keeps applications from changing a claimed row's status. Needs a transaction.
+    pub(crate) fn as_agent<T>(&self, work: impl FnOnce() -> Result<T>) -> Result<T> {
+        self.prepare_cached("INSERT OR REPLACE INTO outbox_meta (key, value) VALUES ('writing', 1)")?
+            .execute([])?;
+        let done = work()?;
+        self.prepare_cached("DELETE FROM outbox_meta WHERE key = 'writing'")?.execute([])?;
+        Ok(done)
     }
 
     /// The format version. Fails if this program does not support it.
@@ -112,6 +142,16 @@ impl OutboxFile {
 
     pub(crate) fn snapshot(&self) -> Result<OutboxTransaction<'_>> {
         self.transaction_with_behavior(TransactionBehavior::Deferred)
+    }
+}
+
+impl Drop for OutboxFile {
+    fn drop(&mut self) {
+        let Some(side_files) = &self.side_files else { return };
+        // An application cannot open a mirror without its side files, and may not create them.
+        if !side_files.allow_checkpoint() || self.is_mirror && !side_files.has_lost_wal() {
+            db::skip_checkpoint_on_close(&self.connection);
+        }
     }
 }
 

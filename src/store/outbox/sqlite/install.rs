@@ -10,6 +10,7 @@ use super::{BIND, OutboxFile, meta, migrate, shape};
 use crate::store::db::migrate::OUTBOX;
 use crate::store::db::{self, DbError, Use};
 use crate::store::outbox::drift::Drift;
+use crate::store::outbox::follow;
 
 pub(crate) struct Installed {
     /// The agent that the file belongs to. `None` if the file has lost that record.
@@ -39,6 +40,9 @@ pub(crate) fn install_as(
         ));
     }
     let file = OutboxFile::new(connection, table);
+    if file.has_columns(follow::TABLE, &["id"]).map_err(failed)? && !has_outbox(&file).map_err(failed)? {
+        return refused(format!("has the table {}. Add --follow to send from it", follow::TABLE));
+    }
     let tx = file.transaction_with_behavior(TransactionBehavior::Immediate).map_err(failed)?;
     let installed = create_and_bind(&tx, source, agent).map_err(failed)?;
     if installed.owner.is_some()

@@ -9,7 +9,7 @@ use crate::model::message::MessageId;
 use crate::store::inbox::BINARY_KEY_PREFIX;
 
 /// A `dedup_key` as the inbox stores it; `None` if the value is neither text nor bytes.
-pub(super) fn read(value: ValueRef<'_>) -> Option<String> {
+pub(in crate::store::outbox) fn read(value: ValueRef<'_>) -> Option<String> {
     match value.as_str() {
         Ok(text) => Some(text.to_owned()),
         Err(_) => value.as_bytes().ok().map(|bytes| format!("{BINARY_KEY_PREFIX}{}", hex(bytes))),

@@ -1,4 +1,4 @@
-//! An outbox in SQLite: `outbox.db`, or the same tables in an application's own file.
+//! An outbox in SQLite: `outbox.db`, a mirror, or the same tables in an application's own file.
 //!
 //! The agent never changes the journal mode of an application's file, and keeps the file open only while the relay works in it. If a backup
 //! were copied over the file, a connection that had stayed open would corrupt the restored data.
@@ -10,12 +10,13 @@ pub(crate) mod drift;
 pub(crate) mod erase;
 mod file;
 pub(crate) mod install;
-mod key;
+pub(super) mod key;
 pub(crate) mod migrate;
 mod pace;
 pub mod put;
 mod repair;
 mod requests;
+pub(crate) mod rescue;
 mod retention;
 pub(crate) mod retirement;
 mod row;
@@ -32,10 +33,12 @@ use rusqlite::{Connection, OptionalExtension, TransactionBehavior};
 
 pub(crate) use self::file::OutboxFile;
 use self::pace::Pace;
-use self::row::{MESSAGE, read};
+pub(super) use self::row::MESSAGE;
+use self::row::read;
 use self::watch::Watch;
 use self::write_back::{mark_published, write_changes};
 use super::drift::Drift;
+use super::follow::{self, files};
 use super::requests::RequestTable;
 use super::waker::Waker;
 use super::{Look, OWN, Outbox, Row, Source, Taken, Wanted, suppress};
@@ -51,8 +54,11 @@ const BIND: &str =
 pub struct SqliteOutbox {
     source: Source,
     agent: String,
+    is_mirror: bool,
+    /// An application's file has rows in a log, which only a followed source reads.
+    has_unread_log: bool,
     connection: Option<OutboxFile>,
-    /// Whether the WAL must still be rewritten, because an earlier sync may have failed. Only for `outbox.db`; see [`db::wal`].
+    /// Whether the WAL must still be rewritten, because an earlier sync may have failed. Only for our own files; see [`db::wal`].
     wal_in_doubt: bool,
     /// Detects that `outbox.db` was replaced while the agent runs. `None` for an application's file, which may be replaced.
     place: Option<FilePlace>,
@@ -74,6 +80,8 @@ impl SqliteOutbox {
     pub fn new(source: Source, agent: &str, waker: Waker) -> Self {
         let watch = Watch::new(&source.path, waker);
         Self {
+            is_mirror: files::is_mirror(&source.path),
+            has_unread_log: false,
             source,
             agent: agent.to_owned(),
             connection: None,
@@ -94,16 +102,35 @@ impl SqliteOutbox {
         self.source.name == OWN
     }
 
+    /// Whether the file is in the state directory.
+    fn is_ours(&self) -> bool {
+        self.is_own() || self.is_mirror
+    }
+
+    pub(crate) fn has_unread_log(&self) -> bool {
+        self.has_unread_log
+    }
+
+    pub(crate) fn close(&mut self) {
+        self.connection = None;
+    }
+
+    /// For a mirror: from now on, a commit to this file ends a wait. Call it before each read of the file.
+    pub(crate) fn before_reading(&mut self, followed: &Path) {
+        self.watch.before_reading(followed);
+    }
+
     /// Opens the file and checks its schema. A file that has drifted too far to be used stays closed.
     fn connect(&mut self) -> Result<(), DbError> {
-        if self.connection.is_some() {
+        if self.connection.as_ref().is_some_and(|file| !file.has_lost_side_files()) {
             return Ok(());
         }
+        self.connection = None;
         let path = &self.source.path;
         let failed = |error| DbError::new(path, error);
         let in_place = self.place.as_ref().map_or(Ok(()), FilePlace::check);
         in_place.map_err(|why| DbError::unusable(path, why))?;
-        let file = OutboxFile::open(path, if self.is_own() { Use::Own } else { Use::Application })?;
+        let file = OutboxFile::open(path, if self.is_ours() { Use::Own } else { Use::Application })?;
         let snapshot = file.snapshot().map_err(failed)?;
         self.schema_cookie = snapshot.schema_cookie().map_err(failed)?;
         self.drift = self.detector.inspect(&snapshot).map_err(failed)?;
@@ -111,18 +138,25 @@ impl SqliteOutbox {
             return Ok(());
         }
         check_owner(&snapshot, &self.source, &self.agent)?;
+        self.has_unread_log = !self.is_ours()
+            && snapshot
+                .prepare(&format!("SELECT 1 FROM {}", follow::TABLE))
+                .is_ok_and(|mut select| select.exists([]) == Ok(true));
         drop(snapshot);
         keep_wal_short(file.connection()).map_err(failed)?;
         self.place = self.is_own().then(|| FilePlace::of(path));
         self.connection = Some(file);
-        self.wal_in_doubt = self.is_own();
-        self.pace.reconnected(clock::mono());
+        self.wal_in_doubt = self.is_ours();
+        if !self.is_mirror {
+            self.pace.reconnected(clock::mono());
+        }
         Ok(())
     }
 
     fn before_look(&mut self) {
         self.watch.before_look();
-        if self.watch.was_replaced() {
+        // The relay closes a mirror that was replaced.
+        if !self.is_mirror && self.watch.was_replaced() {
             self.connection = None;
         }
     }
@@ -184,9 +218,10 @@ impl Outbox for SqliteOutbox {
     ) -> Result<Vec<Row>, DbError> {
         let limit = wanted.most;
         let (own, agent, known_log) = (self.is_own(), self.agent.clone(), self.opt_out_log);
+        let (is_ours, is_mirror) = (self.is_ours(), self.is_mirror);
         std::thread::sleep(self.pace.pause(clock::mono()));
         let (rows, activity, has_news, work_began, commit_began) = self.with(|connection| {
-            if own {
+            if is_ours {
                 // A status write-back needs no sync, because it is repeated if a power cut loses it.
                 connection.execute_batch(if limit > 0 {
                     "PRAGMA synchronous = FULL"
@@ -200,9 +235,10 @@ impl Outbox for SqliteOutbox {
                 return Err(db::other("another agent has just adopted this outbox"));
             }
             let version = tx.version()?;
-            let activity = activity(&tx, own)?;
-            mark_published(&tx, taken)?;
-            write_changes(&tx, changes)?;
+            let activity = if is_mirror { 0 } else { activity(&tx, own)? };
+            if !taken.is_empty() || !changes.is_empty() {
+                tx.as_agent(|| mark_published(&tx, taken).and_then(|()| write_changes(&tx, changes)))?;
+            }
             let rows = if limit > 0 { claim::claim(&tx, version, limit)? } else { Vec::new() };
             // Commits since the last look, whose hints are discarded with those of this commit.
             let has_news = limit == 0 && look(&tx)?.waiting > 0
@@ -247,6 +283,10 @@ impl Outbox for SqliteOutbox {
         Some(self)
     }
 
+    fn as_file(&mut self) -> Option<&mut Self> {
+        Some(self)
+    }
+
     fn drift(&mut self) -> Result<Drift, DbError> {
         if self.connection.is_some() && self.with(OutboxFile::schema_cookie)? != self.schema_cookie {
             self.connection = None;
@@ -265,7 +305,7 @@ impl Outbox for SqliteOutbox {
     }
 
     fn wait(&mut self, longest: Duration) {
-        if !self.is_own() {
+        if !self.is_ours() {
             self.connection = None;
         }
         self.watch.wait(longest);
@@ -314,7 +354,7 @@ fn keep_wal_short(connection: &Connection) -> rusqlite::Result<()> {
 }
 
 /// Fails if the file was added under another name, or serves another agent.
-fn check_owner(connection: &OutboxFile, source: &Source, agent: &str) -> Result<(), DbError> {
+pub(super) fn check_owner(connection: &OutboxFile, source: &Source, agent: &str) -> Result<(), DbError> {
     let (name, served_by) = meta(connection, "name")
         .and_then(|name| Ok((name, meta(connection, "served_by")?)))
         .map_err(|error| DbError::new(&source.path, error))?;

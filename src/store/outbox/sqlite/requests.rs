@@ -44,7 +44,7 @@ impl RequestTable for SqliteOutbox {
 
     fn write_back(&mut self, answers: &[Answer], revisions: &[Revision]) -> Result<usize, DbError> {
         self.in_synced_transaction(|tx| {
-            revisions.iter().try_for_each(|revision| revise(tx, revision))?;
+            tx.as_agent(|| revisions.iter().try_for_each(|revision| revise(tx, revision)))?;
             let write = |Answer { request, decision }: &Answer| {
                 tx.prepare_cached(
                     "UPDATE outbox_request SET result = ?3, reason = ?4, answered_at_ms = ?5 WHERE id = ?1 AND request_id = ?2",
@@ -71,9 +71,9 @@ impl SqliteOutbox {
         &mut self,
         work: impl FnOnce(&OutboxFile) -> rusqlite::Result<T>,
     ) -> Result<T, DbError> {
-        let (is_own, agent) = (self.is_own(), self.agent.clone());
+        let (is_ours, agent) = (self.is_ours(), self.agent.clone());
         self.with(|file| {
-            if is_own {
+            if is_ours {
                 file.execute_batch("PRAGMA synchronous = FULL")?;
             }
             let tx = file.transaction_with_behavior(TransactionBehavior::Immediate)?;

@@ -5,13 +5,15 @@ use rusqlite::Row as SqlRow;
 use super::key;
 use crate::ingest::row::{Key, ParsedRow, RawRow};
 use crate::ingest::validate::FieldError;
+use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
-use crate::store::db;
+use crate::model::reason::{Holds, damage};
+use crate::store::db::{self, Lossy};
 use crate::store::inbox::InitialStatus;
 use crate::store::outbox::{Place, Row};
 
 /// The columns of a message, which `outbox` and `outbox_conflict` share.
-pub(super) const MESSAGE: &str =
+pub(in crate::store::outbox) const MESSAGE: &str =
     "dedup_key, kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms,
                        expires_at_ms, traceparent, created_at_ms";
 
@@ -47,4 +49,16 @@ pub(super) fn read(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
     };
     let ParsedRow { message, damage } = raw.parse();
     Ok(Row { place, message, initial: damage.map(InitialStatus::Park) })
+}
+
+/// Like [`read`], for a new row of a mirror. Its `reason` has the holds and the fault that were found when it was copied.
+pub(super) fn read_copied(row: &SqlRow<'_>, place: Place) -> rusqlite::Result<Row> {
+    let read = read(row, place)?;
+    let Some(stored) = row.lossy::<Option<String>>("reason")? else { return Ok(read) };
+    let holds = damage::carry_over(&stored, read.initial.as_ref().and_then(InitialStatus::reason));
+    let is_held = Holds::parse(Some(&holds)).status() == Status::Held;
+    Ok(Row {
+        initial: Some(if is_held { InitialStatus::Hold(holds) } else { InitialStatus::Park(holds) }),
+        ..read
+    })
 }

@@ -38,6 +38,8 @@ pub(super) struct Watch {
     first_pause: Duration,
     /// Whether the last wait ended with a hint, so that this look is the first after it.
     is_first_look: bool,
+    /// The file is a followed one, so none of its events is the relay's own.
+    is_followed: bool,
 }
 
 impl Watch {
@@ -52,6 +54,7 @@ impl Watch {
             next_look: None,
             first_pause: FIRST_PAUSE.0,
             is_first_look: false,
+            is_followed: false,
         }
     }
 
@@ -71,6 +74,18 @@ impl Watch {
         }
     }
 
+    /// Like [`Self::before_look`], for a followed file, which replaces the watched one.
+    pub(super) fn before_reading(&mut self, followed: &Path) {
+        if self.path != followed {
+            *self = Self { is_followed: true, ..Self::new(followed, self.waker.clone()) };
+        }
+        self.before_look();
+        // Without a WAL, this read waits for a commit that has begun. Each further one could make a writer wait.
+        if !db::beside(followed, "-wal").exists() {
+            self.next_look = None;
+        }
+    }
+
     pub(super) fn look_soon(&mut self) {
         self.next_look = Some(self.first_pause);
     }
@@ -82,8 +97,10 @@ impl Watch {
 
     /// Discards the events of the relay's own commit.
     pub(super) fn after_commit(&mut self, found_rows: bool) {
-        self.has_hint();
-        self.next_look = Some(PAUSE_AFTER_COMMIT);
+        if !self.is_followed {
+            self.has_hint();
+            self.next_look = Some(PAUSE_AFTER_COMMIT);
+        }
         if found_rows {
             // Adjust the pause so that, over time, about four in five first looks after a hint find the new rows.
             let factor = if self.is_first_look { 0.97 } else { 1.12 };

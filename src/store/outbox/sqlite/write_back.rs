@@ -42,16 +42,17 @@ pub(super) fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> rusqli
     Ok(())
 }
 
+/// The reason of a mirror's new row is replaced by that of its message, which may be an earlier one with the same key.
 pub(super) fn mark_published(tx: &OutboxFile, taken: &[Taken]) -> rusqlite::Result<()> {
     let now_ms = wall_ms();
     for Taken { place, message_id } in taken {
         match place {
             Place::Outbox(id) => tx
                 .prepare_cached(
-                    "UPDATE outbox SET status = 'PUBLISHED', message_id = ?2, updated_at_ms = ?3
+                    "UPDATE outbox SET status = 'PUBLISHED', message_id = ?2, updated_at_ms = ?3, reason = iif(?4, NULL, reason)
                       WHERE id = ?1 AND status = 'PUBLISHING'",
                 )?
-                .execute(params![id, message_id, now_ms])?,
+                .execute(params![id, message_id, now_ms, tx.is_mirror()])?,
             Place::Conflict(id) => {
                 tx.prepare_cached("DELETE FROM outbox_conflict WHERE id = ?1")?.execute([id])?
             }

@@ -55,6 +55,7 @@ fn korean(Leftover { code, detail, .. }: &Leftover) -> String {
         Remainder::ApplicationFile => {
             format!("{detail} 프로그램의 자체 데이터와 파일에 남은 흔적은 서버 담당자가 정리해야 합니다.")
         }
+        Remainder::LogRows => format!("프로그램의 onceward_log 테이블에서 다음 행을 직접 삭제해야 합니다 ({detail})."),
         Remainder::Postgres => {
             format!("PostgreSQL({detail})에 남은 이전 기록은 서버 담당자가 정리해야 합니다.")
         }

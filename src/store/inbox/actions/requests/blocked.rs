@@ -3,12 +3,29 @@
 
 use rusqlite::Connection;
 
-use crate::store::db::Lossy;
+use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::Turn;
 use crate::store::inbox::queue::behind::Behind::Requests;
 
 pub(crate) fn is_blocked(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
     inbox.prepare_cached(&format!("SELECT 1 FROM inbox WHERE id = ?1 AND behind = {Requests}"))?.exists([id])
+}
+
+pub(crate) struct BlockedMessage {
+    pub(crate) id: i64,
+    pub(crate) dedup_key: String,
+    pub(crate) due_ms: i64,
+}
+
+pub(crate) fn blocked_scheduled(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<BlockedMessage>> {
+    inbox
+        .prepare_cached(&format!(
+            "SELECT id, dedup_key, due_ms FROM inbox INDEXED BY inbox_due
+              WHERE status = 'PENDING' AND destination IN (SELECT name FROM destination) AND behind = {Requests} AND source = ?1
+                AND not_before_ms > created_at_ms"
+        ))?
+        .query_map([source], |row| from_row!(row => BlockedMessage { id, dedup_key, due_ms }))?
+        .collect()
 }
 
 impl Turn<'_> {

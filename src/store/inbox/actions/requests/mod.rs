@@ -12,7 +12,7 @@ use std::ops::Range;
 use rusqlite::{OptionalExtension, params};
 
 pub(crate) use self::actions::Cancellation;
-pub(crate) use self::blocked::is_blocked;
+pub(crate) use self::blocked::{BlockedMessage, blocked_scheduled, is_blocked};
 pub(crate) use self::late_cancel::was_cancelled;
 pub(crate) use self::replay::{AnsweredCancel, needs_replay};
 pub(crate) use self::revision::Content;

@@ -1,0 +1,146 @@
+//! The relay of a followed source. Before each look at the mirror, it copies all new rows of the application's log, so that a cancellation
+//! is known before its message is claimed.
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use super::{BATCH, Link, inbox_failed};
+use crate::base::{clock, disk};
+use crate::model::fingerprint;
+use crate::model::reason::ReasonCode;
+use crate::store::db::descriptors::Mark;
+use crate::store::db::{DbError, side_files};
+use crate::store::inbox::actions::requests::{BlockedMessage, blocked_scheduled};
+use crate::store::inbox::{self, admin::sources};
+use crate::store::outbox::follow::{self, Copied, Mirror, Review, SqliteLog, TABLE};
+
+/// How often to look for an application whose WAL is hidden behind stale side files.
+const STRAY_CHECK_EVERY: Duration = Duration::from_secs(60);
+
+#[derive(Default)]
+pub(super) struct Follower {
+    pub(super) mirror: Option<Mirror>,
+    /// `None` once the source is removed. Its mirror is still served.
+    log: Option<SqliteLog>,
+    mark: Option<Mark>,
+    next_stray_check: Option<Instant>,
+}
+
+impl Link {
+    /// Copies one page. Returns whether the mirror now has every row of the log.
+    pub(super) fn copy_log(&mut self) -> Result<bool, String> {
+        let Some(mut follower) = self.follower.take() else { return Ok(true) };
+        let is_complete = self.copy_with(&mut follower);
+        self.follower = Some(follower);
+        is_complete
+    }
+
+    fn copy_with(&mut self, follower: &mut Follower) -> Result<bool, String> {
+        let file =
+            sources::followed_file(&self.inbox, &self.source.name).map_err(inbox_failed)?.map(PathBuf::from);
+        self.context.dispatcher.requests.require_row_checks(&self.source.name, file.is_some());
+        if follower.log.as_ref().map(SqliteLog::path) != file.as_deref() {
+            (follower.log, follower.mark) = (file.as_deref().map(SqliteLog::new), None);
+        }
+        let agent = inbox::agent_id(&self.inbox).map_err(inbox_failed)?;
+        let mirror = match follower.mirror.take().filter(Mirror::is_in_place) {
+            Some(mirror) => mirror,
+            None => self.open_mirror(&agent, file.is_some())?,
+        };
+        let mirror = follower.mirror.insert(mirror);
+        let Some(log) = &mut follower.log else { return Ok(true) };
+        if disk::is_low(&self.context.state_dir) {
+            return Err(ReasonCode::SourceUnusable.with("the disk is nearly full, so no row is copied"));
+        }
+        if let Some(outbox) = self.outbox.as_file() {
+            outbox.before_reading(log.path());
+        }
+        let retention = &self.context.intake.policy.settings().retention;
+        let too_old_before_ms = follow::too_old_before_ms(&self.inbox, retention).map_err(inbox_failed)?;
+        let mut copy = || -> Result<_, DbError> {
+            mirror.check_owner(&agent)?;
+            if follower.next_stray_check.is_none_or(|next| next <= clock::mono()) {
+                if side_files::has_stray_user(log.path()) {
+                    return Err(DbError::unusable(log.path(), side_files::NOT_SHARED));
+                }
+                follower.next_stray_check = Some(clock::mono() + STRAY_CHECK_EVERY);
+            }
+            follower.mark = Some(mark(follower.mark.take(), log.path(), mirror)?);
+            Ok((mirror.copy_page(log, too_old_before_ms)?, mirror.missed()?))
+        };
+        let (Copied { is_complete, abandoned_outbox, .. }, missed) =
+            copy().map_err(|error| error.source_reason())?;
+        let notice = missed.or(abandoned_outbox.map(|table| {
+            ReasonCode::RowsUnread.with(format_args!(
+                "the application still writes to the table {table}, but the agent reads only {TABLE}. Move its PENDING rows there, or they are not sent"
+            ))
+        }));
+        if self.notice != notice {
+            self.notice = notice;
+            self.succeeded();
+        }
+        Ok(is_complete)
+    }
+
+    /// Copies the log again if the mirror is lost. The inbox drops the repeats.
+    fn open_mirror(&mut self, agent: &str, is_followed: bool) -> Result<Mirror, String> {
+        // All connections of a process share one wal-index, which may belong to the former file.
+        if let Some(outbox) = self.outbox.as_file() {
+            outbox.close();
+        }
+        if is_followed && !self.source.path.exists() {
+            log::warn!("source {}: its mirror is missing, so the table is read again", self.source.name);
+            let review = Review::of_lost_mirror(
+                sources::known_since_ms(&self.inbox, &self.source.name).map_err(inbox_failed)?,
+            );
+            Mirror::create(&self.source, agent, review, |_| Ok(())).map_err(|error| error.source_reason())?;
+        }
+        Mirror::open(&self.source).map_err(|error| error.source_reason())
+    }
+
+    /// Reads the rows of the scheduled messages that are about to be claimed, and holds those that the application has edited.
+    pub(super) fn check_due_rows(&mut self) -> Result<(), String> {
+        let Some(Follower { mirror: Some(mirror), log: Some(log), .. }) = &mut self.follower else {
+            return Ok(());
+        };
+        let (dispatcher, source) = (&self.context.dispatcher, &self.source.name);
+        for messages in blocked_scheduled(&self.inbox, source).map_err(inbox_failed)?.chunks(BATCH as usize) {
+            // A released key conflict has a row under the plain key.
+            let keys_of = |one: &BlockedMessage| {
+                [fingerprint::original_key(&one.dedup_key).map(str::to_owned), Some(one.dedup_key.clone())]
+            };
+            let keys = Vec::from_iter(messages.iter().flat_map(keys_of).flatten());
+            let edits = mirror
+                .edits(log, &Vec::from_iter(keys.iter().map(String::as_str)))
+                .map_err(|error| error.source_reason())?;
+            if !edits.is_empty() {
+                let is_edited = |one: &&BlockedMessage| {
+                    keys_of(one).iter().flatten().any(|key| edits.iter().any(|edit| edit.key() == key))
+                };
+                let ids = Vec::from_iter(messages.iter().filter(is_edited).map(|one| one.id));
+                let reason = ReasonCode::RowChanged
+                    .with(format_args!("its row in {TABLE} was edited after it had been read"));
+                dispatcher.write(move |turn| turn.hold(&ids, &reason)).map_err(super::write_failed)?;
+                mirror.accept(&edits).map_err(|error| error.source_reason())?;
+                self.waker.interrupt();
+            }
+            dispatcher.requests.rows_checked(source, messages);
+        }
+        Ok(())
+    }
+}
+
+/// Keeps the mark on the file that is at `path` now.
+fn mark(held: Option<Mark>, path: &Path, mirror: &Mirror) -> Result<Mark, DbError> {
+    if let Some(mark) = held.filter(|mark| mark.is_on(path)) {
+        return Ok(mark);
+    }
+    Mark::take(path)?.map_or_else(
+        || {
+            // The other agent sends the rows that are inserted until it stops.
+            mirror.hold_next_read(&ReasonCode::MayBeSent.with("another agent has followed the same file"))?;
+            Err(DbError::unusable(path, "is followed by another agent, or under another name. Run `onceward source remove` for one of them"))
+        },
+        Ok,
+    )
+}

@@ -1,0 +1,194 @@
+//! `source add --follow`: a source that the agent only reads.
+
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::{check_name, check_not_registered, real_path, with_warnings};
+use crate::operations::text::words;
+use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::store::db::{DbError, descriptors, location};
+use crate::store::inbox::admin::sources::{followed_file, former_names};
+use crate::store::inbox::{self, By};
+use crate::store::outbox::Source;
+use crate::store::outbox::follow::{
+    self, Copied, Description, Existing, Mirror, Review, SqliteLog, TABLE, files,
+};
+use crate::store::outbox::sqlite::adopt;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct FollowSource {
+    pub(crate) name: String,
+    pub(crate) path: PathBuf,
+    pub(crate) existing: Option<Existing>,
+    /// The last row that the operator was asked about. Later rows are new.
+    pub(crate) last_id: Option<i64>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Followed {
+    Added(String),
+    /// Nothing was changed, because the table has rows and `existing` is not set.
+    NeedsChoice {
+        question: String,
+        last_id: i64,
+    },
+}
+
+impl Request for FollowSource {
+    const NAME: &'static str = "follow_source";
+    const ACTS: bool = true;
+    type Answer = Followed;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Followed, Refusal> {
+        let (name, state_dir) = (&self.name, &operator.settings.agent.state_dir);
+        check_name(name)?;
+        let path = real_path(&self.path, state_dir, with_advice)?;
+        check_not_registered(operator, name, &path)?;
+        let mut log = SqliteLog::new(Path::new(&path));
+        let mut table = log.describe().map_err(with_advice)?;
+        let former_names = former_names(&*operator.read()?, &path)?;
+        if !former_names.contains(name) {
+            let has_mirror = |former: &String| files::of(state_dir, former).path.exists();
+            table.former_source = table.former_source.or(former_names.into_iter().find(has_mirror));
+        }
+        check_table(name, &path, &table)?;
+
+        let (agent, mirror) = (inbox::agent_id(&*operator.read()?)?, files::of(state_dir, name));
+        let mut lines = vec![format!(
+            "The agent now follows the table {TABLE} in {path}, and never writes to that file."
+        )];
+        if mirror.path.exists() {
+            let kept = Mirror::open(&mirror)?;
+            kept.dismiss_missed()?;
+            // While the source is followed, its unread rows are simply new ones.
+            if let Some(choice) = self.existing
+                && followed_file(&*operator.read()?, name)?.is_none()
+            {
+                kept.choose_for_unread(choice, table.last_assigned_id)?;
+                lines.push(
+                    "--existing applies to the rows that were inserted since the source was removed.".into(),
+                );
+            }
+            lines.push(match adopt::served_by(&mirror)? == Some(agent) {
+                true => "Its mirror is kept, so reading continues where it had stopped.".into(),
+                false => {
+                    "Its mirror belongs to another agent. Run `onceward adopt` to transfer it to this agent."
+                        .into()
+                }
+            });
+        } else {
+            let last_id = self.last_id.unwrap_or(table.last_assigned_id);
+            let Some(choice) = self.existing.or((table.rows == 0).then_some(Existing::Send)) else {
+                let at_least = if table.rows == Description::ROWS_MAX { "at least " } else { "" };
+                let rows = format!("{at_least}{}", words::count(table.rows, "row", "rows"));
+                return Ok(Followed::NeedsChoice {
+                    question: format!("{TABLE} in {path} already has {rows}"),
+                    last_id,
+                });
+            };
+            let copied =
+                create_mirror(operator, &mirror, &agent, &mut log, Review::of_existing(choice, last_id))?;
+            lines.extend(describe(&copied));
+        }
+        let by = By { who: who.to_owned(), did: "ADD_SOURCE", note: None };
+        let (source, file) = (name.clone(), path.clone());
+        operator.write(move |turn| {
+            turn.follow_source(&source, &files::stored_path(&source), &file)?;
+            turn.audit(&by, &source, None, Some(&file))
+        })?;
+        lines.push(format!(
+            "Applications can read the results from the table outbox in {}.",
+            mirror.path.display()
+        ));
+        if !table.unknown_columns.is_empty() {
+            lines.push(format!(
+                "These columns are ignored: {}.",
+                table.unknown_columns.join(", ").escape_debug()
+            ));
+        }
+        Ok(Followed::Added(with_warnings(lines.join("\n"), &path, location::warnings(Path::new(&path)))))
+    }
+}
+
+fn check_table(name: &str, path: &str, table: &Description) -> Result<(), Refusal> {
+    let refuse = |kind, why: String| Err(Refusal::new(kind, format!("{path} {why}")));
+    if !table.has_autoincrement {
+        return refuse(
+            Kind::BadData,
+            format!("{NO_AUTOINCREMENT}. `onceward schema --follow` prints the table"),
+        );
+    }
+    if let Some(former) = table.former_source.as_ref().filter(|former| *former != name) {
+        return refuse(
+            Kind::Conflict,
+            format!(
+                "was added as the source {former:?}. Use that name again, because keys are deduplicated per source"
+            ),
+        );
+    }
+    if let Some(outbox) = &table.abandoned_outbox {
+        return refuse(
+            Kind::TryAgain,
+            format!(
+                "has rows in its table {outbox} that the agent has not ingested. Let the application write only to {TABLE}, wait until `onceward source list` shows nothing queued, and try again"
+            ),
+        );
+    }
+    if descriptors::is_marked_elsewhere(Path::new(path)) {
+        return refuse(
+            Kind::Conflict,
+            "is followed by another agent, and both would send each message. Remove the source there first"
+                .into(),
+        );
+    }
+    Ok(())
+}
+
+pub(super) const NO_AUTOINCREMENT: &str =
+    "has no AUTOINCREMENT on onceward_log.id, so rows that are deleted unread can go unnoticed";
+
+/// The mirror appears with the operator's choice applied to every existing row, or not at all.
+fn create_mirror(
+    operator: &Operator,
+    mirror: &Source,
+    agent: &str,
+    log: &mut SqliteLog,
+    review: Review,
+) -> Result<Copied, Refusal> {
+    let too_old_before_ms = follow::too_old_before_ms(&*operator.read()?, &operator.settings.retention)?;
+    let mut total = Copied::default();
+    Mirror::create(mirror, agent, review, |mirror| {
+        while !total.has_passed_existing {
+            total.add(mirror.copy_page(log, too_old_before_ms)?);
+        }
+        mirror.dismiss_missed() // the answer has the counts
+    })
+    .map_err(with_advice)?;
+    Ok(total)
+}
+
+fn describe(copied: &Copied) -> Option<String> {
+    let counts = [
+        (copied.queued, "queued unless their keys are known"),
+        (copied.held, "on hold (see `onceward queue --state HELD`)"),
+        (copied.skipped, "skipped"),
+        (copied.too_old, "skipped as older than the retained keys"),
+    ];
+    let counts = Vec::from_iter(
+        counts.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")),
+    );
+    (!counts.is_empty()).then(|| format!("Existing messages: {}.", counts.join(", ")))
+}
+
+fn with_advice(error: DbError) -> Refusal {
+    let advice = match error {
+        DbError::NotPermitted(_) => {
+            ". The agent's user needs read access to the database and its directory. After adding it to a group, restart the agent"
+        }
+        _ => "",
+    };
+    let refusal = Refusal::from(error);
+    Refusal { text: refusal.text + advice, ..refusal }
+}

@@ -1,0 +1,58 @@
+//! Warns about places where SQLite cannot share a database between programs.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use rustix::fs::{AtFlags, CWD, StatxAttributes, StatxFlags, statfs, statx};
+
+/// File systems whose locks or mapped memory may not reach every program, by the magic numbers of statfs(2).
+const UNSHARED: [(u32, &str); 10] = [
+    (0x6969, "NFS"),
+    (0x517b, "SMB"),
+    (0xff53_4d42, "CIFS"),
+    (0xfe53_4d42, "SMB2"),
+    (0x6573_5546, "FUSE"),
+    (0x0102_1997, "9p"),
+    (0x00c3_6400, "Ceph"),
+    (0x5346_414f, "AFS"),
+    (0x6b41_4653, "AFS"),
+    (0x786f_4256, "a VirtualBox share"),
+];
+
+/// What is wrong with the place of this database. Each text follows its path.
+pub(crate) fn warnings(path: &Path) -> Vec<String> {
+    let file_system =
+        statfs(path).ok().and_then(|found| UNSHARED.iter().find(|(magic, _)| *magic == found.f_type as u32));
+    let unshared = file_system.map(|(_, name)| {
+        format!(
+            "is on {name}, which may not share locks and memory between programs. Messages can be lost, and the database damaged. \
+             Move it to a local disk"
+        )
+    });
+    let alone = is_mount_point(path).then(|| {
+        "is mounted without its folder, so programs do not share its -wal or -journal file. Messages can be lost, and the database \
+         damaged. Mount the folder instead"
+            .to_owned()
+    });
+    unshared.into_iter().chain(alone).collect()
+}
+
+/// Needs Linux 5.8.
+fn is_mount_point(path: &Path) -> bool {
+    statx(CWD, path, AtFlags::empty(), StatxFlags::empty())
+        .is_ok_and(|found| found.stx_attributes.contains(StatxAttributes::MOUNT_ROOT))
+}
+
+/// A warning if the side files that the agent creates get another group than the database, and may lock its owner out.
+pub(crate) fn group_warning(path: &Path) -> Option<String> {
+    const SET_GROUP_ID: u32 = 0o2000;
+    let (file, folder) = (std::fs::metadata(path).ok()?, std::fs::metadata(path.parent()?).ok()?);
+    let (user, group) = (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
+    let new_group = if folder.mode() & SET_GROUP_ID == 0 { group } else { folder.gid() };
+    let is_usable = user == 0 || user == file.uid() || new_group == file.gid() || file.mode() & 0o002 != 0;
+    (!is_usable).then(|| {
+        "has another group than the files that the agent creates beside it, which can lock the application out. Give its folder the \
+         same group, and run `chmod g+s` on the folder"
+            .to_owned()
+    })
+}

@@ -1,0 +1,193 @@
+//! Creates and opens a mirror, and keeps its cursor and its record of the log's rows.
+
+use std::fs::{DirBuilder, File, Permissions};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+use rusqlite::config::DbConfig;
+use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior};
+
+use super::cursor::{Cursor, Missed, application_time_ms};
+use super::{ANCHORS, Existing, Log, LogRow, Review, files};
+use crate::base::clock;
+use crate::store::db::{self, DbError, FilePlace, Use};
+use crate::store::outbox::Source;
+use crate::store::outbox::sqlite::{self, OutboxFile};
+
+/// A relay, `adopt` and `source add` can each create a mirror.
+static CREATING: Mutex<()> = Mutex::new(());
+
+/// A connection for copying. The relay claims rows through another one.
+pub(crate) struct Mirror {
+    pub(super) source: Source,
+    file: OutboxFile,
+    place: FilePlace,
+    /// The last key that retention has looked at.
+    retention_cursor: String,
+}
+
+impl Mirror {
+    /// Creates the file unless it exists. It appears only once `fill` has succeeded.
+    pub(crate) fn create(
+        source: &Source,
+        agent: &str,
+        review: Review,
+        fill: impl FnOnce(&mut Self) -> Result<(), DbError>,
+    ) -> Result<(), DbError> {
+        let _alone = CREATING.lock().unwrap_or_else(PoisonError::into_inner);
+        let path = &source.path;
+        if !matches!(db::check_file(path), Err(DbError::Missing(_))) {
+            return Ok(());
+        }
+        let cannot = |error: std::io::Error| DbError::unusable(path, format!("cannot be created: {error}"));
+        let (folder, new) = (path.parent().unwrap_or(Path::new(".")), db::beside(path, ".new"));
+        if !folder.exists() {
+            DirBuilder::new().mode(files::FOLDER_MODE).create(folder).map_err(cannot)?;
+            std::fs::set_permissions(folder, Permissions::from_mode(files::FOLDER_MODE)).map_err(cannot)?;
+        }
+        // The side files of a lost mirror would corrupt the new one.
+        [&new, path].into_iter().try_for_each(|file| remove(file)).map_err(cannot)?;
+        let schema = [db::schema("outbox"), include_str!("mirror.sql")].concat();
+        let connection = db::create_with_pages(&new, &schema, db::OUTBOX_PAGE_BYTES)?;
+        sqlite::bind(&connection, &source.name, agent)
+            .and_then(|()| Cursor::new(review).store(&connection))
+            .map_err(|error| DbError::new(&new, error))?;
+        fill(&mut Self::open(&Source { path: new.clone(), ..source.clone() })?)?;
+        db::begin_new_log(&connection).map_err(|error| DbError::new(&new, error))?;
+        drop(connection);
+        std::fs::set_permissions(&new, Permissions::from_mode(files::MODE))
+            .and_then(|()| std::fs::rename(&new, path))
+            .and_then(|()| folder.ancestors().take(2).try_for_each(|folder| File::open(folder)?.sync_all()))
+            .map_err(cannot)
+    }
+
+    pub(crate) fn delete(source: &Source) -> Result<(), DbError> {
+        remove(&source.path)
+            .map_err(|error| DbError::unusable(&source.path, format!("cannot be deleted: {error}")))
+    }
+
+    pub(crate) fn open(source: &Source) -> Result<Self, DbError> {
+        let file = OutboxFile::open(&source.path, Use::Own)?;
+        // The triggers would refuse an invalid row, which must be parked. The claim that follows a copy syncs it.
+        file.connection()
+            .set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_TRIGGER, false)
+            .and_then(|_| file.execute_batch("PRAGMA synchronous = NORMAL"))
+            .map_err(|error| DbError::new(&source.path, error))?;
+        Ok(Self {
+            source: source.clone(),
+            file,
+            place: FilePlace::of(&source.path),
+            retention_cursor: String::new(),
+        })
+    }
+
+    /// False once any of its files was replaced or deleted.
+    pub(crate) fn is_in_place(&self) -> bool {
+        self.place.check().is_ok() && !self.file.has_lost_side_files()
+    }
+
+    pub(crate) fn check_owner(&self, agent: &str) -> Result<(), DbError> {
+        sqlite::check_owner(&self.file, &self.source, agent)
+    }
+
+    /// Holds every unknown message, for this reason, until the log has been read to its end.
+    pub(crate) fn hold_next_read(&self, reason: &str) -> Result<(), DbError> {
+        let now_ms = application_time_ms(self.connection()).map_err(|error| self.failed(error))?;
+        self.change_cursor(|cursor| {
+            cursor.review().hold = Some(reason.to_owned());
+            let earlier = Some(cursor.missing_period.start).filter(|_| cursor.missing_period.end != 0);
+            cursor.missing_period = earlier.unwrap_or(i64::MAX).min(cursor.last_created_ms + 1)..now_ms;
+        })
+    }
+
+    /// Applies an operator's choice to the unread rows up to this id.
+    pub(crate) fn choose_for_unread(&self, choice: Existing, last_id: i64) -> Result<(), DbError> {
+        self.change_cursor(|cursor| cursor.review().existing = Some((choice, last_id)))
+    }
+
+    /// Ends the warning about missed rows.
+    pub(crate) fn dismiss_missed(&self) -> Result<(), DbError> {
+        self.change_cursor(|cursor| cursor.missed = Missed::default())
+    }
+
+    fn change_cursor(&self, change: impl FnOnce(&mut Cursor)) -> Result<(), DbError> {
+        let write = || {
+            self.file.execute_batch("PRAGMA synchronous = FULL")?;
+            let tx = self.begin()?;
+            let mut cursor = Cursor::read(&tx)?;
+            change(&mut cursor);
+            cursor.store(&tx)?;
+            tx.commit()?;
+            self.file.execute_batch("PRAGMA synchronous = NORMAL")
+        };
+        write().map_err(|error| self.failed(error))
+    }
+
+    /// About how many rows of the log are not copied yet, and when the first of them was created.
+    pub(crate) fn backlog(path: &Path, log: &mut dyn Log) -> Result<(u32, Option<i64>), DbError> {
+        let failed = |error| DbError::new(path, error);
+        let mirror = db::open(path, Use::Reading)?;
+        let cursor = Cursor::read(&mirror).map_err(failed)?;
+        let page = log.page(cursor.last_id, 1)?;
+        let is_continued = super::copy::knows_all(&mirror, &page.anchors).map_err(failed)?;
+        let count =
+            page.rows.first().map_or(0, |first| page.last_assigned_id.abs_diff(first.id).saturating_add(1));
+        let count = count.max((!is_continued).into()).try_into().unwrap_or(u32::MAX);
+        Ok((count, page.rows.first().and_then(|first| first.plausible_created_ms())))
+    }
+
+    /// Those of these rows of the log that the mirror at `path` has not read.
+    pub(crate) fn unread(path: &Path, rows: Vec<LogRow>) -> Result<Vec<LogRow>, DbError> {
+        let failed = |error| DbError::new(path, error);
+        let mirror = db::open(path, Use::Reading)?;
+        let last_id = Cursor::read(&mirror).map_err(failed)?.last_id;
+        Ok(rows.into_iter().filter(|row| row.id > last_id).collect())
+    }
+
+    /// Deletes some records of rows that were read before `before_ms`, and whose messages are gone. True if there may be more.
+    pub(crate) fn delete_old(&mut self, before_ms: i64) -> Result<bool, DbError> {
+        let delete = || {
+            let mirror = self.connection();
+            let end: Option<String> = mirror
+                .prepare_cached("SELECT dedup_key FROM log_row WHERE dedup_key > ?1 ORDER BY dedup_key LIMIT 1 OFFSET 5000")?
+                .query_row([&self.retention_cursor], |row| row.get(0))
+                .optional()?;
+            // Bytes sort after all text.
+            mirror
+                .prepare_cached(
+                    "DELETE FROM log_row WHERE dedup_key > ?1 AND dedup_key <= coalesce(?2, x'') AND read_at_ms < ?3
+                        AND log_id NOT BETWEEN ?4 - ?5 + 1 AND ?4 AND NOT EXISTS (SELECT 1 FROM outbox WHERE dedup_key = log_row.dedup_key)",
+                )?
+                .execute((&self.retention_cursor, &end, before_ms, Cursor::read(mirror)?.last_id, ANCHORS))?;
+            Ok(end)
+        };
+        self.retention_cursor = delete().map_err(|error| self.failed(error))?.unwrap_or_default();
+        Ok(!self.retention_cursor.is_empty())
+    }
+
+    /// The warning about missed rows, if it is still shown.
+    pub(crate) fn missed(&self) -> Result<Option<String>, DbError> {
+        Ok(Cursor::read(self.connection())
+            .map_err(|error| self.failed(error))?
+            .missed
+            .reason(clock::wall_ms()))
+    }
+
+    pub(super) fn connection(&self) -> &Connection {
+        self.file.connection()
+    }
+
+    pub(super) fn begin(&self) -> rusqlite::Result<Transaction<'_>> {
+        Transaction::new_unchecked(self.connection(), TransactionBehavior::Immediate)
+    }
+
+    pub(super) fn failed(&self, error: rusqlite::Error) -> DbError {
+        DbError::new(&self.source.path, error)
+    }
+}
+
+fn remove(path: &Path) -> std::io::Result<()> {
+    let files: [PathBuf; 3] = ["", "-wal", "-shm"].map(|end| db::beside(path, end));
+    files.iter().filter(|file| file.exists()).try_for_each(std::fs::remove_file)
+}

@@ -1,0 +1,45 @@
+//! Followed sources. The application appends to its own table, the *log*, which the agent only reads. New rows are copied into a *mirror*,
+//! an ordinary SQLite outbox in the state directory, and the rest of the agent works with that.
+//!
+//! A [`Log`] reads one kind of database, and knows nothing of the mirror. `copy.rs` decides what is new, from the mirror's record of
+//! every row that it has seen.
+
+mod copy;
+mod cursor;
+mod edits;
+pub(crate) mod files;
+mod mirror;
+mod row;
+mod sqlite;
+
+pub(crate) use self::copy::{Copied, too_old_before_ms};
+pub(crate) use self::cursor::{Existing, Review};
+pub(crate) use self::mirror::Mirror;
+pub(crate) use self::row::LogRow;
+pub(crate) use self::sqlite::{Description, SqliteLog, TABLE};
+use crate::store::db::DbError;
+
+/// The number of rows at or before the cursor that show whether the log is still the one that was read.
+const ANCHORS: u32 = 8;
+
+/// An application's table of messages and requests. Ids increase in commit order.
+pub(crate) trait Log {
+    /// Reads up to `limit` rows with ids above `after`, in one snapshot of committed data.
+    fn page(&mut self, after: i64, limit: u32) -> Result<Page, DbError>;
+    /// Those of these rows that still exist.
+    fn rows(&mut self, ids: &[i64]) -> Result<Vec<LogRow>, DbError>;
+    /// Returns once no power cut can take back a row that was read.
+    fn sync(&mut self) -> Result<(), DbError>;
+}
+
+pub(crate) struct Page {
+    /// The last [`ANCHORS`] rows with ids up to `after`.
+    pub(crate) anchors: Vec<LogRow>,
+    pub(crate) rows: Vec<LogRow>,
+    /// No row follows.
+    pub(crate) is_last: bool,
+    /// The highest id that the table has assigned, even if that row is deleted.
+    pub(crate) last_assigned_id: i64,
+    /// The name of an outbox table in the same database, if it has rows that no agent will read.
+    pub(crate) abandoned_outbox: Option<String>,
+}

@@ -1,0 +1,202 @@
+//! Reads `onceward_log` in an application's SQLite file.
+
+use std::path::{Path, PathBuf};
+
+use onceward_client::TableName;
+use rusqlite::types::{Value, ValueRef};
+use rusqlite::{Connection, OptionalExtension, Params, Result};
+
+use super::{ANCHORS, Log, LogRow, Page};
+use crate::store::db::{self, DbError, Lossy, read_only};
+
+pub(crate) const TABLE: &str = "onceward_log";
+
+/// Longer values are invalid in any case, and are not read into memory.
+const PAYLOAD_BYTES_MAX: u32 = 64 << 10;
+const OTHER_BYTES_MAX: u32 = 4 << 10;
+
+pub(crate) struct SqliteLog {
+    path: PathBuf,
+    /// The last page was full.
+    is_behind: bool,
+}
+
+/// What `source add` and `check` need to know about a file.
+pub(crate) struct Description {
+    pub(crate) rows: u32,
+    pub(crate) last_assigned_id: i64,
+    /// Without it, ids are used again, and a row that was deleted unread leaves no trace.
+    pub(crate) has_autoincrement: bool,
+    pub(crate) unknown_columns: Vec<String>,
+    /// The source name of an outbox that an agent has written in the same file.
+    pub(crate) former_source: Option<String>,
+    pub(crate) abandoned_outbox: Option<String>,
+}
+
+impl Description {
+    /// Counting all rows would keep writers waiting.
+    pub(crate) const ROWS_MAX: u32 = 1_000;
+}
+
+impl SqliteLog {
+    pub(crate) fn new(path: &Path) -> Self {
+        Self { path: path.to_owned(), is_behind: false }
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub(crate) fn describe(&self) -> Result<Description, DbError> {
+        read_only::snapshot(&self.path, |file| {
+            let table = Table::find(file)?;
+            let is_known = |name: &String| name == "id" || LogRow::COLUMNS.contains(&name.as_str());
+            let outbox = TableName::find(file)?;
+            let name_of = |outbox: &TableName| {
+                let sql = outbox.rename("SELECT value FROM outbox_meta WHERE key = 'name'");
+                file.query_row(&sql, [], |row| row.lossy(0)).ok()
+            };
+            Ok(Description {
+                rows: file.query_row(
+                    &format!("SELECT count(*) FROM (SELECT 1 FROM {TABLE} LIMIT {})", Description::ROWS_MAX),
+                    [],
+                    |row| row.get(0),
+                )?,
+                last_assigned_id: table.last_assigned_id()?,
+                has_autoincrement: table.has_autoincrement,
+                unknown_columns: table.columns.iter().filter(|name| !is_known(name)).cloned().collect(),
+                former_source: outbox.as_ref().and_then(name_of),
+                abandoned_outbox: abandoned_outbox(file)?,
+            })
+        })
+    }
+}
+
+impl Log for SqliteLog {
+    fn page(&mut self, after: i64, limit: u32) -> Result<Page, DbError> {
+        if !self.is_behind {
+            read_only::wait_for_brief_writer(&self.path);
+        }
+        let page = read_only::snapshot(&self.path, |file| {
+            let table = Table::find(file)?;
+            let sql = format!(
+                "id >= coalesce((SELECT min(id) FROM (SELECT id FROM {TABLE} WHERE id <= ?1 ORDER BY id DESC LIMIT {ANCHORS})), ?1)
+                 ORDER BY id LIMIT ?2 + {ANCHORS} + 1"
+            );
+            let (anchors, mut rows): (Vec<_>, Vec<_>) =
+                table.select(&sql, (after, limit))?.into_iter().partition(|row| row.id <= after);
+            let is_last = rows.len() <= limit as usize;
+            rows.truncate(limit as usize);
+            Ok(Page {
+                anchors,
+                rows,
+                is_last,
+                last_assigned_id: table.last_assigned_id()?,
+                abandoned_outbox: abandoned_outbox(file)?,
+            })
+        })?;
+        self.is_behind = !page.is_last;
+        Ok(page)
+    }
+
+    fn rows(&mut self, ids: &[i64]) -> Result<Vec<LogRow>, DbError> {
+        let ids = serde_json::Value::from(ids).to_string();
+        read_only::snapshot(&self.path, |file| {
+            Table::find(file)?.select("id IN (SELECT value FROM json_each(?1))", [&ids])
+        })
+    }
+
+    fn sync(&mut self) -> Result<(), DbError> {
+        read_only::sync(&self.path)
+    }
+}
+
+/// The table as it is now. The application may migrate it at any time.
+struct Table<'a> {
+    file: &'a Connection,
+    columns: Vec<String>,
+    has_autoincrement: bool,
+}
+
+impl<'a> Table<'a> {
+    fn find(file: &'a Connection) -> Result<Self> {
+        let (mut columns, mut keys) = (Vec::new(), Vec::new());
+        file.pragma(None, "table_info", TABLE, |row| {
+            let name = row.lossy::<String>("name")?.to_ascii_lowercase();
+            if row.get("pk")? {
+                keys.push(format!("{name} {}", row.lossy::<String>("type")?.to_ascii_lowercase()));
+            }
+            columns.push(name);
+            Ok(())
+        })?;
+        let invalid = |what: &str| {
+            Err(db::other(format!("{what}. `onceward schema --follow` prints the table for its migration")))
+        };
+        if columns.is_empty() {
+            return invalid(&format!("has no table {TABLE}"));
+        }
+        if keys != ["id integer"] {
+            return invalid(&format!("{TABLE}.id must be an INTEGER PRIMARY KEY"));
+        }
+        if let Some(name) =
+            LogRow::COLUMNS[..LogRow::REQUIRED].iter().find(|name| !columns.iter().any(|one| one == *name))
+        {
+            return invalid(&format!("{TABLE} has no column {name}"));
+        }
+        let (.., has_autoincrement) = file.column_metadata(None, TABLE, "id")?;
+        Ok(Self { file, columns, has_autoincrement })
+    }
+
+    fn last_assigned_id(&self) -> Result<i64> {
+        let highest: Option<i64> =
+            self.file.query_row(&format!("SELECT max(id) FROM {TABLE}"), [], |row| row.get(0))?;
+        let sql = "SELECT seq FROM sqlite_sequence WHERE name = ?1 COLLATE NOCASE";
+        let sequence = match self.has_autoincrement {
+            true => self.file.query_row(sql, [TABLE], |row| row.lossy(0)).optional()?,
+            false => None,
+        };
+        Ok(highest.max(sequence).unwrap_or(0))
+    }
+
+    fn select(&self, condition: &str, values: impl Params) -> Result<Vec<LogRow>> {
+        let columns = LogRow::COLUMNS.map(|name| {
+            let bytes_max = if name == "payload" { PAYLOAD_BYTES_MAX } else { OTHER_BYTES_MAX };
+            match self.columns.iter().any(|one| one == name) {
+                true => format!("iif(octet_length([{name}]) > {bytes_max}, x'', [{name}])"),
+                false => "NULL".into(),
+            }
+        });
+        self.file
+            .prepare(&format!("SELECT id, {} FROM {TABLE} WHERE {condition}", columns.join(", ")))?
+            .query_map(values, |row| {
+                Ok(LogRow::new(row.get(0)?, std::array::from_fn(|at| owned(row.get_ref_unwrap(at + 1)))))
+            })?
+            .collect()
+    }
+}
+
+/// Text that is not UTF-8 becomes bytes.
+fn owned(value: ValueRef<'_>) -> Value {
+    match value {
+        ValueRef::Null => Value::Null,
+        ValueRef::Integer(number) => Value::Integer(number),
+        ValueRef::Real(number) => Value::Real(number),
+        ValueRef::Text(bytes) => {
+            str::from_utf8(bytes).map_or_else(|_| Value::Blob(bytes.into()), |text| Value::Text(text.into()))
+        }
+        ValueRef::Blob(bytes) => Value::Blob(bytes.into()),
+    }
+}
+
+/// An application that has changed to the log may still insert into its former outbox.
+fn abandoned_outbox(file: &Connection) -> Result<Option<String>> {
+    let Some(table) = TableName::find(file)? else { return Ok(None) };
+    let has_rows =
+        |sql| file.prepare(&table.rename(sql)).and_then(|mut select| select.exists([])).unwrap_or(false);
+    let queries = [
+        "SELECT 1 FROM outbox WHERE status = 'PENDING' OR status = 'PUBLISHING'",
+        "SELECT 1 FROM outbox_conflict",
+        "SELECT 1 FROM outbox_request WHERE result IS NULL",
+    ];
+    Ok(queries.into_iter().any(has_rows).then(|| table.to_string()))
+}

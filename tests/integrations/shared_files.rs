@@ -1,0 +1,95 @@
+//! An application's file that the agent writes, with the application as another user and the agent under the unit's umask.
+
+use crate::namespace;
+
+const SETUP: &str = r#"
+echo shop:x:54322:54322::/:/bin/false >> /etc/passwd
+echo shop:x:54322:onceward >> /etc/group
+as_shop() { setpriv --reuid shop --regid shop --clear-groups "$@"; }
+order() { as_shop sqlite3 -bail -cmd '.timeout 30000' "$db" "INSERT INTO $1 (dedup_key, kind, recipient, payload) VALUES ('$2', 'K', '0100000' || (1000 + $2), '{\"text\": \"a\"}')"; }
+sent() { for _ in $(seq 300); do [ "$(onceward queue --state SENT --limit 1000 --json | grep -c '"dedup_key"')" != "$1" ] || return 0; sleep 0.2; done; false; }
+onceward init
+install -d -o onceward /run/onceward
+install -d -m 2775 -o shop -g shop /var/lib/shop
+db=/var/lib/shop/shop.db
+as_shop sqlite3 $db 'PRAGMA journal_mode = WAL; CREATE TABLE orders (id)'
+chmod 664 $db
+umask 077
+"#;
+
+#[test]
+#[ignore = "needs root, mount namespaces, sqlite3 and strace"]
+fn side_files_never_appear_with_the_mode_of_the_umask() {
+    // Each fchmod is delayed, so a file that SQLite has created stays private for long enough to be seen.
+    namespace::run(&format!(
+        r#"{SETUP}
+        onceward source add shop $db
+        mv bin/onceward bin/real
+        printf '#!/bin/sh\n[ $1 != run ] || exec strace -D -f -qq -o /dev/null -e trace=fchmod --seccomp-bpf -e inject=fchmod:delay_enter=30000 real run\nexec real "$@"' > bin/onceward
+        chmod 755 bin/onceward
+        start
+        for key in $(seq 40); do order outbox $key; sleep 0.01; done
+        sent 40
+        stop"#
+    ));
+}
+
+#[test]
+#[ignore = "needs root, mount namespaces and sqlite3"]
+fn a_file_that_the_agent_cannot_write_is_not_opened() {
+    namespace::run(&format!(
+        r#"{SETUP}
+        onceward source add shop $db
+        chmod 644 $db
+        start
+        if onceward check > said; then false; fi
+        grep 'shop.db: permission denied' said
+        onceward status --json | grep SOURCE_DENIED
+        test "$(ls /var/lib/shop)" = shop.db
+        order outbox 1
+        chmod 664 $db
+        sent 1
+        stop"#
+    ));
+}
+
+#[test]
+#[ignore = "needs root, mount namespaces and sqlite3"]
+fn a_container_must_mount_the_folder() {
+    namespace::run(&format!(
+        r#"{SETUP}
+        onceward schema --follow | as_shop sqlite3 $db
+        chmod 640 $db
+        install -d -m 777 /var/lib/container /var/lib/alone
+        touch /var/lib/alone/shop.db
+        mount --bind $db /var/lib/alone/shop.db
+        onceward source add shop /var/lib/alone/shop.db --follow | grep 'mounted without its folder'
+        onceward check | grep 'mounted without its folder'
+        onceward source remove shop
+
+        # The manual's layout: the application has the folder under another path, and reads the results through a read-only mount.
+        onceward source add shop $db --follow | grep -v Warning
+        start
+        mount --bind /var/lib/shop /var/lib/container
+        db=/var/lib/container/shop.db order onceward_log 1
+        sent 1
+        stop
+        mkdir -m 755 /var/lib/results
+        mount --bind -o ro /var/lib/onceward/mirrors /var/lib/results
+        test "$(setpriv --reuid shop --regid shop --groups onceward sqlite3 -readonly /var/lib/results/shop.mirror.db 'SELECT status FROM outbox')" = SENT"#
+    ));
+}
+
+#[test]
+#[ignore = "needs root, mount namespaces, sqlite3 and bindfs"]
+fn a_file_system_without_shared_locks_gets_a_warning() {
+    namespace::run(&format!(
+        r#"{SETUP}
+        mkdir -m 755 /var/lib/share
+        bindfs -f /var/lib/shop /var/lib/share &
+        trap 'umount /var/lib/share' EXIT
+        until [ -e /var/lib/share/shop.db ]; do kill -0 $!; sleep 0.1; done
+        onceward source add shop /var/lib/share/shop.db | grep 'Warning: .* is on FUSE'
+        onceward check | grep 'warning .* is on FUSE'"#
+    ));
+}
