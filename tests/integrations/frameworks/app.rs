@@ -6,7 +6,7 @@ use std::process::Command;
 
 use rusqlite::Connection;
 
-use crate::support::{SOON, World, rows_as_text, wait};
+use crate::support::{SOON, World, manual, programs, rows_as_text, wait};
 
 pub struct App(pub World);
 
@@ -39,6 +39,21 @@ impl App {
             .map(|folder| repository.join(folder));
         self.run(Command::new("cp").arg("-r").args(folders).arg("."));
         self.write("outbox.sql", &self.onceward("schema --outbox"));
+        self
+    }
+
+    pub fn with_drizzle_packages(self) -> Self {
+        let kit = programs::find("drizzle-kit").canonicalize().expect("installed");
+        self.with_node_modules(kit.ancestors().nth(2).expect("in node_modules"))
+    }
+
+    pub fn with_knex_packages(self) -> Self {
+        self.with_node_modules(&manual::path("target/tools/knex/node_modules"))
+    }
+
+    fn with_node_modules(self, modules: &Path) -> Self {
+        assert!(modules.exists(), "run .ci/install-frameworks");
+        std::os::unix::fs::symlink(modules, self.path("node_modules")).expect("linked");
         self
     }
 

@@ -6,6 +6,8 @@ mod app;
 
 mod clinic;
 mod drift;
+mod followed;
+mod followed_load;
 mod format_1;
 mod own_changes;
 mod recipes;

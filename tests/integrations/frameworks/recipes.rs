@@ -1,7 +1,6 @@
 //! Each recipe with its real framework, and the damage that the same framework does without the recipe's settings.
 
 use super::app::App;
-use crate::support::{manual, programs};
 
 /// Runs a `scripts/scenario.*` beside the agent.
 #[track_caller]
@@ -68,10 +67,7 @@ fn activerecord_and_schema_rb() {
 #[test]
 #[ignore = "needs Node.js 22, drizzle-kit and sqlite3"]
 fn drizzle_and_push() {
-    let app = App::new().with_example("drizzle");
-    let kit = programs::find("drizzle-kit").canonicalize().expect("installed");
-    let modules = kit.ancestors().nth(2).expect("in node_modules");
-    std::os::unix::fs::symlink(modules, app.path("node_modules")).expect("linked");
+    let app = App::new().with_drizzle_packages().with_example("drizzle");
     app.shell("node --experimental-strip-types outbox.test.ts");
     assert_scenario(&app, "node --experimental-strip-types scenario.ts");
     app.shell("drizzle-kit push --force");
@@ -81,17 +77,10 @@ fn drizzle_and_push() {
     assert_repaired(&app, "missing table outbox_meta");
 }
 
-fn with_knex(app: App) -> App {
-    let modules = manual::path("target/tools/knex/node_modules");
-    assert!(modules.exists(), "run .ci/install-frameworks");
-    std::os::unix::fs::symlink(modules, app.path("node_modules")).expect("linked");
-    app.with_example("knex")
-}
-
 #[test]
 #[ignore = "needs Node.js 22, Knex and sqlite3"]
 fn knex_passes_the_scenario() {
-    let app = with_knex(App::new());
+    let app = App::new().with_knex_packages().with_example("knex");
     app.shell("node --experimental-strip-types outbox.test.ts");
     assert_scenario(&app, "node --experimental-strip-types knex-scenario.ts");
     app.assert_intact();
@@ -100,7 +89,7 @@ fn knex_passes_the_scenario() {
 #[test]
 #[ignore = "needs Node.js 22, Knex and sqlite3"]
 fn knex_hits_both_traps_and_the_recipe_avoids_them() {
-    let app = with_knex(App::added());
+    let app = App::added().with_knex_packages().with_example("knex");
     let _agent = app.start();
     app.shell("node --experimental-strip-types knex-traps.ts");
     let orders: String = (10..30).map(|order| format!(" order-{order}=SENT")).collect();

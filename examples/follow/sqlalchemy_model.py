@@ -1,0 +1,25 @@
+"""Add the model to your own Base, and run `alembic revision --autogenerate` and `alembic upgrade head`."""
+
+import time
+
+from sqlalchemy import JSON
+from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
+
+
+class Base(DeclarativeBase):
+    pass
+
+
+class OncewardLog(Base):
+    __tablename__ = "onceward_log"
+    # Alembic's batch_alter_table keeps this only if you also pass it as table_kwargs.
+    __table_args__ = {"sqlite_autoincrement": True}
+
+    id: Mapped[int] = mapped_column(primary_key=True)
+    created_at_ms: Mapped[int] = mapped_column(default=lambda: time.time_ns() // 1_000_000)
+    dedup_key: Mapped[str]
+    kind: Mapped[str | None]
+    recipient: Mapped[str | None]
+    payload: Mapped[object | None] = mapped_column(JSON)
+    action: Mapped[str | None]
+    not_before_ms: Mapped[int | None]
