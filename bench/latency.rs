@@ -15,7 +15,7 @@ fn insert_sql(id: &str, priority: u8) -> String {
 }
 
 /// When the vendor received this message.
-fn arrival(sink: &Sink, id: &str) -> Instant {
+pub fn arrival(sink: &Sink, id: &str) -> Instant {
     let seen = sink.0.lock().expect("not poisoned");
     let waited =
         sink.1.wait_timeout_while(seen, Duration::from_secs(300), |seen| !seen.by_id.contains_key(id));

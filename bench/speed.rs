@@ -4,6 +4,7 @@
 mod cookbook;
 mod cpu;
 mod folder;
+mod follow;
 mod instructions;
 mod latency;
 mod lists;
@@ -305,6 +306,7 @@ fn main() {
         ("priority", latency::priority),
         ("slow-sync", latency::slow_sync),
         ("producers", producers),
+        ("follow", follow::run),
         ("million", million),
         ("history", history),
         ("idle", idle),

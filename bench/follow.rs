@@ -1,0 +1,157 @@
+//! A followed source: what it costs the application, and how it compares with an outbox that the agent writes.
+
+use std::path::PathBuf;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use rusqlite::Connection;
+
+use crate::folder::{Folder, PAYLOAD, median, ms, percentile};
+use crate::latency::arrival;
+use crate::sink::{Sink, rate, sink, wait_total};
+
+const ROUNDS: usize = 5;
+const FOLLOWED: &str = "onceward_log";
+const WRITTEN: &str = "outbox";
+
+/// An agent's folder, and an application at SQLite's default `synchronous = FULL`.
+struct Shop {
+    folder: Folder,
+    sink: Sink,
+    database: Connection,
+    table: &'static str,
+}
+
+impl Shop {
+    /// The table has `old_rows` when it is added as a source. With the table `None`, the application's file is no source.
+    fn new(table: Option<&'static str>, journal_mode: &str, old_rows: usize) -> Self {
+        let (vendor, sink) = sink(Duration::ZERO);
+        let folder = Folder::new(vendor, 16);
+        let path: PathBuf = folder.dir.path().join("shop.db");
+        let database = Connection::open(&path).expect("opens");
+        database.busy_timeout(Duration::from_secs(60)).expect("set");
+        database
+            .execute_batch(&format!(
+                "PRAGMA journal_mode = {journal_mode}; CREATE TABLE orders (id INTEGER PRIMARY KEY)"
+            ))
+            .expect("made");
+        let shop = Self { folder, sink, database, table: table.unwrap_or(FOLLOWED) };
+        let add = ["source", "add", "shop", path.to_str().expect("UTF-8"), "--follow", "--existing", "skip"];
+        if shop.table == FOLLOWED {
+            shop.database.execute_batch(&shop.folder.command(&["schema", "--follow"])).expect("made");
+            shop.fill("old", old_rows);
+        }
+        if table.is_some() {
+            shop.folder.command(&add[..if shop.table == FOLLOWED { 7 } else { 4 }]);
+        }
+        shop
+    }
+
+    fn fill(&self, prefix: &str, count: usize) {
+        let sql = format!(
+            "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {count})
+             INSERT INTO {} (dedup_key, kind, recipient, payload) SELECT printf('{prefix}:%09d', i), 'BENCH', '01000000001', '{PAYLOAD}'
+               FROM n WHERE i <= {count}; PRAGMA wal_checkpoint(TRUNCATE)",
+            self.table
+        );
+        self.database.execute_batch(&sql).expect("filled");
+    }
+
+    /// One transaction with an order and its message.
+    fn order(&self, id: &str) {
+        let sql = format!(
+            "BEGIN IMMEDIATE; INSERT INTO orders DEFAULT VALUES;
+             INSERT INTO {} (dedup_key, message_id, kind, recipient, payload) VALUES ('{id}', '{id}', 'BENCH', '01000000001', '{PAYLOAD}'); COMMIT",
+            self.table
+        );
+        self.database.execute_batch(&sql).expect("committed");
+    }
+
+    fn commits_beside_a_drain(&self, is_followed: bool) -> Vec<f64> {
+        const BACKLOG: usize = 40_000;
+        if is_followed {
+            self.fill("backlog", BACKLOG)
+        } else {
+            self.folder.fill("backlog", BACKLOG)
+        }
+        let agent = self.folder.agent();
+        wait_total(&self.sink, 1);
+        let mut commits = Vec::new();
+        while self.sink.0.lock().expect("sound").total < BACKLOG {
+            commits.push(ms(|| self.order(&format!("order-{}", commits.len()))));
+            sleep(Duration::from_millis(5));
+        }
+        agent.stop();
+        commits
+    }
+
+    fn commit_to_request(&self, round: usize) -> Vec<f64> {
+        let agent = self.folder.agent();
+        let wait = |number| {
+            sleep(Duration::from_millis(30));
+            let (id, begun) = (format!("wait-{round}-{number}"), Instant::now());
+            self.order(&id);
+            (arrival(&self.sink, &id) - begun).as_secs_f64() * 1_000.0
+        };
+        let waits = (0..40).map(wait).collect();
+        agent.stop();
+        waits
+    }
+
+    /// The rate from the first request, and from the agent's start.
+    fn drain(&self) -> [f64; 2] {
+        const BACKLOG: usize = 20_000;
+        self.fill("drain", BACKLOG);
+        let (begun, agent) = (Instant::now(), self.folder.agent());
+        wait_total(&self.sink, BACKLOG);
+        let whole = BACKLOG as f64 / begun.elapsed().as_secs_f64();
+        agent.stop();
+        [rate(&self.sink), whole]
+    }
+}
+
+/// Measures both in turns, so that a busy machine slows both.
+fn in_turns<T>(measure: impl Fn(usize, usize) -> T) -> [Vec<T>; 2] {
+    let (first, second) = (0..ROUNDS).map(|round| (measure(0, round), measure(1, round))).unzip();
+    [first, second]
+}
+
+pub fn run() {
+    println!("| followed source | followed | yardstick | ratio | goal |\n|---|---|---|---|---|");
+    let tell = |what: &str, [ours, theirs]: [f64; 2], goal: &str| {
+        println!("| {what} | {ours:.2} | {theirs:.2} | {:.2} | {goal} |", ours / theirs)
+    };
+    let latency = |shops: [&Shop; 2]| {
+        in_turns(|which, round| shops[which].commit_to_request(round)).map(|waits| median(waits.concat()))
+    };
+    for mode in ["WAL", "DELETE"] {
+        let commits = in_turns(|which, _| {
+            Shop::new([Some(FOLLOWED), None][which], mode, 0).commits_beside_a_drain(which == 0)
+        });
+        let p99 = commits.map(|commits| percentile(&mut commits.concat(), 0.99));
+        tell(
+            &format!("{mode}: p99 commit beside a drain, against a drain of outbox.db, ms"),
+            p99,
+            "at most 1.3",
+        );
+
+        let new = |which: usize| Shop::new(Some([FOLLOWED, WRITTEN][which]), mode, 0);
+        tell(
+            &format!("{mode}: commit to request, against a written outbox, ms"),
+            latency([&new(0), &new(1)]),
+            "at most 2",
+        );
+
+        let rates = in_turns(|which, _| new(which).drain());
+        for (at, from) in ["first request", "start"].into_iter().enumerate() {
+            let rates = rates.each_ref().map(|rates| median(rates.iter().map(|rate| rate[at]).collect()));
+            tell(
+                &format!("{mode}: drain from the {from}, against a written outbox, messages/s"),
+                rates,
+                "at least 0.8",
+            );
+        }
+    }
+    let [old, empty] = [1_000_000, 0].map(|old_rows| Shop::new(Some(FOLLOWED), "WAL", old_rows));
+    tell("commit to request with 1,000,000 old rows, against none, ms", latency([&old, &empty]), "1");
+}
