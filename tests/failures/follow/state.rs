@@ -229,6 +229,21 @@ fn erase_reaches_the_mirror_and_names_the_rows_of_the_log() {
 }
 
 #[test]
+fn erase_finds_an_unread_row_that_reuses_an_id() {
+    let shop = Shop::followed("WAL");
+    shop.save("empty.db");
+    let agent = shop.start();
+    shop.sql(&insert("other", &[("recipient", "'01000000002'")]));
+    shop.expect("other=SENT");
+    agent.stop();
+    shop.put_back("empty.db");
+    shop.order("secret");
+    shop.exits(0, &["erase", "--to", "01000000001", "--yes"]);
+    shop.has("other=SENT secret=CANCELLED");
+    assert!(!shop.state_contains("about secret"));
+}
+
+#[test]
 fn retention_empties_the_mirror_and_an_unpruned_log_is_not_sent_again() {
     let shop = Shop::new(World::with("[retention]\nbodies = '1d'\nkeys = '2d'"), "WAL");
     shop.add(0, &[]);

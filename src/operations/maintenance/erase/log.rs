@@ -22,7 +22,7 @@ impl Sweep<'_> {
             let ids = Vec::from_iter(rows.iter().map(|row| row.id.to_string())).join(", ");
             self.leave(Remainder::LogRows, &format!("{source}: {ids}"));
         }
-        let unread = Mirror::unread(mirror, rows)?;
+        let unread = Mirror::unread(mirror, &mut log, rows)?;
         for row in &unread {
             self.seen.entry((source.to_owned(), row.key())).or_insert(Effect::Cancels);
         }

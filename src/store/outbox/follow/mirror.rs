@@ -138,11 +138,20 @@ impl Mirror {
     }
 
     /// Those of these rows of the log that the mirror at `path` has not read.
-    pub(crate) fn unread(path: &Path, rows: Vec<LogRow>) -> Result<Vec<LogRow>, DbError> {
+    pub(crate) fn unread(path: &Path, log: &mut dyn Log, rows: Vec<LogRow>) -> Result<Vec<LogRow>, DbError> {
         let failed = |error| DbError::new(path, error);
         let mirror = db::open(path, Use::Reading)?;
         let last_id = Cursor::read(&mirror).map_err(failed)?.last_id;
-        Ok(rows.into_iter().filter(|row| row.id > last_id).collect())
+        let knows = |rows: &[LogRow]| super::copy::knows_all(&mirror, rows).map_err(failed);
+        // A restored file reuses ids, so the cursor proves nothing until the relay has read it again.
+        let is_continued = knows(&log.page(last_id, 1)?.anchors)?;
+        let mut unread = Vec::new();
+        for row in rows {
+            if row.id > last_id || !is_continued && !knows(std::slice::from_ref(&row))? {
+                unread.push(row);
+            }
+        }
+        Ok(unread)
     }
 
     /// Deletes some records of rows that were read before `before_ms`, and whose messages are gone. True if there may be more.
