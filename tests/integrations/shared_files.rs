@@ -68,7 +68,8 @@ fn a_container_must_mount_the_folder() {
         onceward source remove shop
 
         # The manual's layout: the application has the folder under another path, and reads the results through a read-only mount.
-        onceward source add shop $db --follow | grep -v Warning
+        onceward source add shop $db --follow > /var/lib/container/said
+        if grep Warning /var/lib/container/said; then false; fi
         start
         mount --bind /var/lib/shop /var/lib/container
         db=/var/lib/container/shop.db order onceward_log 1

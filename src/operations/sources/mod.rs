@@ -129,7 +129,7 @@ fn describe(
         format!(
             "Applications can now insert messages into the {table} table in {path}.\n\
              The agent also writes to this file. Set a busy timeout and start transactions with BEGIN IMMEDIATE, or one that reads \
-             before it writes can fail with \"database is locked\". A source that is added with --follow needs neither."
+             before it writes can fail with \"database is locked\". The agent never writes to a source that is added with --follow."
         )
     } else {
         format!(

@@ -144,7 +144,7 @@ fn a_kill_before_the_mirror_commits_loses_and_repeats_nothing() {
     shop.dies_at("relay-after-handover");
     let _agent = shop.start();
     wait("both have ended", || shop.count("SENT") + shop.count("ERROR") == 2);
-    assert!(shop.arrived() <= 2);
+    assert!((shop.count("SENT") as usize..=2).contains(&shop.arrived()));
 }
 
 #[test]

@@ -123,11 +123,9 @@ fn a_scheduled_row_that_was_edited_is_held_and_one_that_was_pruned_is_sent() {
             &shop.ask::<String>("inbox", "SELECT message_id FROM inbox WHERE dedup_key = 'text'").unwrap(),
         ],
     );
-    shop.command(&["release", &corrected]);
+    shop.exits(0, &["release", &corrected]);
     shop.exits(0, &["release", "time", "cleared"]);
-    wait("the released ones are sent", || {
-        shop.rows("inbox", "SELECT status FROM inbox WHERE dedup_key IN ('time', 'cleared')") == "SENT\nSENT"
-    });
+    shop.expect("cleared=SENT kept=SENT pruned=SENT text#=SENT text=CANCELLED time=SENT z=SENT");
 }
 
 #[test]
