@@ -1,5 +1,6 @@
 //! Loads and validates the settings. The keys and their defaults are defined in `src/settings/` and `src/adapters/`.
 
+mod references;
 mod reread;
 mod route;
 mod sample;
@@ -26,6 +27,7 @@ pub use crate::settings::limits::LimitSettings;
 pub use crate::settings::public_url::PublicUrl;
 pub use crate::settings::reader::{Key, Problem};
 use crate::settings::reader::{Notes, Section};
+pub(crate) use crate::settings::secret::Reference;
 pub use crate::settings::secret::Secret;
 use crate::settings::secret::{Reading, Secrets};
 pub(crate) use crate::settings::sections::SharedDatabase;
@@ -168,7 +170,7 @@ fn sound(path: &Path, (settings, problems): (Settings, Vec<Problem>)) -> Result<
     if problems.is_empty() { Ok(settings) } else { Err(SettingsError::Wrong(path.to_owned(), problems)) }
 }
 
-fn read(path: &Path, text: &str, reading: Reading) -> (Settings, Vec<Problem>) {
+fn read(path: &Path, text: &str, reading: Reading<'_>) -> (Settings, Vec<Problem>) {
     let secrets = Secrets { read: reading, beside: path.parent().unwrap_or(Path::new("")) };
     let (settings, problems) = read_text(text, secrets);
     // Absolute, because the agent reloads the file for `onceward check`.

@@ -1,9 +1,10 @@
 //! Resolves secrets. The settings file contains only references to them.
 
+use std::cell::RefCell;
 use std::fmt;
 use std::io::ErrorKind;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use ring::digest::{SHA256, digest};
 use toml::de::DeValue;
@@ -39,18 +40,35 @@ impl fmt::Debug for Secret {
 
 #[derive(Clone, Copy)]
 pub(crate) struct Secrets<'a> {
-    pub(crate) read: Reading,
+    pub(crate) read: Reading<'a>,
     /// The folder of the settings file, where relative paths start.
     pub(crate) beside: &'a Path,
 }
 
 /// Which secrets are read. The others are empty, and only the form of their references is checked.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Reading {
+pub(crate) enum Reading<'a> {
     Nothing,
+    /// Like `Nothing`, but collects the references.
+    References(&'a RefCell<Vec<Reference>>),
     /// Not credentials and environment variables, which only the service is given.
     Files,
     All,
+}
+
+/// Something outside the settings file that the settings name.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Reference {
+    /// `file:PATH`, or the `sslkey` of a PostgreSQL URL.
+    SecretFile(PathBuf),
+    /// `credential:NAME`
+    Credential(String),
+    /// `env:NAME`
+    Variable(String),
+    /// A CA bundle or a client certificate.
+    Certificate(PathBuf),
+    /// The program of `[alert] command`.
+    Program(PathBuf),
 }
 
 const PLACES: &str =
@@ -64,13 +82,24 @@ impl Secrets<'_> {
     ) -> impl Fn(&DeValue<'_>) -> Result<Secret, String> {
         move |value| {
             let place = value.as_str().and_then(place).ok_or(PLACES)?;
-            if self.read == Reading::Nothing || self.read == Reading::Files && place.0 != "file" {
+            if let Reading::References(found) = self.read {
+                found.borrow_mut().push(self.reference(place));
+            }
+            if !(self.read == Reading::All || self.read == Reading::Files && place.0 == "file") {
                 return Ok(Secret::default());
             }
             let credentials = std::env::var_os("CREDENTIALS_DIRECTORY");
             let text = self.fetch(place, credentials.as_deref().map(Path::new));
             let text = text.and_then(|text| one_line(text).and_then(|line| check(&line).map(|()| line)));
             text.map(Secret).map_err(|what| format!("({}:{}) {what}", place.0, place.1))
+        }
+    }
+
+    fn reference(self, (kind, name): (&str, &str)) -> Reference {
+        match kind {
+            "credential" => Reference::Credential(name.to_owned()),
+            "env" => Reference::Variable(name.to_owned()),
+            _ => Reference::SecretFile(self.beside.join(name)),
         }
     }
 

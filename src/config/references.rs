@@ -1,0 +1,87 @@
+//! Lists the secrets and files that the settings name, for commands that must handle all of them.
+
+use std::cell::RefCell;
+
+use super::{Reference, Settings, read};
+use crate::settings::postgres_url::PostgresUrl;
+use crate::settings::secret::Reading;
+
+impl Settings {
+    /// Every secret and file that the settings name, sorted and without duplicates. None of them is opened, so they need not exist.
+    /// A relative path is joined to the folder of [`Settings::file`], and may contain `..` or links.
+    pub(crate) fn references(&self) -> Vec<Reference> {
+        // Every secret passes through one parser, so a new key cannot be missed.
+        let secrets = RefCell::default();
+        let (settings, _) = read(&self.file, self.text.as_str(), Reading::References(&secrets));
+        let mut found = secrets.take();
+
+        let mut certificates = vec![settings.alert.ca_file];
+        certificates.extend(settings.events.webhook.map(|webhook| webhook.ca_file));
+        certificates.extend(settings.destinations.into_iter().map(|destination| destination.ca_file));
+        for source in settings.sources {
+            let Ok(url) = PostgresUrl::parse(&source.url, source.ca_file.as_deref()) else { continue };
+            certificates.extend([source.ca_file, url.tls.ca_file]);
+            if let Some(client) = url.tls.client {
+                certificates.push(Some(client.chain));
+                found.push(Reference::SecretFile(client.key));
+            }
+        }
+        found.extend(certificates.into_iter().flatten().map(Reference::Certificate));
+        found.extend(settings.alert.command.first().map(|program| Reference::Program(program.into())));
+        found.sort();
+        found.dedup();
+        found
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Reference::*;
+    use super::*;
+
+    #[test]
+    fn every_secret_and_file_is_listed_without_being_read() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let at = |name: &str| folder.path().join(name);
+        let text = "
+            [[destination]]
+            name = 'gateway'
+            type = 'http'
+            url = 'https://127.0.0.1:1/send'
+            ca_file = 'vendor.pem'
+            headers = { Authorization = 'env:TOKEN', Accept = 'text/plain' }
+            proxy = 'http://branch@127.0.0.1:1'
+            proxy_password = 'file:proxy'
+            [[source]]
+            name = 'shop'
+            url = 'postgres://127.0.0.1/shop?sslrootcert=/tls/ca.pem&sslcert=/tls/client.pem&sslkey=/tls/client.key'
+            password = 'credential:shop'
+            [listen]
+            token = 'file:/elsewhere/token'
+            [alert]
+            webhook = 'file:hook'
+            heartbeat = 'file:hook'
+            ca_file = 'alert.pem'
+            command = ['/bin/notify', 'file:argument']
+            [events]
+            webhook = 'https://127.0.0.1:1/events'
+            secret = 'file:secrets/events'
+            ca_file = 'events.pem'
+        ";
+        std::fs::write(at("onceward.toml"), text).expect("written");
+        let mut expected =
+            vec![Credential("shop".into()), Variable("TOKEN".into()), Program("/bin/notify".into())];
+        expected.extend(
+            ["proxy", "hook", "secrets/events", "/elsewhere/token", "/tls/client.key"]
+                .map(at)
+                .map(SecretFile),
+        );
+        expected.extend(
+            ["vendor.pem", "alert.pem", "events.pem", "/tls/ca.pem", "/tls/client.pem"]
+                .map(at)
+                .map(Certificate),
+        );
+        expected.sort();
+        assert_eq!(Settings::load(&at("onceward.toml")).expect("valid").references(), expected);
+    }
+}
