@@ -101,6 +101,12 @@ impl Browser {
         self.ask(&format!("Boolean({expression})")) == true
     }
 
+    /// A page's elements exist before its style sheet has arrived, but not in their sizes and places.
+    #[track_caller]
+    pub fn wait_until_loaded(&self) {
+        crate::support::wait("the page is loaded", || self.is("document.readyState === 'complete'"));
+    }
+
     /// Clicks on the first element that fits a CSS selector.
     #[track_caller]
     pub fn click(&self, selector: &str) {
@@ -115,6 +121,7 @@ impl Browser {
     #[track_caller]
     fn find(&self, selector: &str) -> String {
         let found = self.command("/element", json!({ "using": "css selector", "value": selector }));
+        self.wait_until_loaded();
         let id = found.as_object().and_then(|one| one.values().next()).and_then(Value::as_str);
         id.expect("an element").to_owned()
     }

@@ -43,6 +43,7 @@ const CHECKS: [(&str, &str); 6] = [
 
 /// What is wrong with the screen that the browser shows. Saves a picture if `ONCEWARD_SCREENSHOTS` names a directory.
 pub fn faults(browser: &Browser, screen: &str) -> Vec<String> {
+    browser.wait_until_loaded();
     if let Ok(folder) = std::env::var("ONCEWARD_SCREENSHOTS") {
         let name = format!("{}{screen}", browser.ask("document.documentElement.lang"));
         let name = name.replace(|letter: char| !letter.is_alphanumeric(), "_");

@@ -30,6 +30,7 @@ impl Page {
         let browser = Browser::start();
         self.visit(&browser, &self.link(&["--send-lists"]));
         wait("the login has led to the first page", || browser.is("document.querySelector('#needs')"));
+        browser.wait_until_loaded();
         browser
     }
 
