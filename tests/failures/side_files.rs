@@ -118,6 +118,19 @@ fn the_commits_of_a_program_that_keeps_the_deleted_files_open_survive_too() {
 }
 
 #[test]
+fn an_outbox_that_was_locked_at_the_start_is_guarded_too() {
+    let world = World::new();
+    let producer = world.open("outbox");
+    producer.execute_batch("PRAGMA journal_mode = DELETE; BEGIN IMMEDIATE").unwrap();
+    let _agent = world.launch(&[]);
+    wait("it runs", || world.ask("inbox", "SELECT 1 FROM meta WHERE key = 'running'") == Some(1));
+    drop(producer);
+    world.ends(&world.insert("first"), "SENT", 1);
+    delete(&world, "outbox", &["-shm"]);
+    assert_reported(&world, "outbox.db-shm");
+}
+
+#[test]
 fn the_inbox_keeps_its_history_when_its_side_files_are_deleted() {
     side_by_side([&["-shm"][..], &["-wal"], &["-wal", "-shm"]], |ends| {
         let world = World::new();

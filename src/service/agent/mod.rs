@@ -82,7 +82,10 @@ impl Agent {
             suspend_drifted_sources(&inbox, state_dir)?;
             shared::prepare(&mut inbox, settings)?;
         }
-        let guards = start_guards(state_dir)?;
+        let guards = vec![
+            Guard::start(&inbox::path(state_dir), Writers::Agent)?,
+            Guard::start(&sqlite::own_path(state_dir), Writers::Applications)?,
+        ];
         let readers = Arc::new(Pool::new(&inbox::path(state_dir)));
         readers.get()?; // from now on it notices a replaced file
         let files = OwnFiles::new(state_dir);
@@ -202,16 +205,6 @@ fn open_and_migrate(state_dir: &Path) -> Result<Inbox, StartError> {
     }
     sqlite::rescue::merge(&mut outbox, &outbox_path)?;
     Ok(inbox)
-}
-
-fn start_guards(state_dir: &Path) -> Result<Vec<Arc<Guard>>, DbError> {
-    let mut guards = vec![Guard::start(&inbox::path(state_dir), Writers::Agent)?];
-    match Guard::start(&sqlite::own_path(state_dir), Writers::Applications) {
-        // A restored file is not in WAL mode yet, and a producer's transaction can delay the change.
-        Err(error @ DbError::Locked { .. }) => log::warn!("{error}"),
-        guard => guards.push(guard?),
-    }
-    Ok(guards)
 }
 
 /// The dispatcher would otherwise send queued messages before a relay has seen the drift. Shared outboxes wait for their relay anyway.

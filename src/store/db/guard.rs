@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use rusqlite::Connection;
 
 use super::side_files::SideFiles;
-use super::{DbError, Use, beside, wal};
+use super::{DbError, Use, beside};
 
 static GUARDS: Mutex<Vec<Weak<Guard>>> = Mutex::new(Vec::new());
 
@@ -20,11 +20,29 @@ pub(crate) enum Writers {
     Applications,
 }
 
+/// The side files, and the connection that keeps them open.
+struct Hold {
+    side_files: SideFiles,
+    connection: Mutex<Connection>,
+}
+
+impl Hold {
+    fn take(path: &Path) -> Result<Self, DbError> {
+        super::check_file(path)?;
+        let connection = super::open_unguarded(path, Use::Own)?;
+        super::skip_checkpoint_on_close(&connection);
+        connection
+            .query_row("PRAGMA schema_version", [], |_| Ok(()))
+            .map_err(|error| DbError::new(path, error))?;
+        Ok(Self { side_files: SideFiles::of(path), connection: Mutex::new(connection) })
+    }
+}
+
 pub(crate) struct Guard {
     path: PathBuf,
     writers: Writers,
-    side_files: SideFiles,
-    connection: Mutex<Connection>,
+    /// Empty until the database is in WAL mode.
+    hold: OnceLock<Hold>,
     /// Stays set even if the file is put back, because a program may have committed meanwhile.
     fault: OnceLock<String>,
 }
@@ -45,14 +63,12 @@ pub(super) fn check(path: &Path) -> Result<(), String> {
 impl Guard {
     /// Guards the database until the value is dropped.
     pub(crate) fn start(path: &Path, writers: Writers) -> Result<Arc<Self>, DbError> {
-        let connection = super::open(path, Use::Own)?;
-        super::skip_checkpoint_on_close(&connection);
-        connection
-            .query_row("PRAGMA schema_version", [], |_| Ok(()))
-            .map_err(|error| DbError::new(path, error))?;
-        let (side_files, connection) = (SideFiles::of(path), Mutex::new(connection));
-        let guard =
-            Arc::new(Self { path: path.to_owned(), writers, side_files, connection, fault: OnceLock::new() });
+        let hold = match Hold::take(path) {
+            // A restored file is not in WAL mode yet, and a producer's transaction can delay the change.
+            Err(DbError::Locked { .. }) if writers == Writers::Applications => OnceLock::new(),
+            hold => hold?.into(),
+        };
+        let guard = Arc::new(Self { path: path.to_owned(), writers, hold, fault: OnceLock::new() });
         let mut guards = GUARDS.lock().unwrap_or_else(PoisonError::into_inner);
         guards.retain(|guard| guard.strong_count() > 0);
         guards.push(Arc::downgrade(&guard));
@@ -69,11 +85,20 @@ impl Guard {
     }
 
     fn check(&self) -> Result<(), String> {
-        if self.fault.get().is_none()
-            && let Some(file) = self.side_files.replaced()
-            && self.fault.set(self.explain(file)).is_ok()
+        if self.hold.get().is_none()
+            && beside(&self.path, "-shm").exists()
+            && let Ok(hold) = Hold::take(&self.path)
         {
-            self.save();
+            let _ = self.hold.set(hold);
+        }
+        if self.fault.get().is_none()
+            && let Some(file) = self.hold.get().and_then(|hold| hold.side_files.replaced())
+        {
+            // Other threads wait here, so nobody is told to restart the agent before the commits are saved.
+            self.fault.get_or_init(|| {
+                self.save();
+                self.explain(file)
+            });
         }
         self.fault.get().cloned().map_or(Ok(()), Err)
     }
@@ -93,15 +118,12 @@ impl Guard {
 
     /// Only our descriptor still reaches a deleted WAL.
     fn save(&self) {
-        if !self.side_files.has_lost_wal() {
-            return;
-        }
-        let mut connection = self.connection.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(hold) = self.hold.get().filter(|hold| hold.side_files.has_lost_wal()) else { return };
+        let connection = hold.connection.lock().unwrap_or_else(PoisonError::into_inner);
         let mut saved = Err(super::other("another program has begun a new WAL"));
-        if self.writers == Writers::Agent || self.side_files.allow_checkpoint() {
-            saved = wal::make_durable(&mut connection)
-                .map_err(Into::into)
-                .and_then(|()| super::begin_new_log(&connection));
+        if self.writers == Writers::Agent || hold.side_files.allow_checkpoint() {
+            // Not `wal::make_durable`: a program that opens the database just now would rebuild the shared index from its empty WAL.
+            saved = super::begin_new_log(&connection);
         }
         if self.writers == Writers::Applications {
             saved = saved.or_else(|_| self.copy_aside(&connection));

@@ -178,6 +178,10 @@ pub fn check_file(path: &Path) -> Result<(), DbError> {
 pub fn open(path: &Path, purpose: Use) -> Result<Connection, DbError> {
     check_file(path)?;
     guard::check(path).map_err(|why| DbError::unusable(path, why))?;
+    open_unguarded(path, purpose)
+}
+
+fn open_unguarded(path: &Path, purpose: Use) -> Result<Connection, DbError> {
     let flags = match purpose {
         Use::Reading => OpenFlags::SQLITE_OPEN_READ_ONLY,
         _ if is_writable(path) => OpenFlags::SQLITE_OPEN_READ_WRITE,
