@@ -70,11 +70,15 @@ impl Link {
         };
         let (Copied { is_complete, abandoned_outbox, .. }, missed) =
             copy().map_err(|error| error.source_reason())?;
-        let notice = missed.or(abandoned_outbox.map(|table| {
-            ReasonCode::RowsUnread.with(format_args!(
+        let unread = abandoned_outbox.map(|table| {
+            format!(
                 "the application still writes to the table {table}, but the agent reads only {TABLE}. Move its PENDING rows there, or they are not sent"
-            ))
-        }));
+            )
+        });
+        let notice = match (missed, unread) {
+            (Some(missed), Some(unread)) => Some(format!("{missed}. Also, {unread}")),
+            (missed, unread) => missed.or(unread.map(|unread| ReasonCode::RowsUnread.with(unread))),
+        };
         if self.notice != notice {
             self.notice = notice;
             self.succeeded();
@@ -98,7 +102,7 @@ impl Link {
         Mirror::open(&self.source).map_err(|error| error.source_reason())
     }
 
-    /// Reads the rows of the scheduled messages that are about to be claimed, and holds those that the application has edited.
+    /// Reads the rows of the scheduled messages that are about to be claimed, and holds those that the application has tried to change.
     pub(super) fn check_due_rows(&mut self) -> Result<(), String> {
         let Some(Follower { mirror: Some(mirror), log: Some(log), .. }) = &mut self.follower else {
             return Ok(());
@@ -118,8 +122,9 @@ impl Link {
                     keys_of(one).iter().flatten().any(|key| edits.iter().any(|edit| edit.key() == key))
                 };
                 let ids = Vec::from_iter(messages.iter().filter(is_edited).map(|one| one.id));
-                let reason = ReasonCode::RowChanged
-                    .with(format_args!("its row in {TABLE} was edited after it had been read"));
+                let reason = ReasonCode::RowChanged.with(format_args!(
+                    "its row in {TABLE} was edited, or a later row has an invalid action for it"
+                ));
                 dispatcher.write(move |turn| turn.hold(&ids, &reason)).map_err(super::write_failed)?;
                 mirror.accept(&edits).map_err(|error| error.source_reason())?;
                 self.waker.interrupt();

@@ -62,14 +62,13 @@ impl Request for FollowSource {
         if mirror.path.exists() {
             let kept = Mirror::open(&mirror)?;
             kept.dismiss_missed()?;
-            // While the source is followed, its unread rows are simply new ones.
-            if let Some(choice) = self.existing
-                && followed_file(&*operator.read()?, name)?.is_none()
-            {
-                kept.choose_for_unread(choice, table.last_assigned_id)?;
-                lines.push(
-                    "--existing applies to the rows that were inserted since the source was removed.".into(),
-                );
+            if let Some(choice) = self.existing {
+                lines.push(if followed_file(&*operator.read()?, name)?.is_some() {
+                    "--existing has no effect, because the source is followed already.".into()
+                } else {
+                    kept.choose_for_unread(choice, table.last_assigned_id)?;
+                    "--existing applies to the rows that were inserted since the source was removed.".into()
+                });
             }
             lines.push(match adopt::served_by(&mirror)? == Some(agent) {
                 true => "Its mirror is kept, so reading continues where it had stopped.".into(),

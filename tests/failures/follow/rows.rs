@@ -96,6 +96,25 @@ fn requests_apply_in_order_and_only_to_an_earlier_message() {
 }
 
 #[test]
+fn an_invalid_action_holds_the_scheduled_message_that_it_names() {
+    let shop = Shop::followed("WAL");
+    let _agent = shop.start();
+    for key in ["a", "b", "c"] {
+        shop.schedule(key, 3_600_000);
+    }
+    shop.sql(&insert("a", &[("action", "'CANCEL'")]));
+    shop.sql(&insert("b", &[("action", "'reschedule'"), ("not_before_ms", "1798761600")]));
+    let parked = "invalid-row:=PARKED invalid-row:=PARKED";
+    shop.expect(&format!("a=PENDING b=PENDING c=PENDING {parked}"));
+    shop.skip(Duration::from_secs(3_601));
+    shop.expect(&format!("a=HELD b=HELD c=SENT {parked}"));
+    assert!(shop.reason("a").contains("invalid action"), "{}", shop.reason("a"));
+
+    shop.exits(0, &["release", "--all", "--state", "HELD", "--yes"]);
+    shop.expect(&format!("a=SENT b=SENT c=SENT {parked}"));
+}
+
+#[test]
 fn a_scheduled_row_that_was_edited_is_held_and_one_that_was_pruned_is_sent() {
     let shop = Shop::followed("WAL");
     let _agent = shop.start();

@@ -198,6 +198,14 @@ fn a_source_that_is_added_again_keeps_its_mirror() {
     shop.add(0, &["--existing", "skip"]);
     shop.order("c");
     shop.expect("a=SENT b=SENT c=SENT later=SENT");
+    assert!(shop.add(0, &["--existing", "hold"]).contains("--existing has no effect"));
+
+    // The choice does not cover a row that is much older than those that were read.
+    shop.exits(0, &["source", "remove", "shop"]);
+    shop.sql(&insert("old", &[("created_at_ms", "unixepoch() * 1000 - 7200000")]));
+    shop.order("new");
+    shop.add(0, &["--existing", "send"]);
+    shop.expect("a=SENT b=SENT c=SENT later=SENT new=SENT old=HELD");
 }
 
 #[test]
@@ -210,7 +218,7 @@ fn erase_reaches_the_mirror_and_names_the_rows_of_the_log() {
     agent.stop();
     shop.order("secret-2");
     assert!(shop.state_contains("about secret-1"));
-    assert!(shop.exits(0, &["erase", "--to", "010-0000-0001", "--yes"]).contains("shop: 1, 3."));
+    assert!(shop.exits(0, &["erase", "--to", "010-0000-0001", "--yes"]).contains("shop: 1, 3)"));
     assert!(!shop.state_contains("about secret"));
 
     // A second reading must not bring the text back.

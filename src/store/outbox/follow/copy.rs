@@ -162,6 +162,11 @@ impl<'a> Copier<'a> {
                 Ok(fingerprint::of_parts(&kind?, &recipient?, &payload?))
             })
             .optional()?;
+        if row.purpose() == Purpose::InvalidRequest {
+            self.mirror
+                .prepare_cached("UPDATE log_row SET is_disputed = 1 WHERE dedup_key = ?1 AND is_message")?
+                .execute([row.named_key()])?;
+        }
         let mut skipped = None;
         match (row.purpose(), known) {
             // Any other request is copied, because the inbox may have its key from the source's former outbox.

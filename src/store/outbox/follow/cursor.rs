@@ -155,6 +155,8 @@ impl Review {
         let doubt = |why: &str| Treatment::Hold(ReasonCode::MayBeSent.with(why));
         let created_ms = row.plausible_created_ms();
         let is_too_old = created_ms.is_some_and(|ms| ms < too_old_before_ms);
+        // Without a time, only the operator's word makes a row a new one.
+        let is_out_of_order = created_ms.map_or(self.existing.is_none(), |ms| ms < self.doubt_before_ms);
         match (self.existing.map(|(choice, _)| choice), &self.hold) {
             (Some(Existing::Skip), _) => Treatment::Skip,
             _ if is_too_old && integer(&row.not_before_ms).is_none_or(|ms| ms < too_old_before_ms) => {
@@ -163,7 +165,7 @@ impl Review {
             _ if is_too_old => doubt("its row is older than the retained keys"),
             (_, Some(reason)) => Treatment::Hold(reason.clone()),
             (Some(Existing::Hold), _) => doubt("its row was in the table before the source was added"),
-            (None, None) if created_ms.is_none_or(|ms| ms < self.doubt_before_ms) => {
+            _ if is_out_of_order => {
                 doubt("its row is not a recent one, and was found when the table was read again")
             }
             (Some(Existing::Send) | None, None) => Treatment::Send,

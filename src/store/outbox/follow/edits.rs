@@ -1,5 +1,5 @@
-//! Finds the messages whose rows the application has changed since they were copied. A deleted row is no edit, because pruning deletes
-//! the rows of scheduled messages too.
+//! Finds the messages whose rows the application has changed since they were copied, or has tried to change with an invalid action. A
+//! deleted row is no edit, because pruning deletes the rows of scheduled messages too.
 
 use rusqlite::{Result, params};
 
@@ -11,7 +11,8 @@ use crate::store::db::DbError;
 
 pub(crate) struct Edit {
     recorded: Identity,
-    row: LogRow,
+    /// `None` if the row itself is unchanged.
+    row: Option<LogRow>,
 }
 
 impl Edit {
@@ -24,10 +25,10 @@ impl Mirror {
     /// Reads the rows of the messages with these keys again.
     pub(crate) fn edits(&self, log: &mut dyn Log, keys: &[&str]) -> Result<Vec<Edit>, DbError> {
         let records = self.records(keys).map_err(|error| self.failed(error))?;
-        let mut rows = log.rows(&Vec::from_iter(records.iter().map(|(id, _)| *id)))?;
-        let edit = |(id, recorded): (i64, Identity)| {
-            let at = rows.iter().position(|row| row.id == id && is_edit(&recorded, row))?;
-            Some(Edit { recorded, row: rows.swap_remove(at) })
+        let mut rows = log.rows(&Vec::from_iter(records.iter().map(|(id, ..)| *id)))?;
+        let edit = |(id, recorded, is_disputed): (i64, Identity, bool)| {
+            let at = rows.iter().position(|row| row.id == id && is_edit(&recorded, row));
+            (at.is_some() || is_disputed).then(|| Edit { recorded, row: at.map(|at| rows.swap_remove(at)) })
         };
         Ok(records.into_iter().filter_map(edit).collect())
     }
@@ -38,6 +39,8 @@ impl Mirror {
             let tx = self.begin()?;
             let mut copier = Copier::new(self, Cursor::read(&tx)?, i64::MIN);
             for Edit { recorded: Identity { key, created_at_ms, digest }, row } in edits {
+                tx.execute("UPDATE log_row SET is_disputed = 0 WHERE dedup_key = ?1", [key])?;
+                let Some(row) = row else { continue };
                 if row.purpose() == Purpose::Message && row.key() == *key {
                     copier.row(row)?;
                 }
@@ -59,14 +62,14 @@ impl Mirror {
         accept().map_err(|error| self.failed(error))
     }
 
-    fn records(&self, keys: &[&str]) -> Result<Vec<(i64, Identity)>> {
+    fn records(&self, keys: &[&str]) -> Result<Vec<(i64, Identity, bool)>> {
         self.connection()
             .prepare_cached(
-                "SELECT log_id, dedup_key, created_at_ms, digest FROM log_row WHERE dedup_key IN (SELECT value FROM json_each(?1)) AND is_message",
+                "SELECT log_id, dedup_key, created_at_ms, digest, is_disputed FROM log_row WHERE dedup_key IN (SELECT value FROM json_each(?1)) AND is_message",
             )?
             .query_map([serde_json::Value::from(keys).to_string()], |row| {
                 let identity = Identity { key: row.get("dedup_key")?, created_at_ms: row.get("created_at_ms")?, digest: row.get("digest")? };
-                Ok((row.get("log_id")?, identity))
+                Ok((row.get("log_id")?, identity, row.get("is_disputed")?))
             })?
             .collect()
     }

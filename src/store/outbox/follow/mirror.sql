@@ -5,6 +5,7 @@ CREATE TABLE log_row (
   log_id        INTEGER NOT NULL,  -- onceward_log.id
   digest        INTEGER NOT NULL,  -- hash of the other columns
   is_message    INTEGER NOT NULL,
+  is_disputed   INTEGER NOT NULL DEFAULT 0,  -- a later row has an invalid action for this message
   skipped       TEXT,              -- the fingerprint of a message that was not copied
   reading       INTEGER NOT NULL,  -- the last reading of the table that found this row
   read_at_ms    INTEGER NOT NULL,

@@ -130,13 +130,16 @@ impl LogRow {
         self.identity().key
     }
 
+    /// `dedup_key` as the inbox would store it.
+    pub(super) fn named_key(&self) -> String {
+        key::read(ValueRef::from(&self.dedup_key)).unwrap_or_else(|| text(&self.dedup_key).into())
+    }
+
     pub(super) fn identity(&self) -> Identity {
         let (created_at_ms, digest) = (integer(&self.created_at_ms).unwrap_or(0), self.digest());
         let key = match self.lacks_key() {
             true => format!("invalid-row:{created_at_ms:x}:{digest:x}"),
-            false => {
-                key::read(ValueRef::from(&self.dedup_key)).unwrap_or_else(|| text(&self.dedup_key).into())
-            }
+            false => self.named_key(),
         };
         Identity { key, created_at_ms, digest }
     }

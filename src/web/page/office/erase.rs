@@ -59,7 +59,7 @@ fn korean(Leftover { code, detail, .. }: &Leftover) -> String {
         Remainder::Postgres => {
             format!("PostgreSQL({detail})에 남은 이전 기록은 서버 담당자가 정리해야 합니다.")
         }
-        Remainder::RemovedSource => format!("연결이 해제된 {detail}의 메시지는 삭제되지 않습니다."),
+        Remainder::RemovedSource => format!("연결이 해제된 {detail}의 데이터베이스에 있는 메시지는 삭제되지 않습니다."),
         Remainder::Keys => format!("중복 발송을 막는 키는 유지되며, 그중 {detail}개에 번호가 들어 있습니다."),
         Remainder::UnknownOutcomes => {
             format!("결과 미확인 {detail}건은 답변만 기록할 수 있고 다시 보낼 수 없습니다.")
