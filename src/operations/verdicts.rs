@@ -95,7 +95,8 @@ impl Verdicts {
             EventWebhookFailing => (Grade::Warning, "event webhook".into(), explanation),
             DiskLow => (Grade::Warning, "disk".into(), whole),
             WalBlocked => (Grade::Warning, subject.clone(), whole),
-            BackupMissing => (Grade::Warning, "backup".into(), explanation),
+            // Listed last, with the other missing safety nets.
+            BackupMissing => return,
             FallbackIncomplete => (Grade::Warning, format!("route {subject}"), explanation),
             ErasureIncomplete => (Grade::Warning, "retention".into(), explanation),
         };

@@ -21,3 +21,4 @@ mod page;
 mod requests;
 mod same_answers;
 mod sources;
+mod unprotected;

@@ -19,10 +19,12 @@ impl Request for TryAlerts {
         let mut verdicts = Verdicts::default();
         alert::try_hooks(&operator.settings, |hook, done| match done {
             Ok(()) if hook == "heartbeat" => verdicts.add(Grade::Ok, hook, "the monitor accepted a call"),
+            Ok(()) if hook == "log" => verdicts.add(Grade::Ok, hook, "test alert logged"),
             Ok(()) => verdicts.add(Grade::Ok, hook, "test alert sent"),
             Err(why) => verdicts.add(Grade::Bad, hook, why),
         })
         .map_err(|why| Refusal::new(Kind::Settings, why))?;
+        super::unprotected::check_hooks(&mut verdicts, &operator.settings.alert);
         Ok(verdicts)
     }
 }

@@ -10,3 +10,4 @@ pub(crate) mod ledger;
 pub(crate) mod metrics;
 mod next_start;
 pub(crate) mod status;
+mod unprotected;

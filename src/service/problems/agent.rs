@@ -179,7 +179,7 @@ impl Survey<'_> {
         if let Some(why) = backup {
             self.add(BackupMissing, Notice, "", "A backup is due")
                 .because(why)
-                .advise("Run `onceward backup`, or enable onceward-backup.timer");
+                .advise("Run `sudo systemctl enable --now onceward-backup.timer` for daily backups, and `sudo systemctl start onceward-backup` for one now");
         }
         if Erasure::read(self.inbox)?.needs_rebuild() {
             self.add(ErasureIncomplete, Notice, "", "Erasure is incomplete")
