@@ -176,3 +176,19 @@ fn messages_that_a_power_cut_has_delayed_are_summed_up() {
     });
     assert!(agent.log().contains("1 sent late, 0 expired"));
 }
+
+#[test]
+fn the_alert_lines_that_init_writes_work_when_uncommented() {
+    let (world, receiver) = (World::new(), Receiver::start());
+    world.write("onceward.toml", &onceward::config::sample(&world.path("state"), &world.path("socket")));
+    edit(&world, "127.0.0.1:7790", &world.vendor.address().to_string());
+    write_secret(&world, onceward::config::SAMPLE_PASSWORD_FILE, "secret");
+    for key in ["webhook", "heartbeat"] {
+        edit(&world, &format!("#{key}"), key);
+        write_secret(&world, &format!("{key}-url"), &receiver.url(&format!("/{key}")));
+    }
+    let _agent = world.start();
+    world.exits(0, &["check", "--alerts"]);
+    assert!(receiver.with("POST /webhook").iter().any(|post| post.contains("test alert")));
+    assert!(!receiver.with("GET /heartbeat").is_empty());
+}

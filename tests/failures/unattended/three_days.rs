@@ -38,7 +38,8 @@ fn three_days_offline_wake_nobody_and_are_summed_up_once() {
     // The file that `init` writes, with this test's vendor and webhook.
     let sample = onceward::config::sample(&world.path("state"), &world.path("socket"));
     let zone = sample.lines().find(|line| line.starts_with("timezone")).expect("a zone");
-    world.write("onceward.toml", &(sample.replace(zone, "") + "[alert]\nwebhook = 'file:hook'\n"));
+    world.write("onceward.toml", &sample.replace(zone, ""));
+    edit(&world, "#webhook", "webhook");
     edit(
         &world,
         "\"http://127.0.0.1:7790\"",
@@ -54,7 +55,7 @@ fn three_days_offline_wake_nobody_and_are_summed_up_once() {
         "[[route]]\nkind = 'REMINDER'\ndestination = 'bizppurio'\nmax_age = '1d'\n[[route]]",
     );
     write_secret(&world, onceward::config::SAMPLE_PASSWORD_FILE, "secret");
-    write_secret(&world, "hook", &hook.url("/hook"));
+    write_secret(&world, "webhook-url", &hook.url("/hook"));
     world.set_time_of_day(3);
     let count = |condition: &str| {
         sql(&world, &format!("SELECT count(*) FROM inbox WHERE {condition}")).parse::<i64>().expect("a count")
