@@ -11,6 +11,8 @@ use crate::base::clock;
 use crate::model::fingerprint::random;
 
 const FILE: &str = "last-backup";
+/// A daily backup has been missed by then.
+pub(crate) const AGE_MAX_MS: i64 = 48 * 3_600_000;
 
 /// Records that a backup has just completed. The backup is good even if this fails.
 pub(crate) fn record(state_dir: &Path) {

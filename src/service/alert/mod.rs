@@ -144,7 +144,8 @@ impl Notifier {
             self.problems.retain(|one| {
                 one.what != UNREADABLE && known.iter().all(|problem| problem.headline != one.what)
             });
-            self.problems.extend(known.iter().filter_map(ongoing::alert));
+            let state_dir = &self.settings.agent.state_dir;
+            self.problems.extend(known.iter().filter_map(|one| ongoing::alert(one, state_dir)));
             self.problems.push(Lasting {
                 what: UNREADABLE.into(),
                 why: error.to_string(),
@@ -195,8 +196,8 @@ impl Notifier {
             }
             let is_this_hook =
                 |one: &&Problem| one.kind == ProblemKind::AlertHookFailing && one.subject == self.hook.name();
-            self.problems =
-                problems.iter().filter(|one| !is_this_hook(one)).filter_map(ongoing::alert).collect();
+            let alert = |one| ongoing::alert(one, &self.settings.agent.state_dir);
+            self.problems = problems.iter().filter(|one| !is_this_hook(one)).filter_map(alert).collect();
             if let Some(recorder) = &mut self.recorder {
                 recorder.record(&problems, &inbox, &self.dispatcher)?;
             }

@@ -1,11 +1,13 @@
 //! Which problems become alerts, and after how long.
 
+use std::path::Path;
 use std::time::Duration;
 
 use super::POLL_EVERY;
 use super::memory::{Lasting, REPEAT_EVERY};
 use crate::base::clock;
 use crate::model::problem::{Problem, ProblemKind};
+use crate::service::last_backup;
 
 /// Brief outages of vendors, outboxes and hooks are normal.
 const GRACE: Duration = Duration::from_secs(30);
@@ -14,9 +16,11 @@ const GRACE: Duration = Duration::from_secs(30);
 const SLOW: Duration = Duration::from_secs(15 * 60);
 /// Vendors keep reports and opt-outs for some days.
 const POLLS: Duration = Duration::from_secs(3_600);
+/// After a boot, the timer makes up for a missed backup within a quarter of an hour, and the backup takes time.
+const CATCH_UP: Duration = Duration::from_secs(3_600);
 
 /// `None` if the problem is not reported as an ongoing one. The headline identifies an alert in the stored history, so it must be stable.
-pub(super) fn alert(problem: &Problem) -> Option<Lasting> {
+pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
     use ProblemKind::*;
     let after = match problem.kind {
         NeedsAdopt | DiskFull | DiskLow | ThreadFailed | AccountTrouble | KindsWait | FailingOver | Late
@@ -25,6 +29,13 @@ pub(super) fn alert(problem: &Problem) -> Option<Lasting> {
         DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing | EventWebhookFailing => GRACE,
         ClockUntrusted | WalBlocked | SettingsInvalid => SLOW,
         NoResult | ReportsFailing | BalanceUnknown | VendorOptOutsFailing => POLLS,
+        // A new installation gets as long for its first backup as an old one for its next.
+        BackupMissing
+            if last_backup::age_ms(state_dir).is_some()
+                || clock::wall_ms() - problem.since_ms > last_backup::AGE_MAX_MS =>
+        {
+            CATCH_UP
+        }
         // Each new message is counted by its cause instead. Those that need a decision are recalled after a day.
         UnknownOutcome | Held | Parked if clock::wall_ms() - problem.since_ms >= clock::ms(REPEAT_EVERY) => {
             let what = format!("Messages have needed attention for over a day ({})", problem.kind.as_str());

@@ -21,8 +21,6 @@ use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::inbox::{self, Erasure, EventWebhookStatus};
 use crate::store::outbox::sqlite;
 
-/// A daily backup has been missed by then.
-const BACKUP_AGE_MAX_MS: i64 = 48 * 3_600_000;
 /// SQLite's `journal_size_limit` for our files. A WAL stays larger only while it cannot be restarted.
 const WAL_BYTES_MAX: u64 = 32 << 20;
 
@@ -173,7 +171,7 @@ impl Survey<'_> {
         self.blocked_wal("outbox.db", &sqlite::own_path(folder));
         let backup = match last_backup::age_ms(folder) {
             None => Some("no backup is recorded".to_owned()),
-            Some(age_ms) => (age_ms > BACKUP_AGE_MAX_MS)
+            Some(age_ms) => (age_ms > last_backup::AGE_MAX_MS)
                 .then(|| format!("the last backup was made {} ago", format::span(age_ms))),
         };
         if let Some(why) = backup {

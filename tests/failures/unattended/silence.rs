@@ -1,6 +1,7 @@
 //! A branch that stops sending is noticed: heartbeats, failed starts, and repeated alerts.
 
 use super::*;
+use crate::support::Agent;
 
 fn monitored(monitor: &Receiver, path: &str) -> World {
     let world = World::with("[alert]\nheartbeat = 'file:heartbeat'\nheartbeat_interval = '1s'");
@@ -191,4 +192,57 @@ fn the_alert_lines_that_init_writes_work_when_uncommented() {
     world.exits(0, &["check", "--alerts"]);
     assert!(receiver.with("POST /webhook").iter().any(|post| post.contains("test alert")));
     assert!(!receiver.with("GET /heartbeat").is_empty());
+}
+
+/// Waits for a whole round of the log's alerts, which the alert about a new PARKED message proves.
+#[track_caller]
+fn alerts_are_current(world: &World, agent: &Agent) {
+    let count = || agent.log().matches("alert: PARKED").count();
+    let before = count();
+    let id = world.insert_with(&format!("parked {}", world.now_ms()), &[("destination", "'nowhere'")]);
+    wait("it is parked", || world.status(&id) == "PARKED");
+    // Skipped once, because on a slow machine `hurry` could use up the delays under test.
+    world.skip(Duration::from_secs(5));
+    wait("the alert about it", || count() > before);
+}
+
+const NO_BACKUP: &str = "alert: A backup is due";
+
+#[test]
+fn backups_that_have_stopped_raise_an_alert_unless_the_timer_catches_up() {
+    let world = World::with("[alert]\ninterval = '1s'");
+    let back_up = |name| world.exits(0, &["backup", &world.path(name).display().to_string()]);
+    back_up("first");
+    world.skip(120 * HOUR); // switched off
+    let agent = world.start();
+    alerts_are_current(&world, &agent);
+    world.skip(HOUR / 4);
+    alerts_are_current(&world, &agent);
+    back_up("second");
+    alerts_are_current(&world, &agent);
+    assert!(!agent.log().contains(NO_BACKUP));
+
+    world.skip(49 * HOUR);
+    alerts_are_current(&world, &agent);
+    world.skip(HOUR);
+    hurry(&world, "the alert", || agent.log().contains(NO_BACKUP));
+    back_up("third");
+    hurry(&world, "its end", || agent.log().contains("alert: Resolved: A backup is due"));
+}
+
+#[test]
+fn a_new_installation_gets_two_days_for_its_first_backup_across_restarts() {
+    let world = World::with("[alert]\ninterval = '1s'");
+    let agent = world.start();
+    for hours in [0, 2, 24] {
+        world.skip(hours * HOUR);
+        alerts_are_current(&world, &agent);
+    }
+    assert!(!agent.log().contains(NO_BACKUP));
+    agent.stop();
+    world.skip(25 * HOUR);
+    let agent = world.start();
+    alerts_are_current(&world, &agent);
+    world.skip(HOUR);
+    hurry(&world, "the alert", || agent.log().contains(NO_BACKUP));
 }

@@ -310,7 +310,7 @@ fn on_a_small_disk() -> Scene {
 /// What the alert says, if there is one, and the seconds for which the problem must last first.
 fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
     Some(match kind {
-        Stopping | NotRunning | Paused | Throttled | SandboxVendor | BackupMissing | FallbackIncomplete
+        Stopping | NotRunning | Paused | Throttled | SandboxVendor | FallbackIncomplete
         | ErasureIncomplete => return None,
         Held => return None, // by an operator
         UnknownOutcome => ("ERROR at gateway", 0),
@@ -323,6 +323,7 @@ fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
         }
         ClockUntrusted | WalBlocked | SettingsInvalid => (headline, 15 * 60),
         NoResult | ReportsFailing | BalanceUnknown | VendorOptOutsFailing => (headline, 3_600),
+        BackupMissing => (headline, 49 * 3_600),
         _ => (headline, 0),
     })
 }
