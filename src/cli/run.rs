@@ -15,6 +15,7 @@ use crate::base::user;
 use crate::config::{Settings, SettingsError};
 use crate::operations::{GetStatus, Kind, Operator, Refusal, Request};
 use crate::service::agent::Agent;
+use crate::service::last_crash::Run;
 use crate::service::{alert, last_start};
 use crate::web::Server;
 
@@ -28,7 +29,11 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
         alert::report_failed_start(path, &error.outline(), is_retried);
     })?;
     let settings = Arc::new(settings);
-    let (agent, mut operator, server) = start(&settings).inspect_err(|refusal| {
+    let mut run = None;
+    let (agent, mut operator, server) = start(&settings, &mut run).inspect_err(|refusal| {
+        if let Some(run) = run.take() {
+            run.end(); // a failed start is no crash, and has its own alert
+        }
         // The unit's RestartPreventExitStatus.
         alert::report_failed_start(
             path,
@@ -65,13 +70,17 @@ pub fn run(path: &Path) -> Result<(), Refusal> {
             "the dispatcher has crashed. This is a bug: please report it with the log lines above",
         ));
     }
+    if let Some(run) = run {
+        run.end();
+    }
     log::info!("stopped");
     Ok(())
 }
 
-fn start(settings: &Arc<Settings>) -> Result<(Agent, Arc<Operator>, Server), Refusal> {
+fn start(settings: &Arc<Settings>, run: &mut Option<Run>) -> Result<(Agent, Arc<Operator>, Server), Refusal> {
     let _ = logging::ZONE.set(settings.agent.timezone.clone());
     user::become_owner_of(&settings.agent.state_dir)?;
+    *run = Run::begin(&settings.agent.state_dir);
     let agent = Agent::start(settings, true)?;
     let operator = Arc::new(Operator::of_agent(settings.clone(), &agent));
     match Server::start(&settings.listen, operator.clone()) {

@@ -24,6 +24,8 @@ named_enum! {
         DiskFull = "DISK_FULL",
         /// A thread of the agent failed within the last two minutes.
         ThreadFailed = "THREAD_FAILED",
+        /// The agent has started within the last hour after a crash, a kill or a power cut.
+        Crashed = "CRASHED",
         /// An operator has paused a destination, or `ALL`.
         Paused = "PAUSED",
         /// The vendor refuses the account, or its credit is used up.

@@ -64,6 +64,7 @@ impl Verdicts {
             HtmlResponses if problem.severity == Severity::Critical => {
                 (Grade::Bad, format!("destination {subject}"), whole)
             }
+            Crashed => (Grade::Warning, "agent".into(), whole),
             OutageEnded => (Grade::Warning, "outage".into(), whole),
             ThreadFailed => (Grade::Bad, format!("{subject} thread"), explanation),
             OptOutsInvalid if problem.severity == Severity::Critical => {

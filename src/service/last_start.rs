@@ -56,7 +56,7 @@ fn heading(file: &Path) -> String {
     format!("# The last version of {file:?} that worked. Its [alert] section reports a failed start.\n")
 }
 
-fn replace(path: &Path, text: &str) -> io::Result<()> {
+pub(super) fn replace(path: &Path, text: &str) -> io::Result<()> {
     let new = path.with_extension("new");
     let _ = fs::remove_file(&new);
     let mut file = File::options().write(true).create_new(true).mode(0o600).open(&new)?;

@@ -4,6 +4,7 @@ pub mod agent;
 pub mod alert;
 pub(crate) mod event_webhook;
 pub(crate) mod last_backup;
+pub(crate) mod last_crash;
 pub(crate) mod last_start;
 pub(crate) mod maintenance;
 pub(crate) mod problems;

@@ -9,7 +9,19 @@ use regex_lite::Regex;
 const INNER_ORDERS: &[(&str, &[&str])] = &[
     ("store", &["db", "inbox", "outbox", "lock"]),
     ("engine", &["destination", "dispatcher", "worker", "relay"]),
-    ("service", &["last_backup", "last_start", "problems", "alert", "event_webhook", "maintenance", "agent"]),
+    (
+        "service",
+        &[
+            "last_backup",
+            "last_start",
+            "last_crash",
+            "problems",
+            "alert",
+            "event_webhook",
+            "maintenance",
+            "agent",
+        ],
+    ),
 ];
 
 fn source_files(folder: &Path) -> Vec<PathBuf> {

@@ -8,6 +8,7 @@ use super::memory::{Lasting, REPEAT_EVERY};
 use crate::base::clock;
 use crate::model::problem::{Problem, ProblemKind};
 use crate::service::last_backup;
+use crate::service::last_crash::Crash;
 
 /// Brief outages of vendors, outboxes and hooks are normal.
 const GRACE: Duration = Duration::from_secs(30);
@@ -25,6 +26,9 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
     let after = match problem.kind {
         NeedsAdopt | DiskFull | DiskLow | ThreadFailed | AccountTrouble | KindsWait | FailingOver | Late
         | HtmlResponses | SourceDrift | RowsMissed | OptOutsInvalid | BalanceLow => Duration::ZERO,
+        // In a crash loop, a run may deliver the alert and die before it has stored that.
+        Crashed if Crash::recent(state_dir).is_some_and(|crash| crash.is_repeated()) => SLOW,
+        Crashed => Duration::ZERO,
         InboxUnwritable | OutboxMoved => POLL_EVERY,
         DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing | EventWebhookFailing => GRACE,
         ClockUntrusted | WalBlocked | SettingsInvalid => SLOW,

@@ -13,6 +13,7 @@ use crate::model::problem::Problem;
 use crate::model::problem::ProblemKind::*;
 use crate::model::problem::Severity::{Critical, Notice, Warning};
 use crate::service::last_backup;
+use crate::service::last_crash::Crash;
 use crate::service::last_start::Failure;
 use crate::store::db;
 use crate::store::inbox::queries::overview::wait_for_clock_up_to;
@@ -120,6 +121,15 @@ impl Survey<'_> {
         let seen_ms = inbox::admin::inspection::last_seen_ms(self.inbox)?;
         self.add(NotRunning, Critical, "", "Sending is suspended").because(why).since(seen_ms).advise(action);
         Ok(())
+    }
+
+    pub(super) fn last_crash(&mut self) {
+        if let Some(crash) = Crash::recent(&self.settings.agent.state_dir) {
+            self.add(Crashed, Notice, "", "The agent has restarted after a crash")
+                .because("it crashed, hung or was killed, or the server lost power")
+                .since(Some(crash.restarted_ms))
+                .advise("See `journalctl -u onceward` for the cause");
+        }
     }
 
     /// Alerts and events that do not arrive.

@@ -65,6 +65,7 @@ impl<'a> Survey<'a> {
         self.opt_outs()?;
         self.notifications()?;
         self.host()?;
+        self.last_crash();
         self.last_outage()?;
         self.finish()
     }

@@ -242,6 +242,11 @@ impl Words {
             DiskLow => {
                 ask_admin(say!(self, "The server's disk is nearly full", "서버의 디스크 공간이 부족합니다"))
             }
+            Crashed => ask_admin(say!(
+                self,
+                "The sending program stopped unexpectedly, and has restarted",
+                "발송 프로그램이 비정상 종료된 후 다시 시작되었습니다"
+            )),
             WalBlocked => ask_admin(say!(
                 self,
                 "Another program is keeping the database open",

@@ -246,3 +246,36 @@ fn a_new_installation_gets_two_days_for_its_first_backup_across_restarts() {
     world.skip(HOUR);
     hurry(&world, "the alert", || agent.log().contains(NO_BACKUP));
 }
+
+#[test]
+fn a_crash_loop_raises_one_alert_and_a_clean_stop_none() {
+    let world = World::with("[alert]\ninterval = '1s'");
+    let log = || std::fs::read_to_string(world.path("log")).expect("read");
+    let alerts = || log().matches("alert: The agent has restarted after a crash").count();
+    let first = world.start();
+    assert_ne!(world.command(&["run"]).code, 0, "a second agent is refused, and is no crash");
+    first.stop();
+    let agent = world.start();
+    alerts_are_current(&world, &agent);
+    assert_eq!(alerts(), 0);
+
+    agent.kill();
+    let mut agent = world.start();
+    world.hurry("the alert", || alerts() == 1);
+    for _ in 0..2 {
+        agent.kill();
+        // As if the run had died before it stored what it had reported.
+        world.open("inbox").execute("DELETE FROM meta WHERE key = 'alerts log'", []).expect("deleted");
+        agent = world.start();
+        alerts_are_current(&world, &agent);
+    }
+    assert_eq!(alerts(), 1);
+
+    world.skip(HOUR);
+    alerts_are_current(&world, &agent);
+    agent.kill();
+    let agent = world.start();
+    world.hurry("the alert about a later crash", || alerts() == 2);
+    world.skip(HOUR);
+    hurry(&world, "its end", || agent.log().contains("Resolved: The agent has restarted after a crash"));
+}

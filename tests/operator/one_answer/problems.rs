@@ -85,6 +85,11 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
         | BackupMissing => start(""),
         DiskFull => on_a_small_disk(),
         ThreadFailed => Scene::start_with(World::new(), &[("PANIC_AT", "maintenance-before-round:1:1000")]),
+        Crashed => {
+            let world = World::new();
+            world.start().kill();
+            Scene::start(world)
+        }
         AccountTrouble => Scene::after_fault("", "status=401"),
         DestinationDown | Late => Scene::unreachable(World::new()).reaches("PENDING"),
         HtmlResponses => {

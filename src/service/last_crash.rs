@@ -1,0 +1,76 @@
+//! Notices at a start that the previous run did not stop cleanly. This uses files in the state directory, because a backup must not
+//! carry the mark of a running agent, and a crashing agent may be unable to write to its database.
+
+use std::fs::{self, File};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+use rustix::fs::{FlockOperation, flock};
+use serde::{Deserialize, Serialize};
+
+use crate::base::clock;
+use crate::service::last_start;
+
+/// Exists from a start until a clean stop, and is locked while the process lives.
+const RUNNING: &str = "running";
+const CRASH: &str = "last-crash.json";
+/// A crash is a problem for this long. Each further one extends it, so a crash loop is one problem.
+const RECENT_MS: i64 = 3_600_000;
+const SERIES_MS: i64 = 15 * 60_000;
+
+/// The mark of a run. Unless [`Run::end`] is called, the next start records a crash.
+pub(crate) struct Run {
+    path: PathBuf,
+    _lock: File,
+}
+
+impl Run {
+    /// `None` if another agent is running, or the state directory cannot be written. The start then reports that.
+    pub(crate) fn begin(state_dir: &Path) -> Option<Self> {
+        let path = state_dir.join(RUNNING);
+        let was_left = path.exists();
+        let lock = File::options().append(true).create(true).mode(0o600).open(&path).ok()?;
+        flock(&lock, FlockOperation::NonBlockingLockExclusive).ok()?;
+        if was_left {
+            Crash::record(state_dir);
+        }
+        Some(Self { path, _lock: lock })
+    }
+
+    pub(crate) fn end(self) {
+        let _ = fs::remove_file(&self.path);
+    }
+}
+
+/// The last crash. Times are those of the starts that followed, in UTC milliseconds.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Crash {
+    pub(crate) restarted_ms: i64,
+    /// The first restart of a series, which lasts [`SERIES_MS`].
+    series_ms: i64,
+}
+
+impl Crash {
+    pub(crate) fn recent(state_dir: &Path) -> Option<Self> {
+        let crash: Self = serde_json::from_slice(&fs::read(state_dir.join(CRASH)).ok()?).ok()?;
+        ((clock::wall_ms() - crash.restarted_ms).abs() < RECENT_MS).then_some(crash)
+    }
+
+    /// Whether it closely follows another crash.
+    pub(crate) fn is_repeated(&self) -> bool {
+        self.restarted_ms != self.series_ms
+    }
+
+    fn record(state_dir: &Path) {
+        let now_ms = clock::wall_ms();
+        let series_ms = Self::recent(state_dir).map(|earlier| earlier.series_ms);
+        let series_ms = series_ms.filter(|ms| (now_ms - ms).abs() < SERIES_MS).unwrap_or(now_ms);
+        let text = serde_json::json!(Self { restarted_ms: now_ms, series_ms }).to_string();
+        if let Err(error) = last_start::replace(&state_dir.join(CRASH), &text) {
+            log::error!(
+                "the last run did not stop cleanly, which cannot be recorded in {}: {error}",
+                state_dir.display()
+            );
+        }
+    }
+}
