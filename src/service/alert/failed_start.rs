@@ -13,6 +13,8 @@ use crate::config::{AlertSettings, Settings};
 use crate::service::last_start::{self, Failure};
 use crate::store::lock::{Lock, LockError};
 
+/// Identifies the alert in a hook's history.
+pub(super) const HEADLINE: &str = "The agent cannot start";
 /// At boot, the network may come up after the agent.
 const RETRY_FOR: Duration = Duration::from_secs(30);
 
@@ -38,7 +40,7 @@ pub(crate) fn report_failed_start(path: &Path, why: &str, is_retried: bool) {
     }
     let text = last_start::working_settings(state_dir, &current.file);
     let alert = AlertSettings::from_text(path, text.as_deref().unwrap_or(current.text.as_str()));
-    let line = format!("The agent cannot start, so nothing is sent: {why}. Run `onceward check`");
+    let line = format!("{HEADLINE}, so nothing is sent: {why}. Run `onceward check`");
     if systemd::extending_timeout("reporting a failed start", || tell(&alert, &line)) {
         let _ = record(Some(now_ms));
     }

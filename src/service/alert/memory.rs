@@ -74,6 +74,11 @@ impl Memory {
         self.known.entry(what).or_default().untold += messages;
     }
 
+    /// Records a problem that was reported while no agent ran, so that its end is reported too.
+    pub fn add_reported(&mut self, what: &str) {
+        self.known.entry(what.to_owned()).or_default().lasts = true;
+    }
+
     /// Adds the summary of an outage, unless that outage has been added before.
     pub fn add_summary(&mut self, began_ms: i64, line: String) {
         if self.last_outage_ms.replace(began_ms) != Some(began_ms) && self.summaries.len() < SUMMARIES_MAX {

@@ -26,6 +26,7 @@ use crate::config::{AlertSettings, Settings};
 use crate::engine::dispatcher::ToDispatcher;
 use crate::model::lifecycle::Status;
 use crate::model::problem::{Problem, ProblemKind};
+use crate::service::last_start::Failure;
 use crate::service::problems::{OutageTracker, Recorder, Survey};
 use crate::store::db::DbError;
 use crate::store::db::pool::Pool;
@@ -47,6 +48,7 @@ impl Alerts {
         let settings = Arc::new(settings.clone());
         let (stop, stopped) = bounded(0);
         let inbox = Arc::new(Pool::new(&inbox::path(&settings.agent.state_dir)));
+        let follows_failed_start = Failure::read(&settings.agent.state_dir).is_some();
         let mut notifiers = Vec::new();
         for hook in Hook::all(&settings.alert)? {
             notifiers.push(Notifier {
@@ -62,6 +64,7 @@ impl Alerts {
                 backoff: Duration::ZERO,
                 next_try: clock::mono(),
                 was_rejected: false,
+                follows_failed_start,
                 hook,
             });
         }
@@ -124,6 +127,7 @@ struct Notifier {
     next_try: Instant,
     /// The last request of this run failed permanently, so only a new alert causes another.
     was_rejected: bool,
+    follows_failed_start: bool,
 }
 
 impl Notifier {
@@ -168,6 +172,9 @@ impl Notifier {
         } else {
             serde_json::to_string(&self.memory).unwrap_or_default()
         });
+        if self.follows_failed_start {
+            self.memory.add_reported(failed_start::HEADLINE);
+        }
         Ok(())
     }
 

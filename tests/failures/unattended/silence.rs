@@ -116,6 +116,8 @@ fn a_failed_start_is_reported_through_the_last_settings_that_worked() {
     edit(&world, "interval = '010-1234-5678'\nwebhok = ", "webhook = ");
     world.start().stop();
     assert!(!world.command(&["status"]).out.contains("Its last start failed"));
+    let _agent = world.start();
+    hurry(&world, "its end", || hook.with("Resolved: The agent cannot start").len() == 1);
 }
 
 #[test]
@@ -144,6 +146,7 @@ fn check_finds_what_would_stop_the_next_start() {
     // systemd repeats this start every five seconds.
     (0..3).for_each(|_| drop(world.exits(74, &["run"])));
     assert_eq!(hook.with("cannot start").len(), 1);
+    assert!(!world.command(&["status", "--json"]).out.contains("CRASHED"));
 }
 
 #[test]
