@@ -1,4 +1,5 @@
-//! Calls `[alert] heartbeat` as long as the agent can send, so that a monitor elsewhere notices a dead or cut-off server.
+//! Calls `[alert] heartbeat` as long as the agent can send messages and deliver alerts, so that a monitor elsewhere notices a dead or
+//! cut-off server.
 
 use std::sync::Arc;
 
@@ -13,7 +14,7 @@ use crate::model::condition::Scope;
 use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::model::reason;
 use crate::net::client::{Client, Exchange};
-use crate::service::problems::Survey;
+use crate::service::problems::{Survey, hook_names};
 use crate::store::db::pool::Pool;
 use crate::store::inbox;
 
@@ -71,7 +72,7 @@ impl Heartbeat {
         loop {
             let now = clock::mono();
             if next <= now {
-                // While the agent cannot send, look again soon, so that the monitor learns of the recovery.
+                // While calls are withheld, look again soon, so that the monitor learns of the recovery.
                 let has_called = self.dispatcher.health.guard(Thread::Alert, || self.beat());
                 next = now + if has_called == Some(true) { interval } else { interval.min(POLL_EVERY) };
             }
@@ -83,7 +84,7 @@ impl Heartbeat {
     }
 
     fn beat(&self) -> bool {
-        if !self.can_send() {
+        if !self.is_well() {
             return false;
         }
         // The call has its own thread, so that a monitor that hangs delays neither a stop nor a reload.
@@ -97,7 +98,7 @@ impl Heartbeat {
     }
 
     /// Waits for a turn, so a stuck dispatcher stops the heartbeat.
-    fn can_send(&self) -> bool {
+    fn is_well(&self) -> bool {
         let problems = || {
             let inbox = self.inbox.get().ok()?;
             Survey::new(&self.settings, &inbox, Some(&self.dispatcher))
@@ -105,7 +106,9 @@ impl Heartbeat {
                 .ok()
         };
         self.dispatcher.write(|_| Ok(())).is_ok()
-            && problems().is_some_and(|problems| allow_sending(&problems, &self.settings))
+            && problems().is_some_and(|problems| {
+                allow_sending(&problems, &self.settings) && !lose_alerts(&problems, &self.settings)
+            })
     }
 
     /// Stores a failure, or its end, for the list of problems.
@@ -129,4 +132,12 @@ fn allow_sending(problems: &[Problem], settings: &Settings) -> bool {
             && !problem.destination().is_some_and(|name| has(FailingOver, name) || has(Paused, name))
     };
     !problems.iter().any(stops_messages) && !settings.destinations.iter().all(|one| has(Paused, &one.name))
+}
+
+/// Whether every hook for alerts is failing. As long as one works, it reports the other.
+fn lose_alerts(problems: &[Problem], settings: &Settings) -> bool {
+    let is_failing =
+        |name| problems.iter().any(|one| one.kind == ProblemKind::AlertHookFailing && one.subject == name);
+    let mut hooks = hook_names(settings).filter(|name| *name != NAME).peekable();
+    hooks.peek().is_some() && hooks.all(is_failing)
 }

@@ -56,6 +56,27 @@ fn the_heartbeat_stops_while_sending_is_paused() {
 }
 
 #[test]
+fn the_heartbeat_stops_while_no_hook_delivers_alerts() {
+    let (monitor, hook) = (Receiver::start(), Receiver::start());
+    hook.respond(Some((404, "no_service")));
+    let world = monitored(&monitor, "/ping");
+    write_secret(&world, "hook", &hook.url("/hook"));
+    let command = "command = ['/bin/true']";
+    edit(&world, "[alert]", &format!("[alert]\nwebhook = 'file:hook'\n{command}"));
+    let _agent = world.start();
+    world.insert_with("it", &[("destination", "'nowhere'")]);
+    world.hurry("the webhook fails", || sql(&world, "SELECT subject FROM v_problem").contains("webhook"));
+    beats(&monitor);
+
+    edit(&world, command, "");
+    world.exits(0, &["reload"]);
+    is_silent(&monitor);
+    hook.respond(Some((200, "ok")));
+    world.exits(0, &["reload"]);
+    beats(&monitor);
+}
+
+#[test]
 fn a_stuck_dispatcher_stops_the_heartbeat() {
     let monitor = Receiver::start();
     let world = monitored(&monitor, "/ping");
