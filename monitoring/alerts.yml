@@ -148,11 +148,16 @@ groups:
           description: "Sending stops below 64 MiB."
 
       - alert: OncewardBackupOld
-        expr: onceward_last_backup_age_seconds > 48 * 3600
+        # A server without any backup has no age, only the problem. It gets two days for its first one.
+        expr: |
+          onceward_last_backup_age_seconds > 48 * 3600
+            or on (instance) (
+              onceward_problem{kind="BACKUP_MISSING"} and last_over_time(onceward_problem{kind="BACKUP_MISSING"}[5d] offset 2d)
+            )
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: the last backup is {{ $value | humanizeDuration }} old"
+          summary: "{{ $labels.instance }}: {{ if $labels.kind }}no backup has been made{{ else }}the last backup is {{ $value | humanizeDuration }} old{{ end }}"
           description: "To see the cause, run on that host: journalctl -u onceward-backup"
 
       - alert: OncewardClockWrong
@@ -162,3 +167,26 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the clock may be wrong"
           description: "Scheduled messages, messages with a deadline and advertising are delayed. Enable time synchronisation."
+
+      # These problems count the messages of a week, so only a rise is news.
+      - alert: OncewardMessagesNotDelivered
+        expr: |
+          onceward_problem{kind=~"REJECTED|UNDELIVERED|EXPIRED"}
+            unless onceward_problem <= last_over_time(onceward_problem{kind=~"REJECTED|UNDELIVERED|EXPIRED"}[1d] offset 1h)
+        labels: {severity: notice}
+        annotations:
+          summary: "{{ $labels.instance }}: more messages are {{ $labels.kind }}, {{ $value }} in the last 7 days"
+          description: "To see what to do, run on that host: onceward status"
+
+      # Every problem that no rule above covers, including the kinds of later releases. The alert has the problem's own severity.
+      - alert: OncewardProblem
+        expr: |
+          onceward_problem{
+            kind!~"NOT_RUNNING|NEEDS_ADOPT|INBOX_UNWRITABLE|OUTBOX_MOVED|DISK_FULL|DISK_LOW|THREAD_FAILED|CLOCK_UNTRUSTED|BACKUP_MISSING",
+            kind!~"PAUSED|ACCOUNT_TROUBLE|DESTINATION_DOWN|LATE|BALANCE_LOW|REPORTS_FAILING|SOURCE_UNUSABLE",
+            kind!~"UNKNOWN_OUTCOME|HELD|PARKED|REJECTED|UNDELIVERED|EXPIRED|ALERT_HOOK_FAILING|EVENT_WEBHOOK_FAILING"
+          } unless onceward_problem{kind="SOURCE_DRIFT", severity="critical"}
+        for: 15m
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.kind }}{{ with $labels.subject }} ({{ . }}){{ end }}"
+          description: "To see the cause and what to do, run on that host: onceward check"

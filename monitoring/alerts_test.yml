@@ -102,3 +102,58 @@ tests:
         exp_samples:
           - {labels: '{alertname="OncewardBranchVanished", instance="a"}', value: 1}
       - {expr: 'count(ALERTS{alertstate="firing"}) or vector(0)', eval_time: 5h, exp_samples: [{labels: '{}', value: 0}]}
+
+  - name: a problem without a rule of its own fires with its severity, even if its kind is unknown
+    interval: 1m
+    input_series:
+      - {series: 'onceward_problem{instance="a", kind="OPT_OUTS_INVALID", subject="recipient", severity="critical"}', values: 1x30}
+      - {series: 'onceward_problem{instance="a", kind="SETTINGS_INVALID", severity="warning"}', values: 1x30}
+      - {series: 'onceward_problem{instance="a", kind="CRASHED", severity="notice"}', values: 1x30}
+      - {series: 'onceward_problem{instance="a", kind="OF_A_LATER_RELEASE", severity="warning"}', values: 1x30}
+      - {series: 'onceward_problem{instance="a", kind="SOURCE_DRIFT", subject="shop", severity="warning"}', values: 1x30}
+      - {series: 'onceward_problem{instance="a", kind="THROTTLED", subject="d", severity="warning"}', values: _x15 1x5 stale}
+      - {series: 'onceward_problem{instance="b", kind="SOURCE_DRIFT", subject="shop", severity="critical"}', values: 1x30}
+      - {series: 'onceward_outbox_ok{instance="b", source="shop"}', values: 0x30}
+      - {series: 'onceward_problem{instance="c", kind="NOT_RUNNING", severity="critical"}', values: 1x30}
+      - {series: 'onceward_held{instance="c", reason="not_running"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname, instance, kind, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OncewardProblem", instance="a", kind="OPT_OUTS_INVALID", severity="critical"}', value: 1}
+          - {labels: '{alertname="OncewardProblem", instance="a", kind="SETTINGS_INVALID", severity="warning"}', value: 1}
+          - {labels: '{alertname="OncewardProblem", instance="a", kind="CRASHED", severity="notice"}', value: 1}
+          - {labels: '{alertname="OncewardProblem", instance="a", kind="OF_A_LATER_RELEASE", severity="warning"}', value: 1}
+          - {labels: '{alertname="OncewardProblem", instance="a", kind="SOURCE_DRIFT", severity="warning"}', value: 1}
+          - {labels: '{alertname="OncewardNotTakenOver", instance="b", severity="critical"}', value: 1}
+          - {labels: '{alertname="OncewardDown", instance="c", severity="critical"}', value: 1}
+
+  - name: messages that were not delivered fire for an hour after their number has risen
+    interval: 1m
+    input_series:
+      - {series: 'onceward_problem{instance="a", kind="EXPIRED", severity="warning"}', values: 2x120 3x120}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="OncewardMessagesNotDelivered"})', eval_time: 30m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: 'count(ALERTS) or vector(0)', eval_time: 90m, exp_samples: [{labels: '{}', value: 0}]}
+      - {expr: 'count(ALERTS{alertname="OncewardMessagesNotDelivered"})', eval_time: 150m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: 'count(ALERTS) or vector(0)', eval_time: 4h, exp_samples: [{labels: '{}', value: 0}]}
+
+  - name: a server that has never had a backup fires after two days
+    interval: 5m
+    input_series:
+      - {series: 'onceward_problem{instance="never", kind="BACKUP_MISSING", severity="notice"}', values: 1x600}
+      - {series: 'onceward_problem{instance="new", kind="BACKUP_MISSING", severity="notice"}', values: _x300 1x300}
+      - {series: 'onceward_problem{instance="stopped", kind="BACKUP_MISSING", severity="notice"}', values: 1x600}
+      - {series: 'onceward_last_backup_age_seconds{instance="stopped"}', values: 259200x600}
+    alert_rule_test:
+      - alertname: OncewardBackupOld
+        eval_time: 50h
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: never, kind: BACKUP_MISSING}
+            exp_annotations:
+              summary: "never: no backup has been made"
+              description: "To see the cause, run on that host: journalctl -u onceward-backup"
+          - exp_labels: {severity: warning, instance: stopped}
+            exp_annotations:
+              summary: "stopped: the last backup is 3d 0h 0m 0s old"
+              description: "To see the cause, run on that host: journalctl -u onceward-backup"
