@@ -22,7 +22,7 @@ use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::inbox::{self, Erasure, EventWebhookStatus};
 use crate::store::outbox::sqlite;
 
-/// SQLite's `journal_size_limit` for our files. A WAL stays larger only while it cannot be restarted.
+/// SQLite's `journal_size_limit` for our files. A WAL has more content only while it cannot be restarted.
 const WAL_BYTES_MAX: u64 = 32 << 20;
 
 /// The alert hooks that the settings have, besides the log.
@@ -200,7 +200,8 @@ impl Survey<'_> {
     fn blocked_wal(&mut self, name: &str, path: &Path) {
         let bytes = std::fs::metadata(db::beside(path, "-wal")).map_or(0, |file| file.len());
         let holders = if bytes > WAL_BYTES_MAX { db::holder::in_words(path) } else { String::new() };
-        if !holders.is_empty() {
+        // A file that a rebuild has enlarged keeps its size while Litestream runs, but is reused from its start.
+        if !holders.is_empty() && db::wal::used_bytes(path).unwrap_or(bytes) > WAL_BYTES_MAX {
             self.add(WalBlocked, Warning, name, format!("The write-ahead log of {name} cannot shrink"))
                 .because(format!("it has {} MiB{holders}", bytes >> 20))
                 .advise("End that process's transaction, for example a forgotten sqlite3 session, before the disk fills up");

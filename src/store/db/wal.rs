@@ -11,6 +11,8 @@
 //! - A commit that was interrupted during its sync becomes visible instead of being overwritten. Litestream reads the WAL without the
 //!   index, so it may already have replicated that commit.
 
+use std::path::Path;
+
 use onceward_wal::LockedWal;
 use rusqlite::Connection;
 
@@ -62,6 +64,14 @@ pub(crate) fn make_durable(connection: &mut Connection) -> Result<(), RewriteErr
         Err(RewriteError::Sqlite(_)) => {}
     }
     result
+}
+
+/// The size of the commits since the WAL was last restarted. The file can be larger.
+pub(crate) fn used_bytes(path: &Path) -> Option<u64> {
+    let reader = super::open(path, super::Use::Reading).ok()?;
+    let frames: u32 = reader.query_row("PRAGMA wal_checkpoint(NOOP)", [], |row| row.get("log")).ok()?;
+    let page_bytes: u32 = reader.query_row("PRAGMA page_size", [], |row| row.get(0)).ok()?;
+    Some(u64::from(frames) * (u64::from(page_bytes) + FRAME_HEADER_BYTES as u64))
 }
 
 fn rewrite(connection: &mut Connection) -> Result<(), RewriteError> {

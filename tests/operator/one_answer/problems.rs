@@ -65,6 +65,22 @@ fn the_page_counts_the_same_messages_as_sql_until_they_are_dealt_with() {
     assert_eq!(scene.sql("SELECT sum(count) FROM v_today"), "6", "a delivered message counts once");
 }
 
+/// Litestream always has a read transaction, so the WAL cannot be truncated, but it lets the WAL restart.
+#[test]
+fn a_large_wal_that_has_restarted_is_not_blocked() {
+    let world = World::new();
+    let is_blocked = || world.command(&["status", "--json"]).out.contains("WAL_BLOCKED");
+    let (replicator, read) = (world.open("outbox"), "BEGIN; SELECT count(*) FROM outbox");
+    replicator.execute_batch(read).expect("begun");
+    add_megabytes(&world, 33);
+    assert!(is_blocked());
+
+    let restart = "COMMIT; PRAGMA wal_checkpoint(PASSIVE); CREATE TABLE sequence (number)";
+    replicator.execute_batch(&format!("{restart}; {read}")).expect("restarted");
+    assert!(!is_blocked());
+    assert!(world.path("state/outbox/outbox.db-wal").metadata().expect("it exists").len() > 33 << 20);
+}
+
 /// Returns the scene and a browser's cookie.
 fn cause(kind: ProblemKind) -> (Scene, String) {
     let start = |settings: &str| Scene::start(World::with(settings));
