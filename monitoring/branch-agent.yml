@@ -6,7 +6,7 @@ global:
 scrape_configs:
   - job_name: onceward
     authorization:
-      credentials_file: /etc/prometheus/onceward.token # the value of [listen] token
+      credentials_file: /etc/prometheus/onceward.token # the metrics token, which can read nothing else
     static_configs:
       - targets: ["127.0.0.1:7780"]
         labels:

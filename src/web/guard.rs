@@ -6,6 +6,7 @@ use onceward_wire::{Answer, Head};
 
 use super::page;
 use crate::config::{Secret, Settings};
+use crate::operations::access::page::digest_of;
 
 #[derive(Clone)]
 pub struct Token {
@@ -40,7 +41,10 @@ impl Token {
         }
         let given = head.header("Authorization").and_then(|text| text.strip_prefix("Bearer "));
         let token = reloaded.map_or(&self.token, |settings| &settings.listen.token);
-        if given.zip(token.as_ref()).is_some_and(|(given, token)| token.is(given)) {
+        let is_valid = |(given, token): (&str, &Secret)| {
+            token.is(given) || head.path() == "/metrics" && metrics_token(token).is(given)
+        };
+        if given.zip(token.as_ref()).is_some_and(is_valid) {
             return Ok(());
         }
         let text = "Authentication required. Send the header `Authorization: Bearer TOKEN`, with the token from [listen] in the settings.\n";
@@ -56,4 +60,9 @@ impl Token {
         let own = self.address.ip().to_string();
         ["localhost", "127.0.0.1", "[::1]", &own].iter().any(|known| known.eq_ignore_ascii_case(name))
     }
+}
+
+/// A token that reads only the metrics, so that Prometheus cannot send messages. It is derived, and therefore needs no setting.
+fn metrics_token(token: &Secret) -> Secret {
+    Secret::new(digest_of(&format!("metrics {}", token.reveal())))
 }

@@ -8,6 +8,8 @@ use crate::support::World;
 use serde_json::{Value, json};
 
 const TOKEN: &str = "Bearer 0123456789abcdef";
+/// From `printf 'metrics 0123456789abcdef' | sha256sum`.
+const METRICS_TOKEN: &str = "Bearer 5aa7f00d49867e128fd749805d40648442e98f6375673f9c41a53a804928b118";
 
 /// A world whose agent also listens on this address.
 fn with_http() -> (World, SocketAddr) {
@@ -51,6 +53,10 @@ fn strangers_and_their_pages_get_nothing() {
         ("GET /v1/status", format!("{ours}Authorization: {TOKEN}0\r\n"), 401),
         ("GET /metrics", ours.clone(), 401),
         ("POST /v1/messages", ours.clone(), 401),
+        ("GET /metrics", format!("{ours}{token}"), 200),
+        ("GET /metrics", format!("{ours}Authorization: {METRICS_TOKEN}\r\n"), 200),
+        ("GET /v1/status", format!("{ours}Authorization: {METRICS_TOKEN}\r\n"), 401),
+        ("POST /v1/messages", format!("{ours}Authorization: {METRICS_TOKEN}\r\n"), 401),
         // A page of somebody else's in a browser on this machine.
         ("GET /healthz", stranger.clone(), 421),
         ("GET /v1/status", format!("{stranger}{token}"), 421),
