@@ -12,6 +12,7 @@ use super::{Capabilities, destination_type};
 use crate::adapters::contract::Adapter;
 use crate::adapters::http::HttpSettings;
 use crate::model::recipient::Region;
+use crate::net::sandbox_mark;
 use crate::settings::content::ContentSettings;
 use crate::settings::proxy;
 use crate::settings::reader::{Notes, Section};
@@ -174,10 +175,12 @@ impl DestinationSettings {
         by_rate.min(4 * self.threads as u128) as u32
     }
 
-    /// Whether this is the mock vendor, `onceward sandbox`, which delivers nothing.
+    /// Whether this is the mock vendor, `onceward sandbox`, which delivers nothing. At another address than its default, it is recognised
+    /// only while it runs on this machine.
     pub fn is_practice(&self) -> bool {
         self.url.trim_end_matches('/') == "http://127.0.0.1:7790"
             || self.url.starts_with("http://127.0.0.1:7790/sandbox/")
+            || sandbox_mark::is_on(&self.url)
     }
 
     /// Whether this destination fetches the delivery reports of the account that `other` sends with.

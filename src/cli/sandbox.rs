@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use onceward_sandbox::{FAULTS_HELP, Fault, MAGIC_HELP, Options, Sandbox, magic_faults};
 
 use super::print::outln;
+use crate::net::sandbox_mark;
 use crate::operations::{Kind, Refusal};
 
 #[derive(clap::Args)]
@@ -41,6 +42,7 @@ pub fn run(args: Args) -> Result<(), Refusal> {
     let options = Options { listen: args.listen, faults, login, webhook: args.webhook, ..Options::default() };
     let sandbox =
         Sandbox::start(options).map_err(|error| Refusal::unavailable(format!("{}: {error}", args.listen)))?;
+    let _mark = sandbox_mark::set(sandbox.address())?;
     sandbox.set_webhook_secret(&args.webhook_secret.unwrap_or_default());
     outln!("Sandbox vendor on http://{}. No message is delivered.", sandbox.address());
     outln!("Received requests: http://{}/sandbox/arrivals", sandbox.address());

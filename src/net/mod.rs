@@ -2,3 +2,4 @@
 
 pub mod client;
 pub(crate) mod pace;
+pub(crate) mod sandbox_mark;
