@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::ValueEnum;
 
 use super::flow::source_row;
+use super::offsite;
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::config::Settings;
@@ -129,10 +130,16 @@ fn agent_row(one: &SharingAgent) -> Vec<String> {
 }
 
 #[derive(clap::Args)]
-#[command(after_help = "Example:\n  onceward backup --keep 7 /var/backups/onceward")]
+#[command(
+    after_help = "Examples:\n  onceward backup --keep 7 /var/backups/onceward\n  onceward backup --offsite"
+)]
 pub struct BackupArgs {
     /// Backup directory; it must be new or empty, except with --keep
-    folder: PathBuf,
+    #[arg(required_unless_present = "offsite")]
+    folder: Option<PathBuf>,
+    /// Store the databases, settings and secrets in the restic repository that restic.env, beside the settings, names
+    #[arg(long, conflicts_with_all = ["folder", "keep", "is_final"])]
+    offsite: bool,
     /// Create a dated backup inside the directory, and keep only the newest N of them
     #[arg(long, value_name = "N", value_parser = backups_to_keep)]
     keep: Option<NonZeroUsize>,
@@ -153,30 +160,35 @@ fn backups_to_keep(text: &str) -> Result<NonZeroUsize, &'static str> {
 }
 
 #[derive(clap::Args)]
-pub struct FolderArgs {
+pub struct RestoreArgs {
     /// Backup directory
-    folder: PathBuf,
+    #[arg(required_unless_present = "offsite")]
+    folder: Option<PathBuf>,
+    /// Restore the settings and databases from the restic repository that restic.env names: a branch's newest snapshot, or one by its id
+    #[arg(long, value_name = "BRANCH", conflicts_with = "folder")]
+    offsite: Option<Option<String>>,
 }
 
 /// Bypasses the agent, so that root can save the backup anywhere.
 pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     let (settings, _) = Settings::load_despite_mistakes(settings)?;
     let (state_dir, zone) = (&settings.agent.state_dir, &settings.agent.timezone);
+    let Some(folder) = &args.folder else { return offsite::backup(&settings) };
     if args.is_final {
-        moving::final_backup(state_dir, zone, &args.folder)?;
+        moving::final_backup(state_dir, zone, folder)?;
         outln!(
             "This server is retired: it sends nothing, and outbox.db refuses new messages. Its final backup is in {}.\n\
              Restore that on the new server, and run `onceward adopt --moved` there. To call the move off, do the same here.",
-            args.folder.display()
+            folder.display()
         );
         return Ok(());
     }
     let Some(keep) = args.keep else {
-        backup::backup(state_dir, zone, &args.folder)?;
-        outln!("Backed up the databases to {}.", args.folder.display());
+        backup::backup(state_dir, zone, folder)?;
+        outln!("Backed up the databases to {}.", folder.display());
         return Ok(());
     };
-    let rotated = rotation::rotate(state_dir, zone, &args.folder, keep)?;
+    let rotated = rotation::rotate(state_dir, zone, folder, keep)?;
     outln!("Backed up the databases to {}.", rotated.created.display());
     for folder in &rotated.deleted {
         outln!("Deleted the older backup {}.", folder.display());
@@ -190,9 +202,15 @@ pub fn backup(settings: &Path, args: &BackupArgs) -> Result<(), Refusal> {
     Ok(())
 }
 
-pub fn restore(settings: &Path, args: &FolderArgs) -> Result<(), Refusal> {
-    let (settings, _) = Settings::load_despite_mistakes(settings)?;
-    outln!("{}", restore::run(&settings.agent.state_dir, &args.folder)?);
+pub fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
+    let settings = match &args.folder {
+        Some(folder) => {
+            let (settings, _) = Settings::load_despite_mistakes(settings)?;
+            outln!("{}", restore::run(&settings.agent.state_dir, folder)?);
+            settings
+        }
+        None => offsite::restore(settings, args.offsite.as_ref().and_then(Option::as_deref))?,
+    };
     if let Err(error) = Recorder::record_restore(&settings) {
         log::warn!("the SQL views are incomplete until the next start: {error}");
     }

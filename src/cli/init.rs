@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
 use super::print::outln;
-use crate::base::user;
 use crate::config::{DEFAULT_PATH, Preset, Settings};
 pub use crate::operations::maintenance::init::make_folder;
 use crate::operations::maintenance::init::{self, Owner, cannot};
@@ -59,10 +58,7 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         require_vendor(&settings, preset.name)?;
     }
     let state_dir = &settings.agent.state_dir;
-    // Root continues as the owner of the state folder, so an owner that cannot use it would lock root out, too.
-    let is_for_service = config == Path::new(DEFAULT_PATH)
-        || (user::is_root() && user::service_can_use(state_dir, &settings.listen.socket));
-    let owner = if is_for_service { Owner::Service } else { Owner::Caller };
+    let owner = Owner::of(&settings);
     let made = init::init_for(owner, state_dir, &secrets)?;
     say(&sqlite::own_path(state_dir), made.outbox);
     say(&inbox::path(state_dir), made.inbox);

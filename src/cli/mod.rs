@@ -21,6 +21,7 @@ mod logging;
 mod logins;
 mod manual;
 mod messages;
+mod offsite;
 mod opt_outs;
 mod payload;
 mod print;
@@ -139,7 +140,7 @@ enum Command {
     /// Back up both databases; the agent can keep running
     Backup(data::BackupArgs),
     /// Restore both databases from a backup; stop the agent first
-    Restore(data::FolderArgs),
+    Restore(data::RestoreArgs),
     /// Resume after a restore or copy, holding messages that may have been sent
     Adopt(data::AdoptArgs),
     /// Upgrade or repair the outbox schema in applications' databases

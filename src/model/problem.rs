@@ -80,6 +80,10 @@ named_enum! {
         EventWebhookFailing = "EVENT_WEBHOOK_FAILING",
         /// A reload has found the settings invalid, so the next start would fail.
         SettingsInvalid = "SETTINGS_INVALID",
+        /// The last off-site copy has failed, or could not be read back.
+        OffsiteFailing = "OFFSITE_FAILING",
+        /// An off-site copy, its proof or the expiry of old snapshots is overdue.
+        OffsiteOverdue = "OFFSITE_OVERDUE",
         /// Less than `[alert] disk_free` is free.
         DiskLow = "DISK_LOW",
         /// Another process keeps a database's write-ahead log from shrinking.

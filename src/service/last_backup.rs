@@ -16,9 +16,8 @@ pub(crate) const AGE_MAX_MS: i64 = 48 * 3_600_000;
 
 /// Records that a backup has just completed. The backup is good even if this fails.
 pub(crate) fn record(state_dir: &Path) {
-    let new = state_dir.join(format!("{FILE}.{}", random::<4>()));
-    if let Err(error) = write_time(&new).and_then(|()| fs::rename(&new, state_dir.join(FILE))) {
-        let _ = fs::remove_file(&new);
+    let time = Timestamp::from_millisecond(clock::wall_ms()).map_err(io::Error::other);
+    if let Err(error) = time.and_then(|time| replace(&state_dir.join(FILE), &time.to_string())) {
         log::error!(
             "the backup is complete, but its time cannot be recorded in {}: {error}",
             state_dir.display()
@@ -26,12 +25,16 @@ pub(crate) fn record(state_dir: &Path) {
     }
 }
 
-fn write_time(path: &Path) -> io::Result<()> {
+/// Replaces a file with one that every user can read.
+pub(super) fn replace(path: &Path, text: &str) -> io::Result<()> {
+    let new = path.with_added_extension(random::<4>());
     // Root writes into the service's directory here, so it must not follow a link.
-    let mut file = File::create_new(path)?;
-    file.set_permissions(Permissions::from_mode(0o644))?;
-    writeln!(file, "{}", Timestamp::from_millisecond(clock::wall_ms()).map_err(io::Error::other)?)?;
-    file.sync_all()
+    let mut file = File::create_new(&new)?;
+    file.set_permissions(Permissions::from_mode(0o644))
+        .and_then(|()| writeln!(file, "{text}"))
+        .and_then(|()| file.sync_all())
+        .and_then(|()| fs::rename(&new, path))
+        .inspect_err(|_| drop(fs::remove_file(&new)))
 }
 
 /// `None` if no backup is recorded. A time in the future counts by its distance, so that a wrong clock cannot hide missing backups.

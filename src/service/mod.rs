@@ -7,4 +7,5 @@ pub(crate) mod last_backup;
 pub(crate) mod last_crash;
 pub(crate) mod last_start;
 pub(crate) mod maintenance;
+pub(crate) mod offsite;
 pub(crate) mod problems;

@@ -72,6 +72,12 @@ fn a_careless_operator_causes_no_duplicate_and_no_unwanted_message() {
     play_rounds(careless::round);
 }
 
+#[test]
+#[ignore = "needs restic"]
+fn nor_does_one_who_restores_off_site_copies() {
+    play_rounds(careless::round_with_offsite_copies);
+}
+
 fn play_rounds(round: fn(Rng)) {
     let number = |name| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
     let time = Duration::from_secs(60 * number("JUDGE_MINUTES").unwrap_or(0));

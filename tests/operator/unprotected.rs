@@ -16,7 +16,10 @@ fn gaps(world: &World, arguments: &[&str]) -> Vec<String> {
 fn check_ends_with_what_is_not_protected() {
     let world = World::new();
     let clock = if kernel_clock::is_synchronised() { &[][..] } else { &["time daemon"] };
-    assert_eq!(gaps(&world, &["check"]), [&["alerts", "heartbeat", "backup"], clock].concat());
+    assert_eq!(
+        gaps(&world, &["check"]),
+        [&["alerts", "heartbeat", "backup", "off-site copy"], clock].concat()
+    );
     assert_eq!(gaps(&world, &["check", "--alerts"]), ["alerts", "heartbeat"]);
     assert!(gaps(&world, &["check", "gateway"]).is_empty());
 
@@ -26,7 +29,7 @@ fn check_ends_with_what_is_not_protected() {
     world.configure("[alert]\ncommand = ['/bin/true']\nheartbeat = 'env:ONCEWARD_MONITOR'");
     run(&world, &["backup", &world.path("backup").display().to_string()]);
     let _agent = world.start_with(&[("MONITOR", &format!("http://{}/", world.vendor.address()))]);
-    assert_eq!(gaps(&world, &["check"]), clock);
+    assert_eq!(gaps(&world, &["check"]), [&["off-site copy"], clock].concat());
     assert!(gaps(&world, &["check", "--alerts"]).is_empty());
 }
 

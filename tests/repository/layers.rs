@@ -15,6 +15,7 @@ const INNER_ORDERS: &[(&str, &[&str])] = &[
             "last_backup",
             "last_start",
             "last_crash",
+            "offsite",
             "problems",
             "alert",
             "event_webhook",

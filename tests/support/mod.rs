@@ -18,6 +18,7 @@ pub mod load;
 pub mod manual;
 pub mod ports;
 pub mod programs;
+pub mod restic;
 mod waiting;
 
 use std::fs::{File, Permissions};
@@ -261,6 +262,8 @@ impl World {
     pub fn program(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(programs::onceward());
         command.args(arguments).arg("--config").arg(self.path("onceward.toml")).stdin(Stdio::null());
+        // A developer's own repository must never get a test's snapshots.
+        command.env_remove("RESTIC_REPOSITORY").env_remove("RESTIC_REPOSITORY_FILE");
         for (variable, file) in
             [("CLOCK_FILE", "clock"), ("SKIPPED_FILE", "skipped"), ("CLOCK_STEADY_FILE", "steady")]
         {

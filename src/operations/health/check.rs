@@ -107,7 +107,7 @@ impl Request for Check {
         for one in &settings.destinations {
             destination(self, &mut verdicts, operator, &obstacles, one, read.is_some());
         }
-        super::unprotected::check(&mut verdicts, &settings.alert, &problems);
+        super::unprotected::check(&mut verdicts, settings, &problems);
         Ok(verdicts)
     }
 }

@@ -22,7 +22,7 @@ use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::sources::status::SourceStatus;
 use crate::operations::{GetStatus, Operator, Refusal, Request};
-use crate::service::{last_backup, problems};
+use crate::service::{last_backup, offsite, problems};
 use crate::store::db;
 use crate::store::inbox::queries::counters::{self, OTHER};
 use crate::store::inbox::{self, SourceKind};
@@ -199,6 +199,16 @@ impl Figures {
         let backup_age = last_backup::age_ms(state_dir).map(|ms| plain(ms as f64 / 1_000.0));
         let help = "Time since the last backup completed; absent if there has been none.";
         gauge("last_backup_age_seconds", help, backup_age.into_iter().collect());
+        let offsite = offsite::Record::read(state_dir);
+        let age = |step| {
+            Vec::from_iter(
+                offsite.as_ref().and_then(|record| record.age_ms(step)).map(|ms| plain(ms as f64 / 1_000.0)),
+            )
+        };
+        let help = "Time since the off-site copy was last stored or found current; absent if there is none.";
+        gauge("offsite_copy_age_seconds", help, age(offsite::Step::Copy));
+        let help = "Time since the off-site copy was last read back; absent if it has not been.";
+        gauge("offsite_proof_age_seconds", help, age(offsite::Step::Proof));
         // Only a running agent has watched the clock for long enough.
         let trusted = vec![plain(flag(operator.dispatcher.is_none() || clock::now().trusted))];
         gauge(

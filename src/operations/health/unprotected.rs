@@ -2,9 +2,13 @@
 //!
 //! They are warnings, because the agent sends without them.
 
-use crate::config::AlertSettings;
+use std::path::Path;
+
+use crate::base::text::format::span;
+use crate::config::{AlertSettings, Settings};
 use crate::model::problem::{Problem, ProblemKind};
 use crate::operations::verdicts::{Grade, Verdicts};
+use crate::service::offsite::{Record, Step};
 
 /// A missing safety net.
 struct Gap {
@@ -14,8 +18,9 @@ struct Gap {
 }
 
 /// Reports every gap.
-pub(super) fn check(verdicts: &mut Verdicts, alert: &AlertSettings, problems: &[Problem]) {
-    report(verdicts, [alerts(alert), heartbeat(alert), backup(problems), time_daemon()]);
+pub(super) fn check(verdicts: &mut Verdicts, settings: &Settings, problems: &[Problem]) {
+    let (alert, offsite) = (&settings.alert, offsite(verdicts, &settings.agent.state_dir));
+    report(verdicts, [alerts(alert), heartbeat(alert), backup(problems), offsite, time_daemon()]);
 }
 
 /// Reports the gaps in `[alert]`.
@@ -46,6 +51,39 @@ fn heartbeat(alert: &AlertSettings) -> Option<Gap> {
 fn backup(problems: &[Problem]) -> Option<Gap> {
     let problem = problems.iter().find(|problem| problem.kind == ProblemKind::BackupMissing)?;
     Some(Gap { what: "backup", text: problem.explanation() })
+}
+
+/// A copy counts only when it has been read back.
+fn offsite(verdicts: &mut Verdicts, state_dir: &Path) -> Option<Gap> {
+    let what = "off-site copy";
+    let record = Record::read(state_dir);
+    let text = match record
+        .as_ref()
+        .map(|record| (record, record.age_ms(Step::Copy).zip(record.age_ms(Step::Proof))))
+    {
+        None => {
+            "the data would be lost with this disk. Name a repository in restic.env beside the settings, and run `sudo onceward backup --offsite`"
+        }
+        Some((record, _)) if record.is_on_local_disk => {
+            "the repository is on this server's own disk. Name another one in restic.env"
+        }
+        Some((_, None)) => "no copy has been read back yet. Run `sudo onceward backup --offsite`",
+        Some((record, Some((copy_ms, proof_ms)))) => {
+            // Otherwise it is a problem, which has a line of its own.
+            if [Step::Copy, Step::Proof]
+                .into_iter()
+                .all(|step| !record.has_failed(step) && !record.is_overdue(step))
+            {
+                verdicts.add(
+                    Grade::Ok,
+                    what,
+                    format!("current {} ago, read back {} ago", span(copy_ms), span(proof_ms)),
+                );
+            }
+            return None;
+        }
+    };
+    Some(Gap { what, text: text.into() })
 }
 
 /// The agent also trusts a clock that merely runs steadily, but such a clock drifts.

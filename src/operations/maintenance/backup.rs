@@ -5,7 +5,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use jiff::tz::TimeZone;
-use rusqlite::Connection;
+use rusqlite::backup::{Backup, StepResult};
+use rusqlite::{Connection, ErrorCode, ffi};
 
 use super::init::{cannot, make_folder};
 use crate::base::clock;
@@ -26,6 +27,15 @@ pub fn backup(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Re
 }
 
 pub(super) fn copy_both(state_dir: &Path, zone: &TimeZone, folder: &Path) -> Result<(), Refusal> {
+    copy_all(state_dir, zone, folder, copy_database)
+}
+
+pub(super) fn copy_all(
+    state_dir: &Path,
+    zone: &TimeZone,
+    folder: &Path,
+    copy_database: fn(&Path, &Path) -> Result<(), Refusal>,
+) -> Result<(), Refusal> {
     for Database { path, store, .. } in databases(state_dir) {
         store.open(&path, Use::Reading)?;
     }
@@ -98,14 +108,39 @@ pub(super) fn mirrors(state_dir: &Path, folder: &Path) -> Result<Vec<Database>, 
 
 /// Makes a consistent snapshot. Fails on a damaged file.
 pub(super) fn copy_database(from: &Path, to: &Path) -> Result<(), Refusal> {
+    copy_with(from, to, |reader| reader.execute("VACUUM INTO ?1", [to.to_string_lossy()]).map(drop))
+}
+
+/// Like [`copy_database`], but each page keeps its place, so that two copies have most of their bytes in common. It copies damage too.
+pub(super) fn copy_pages(from: &Path, to: &Path) -> Result<(), Refusal> {
+    copy_with(from, to, |reader| {
+        // In one step, because a commit would restart the next.
+        match Backup::new(reader, &mut Connection::open(to)?)?.step(-1)? {
+            StepResult::Done => Ok(()),
+            _ => Err(rusqlite::Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_BUSY), None)),
+        }
+    })
+}
+
+fn copy_with(
+    from: &Path,
+    to: &Path,
+    copy: impl FnOnce(&Connection) -> rusqlite::Result<()>,
+) -> Result<(), Refusal> {
     let reader = db::open(from, Use::Reading)?;
-    let copy = || {
-        reader.execute("VACUUM INTO ?1", [to.to_string_lossy()])?;
-        // A file without a WAL can be read from any medium.
-        let copy = Connection::open(to)?;
-        copy.query_row("PRAGMA journal_mode = DELETE", [], |_| Ok(()))
-    };
-    copy().map_err(|error| DbError::new(from, error).into())
+    // A file without a WAL can be read from any medium.
+    let copied = copy(&reader)
+        .and_then(|()| Connection::open(to)?.query_row("PRAGMA journal_mode = DELETE", [], |_| Ok(())));
+    copied.map_err(|error| match error.sqlite_error_code() {
+        Some(ErrorCode::DiskFull) => {
+            let folder = to.parent().unwrap_or(to).display();
+            Refusal::new(
+                Kind::Io,
+                format!("the disk of {folder} has no room for a copy of {}", from.display()),
+            )
+        }
+        _ => DbError::new(from, error).into(),
+    })
 }
 
 /// Makes two copies wait for `adopt`, and removes what applied only to the files that they were copied from.

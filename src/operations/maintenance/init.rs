@@ -1,7 +1,7 @@
 //! `init`: creates both databases, with their folders and permissions. Existing files are kept.
 
 use std::fs::{DirBuilder, File, Permissions};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown, lchown};
 use std::path::{Path, PathBuf};
 
 use jiff::tz::TimeZone;
@@ -13,6 +13,9 @@ use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::{self, Inbox, Witness};
 use crate::store::lock::Lock;
 use crate::store::outbox::{OWN, sqlite};
+
+/// Applications in the group write to the outbox. Only the agent uses the inbox.
+const FOLDERS: [(&str, u32); 2] = [("outbox", 0o2770), ("inbox", 0o700)];
 
 /// Which databases were created. A new inbox beside an existing outbox means that the inbox was lost, and needs `adopt`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -31,13 +34,20 @@ pub(crate) enum Owner {
     Caller,
 }
 
+impl Owner {
+    /// Root continues as the owner of the state folder, so an owner that cannot use it would lock root out, too.
+    pub(crate) fn of(settings: &crate::config::Settings) -> Self {
+        let is_for_service = settings.file == Path::new(crate::config::DEFAULT_PATH)
+            || (user::is_root() && user::service_can_use(&settings.agent.state_dir, &settings.listen.socket));
+        if is_for_service { Self::Service } else { Self::Caller }
+    }
+}
+
 /// Creates the missing folders and databases. An initialised state folder keeps its owner.
 pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> Result<Made, Refusal> {
     make_top_folders(new_owner, state_dir, secrets)?;
     user::become_owner_of(state_dir)?;
-    // Applications in the group write to the outbox. Only the agent uses the inbox.
-    make_folder(&state_dir.join("outbox"), 0o2770)?;
-    make_folder(&state_dir.join("inbox"), 0o700)?;
+    FOLDERS.iter().try_for_each(|(name, mode)| make_folder(&state_dir.join(name), *mode))?;
     let _lock = Lock::take(state_dir)?;
 
     let [inbox_pages, outbox_pages] = page_bytes(state_dir);
@@ -87,6 +97,23 @@ fn make_top_folders(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> 
         .chain(secrets.iter().map(PathBuf::as_path))
         .filter(|path| path.exists())
         .try_for_each(|path| chown(path, Some(uid), Some(gid)).map_err(|error| cannot(path, &error)))
+}
+
+/// Creates the folders without databases, so that a restore does not take empty ones for the replaced state.
+pub(super) fn make_folders_for_restore(settings: &crate::config::Settings) -> Result<(), Refusal> {
+    let state_dir = &settings.agent.state_dir;
+    make_top_folders(Owner::of(settings), state_dir, &[])?;
+    let owner = std::fs::metadata(state_dir).map_err(|error| cannot(state_dir, &error))?;
+    for (folder, mode) in FOLDERS.map(|(name, mode)| (state_dir.join(name), mode)) {
+        if !folder.exists() {
+            make_folder(&folder, mode)?;
+            if user::is_root() {
+                lchown(&folder, Some(owner.uid()), Some(owner.gid()))
+                    .map_err(|error| cannot(&folder, &error))?;
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Creates a folder with exactly this mode, unless it exists.

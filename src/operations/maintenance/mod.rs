@@ -5,6 +5,7 @@ pub(crate) mod erase;
 pub(crate) mod init;
 pub(crate) mod migrate;
 pub(crate) mod moving;
+pub(crate) mod offsite;
 pub(crate) mod purge;
 pub(crate) mod reload;
 pub(crate) mod restore;

@@ -6,6 +6,7 @@
 mod agent;
 mod data;
 mod destinations;
+mod offsite;
 mod outages;
 mod recorder;
 
@@ -66,6 +67,7 @@ impl<'a> Survey<'a> {
         self.notifications()?;
         self.host()?;
         self.last_crash();
+        self.offsite()?;
         self.last_outage()?;
         self.finish()
     }

@@ -252,6 +252,14 @@ pub fn begin_new_log(connection: &Connection) -> rusqlite::Result<()> {
     Ok(())
 }
 
+/// Fails if the file is damaged. Use a read-only connection, which ignores CHECK constraints: PARKED rows may violate them.
+pub(crate) fn check_integrity(connection: &Connection) -> rusqlite::Result<()> {
+    match connection.query_row("PRAGMA integrity_check(1)", [], |row| row.get::<_, String>(0))?.as_str() {
+        "ok" => Ok(()),
+        fault => Err(other(format!("is damaged: {}", fault.replace('\n', " ")))),
+    }
+}
+
 /// Like [`begin_new_log`], but fails at once instead of waiting for a reader or writer.
 pub(crate) fn try_truncate_wal(connection: &Connection) -> rusqlite::Result<()> {
     connection.busy_timeout(Duration::ZERO)?;

@@ -286,6 +286,9 @@ impl Words {
                 None,
             ),
             BackupMissing => ask_admin(say!(self, "There is no recent backup", "최근 백업이 없습니다")),
+            OffsiteFailing | OffsiteOverdue => {
+                ask_admin(say!(self, "The off-site backup needs attention", "외부 백업에 문제가 있습니다"))
+            }
             FallbackIncomplete => ask_admin(say!(
                 self,
                 "Advertising cannot switch to the second vendor",

@@ -3,6 +3,7 @@
 mod head_office;
 mod late;
 mod links;
+mod offsite;
 mod reload;
 mod silence;
 mod three_days;

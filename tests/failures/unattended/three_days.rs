@@ -39,6 +39,7 @@ fn three_days_offline_wake_nobody_and_are_summed_up_once() {
     let sample = onceward::config::sample(&world.path("state"), &world.path("socket"));
     let zone = sample.lines().find(|line| line.starts_with("timezone")).expect("a zone");
     world.write("onceward.toml", &sample.replace(zone, ""));
+    edit(&world, "#[alert]", "[alert]");
     edit(&world, "#webhook", "webhook");
     edit(
         &world,

@@ -16,6 +16,7 @@ use onceward_sandbox::{Options, Sandbox};
 use rusqlite::{Connection, params};
 
 use self::books::{Books, Event, Fate, Version};
+use crate::support::restic::Repository;
 use crate::support::{Agent, Done, SOON, World, load, wait};
 
 /// The first vendor's faults, by the ids that [`Fate`] gives to originals. Copies and corrections are delivered.
@@ -51,6 +52,8 @@ pub struct Branch {
     dice: Rng,
     books: Books,
     backups: Vec<recovery::Backup>,
+    /// Where backups go, if not into folders.
+    repository: Option<Repository>,
     /// Whether the application's own database is a source yet.
     has_shop: bool,
     clinic: followed::Clinic,
@@ -58,7 +61,17 @@ pub struct Branch {
 }
 
 pub fn round(dice: Rng) {
-    let mut branch = Branch::new(dice);
+    play(Branch::new(dice));
+}
+
+pub fn round_with_offsite_copies(dice: Rng) {
+    let (mut branch, repository) = (Branch::new(dice), Repository::new());
+    repository.give_to(&branch.world);
+    branch.repository = Some(repository);
+    play(branch);
+}
+
+fn play(mut branch: Branch) {
     let mut scenes = SCENES.repeat(load::size(1, 2));
     branch.dice.shuffle(&mut scenes);
     scenes.insert(branch.dice.usize(..scenes.len() / 2), ("add a source", Branch::add_shop));
@@ -105,6 +118,7 @@ impl Branch {
             dice,
             books: Books::default(),
             backups: Vec::new(),
+            repository: None,
             has_shop: false,
             sheet: reminders::Sheet::default(),
         }

@@ -3,7 +3,8 @@
 use super::Branch;
 
 pub struct Backup {
-    folder: String,
+    /// The argument of `restore`.
+    name: String,
     scene: u32,
 }
 
@@ -13,17 +14,25 @@ impl Branch {
     }
 
     pub fn back_up(&mut self) {
-        let folder = self.new_folder();
-        self.world.exits(0, &["backup", &folder]);
+        let name = if self.repository.is_some() {
+            let said = self.world.exits(0, &["backup", "--offsite"]);
+            format!(
+                "--offsite={:.8}",
+                said.split_once("Stored snapshot ").expect("each scene has new events").1
+            )
+        } else {
+            self.world.exits(0, &["backup", &self.new_folder()]);
+            self.new_folder()
+        };
         self.back_up_clinic();
-        self.backups.push(Backup { folder, scene: self.books.scene });
+        self.backups.push(Backup { name, scene: self.books.scene });
     }
 
     /// Over intact files, from any backup.
     pub fn restore(&mut self) {
-        let folder = self.backups[self.dice.usize(..self.backups.len())].folder.clone();
+        let name = self.backups[self.dice.usize(..self.backups.len())].name.clone();
         self.stop();
-        self.world.exits(0, &["restore", &folder]);
+        self.world.exits(0, &["restore", &name]);
         self.adopt();
     }
 
@@ -32,8 +41,8 @@ impl Branch {
         self.send();
         self.agent.take().expect("it runs").kill();
         self.world.lose_disk();
-        let Backup { folder, scene } = self.backups.last().expect("the first scene makes one");
-        self.world.exits(0, &["restore", folder]);
+        let Backup { name, scene } = self.backups.last().expect("the first scene makes one");
+        self.world.exits(0, &["restore", name]);
         self.books.lose_all_after(*scene);
         if self.has_shop {
             self.world
@@ -61,7 +70,7 @@ impl Branch {
             self.world.exits(0, &["adopt"]);
             self.run(&["release", "--all", "--yes"]);
         }
-        self.backups.push(Backup { folder, scene: self.books.scene });
+        self.backups.push(Backup { name: folder, scene: self.books.scene });
     }
 
     /// Runs every `release` that `adopt` names.

@@ -135,6 +135,16 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
             });
             scene
         }
+        OffsiteFailing => {
+            let scene = start("");
+            scene.world.exits(78, &["backup", "--offsite"]);
+            scene
+        }
+        OffsiteOverdue => {
+            let scene = start("");
+            scene.world.write("state/offsite.json", r#"{"succeeded_ms": {"copy": 0}}"#);
+            scene
+        }
         Throttled => Scene::after_fault("", "status=429,retry_after=600"),
         KindsWait => one_kind_fails(),
         FailingOver => {
@@ -342,7 +352,7 @@ fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
         DestinationDown | SourceUnusable | SourceWarning | AlertHookFailing | EventWebhookFailing => {
             (headline, 30)
         }
-        ClockUntrusted | WalBlocked | SettingsInvalid => (headline, 15 * 60),
+        ClockUntrusted | WalBlocked | SettingsInvalid | OffsiteOverdue => (headline, 15 * 60),
         NoResult | ReportsFailing | BalanceUnknown | VendorOptOutsFailing => (headline, 3_600),
         BackupMissing => (headline, 49 * 3_600),
         _ => (headline, 0),

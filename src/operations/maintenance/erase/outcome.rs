@@ -38,6 +38,7 @@ pub(crate) enum Remainder {
     UnknownOutcomes,
     Copies,
     Replica,
+    Offsite,
 }
 
 impl Remainder {
@@ -59,6 +60,7 @@ impl Remainder {
             Self::Keys => format!("Keys stay to prevent duplicates, including {detail} with the number in it."),
             Self::UnknownOutcomes => format!("Unknown outcomes stay open ({detail}). They can be settled, but not sent again."),
             Self::Copies => "Backups, the .old-* files of a restore, downloaded files, notes typed by staff and the vendor's records are not erased. Opt-outs stay.".into(),
+            Self::Offsite => format!("Off-site snapshots keep the data for up to {detail} days, if `backup --offsite` goes on running."),
             Self::Replica => "A replica, such as Litestream's, still has the data. Once the erasure is complete with Litestream stopped, delete the replica and the hidden .*-litestream folder beside each database, and start Litestream again.".into(),
         };
         Leftover { code: self, detail: detail.to_owned(), text }

@@ -15,6 +15,7 @@ use crate::operations::lists::erase_sheet_rows;
 use crate::operations::maintenance::purge::retry_truncation;
 use crate::operations::sources::store::Timeout;
 use crate::operations::{Operator, Refusal};
+use crate::service::offsite;
 use crate::store::db::{self, DbError};
 use crate::store::inbox::admin::sources::followed_file;
 use crate::store::inbox::{self, By, Record, SourceKind};
@@ -209,6 +210,12 @@ impl<'a> Sweep<'a> {
             if count > 0 {
                 self.leave(remainder, &count.to_string());
             }
+        }
+        if offsite::Record::read(&operator.settings.agent.state_dir)
+            .is_some_and(|record| record.has_snapshots())
+        {
+            // Snapshots are expired once a day.
+            self.leave(Remainder::Offsite, &(offsite::KEPT_DAYS + 1).to_string());
         }
         self.leave(Remainder::Copies, "");
         Ok(Erased {

@@ -38,6 +38,8 @@ pub(crate) struct Restored {
     /// The replaced inbox is known to be the backup's own, latest state.
     is_confirmed: bool,
     is_final: bool,
+    /// There were no files to replace.
+    is_new_server: bool,
     /// The text for the operator if this restore cancels a move.
     called_off: Option<String>,
 }
@@ -51,7 +53,8 @@ pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> 
         check_unused(path)?;
     }
 
-    let mut report = Restored::default();
+    let mut report =
+        Restored { is_new_server: databases.iter().all(|one| !one.path.exists()), ..Restored::default() };
     let (old_outbox, old_inbox) =
         (Replaced::read(outbox, new_outbox, &mut report)?, Replaced::read(inbox, new_inbox, &mut report)?);
     let mark = FinalMark::read(&db::open(new_inbox, Use::Reading)?)?;
@@ -149,7 +152,10 @@ fn check_unused(path: &Path) -> Result<(), Refusal> {
 
 impl fmt::Display for Restored {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "Restored. The previous databases were kept, with .old- in their names.")?;
+        match self.is_new_server {
+            true => writeln!(f, "Restored the databases.")?,
+            false => writeln!(f, "Restored. The previous databases were kept, with .old- in their names.")?,
+        }
         let kept = [
             (self.messages as u32, "message", "messages"),
             (self.outbox_rows, "outbox row", "outbox rows"),
@@ -170,7 +176,7 @@ impl fmt::Display for Restored {
                 "The previous inbox.db was intact and up to date, so it is known which messages were sent."
             )?;
         }
-        for what in &self.unread {
+        for what in self.unread.iter().filter(|_| !self.is_new_server) {
             writeln!(f, "Could not read all of the previous files: {what}.")?;
         }
         // The empty files of a new disk are readable, but have no history.

@@ -58,6 +58,11 @@ impl Witness {
         matches!(self.mismatch(agent, turn), Ok(None))
     }
 
+    /// Like [`Witness::confirms`] while the agent commits. It reads the inbox's turn after the witness, which never runs ahead.
+    pub(crate) fn confirms_running(&self, agent: &str, turn: impl FnOnce() -> i64) -> bool {
+        self.text().is_ok_and(|text| Self::compare(&text, agent, turn()).is_none())
+    }
+
     /// Whether this agent has committed a later turn on this machine.
     pub(crate) fn saw_later_turn(&self, agent: &str, turn: i64) -> bool {
         self.confirms(agent, i64::MAX) && !self.confirms(agent, turn)
@@ -77,13 +82,20 @@ impl Witness {
     }
 
     fn mismatch(&self, agent: &str, turn: i64) -> io::Result<Option<&'static str>> {
+        Ok(Self::compare(&self.text()?, agent, turn))
+    }
+
+    fn text(&self) -> io::Result<String> {
         let mut bytes = vec![0; self.file.metadata()?.len().min(4096) as usize];
         self.file.read_exact_at(&mut bytes, 0)?;
-        let text = String::from_utf8_lossy(&bytes);
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    fn compare(text: &str, agent: &str, turn: i64) -> Option<&'static str> {
         let mut lines = text.lines();
         let seen: Option<i64> = lines.next().and_then(|line| line.parse().ok());
         let (of_agent, of_machine) = (lines.next(), lines.next());
-        Ok(match seen {
+        match seen {
             None => Some("the state directory is a copy, or its witness directory was deleted"),
             Some(_) if of_agent != Some(agent) => Some("inbox.db belongs to another agent"),
             Some(_) if of_machine != Some(&machine()) => Some("this machine is a copy of another machine"),
@@ -91,7 +103,7 @@ impl Witness {
                 "inbox.db is older than this agent's last commit: it was restored, or the disk lost data",
             ),
             Some(_) => None,
-        })
+        }
     }
 }
 

@@ -5,3 +5,4 @@ pub(super) mod identity;
 pub(super) mod lost_copies;
 pub(crate) mod merge;
 pub(crate) mod moving;
+pub(crate) mod progress;

@@ -13,6 +13,7 @@ pub(crate) mod install;
 pub(super) mod key;
 pub(crate) mod migrate;
 mod pace;
+pub(crate) mod progress;
 pub mod put;
 mod repair;
 mod requests;

@@ -1,0 +1,43 @@
+//! `backup --offsite` and `restore --offsite`.
+
+use std::io::IsTerminal;
+use std::path::Path;
+
+use super::print::{errln, outln};
+use crate::config::Settings;
+use crate::operations::maintenance::offsite::fetch::Repository;
+use crate::operations::maintenance::offsite::store;
+use crate::operations::{Kind, Refusal};
+
+pub fn backup(settings: &Settings) -> Result<(), Refusal> {
+    store::run(settings, &|line| outln!("{line}"))
+}
+
+/// Returns the settings that are in place afterwards.
+pub fn restore(settings_file: &Path, name: Option<&str>) -> Result<Settings, Refusal> {
+    let settings_file = std::path::absolute(settings_file)?;
+    let repository = Repository::open(&settings_file)?;
+    let name = name.map_or_else(|| choose_branch(&repository), |name| Ok(name.to_owned()))?;
+    repository.restore(&name, &settings_file, &|line| outln!("{line}"))
+}
+
+fn choose_branch(repository: &Repository) -> Result<String, Refusal> {
+    let branches = repository.branches();
+    if let [(only, _)] = &branches[..] {
+        return Ok(only.clone());
+    }
+    errln!("The repository has several branches:");
+    for (name, time) in &branches {
+        errln!("  {name:<24} last changed {time}");
+    }
+    if !std::io::stdin().is_terminal() {
+        return Err(Refusal::new(
+            Kind::Usage,
+            "name the branch to restore: `onceward restore --offsite BRANCH`",
+        ));
+    }
+    errln!("Type the name of the one to restore:");
+    let mut line = String::new();
+    std::io::stdin().read_line(&mut line)?;
+    Ok(line.trim().to_owned())
+}

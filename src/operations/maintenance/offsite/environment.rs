@@ -1,0 +1,157 @@
+//! restic's environment variables: those of this process if they name a repository, and otherwise those in `restic.env` beside the settings.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use crate::base::text::lines;
+use crate::operations::{Kind, Refusal};
+
+pub(super) const FILE: &str = "restic.env";
+const REPOSITORY: &str = "RESTIC_REPOSITORY";
+const REPOSITORY_FILE: &str = "RESTIC_REPOSITORY_FILE";
+const PASSWORDS: [&str; 3] = ["RESTIC_PASSWORD", "RESTIC_PASSWORD_FILE", "RESTIC_PASSWORD_COMMAND"];
+
+pub(super) struct Environment {
+    /// A URL, which may contain a password, or an absolute path.
+    pub(super) repository: String,
+    /// All other variables.
+    pub(super) variables: BTreeMap<String, String>,
+    /// `None` if the variables are the process's own.
+    pub(super) file: Option<PathBuf>,
+}
+
+impl Environment {
+    pub(super) fn load(settings_file: &Path) -> Result<Self, Refusal> {
+        let texts = std::env::vars_os()
+            .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+        let mut variables = BTreeMap::from_iter(texts.filter(|(_, value)| !value.is_empty()));
+        let file = (!variables.contains_key(REPOSITORY) && !variables.contains_key(REPOSITORY_FILE))
+            .then(|| settings_file.with_file_name(FILE));
+        if let Some(file) = &file {
+            variables.extend(read(file)?);
+        }
+        let missing = |name: &str| {
+            let place = file.as_ref().map_or("the environment".into(), |file| file.display().to_string());
+            Refusal::new(Kind::Settings, format!("{place} has no {name}"))
+        };
+        // restic runs in another directory.
+        let folder = file.as_deref().and_then(Path::parent).unwrap_or(Path::new("."));
+        let absolute =
+            |path: &str| std::path::absolute(folder.join(path)).map(|path| path.display().to_string());
+        for name in [REPOSITORY_FILE, "RESTIC_PASSWORD_FILE", "RESTIC_CACHE_DIR", "RESTIC_CACERT"] {
+            if let Some(path) = variables.get_mut(name) {
+                *path = absolute(path)?;
+            }
+        }
+        let repository = match (variables.remove(REPOSITORY), variables.remove(REPOSITORY_FILE)) {
+            (Some(repository), _) => repository,
+            (None, Some(file)) => lines::read_file(file.as_ref())
+                .map_err(|error| Refusal::unreadable(file.as_ref(), &error))?
+                .trim()
+                .to_owned(),
+            (None, None) => return Err(missing(REPOSITORY)),
+        };
+        if !PASSWORDS.iter().any(|name| variables.contains_key(*name)) {
+            return Err(missing(PASSWORDS[0]));
+        }
+        let repository = folder_of(&repository).map_or_else(|| Ok(repository.clone()), absolute)?;
+        Ok(Self { repository, variables, file })
+    }
+
+    /// The repository, if it is a folder.
+    pub(super) fn folder(&self) -> Option<&Path> {
+        folder_of(&self.repository).map(Path::new)
+    }
+
+    /// Removes the secrets from a text that may end up in an alert.
+    pub(super) fn redact(&self, text: &str) -> String {
+        let is_secret = |name: &str| {
+            ["PASSWORD", "SECRET", "KEY", "TOKEN", "SAS"].iter().any(|word| name.contains(word))
+                && !name.ends_with("_FILE")
+        };
+        let secrets =
+            self.variables.iter().filter(|(name, _)| is_secret(name)).map(|(_, value)| value.as_str());
+        let login =
+            self.repository.split_once("//").and_then(|(_, rest)| rest.rsplit_once('@')?.0.split_once(':'));
+        // A very short one would garble the text, and show itself by that.
+        let secrets = secrets.chain(login.map(|(_, password)| password)).filter(|secret| secret.len() > 3);
+        secrets.fold(text.to_owned(), |text, secret| text.replace(secret, "***"))
+    }
+}
+
+fn folder_of(repository: &str) -> Option<&str> {
+    let is_path = repository.starts_with(['/', '.']) || !repository.contains(':');
+    repository.strip_prefix("local:").or(is_path.then_some(repository))
+}
+
+fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
+    let invalid = |what: &str| Refusal::new(Kind::Settings, format!("{}{what}", file.display()));
+    let unreadable = |error: std::io::Error| match error.kind() {
+        ErrorKind::NotFound => {
+            invalid(" does not exist. Write RESTIC_REPOSITORY and RESTIC_PASSWORD into it")
+        }
+        _ => Refusal::unreadable(file, &error),
+    };
+    if std::fs::metadata(file).map_err(unreadable)?.mode() & 0o077 != 0 {
+        return Err(invalid(&format!(" is open to other users. Run `sudo chmod 600 {}`", file.display())));
+    }
+    parse(&lines::read_file(file).map_err(unreadable)?).map_err(|line| {
+        invalid(&format!(
+            ":{line}: must be NAME=value. Put a value that has blanks, quotes, $ or \\ in single quotes"
+        ))
+    })
+}
+
+/// Accepts only what a shell reads in the same way, so that restic can be run by hand with the same password. The error is a line's number.
+fn parse(text: &str) -> Result<Vec<(String, String)>, usize> {
+    let assignment = |line: &str| {
+        let (name, value) = line.strip_prefix("export ").unwrap_or(line).split_once('=')?;
+        let within = |quote: char| value.strip_prefix(quote)?.strip_suffix(quote);
+        let (value, special) = match (within('\''), within('"')) {
+            (Some(value), _) => (value, "'"),
+            (_, Some(value)) => (value, "\"$`\\"),
+            _ => (value, "'\"$`\\ \t;&|<>()"),
+        };
+        let is_name =
+            !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
+        (is_name && !value.contains(|letter| special.contains(letter) || letter == '\0'))
+            .then(|| (name.to_owned(), value.to_owned()))
+    };
+    let lines = text
+        .lines()
+        .map(str::trim)
+        .zip(1_usize..)
+        .filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
+    let all: Result<Vec<_>, _> = lines.map(|(line, number)| assignment(line).ok_or(number)).collect();
+    Ok(all?.into_iter().filter(|(_, value)| !value.is_empty()).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_is_read_as_a_shell_would_or_refused() {
+        for (line, value) in
+            [("A=b/c+d=#", "b/c+d=#"), ("export A='b $c\"'\r", "b $c\""), (" A=\"b c\"", "b c")]
+        {
+            assert_eq!(parse(&format!("# note\n\n{line}\nB=")), Ok(vec![("A".into(), value.into())]));
+        }
+        for line in ["A", "A = b", "A=b c", "A=b # note", "A=$b", "A=\"$b\"", "A='b", "A=b;c", "=b"] {
+            assert_eq!(parse(&format!("\n{line}")), Err(2), "{line}");
+        }
+    }
+
+    #[test]
+    fn secrets_are_removed_from_errors() {
+        let variables = [("AWS_SECRET_ACCESS_KEY", "wJalr"), ("RESTIC_PASSWORD_FILE", "/root/pw")];
+        let environment = Environment {
+            repository: "rest:https://branch:hunter2@host.example/".into(),
+            variables: variables.map(|(name, value)| (name.into(), value.into())).into(),
+            file: None,
+        };
+        assert_eq!(environment.redact("wJalr /root/pw branch:hunter2@"), "*** /root/pw branch:***@");
+    }
+}

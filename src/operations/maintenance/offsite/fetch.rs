@@ -1,0 +1,130 @@
+//! `restore --offsite`: rebuilds a branch from its repository. It writes nothing there, so it also serves for a drill.
+
+use std::path::Path;
+
+use jiff::tz::TimeZone;
+
+use super::environment::Environment;
+use super::restic::{Locking, Restic};
+use super::snapshots::{Snapshot, Snapshots};
+use super::{state, store};
+use crate::base::clock;
+use crate::config::{Settings, SettingsError};
+use crate::operations::maintenance::init::{self, cannot};
+use crate::operations::maintenance::restore;
+use crate::operations::{Kind, Refusal};
+use crate::service::offsite::Record;
+use crate::store::inbox;
+use crate::store::lock::Lock;
+use crate::store::outbox::sqlite;
+
+/// Earlier snapshots that an error names.
+const EARLIER_SHOWN: usize = 5;
+
+pub(crate) struct Repository {
+    restic: Restic,
+    snapshots: Snapshots,
+}
+
+impl Repository {
+    pub(crate) fn open(settings_file: &Path) -> Result<Self, Refusal> {
+        let restic = Restic(Environment::load(settings_file)?);
+        let snapshots = restic.snapshots()?;
+        if snapshots.newest_of_each().next().is_none() {
+            return Err(Refusal::not_found("the repository has no snapshot of Onceward"));
+        }
+        Ok(Self { restic, snapshots })
+    }
+
+    /// The name of each branch, and the time of its newest snapshot.
+    pub(crate) fn branches(&self) -> Vec<(String, String)> {
+        self.snapshots.newest_of_each().map(|newest| (newest.branch.clone(), time(newest))).collect()
+    }
+
+    /// `name` is a branch, or the id of a snapshot. Returns the settings that are in place afterwards.
+    pub(crate) fn restore(
+        &self,
+        name: &str,
+        settings_file: &Path,
+        say: &dyn Fn(String),
+    ) -> Result<Settings, Refusal> {
+        let snapshot = self.choose(name)?;
+        let present = match Settings::load_despite_mistakes(settings_file) {
+            Ok((settings, _)) => Some(settings.agent.state_dir),
+            Err(SettingsError::Missing(_)) => None,
+            Err(error) => return Err(error.into()),
+        };
+        let has_history = present.as_deref().map_or(Ok(false), has_history)?;
+        super::Workspace::remove_abandoned();
+        let (workspace, setup) = super::read_back(&self.restic, snapshot, Locking::None)
+            .map_err(|refusal| self.with_earlier(snapshot, refusal))?;
+        say(format!(
+            "Snapshot {} of the branch {}, from {}, is intact.",
+            snapshot.short_id(),
+            snapshot.branch,
+            time(snapshot)
+        ));
+
+        setup.put_back(settings_file, !has_history)?.into_iter().for_each(say);
+        if !setup.left_out.is_empty() {
+            say(format!(
+                "The snapshot does not contain {}. Provide that before you start the agent.",
+                setup.left_out.join(", ")
+            ));
+        }
+        let (settings, _) = Settings::load_despite_mistakes(settings_file)?;
+        let state_dir = &settings.agent.state_dir;
+        init::make_folders_for_restore(&settings)?;
+        let restored = restore::run(state_dir, &workspace.databases())?;
+        let mut record = Record::read(state_dir).unwrap_or_else(Record::new);
+        record.continue_from(&self.snapshots.of(&snapshot.branch)[0].id, store::location(&self.restic));
+        record.write(state_dir).map_err(|error| cannot(state_dir, &error))?;
+        say(restored.to_string());
+        Ok(settings)
+    }
+
+    fn choose(&self, name: &str) -> Result<&Snapshot, Refusal> {
+        let Some(snapshot) = self.snapshots.find(name) else {
+            let branches = Vec::from_iter(self.branches().into_iter().map(|(name, _)| name)).join(", ");
+            return Err(Refusal::not_found(format!(
+                "the repository has no branch or snapshot {name:?}. Its branches are: {branches}"
+            )));
+        };
+        if self.snapshots.has_unreadable && snapshot.branch == name {
+            let text = format!(
+                "some snapshots in the repository are unreadable, and may be newer. To restore the one from {}, run `onceward restore --offsite {}`",
+                time(snapshot),
+                snapshot.short_id()
+            );
+            return Err(Refusal::new(Kind::BadData, text));
+        }
+        Ok(snapshot)
+    }
+
+    /// Falling back by itself would take a broken link for damage, and lose what the newest snapshot has.
+    fn with_earlier(&self, failed: &Snapshot, refusal: Refusal) -> Refusal {
+        let earlier = self.snapshots.of(&failed.branch).iter().skip_while(|one| one.id != failed.id).skip(1);
+        let earlier = Vec::from_iter(
+            earlier.take(EARLIER_SHOWN).map(|one| format!("  {}  {}", one.short_id(), time(one))),
+        );
+        if earlier.is_empty() {
+            return refusal;
+        }
+        let advice = "If that happens again, add the id of an earlier snapshot to the command";
+        Refusal { text: format!("{}.\n{advice}:\n{}", refusal.text, earlier.join("\n")), ..refusal }
+    }
+}
+
+/// Whether the server has been in use, so that its own settings are at least as new. Fails while its agent runs.
+fn has_history(state_dir: &Path) -> Result<bool, Refusal> {
+    if !inbox::path(state_dir).exists() && !sqlite::own_path(state_dir).exists() {
+        return Ok(false);
+    }
+    let _lock = inbox::path(state_dir).exists().then(|| Lock::take(state_dir)).transpose()?;
+    Ok(!state::is_fresh(state_dir).unwrap_or(false))
+}
+
+/// The settings, which have the time zone, are not restored yet.
+fn time(snapshot: &Snapshot) -> String {
+    clock::local(snapshot.at_ms, &TimeZone::UTC).strftime("%Y-%m-%d %H:%M UTC").to_string()
+}

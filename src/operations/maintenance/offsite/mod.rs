@@ -1,0 +1,39 @@
+//! Off-site copies: snapshots of a whole branch in a restic repository. No other program touches the live files.
+//!
+//! The repository says which snapshots exist and what they contain. [`crate::service::offsite`] records only what this server has done.
+
+mod environment;
+pub(crate) mod fetch;
+mod restic;
+mod setup;
+mod snapshots;
+mod state;
+pub(crate) mod store;
+mod workspace;
+
+use self::restic::{Locking, Restic};
+use self::setup::Setup;
+use self::snapshots::Snapshot;
+use self::workspace::Workspace;
+use crate::operations::{Kind, Refusal};
+
+/// Downloads a snapshot and checks it. A proof and a restore do the same.
+fn read_back(restic: &Restic, snapshot: &Snapshot, locking: Locking) -> Result<(Workspace, Setup), Refusal> {
+    let workspace = Workspace::with_room_for(snapshot.label.bytes)?;
+    let read = || {
+        restic.fetch(snapshot, &workspace, locking)?;
+        let (turn, expected) = (state::verify(&workspace.databases())?, snapshot.label.turn);
+        if turn != expected {
+            return Err(Refusal::new(
+                Kind::BadData,
+                format!("its inbox.db ends at turn {turn} instead of {expected}"),
+            ));
+        }
+        Setup::read(&workspace.contents())
+    };
+    let setup = read().map_err(|refusal| Refusal {
+        text: format!("snapshot {} cannot be read back: {}", snapshot.short_id(), refusal.text),
+        ..refusal
+    })?;
+    Ok((workspace, setup))
+}

@@ -1,0 +1,275 @@
+//! The files besides the databases that a branch needs: its settings, their secrets and its units' drop-ins.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File, Permissions};
+use std::io::{self, Read, Write};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::environment;
+use crate::base::{clock, user};
+use crate::config::{DEFAULT_PATH, Reference, Settings};
+use crate::operations::maintenance::init::{cannot, make_folder};
+use crate::operations::{Kind, Refusal};
+use crate::store::db;
+
+const MANIFEST: &str = "setup.json";
+const FOLDER: &str = "setup";
+const FORMAT: u32 = 1;
+const UNITS: &str = "/etc/systemd/system";
+const FILE_BYTES_MAX: u64 = 4 << 20;
+
+/// Stored in each snapshot as [`MANIFEST`].
+#[derive(Serialize, Deserialize)]
+pub(super) struct Setup {
+    format: u32,
+    /// The settings come first.
+    files: Vec<SetupFile>,
+    /// What a restored branch lacks.
+    pub(super) left_out: Vec<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct SetupFile {
+    /// Its name in [`FOLDER`].
+    name: String,
+    /// Relative to the folder of the settings, if it is in there.
+    path: PathBuf,
+    mode: u32,
+    /// These stand for the ids, which differ between servers.
+    belongs_to_root: bool,
+    has_root_group: bool,
+    #[serde(skip)]
+    bytes: Vec<u8>,
+}
+
+impl Setup {
+    pub(super) fn collect(settings: &Settings) -> Result<Self, Refusal> {
+        let folder = settings.file.parent().unwrap_or(Path::new("/"));
+        let (drop_ins, is_default) =
+            (DropIns::read(&settings.file), settings.file == Path::new(DEFAULT_PATH));
+        let mut paths = BTreeSet::from_iter(drop_ins.files.iter().cloned().chain(drop_ins.named_files()));
+        if is_default {
+            paths.extend(
+                entries(folder).filter(|path| path.is_file() && !path.to_string_lossy().contains(".old-")),
+            );
+        }
+        let mut left_out = Vec::new();
+        for reference in settings.references() {
+            match reference {
+                Reference::SecretFile(path) | Reference::Certificate(path) => drop(paths.insert(path)),
+                Reference::Credential(name) if !drop_ins.has_credential(&name) => {
+                    left_out.push(format!("the secret credential:{name}"))
+                }
+                Reference::Variable(name) if !drop_ins.has_variable(&name) => {
+                    left_out.push(format!("the secret env:{name}"))
+                }
+                Reference::Program(path) if !paths.contains(&path) => {
+                    left_out.push(format!("the program {}", path.display()))
+                }
+                _ => {}
+            }
+        }
+        paths.retain(|path| *path != settings.file && *path != folder.join(environment::FILE));
+        let mut files = vec![
+            SetupFile::read(&settings.file, folder, 0)
+                .map_err(|error| Refusal::unreadable(&settings.file, &error))?,
+        ];
+        for path in paths {
+            match SetupFile::read(&path, folder, files.len()) {
+                Ok(file) => files.push(file),
+                Err(error) => left_out.push(format!("{} ({error})", path.display())),
+            }
+        }
+        Ok(Self { format: FORMAT, files, left_out })
+    }
+
+    /// Everything that is stored, for a digest.
+    pub(super) fn parts(&self) -> impl Iterator<Item = Vec<u8>> {
+        self.files.iter().map(|file| file.bytes.clone()).chain([self.manifest()])
+    }
+
+    fn manifest(&self) -> Vec<u8> {
+        serde_json::to_vec_pretty(self).expect("the paths are UTF-8")
+    }
+
+    pub(super) fn write(&self, contents: &Path) -> Result<(), Refusal> {
+        let folder = contents.join(FOLDER);
+        make_folder(&folder, 0o700)?;
+        let write = |path: PathBuf, bytes: &[u8]| {
+            let file = File::options().write(true).create_new(true).mode(0o600).open(&path);
+            file.and_then(|mut file| file.write_all(bytes)).map_err(|error| cannot(&path, &error))
+        };
+        self.files.iter().try_for_each(|file| write(folder.join(&file.name), &file.bytes))?;
+        write(contents.join(MANIFEST), &self.manifest())
+    }
+
+    pub(super) fn read(contents: &Path) -> Result<Self, Refusal> {
+        let damaged = |why: &dyn std::fmt::Display| {
+            Refusal::new(Kind::BadData, format!("its settings are unreadable: {why}"))
+        };
+        let manifest = fs::read(contents.join(MANIFEST)).map_err(|error| damaged(&error))?;
+        let mut setup: Self = serde_json::from_slice(&manifest).map_err(|error| damaged(&error))?;
+        if setup.format > FORMAT || setup.files.is_empty() {
+            return Err(damaged(&"a later release of Onceward has stored them"));
+        }
+        for file in &mut setup.files {
+            file.bytes = fs::read(contents.join(FOLDER).join(&file.name)).map_err(|error| damaged(&error))?;
+        }
+        Ok(setup)
+    }
+
+    /// Writes the missing files, and returns a line for each that was missing or differs. With `replaces`, those in the settings' folder
+    /// take the place of differing ones, such as the samples of `init`.
+    pub(super) fn put_back(&self, settings_file: &Path, replaces: bool) -> Result<Vec<String>, Refusal> {
+        let folder = settings_file.parent().unwrap_or(Path::new("/"));
+        let service = user::service().filter(|_| user::is_root());
+        let mut lines = Vec::new();
+        // The settings come last, so that a restore that is interrupted can be repeated.
+        for (at, file) in self.files.iter().enumerate().rev() {
+            let path = if at == 0 { settings_file.to_owned() } else { folder.join(&file.path) };
+            let shown = path.display();
+            match fs::read(&path) {
+                Ok(bytes) if bytes == file.bytes => continue,
+                Ok(_) if !replaces || file.path.is_absolute() => {
+                    lines.push(format!("Kept {shown}, which differs from the snapshot's."));
+                    continue;
+                }
+                Ok(_) => {
+                    let aside = db::beside(&path, &format!(".old-{}", clock::wall_ms() / 1_000));
+                    fs::rename(&path, &aside).map_err(|error| cannot(&path, &error))?;
+                    lines.push(format!("Restored {shown}. The previous file is {}.", aside.display()));
+                }
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                    lines.push(format!("Restored {shown}."))
+                }
+                Err(error) => return Err(Refusal::unreadable(&path, &error)),
+            }
+            let parent = path.parent().unwrap_or(folder);
+            Vec::from_iter(parent.ancestors())
+                .into_iter()
+                .rev()
+                .try_for_each(|folder| make_folder(folder, 0o755))?;
+            file.write(&path, service).map_err(|error| cannot(&path, &error))?;
+        }
+        lines.reverse();
+        Ok(lines)
+    }
+}
+
+impl SetupFile {
+    fn read(path: &Path, settings_folder: &Path, number: usize) -> io::Result<Self> {
+        let found = fs::metadata(path)?;
+        if !found.is_file() || found.len() > FILE_BYTES_MAX || path.to_str().is_none() {
+            return Err(io::Error::other("not an ordinary file of at most 4 MiB with a UTF-8 name"));
+        }
+        let mut bytes = Vec::new();
+        File::open(path)?.read_to_end(&mut bytes)?;
+        Ok(Self {
+            name: format!("{number}-{}", path.file_name().unwrap_or_default().display()),
+            path: path.strip_prefix(settings_folder).unwrap_or(path).to_owned(),
+            mode: found.mode() & 0o777,
+            belongs_to_root: found.uid() == 0,
+            has_root_group: found.gid() == 0,
+            bytes,
+        })
+    }
+
+    fn write(&self, path: &Path, service: Option<(u32, u32)>) -> io::Result<()> {
+        let new = db::beside(path, ".restoring");
+        let _ = fs::remove_file(&new);
+        let mut file = File::options().write(true).create_new(true).mode(0o600).open(&new)?;
+        if let Some((uid, gid)) = service {
+            fchown(&file, (!self.belongs_to_root).then_some(uid), (!self.has_root_group).then_some(gid))?;
+        }
+        file.write_all(&self.bytes)?;
+        file.set_permissions(Permissions::from_mode(self.mode & 0o777))?;
+        file.sync_all()?;
+        fs::rename(new, path)?;
+        File::open(path.parent().unwrap_or(Path::new("/")))?.sync_all()
+    }
+}
+
+fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
+}
+
+/// What `systemctl edit` has written for our units.
+#[derive(Default)]
+struct DropIns {
+    files: Vec<PathBuf>,
+    text: String,
+}
+
+impl DropIns {
+    /// None unless the units use these settings.
+    fn read(settings_file: &Path) -> Self {
+        let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let folders = entries(Path::new(UNITS))
+            .filter(|path| name(path).starts_with("onceward") && name(path).ends_with(".d"));
+        let files = Vec::from_iter(
+            folders.flat_map(|folder| entries(&folder)).filter(|path| name(path).ends_with(".conf")),
+        );
+        let text = Vec::from_iter(files.iter().flat_map(fs::read_to_string)).join("\n");
+        let is_used =
+            settings_file == Path::new(DEFAULT_PATH) || text.contains(&*settings_file.to_string_lossy());
+        if is_used { Self { files, text } } else { Self::default() }
+    }
+
+    fn values<'a>(&'a self, key: &'a str) -> impl Iterator<Item = &'a str> {
+        self.text
+            .lines()
+            .filter_map(move |line| line.split_once('=').filter(|(name, _)| name.trim() == key))
+            .map(|(_, value)| value.trim())
+    }
+
+    /// The name and the file of each credential. An encrypted one is left out, because only its server can decrypt it.
+    fn credentials(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.values("LoadCredential")
+            .filter_map(|value| value.split_once(':'))
+            .filter(|(_, path)| path.starts_with('/'))
+    }
+
+    fn environment_files(&self) -> impl Iterator<Item = &str> {
+        self.values("EnvironmentFile")
+            .map(|path| path.trim_start_matches('-'))
+            .filter(|path| path.starts_with('/'))
+    }
+
+    fn named_files(&self) -> impl Iterator<Item = PathBuf> {
+        self.credentials().map(|(_, path)| path).chain(self.environment_files()).map(PathBuf::from)
+    }
+
+    fn has_credential(&self, name: &str) -> bool {
+        let set = self.values("SetCredential").filter_map(|value| value.split_once(':'));
+        self.credentials().chain(set).any(|(known, _)| known == name)
+    }
+
+    fn has_variable(&self, name: &str) -> bool {
+        let texts = self
+            .values("Environment")
+            .map(str::to_owned)
+            .chain(self.environment_files().flat_map(fs::read_to_string));
+        let assigns = |word: &str| {
+            word.trim_start_matches(['"', '\'']).split_once('=').is_some_and(|(known, _)| known == name)
+        };
+        texts.into_iter().any(|text| text.split_whitespace().any(assigns))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn drop_ins_say_which_secrets_are_in_files() {
+        let text = "[Service]\nLoadCredential=a:/etc/a\n#LoadCredential=b:/etc/b\nLoadCredentialEncrypted=c:/etc/c\n\
+                    Environment=D=1 \"E=2\"\nEnvironmentFile=-/missing";
+        let drop_ins = DropIns { files: Vec::new(), text: text.into() };
+        assert_eq!(Vec::from_iter(drop_ins.named_files()), ["/etc/a", "/missing"].map(PathBuf::from));
+        assert_eq!(["a", "b", "c"].map(|name| drop_ins.has_credential(name)), [true, false, false]);
+        assert_eq!(["D", "E", "F"].map(|name| drop_ins.has_variable(name)), [true, true, false]);
+    }
+}

@@ -1,0 +1,236 @@
+//! `backup --offsite`: stores a snapshot if anything has changed, and proves and expires snapshots when that is due.
+
+use std::fs::{File, TryLockError};
+use std::path::Path;
+
+use super::environment::Environment;
+use super::restic::{Locking, Restic};
+use super::setup::Setup;
+use super::snapshots::{Label, Snapshot, Snapshots};
+use super::state::{self, State};
+use super::workspace::Workspace;
+use crate::base::{clock, kill};
+use crate::config::Settings;
+use crate::operations::maintenance::backup;
+use crate::operations::maintenance::init::cannot;
+use crate::operations::text::words;
+use crate::operations::{Kind, Refusal};
+use crate::service::offsite::{Record, Step};
+use crate::store::inbox;
+
+struct Run<'a> {
+    settings: &'a Settings,
+    state_dir: &'a Path,
+    record: Record,
+    say: &'a dyn Fn(String),
+}
+
+/// Records each step's result for the agent, which raises the problems.
+pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refusal> {
+    let state_dir = &settings.agent.state_dir;
+    let _lock = lock(state_dir)?;
+    Workspace::remove_abandoned();
+    let mut run =
+        Run { settings, state_dir, record: Record::read(state_dir).unwrap_or_else(Record::new), say };
+    let Some((restic, snapshots, newest)) = run.step(Step::Copy, Run::copy)? else { return Ok(()) };
+    let has_proven =
+        snapshots.of(&newest.branch).iter().any(|one| Some(&one.id) == run.record.proven.as_ref());
+    if !has_proven || run.record.is_due(Step::Proof) {
+        run.step(Step::Proof, |run| run.prove(&restic, &newest).map(Some))?;
+    }
+    if run.record.is_due(Step::Expiry) {
+        run.step(Step::Expiry, |run| run.expire(&restic, &snapshots, &newest.branch).map(Some))?;
+    }
+    Ok(())
+}
+
+/// Not the lock of `backup --keep`, which a slow upload must not keep from running.
+fn lock(state_dir: &Path) -> Result<Option<File>, Refusal> {
+    let path = inbox::witness_dir(state_dir);
+    // A state without a witness stores nothing.
+    let Some(folder) =
+        path.exists().then(|| File::open(&path)).transpose().map_err(|error| cannot(&path, &error))?
+    else {
+        return Ok(None);
+    };
+    match folder.try_lock() {
+        Ok(()) => Ok(Some(folder)),
+        Err(TryLockError::WouldBlock) => {
+            Err(Refusal::try_again("another off-site copy is running. Try again when it has finished"))
+        }
+        Err(TryLockError::Error(error)) => Err(cannot(&path, &error)),
+    }
+}
+
+impl Run<'_> {
+    /// `work` returns `None` if it has nothing to do yet. A locked repository is no failure, but leaves the step due.
+    fn step<T>(
+        &mut self,
+        step: Step,
+        work: impl FnOnce(&mut Self) -> Result<Option<T>, Refusal>,
+    ) -> Result<Option<T>, Refusal> {
+        let result = work(self);
+        match &result {
+            Ok(Some(_)) => self.record.succeed(step),
+            Ok(None) => self.record.postpone(),
+            Err(refusal) if refusal.kind == Kind::TryAgain => {}
+            Err(refusal) => self.record.fail(step, &refusal.text),
+        }
+        let saved = self.save();
+        result.and_then(|value| saved.map(|()| value))
+    }
+
+    fn save(&self) -> Result<(), Refusal> {
+        self.record.write(self.state_dir).map_err(|error| cannot(self.state_dir, &error))
+    }
+
+    fn copy(&mut self) -> Result<Option<(Restic, Snapshots, Snapshot)>, Refusal> {
+        let restic = Restic(Environment::load(&self.settings.file)?);
+        let objection = state::objection(self.state_dir)?;
+        // Also without anything to store, so that a wrong setup shows at once.
+        let snapshots = self.open(&restic)?;
+        if let Some(why) = objection {
+            (self.say)(format!("Nothing is stored, because {why}."));
+            return Ok(None);
+        }
+        let setup = Setup::collect(self.settings)?;
+        let state = State::read(self.state_dir, &setup)?;
+        let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+        let branch = snapshots.branch_for(&state.agent, self.record.continues(), &host);
+        if let Some(former) =
+            self.record.continues().and_then(|id| snapshots.find(id)).filter(|former| former.branch != branch)
+        {
+            (self.say)(format!(
+                "Another server has continued the branch {}. If both are in use, both may send the same messages.",
+                former.branch
+            ));
+        }
+        // After a failed proof, a new snapshot may avoid the damage.
+        let is_current =
+            |newest: &&Snapshot| newest.label.state == state.digest && !self.record.has_failed(Step::Proof);
+        let (newest, snapshots) = match snapshots.of(&branch).first().filter(is_current).cloned() {
+            Some(newest) => {
+                (self.say)(format!(
+                    "Nothing has changed since snapshot {} of the branch {branch}.",
+                    newest.short_id()
+                ));
+                (newest, snapshots)
+            }
+            None => {
+                let number =
+                    snapshots.of(&branch).first().map_or(1, |newest| newest.label.number.saturating_add(1));
+                self.store(&restic, &setup, state, &branch, number)?
+            }
+        };
+        if !setup.left_out.is_empty() {
+            (self.say)(format!("It does not contain {}. Keep a copy elsewhere.", setup.left_out.join(", ")));
+        }
+        self.record.continue_from(&newest.id, location(&restic));
+        self.record.is_on_local_disk = restic.is_on_local_disk(self.state_dir);
+        if self.record.is_on_local_disk {
+            (self.say)("The repository is on this server's own disk, and would be lost with it.".into());
+        }
+        Ok(Some((restic, snapshots, newest)))
+    }
+
+    /// Creates a repository only where this server has never had one. Otherwise it is a mount that is missing.
+    fn open(&self, restic: &Restic) -> Result<Snapshots, Refusal> {
+        let missing = match restic.snapshots() {
+            Err(refusal) if refusal.kind == Kind::NotFound => Refusal::unavailable(refusal.text),
+            snapshots => return snapshots,
+        };
+        let is_known = self.record.location.as_ref() == Some(&location(restic));
+        if let Some(folder) =
+            restic.0.folder().filter(|_| is_known || restic.is_on_local_disk(self.state_dir))
+        {
+            let why = if is_known {
+                "no longer has the repository"
+            } else {
+                "has no repository, and is on this server's own disk"
+            };
+            return Err(Refusal::unavailable(format!(
+                "{} {why}. Check that its disk or share is mounted",
+                folder.display()
+            )));
+        }
+        if is_known {
+            return Err(missing);
+        }
+        restic.create()?;
+        (self.say)("Created the repository.".into());
+        Ok(Snapshots::default())
+    }
+
+    fn store(
+        &self,
+        restic: &Restic,
+        setup: &Setup,
+        state: State,
+        branch: &str,
+        number: u64,
+    ) -> Result<(Snapshot, Snapshots), Refusal> {
+        let State { agent, digest, bytes } = state;
+        let workspace = Workspace::with_room_for(bytes)?;
+        backup::copy_all(
+            self.state_dir,
+            &self.settings.agent.timezone,
+            &workspace.databases(),
+            backup::copy_pages,
+        )?;
+        // A page copy would pass damage on, and the good snapshots would expire.
+        let label =
+            Label { number, agent, state: digest, turn: state::verify(&workspace.databases())?, bytes };
+        setup.write(&workspace.contents())?;
+        let _ = kill::point("offsite-before-upload");
+        restic.store(&workspace, branch, &label, clock::wall_ms())?;
+        drop(workspace);
+        let snapshots = restic.snapshots()?;
+        let stored = snapshots.of(branch).iter().find(|snapshot| snapshot.label == label).cloned();
+        let stored = stored.ok_or_else(|| {
+            Refusal::unavailable("the repository does not list the snapshot that was just stored")
+        })?;
+        (self.say)(format!("Stored snapshot {} of the branch {branch}.", stored.short_id()));
+        Ok((stored, snapshots))
+    }
+
+    fn prove(&mut self, restic: &Restic, newest: &Snapshot) -> Result<(), Refusal> {
+        super::read_back(restic, newest, Locking::Shared)?;
+        (self.say)(format!(
+            "Read snapshot {} back. It is intact, up to turn {}.",
+            newest.short_id(),
+            newest.label.turn
+        ));
+        if self.record.proven.replace(newest.id.clone()).is_none() {
+            let secrets =
+                restic.0.file.as_ref().map_or("restic's password".into(), |file| file.display().to_string());
+            (self.say)(format!(
+                "Keep a copy of {secrets} away from this server. Nothing can be restored without it."
+            ));
+        }
+        Ok(())
+    }
+
+    fn expire(&mut self, restic: &Restic, snapshots: &Snapshots, branch: &str) -> Result<(), Refusal> {
+        let expired =
+            snapshots.expired(branch, self.record.proven.as_deref().unwrap_or_default(), clock::wall_ms());
+        if !expired.is_empty() {
+            self.record.must_prune = true;
+            self.save()?;
+            restic.forget(&expired)?;
+            (self.say)(format!(
+                "Removed {}.",
+                words::count(expired.len() as u32, "old snapshot", "old snapshots")
+            ));
+        }
+        if self.record.must_prune {
+            restic.prune()?;
+            self.record.must_prune = false;
+        }
+        Ok(())
+    }
+}
+
+/// A digest, because the URL may contain a password.
+pub(super) fn location(restic: &Restic) -> String {
+    state::digest(&[restic.0.repository.clone().into()])
+}

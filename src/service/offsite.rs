@@ -1,0 +1,133 @@
+//! What `backup --offsite` has done on this server. That command writes the file, and the agent finds its problems and metrics there.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use super::last_backup;
+use crate::base::clock;
+use crate::store::inbox;
+
+pub(crate) const FILE: &str = "offsite.json";
+/// Snapshots expire at this age.
+pub(crate) const KEPT_DAYS: i64 = 14;
+const HOUR_MS: i64 = 3_600_000;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Step {
+    /// Storing a snapshot, or finding that the newest one is current.
+    Copy,
+    /// Reading the newest snapshot back.
+    Proof,
+    /// Removing old snapshots.
+    Expiry,
+}
+
+impl Step {
+    /// The ages at which it is due, and overdue. A copy may miss three runs, which outlasts the lock of a server that has died.
+    fn limits_ms(self) -> (i64, i64) {
+        match self {
+            Self::Copy => (0, HOUR_MS),
+            Self::Proof => (7 * 24 * HOUR_MS, 8 * 24 * HOUR_MS),
+            Self::Expiry => (24 * HOUR_MS, 3 * 24 * HOUR_MS),
+        }
+    }
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Record {
+    /// A step that has never succeeded is overdue counting from here.
+    began_ms: i64,
+    succeeded_ms: BTreeMap<Step, i64>,
+    /// Why the last attempt failed. It has no secret.
+    failures: BTreeMap<Step, String>,
+    /// A digest of the place in which this server has found a repository.
+    pub(crate) location: Option<String>,
+    pub(crate) is_on_local_disk: bool,
+    /// The newest snapshot of this server's branch, as of its last run or restore.
+    newest: Option<String>,
+    /// A clone of the server has this file too.
+    machine: String,
+    /// The snapshot that was read back last.
+    pub(crate) proven: Option<String>,
+    /// Snapshots may have been removed, but not their data.
+    pub(crate) must_prune: bool,
+}
+
+impl Record {
+    pub(crate) fn new() -> Self {
+        Self { began_ms: clock::wall_ms(), ..Self::default() }
+    }
+
+    /// `None` if the command has never run. An unreadable file counts as long overdue.
+    pub(crate) fn read(state_dir: &Path) -> Option<Self> {
+        match std::fs::read(state_dir.join(FILE)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            bytes => {
+                Some(bytes.ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default())
+            }
+        }
+    }
+
+    pub(crate) fn write(&self, state_dir: &Path) -> io::Result<()> {
+        last_backup::replace(&state_dir.join(FILE), &serde_json::to_string_pretty(self)?)
+    }
+
+    pub(crate) fn succeed(&mut self, step: Step) {
+        self.succeeded_ms.insert(step, clock::wall_ms());
+        self.failures.remove(&step);
+    }
+
+    pub(crate) fn fail(&mut self, step: Step, why: &str) {
+        self.failures.insert(step, why.to_owned());
+    }
+
+    /// The repository works, but the state is not one to be stored.
+    pub(crate) fn postpone(&mut self) {
+        self.began_ms = clock::wall_ms();
+        self.succeeded_ms.clear();
+        self.failures.clear();
+    }
+
+    pub(crate) fn continue_from(&mut self, snapshot: &str, location: String) {
+        (self.newest, self.machine, self.location) =
+            (Some(snapshot.to_owned()), inbox::machine(), Some(location));
+    }
+
+    pub(crate) fn continues(&self) -> Option<&str> {
+        self.newest.as_deref().filter(|_| self.machine == inbox::machine())
+    }
+
+    pub(crate) fn has_snapshots(&self) -> bool {
+        self.newest.is_some()
+    }
+
+    /// A time in the future counts by its distance, so that a wrong clock cannot hide missing copies.
+    pub(crate) fn age_ms(&self, step: Step) -> Option<i64> {
+        self.succeeded_ms.get(&step).map(|ms| distance_ms(*ms))
+    }
+
+    pub(crate) fn failure(&self, step: Step) -> Option<&str> {
+        self.failures.get(&step).map(String::as_str)
+    }
+
+    pub(crate) fn has_failed(&self, step: Step) -> bool {
+        self.failures.contains_key(&step)
+    }
+
+    pub(crate) fn is_due(&self, step: Step) -> bool {
+        self.has_failed(step) || self.age_ms(step).is_none_or(|age_ms| age_ms >= step.limits_ms().0)
+    }
+
+    pub(crate) fn is_overdue(&self, step: Step) -> bool {
+        self.age_ms(step).unwrap_or_else(|| distance_ms(self.began_ms)) > step.limits_ms().1
+    }
+}
+
+fn distance_ms(ms: i64) -> i64 {
+    clock::wall_ms().saturating_sub(ms).saturating_abs()
+}

@@ -1,0 +1,53 @@
+//! Problems of the off-site copy. None of them stops sending.
+
+use super::Survey;
+use crate::base::text::format;
+use crate::model::problem::ProblemKind::{OffsiteFailing, OffsiteOverdue};
+use crate::model::problem::Severity::Warning;
+use crate::service::offsite::{Record, Step};
+use crate::store::inbox;
+use crate::store::inbox::recovery::moving::Retirement;
+
+const RETRY: &str = "Fix the cause, then run `sudo onceward backup --offsite`";
+const LOOK: &str = "Run `sudo onceward backup --offsite`, and see `journalctl -u onceward-offsite`";
+const REPAIR: &str = "If that lasts, the repository is damaged: name a new one in restic.env, and run `sudo onceward backup --offsite`";
+
+impl Survey<'_> {
+    /// Only the first step that is in trouble, because the later ones wait for it.
+    pub(super) fn offsite(&mut self) -> rusqlite::Result<()> {
+        let Some(record) = Record::read(&self.settings.agent.state_dir) else { return Ok(()) };
+        if inbox::needs_adopt(self.inbox)?.is_some() || Retirement::exists(self.inbox)? {
+            return Ok(());
+        }
+        for (step, subject, failing, overdue) in [
+            (
+                Step::Copy,
+                "copy",
+                Some(("The off-site copy has failed", RETRY)),
+                "The off-site copy is overdue",
+            ),
+            (
+                Step::Proof,
+                "proof",
+                Some(("The off-site copy cannot be read back", REPAIR)),
+                "Reading the off-site copy back is overdue",
+            ),
+            (Step::Expiry, "expiry", None, "Old off-site snapshots are not being removed"),
+        ] {
+            if let Some(((headline, action), why)) = failing.zip(record.failure(step)) {
+                self.add(OffsiteFailing, Warning, subject, headline).because(why).advise(action);
+                break;
+            }
+            if record.is_overdue(step) {
+                let last = record.age_ms(step).map_or("it has never succeeded".into(), |ms| {
+                    format!("it last succeeded {} ago", format::span(ms))
+                });
+                self.add(OffsiteOverdue, Warning, subject, overdue)
+                    .because(record.failure(step).unwrap_or(&last))
+                    .advise(LOOK);
+                break;
+            }
+        }
+        Ok(())
+    }
+}

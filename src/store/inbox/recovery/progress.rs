@@ -1,0 +1,26 @@
+//! How far an inbox has come, so that a copy of it can be compared without reading its history.
+
+use rusqlite::{Connection, Result};
+
+use crate::store::inbox::Erasure;
+
+pub(crate) fn last_turn(inbox: &Connection) -> Result<i64> {
+    inbox.query_row("SELECT number FROM turn", [], |row| row.get(0))
+}
+
+/// Whether it has never had a message.
+pub(crate) fn is_fresh(inbox: &Connection) -> Result<bool> {
+    inbox.query_row("SELECT change = 0 AND NOT EXISTS (SELECT 1 FROM inbox) FROM turn", [], |row| row.get(0))
+}
+
+/// A text that changes with every message, result, request, erasure and action of an operator, but not while the agent idles or waits.
+pub(crate) fn summary(inbox: &Connection) -> Result<String> {
+    let counters: String = inbox.query_row(
+        "SELECT json_array(change, (SELECT min(id) FROM inbox), (SELECT max(id) FROM inbox), (SELECT max(id) FROM audit),
+                           (SELECT max(id) FROM report), (SELECT max(id) FROM request),
+                           (SELECT json_group_array(value) FROM meta WHERE key IN ('agent', 'schema'))) FROM turn",
+        [],
+        |row| row.get(0),
+    )?;
+    Ok(format!("{counters} {}", Erasure::read(inbox)?.needs_rebuild()))
+}

@@ -1,0 +1,280 @@
+//! `backup --offsite` and `restore --offsite`, with the real restic and a folder as its repository.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use super::*;
+use crate::support::restic::Repository;
+
+const DAY: Duration = Duration::from_secs(86_400);
+const UNPROVEN: &str = "not protected: no copy has been read back";
+
+#[track_caller]
+fn store(world: &World) -> String {
+    world.exits(0, &["backup", "--offsite"])
+}
+
+/// The id of the snapshot that must have been stored.
+#[track_caller]
+fn stored(world: &World) -> String {
+    let said = store(world);
+    said.split_once("Stored snapshot ").unwrap_or_else(|| panic!("{said}")).1[..8].to_owned()
+}
+
+fn files(folder: &Path) -> BTreeSet<PathBuf> {
+    let paths = fs::read_dir(folder).into_iter().flatten().map(|entry| entry.unwrap().path());
+    paths.flat_map(|path| if path.is_dir() { files(&path) } else { [path].into() }).collect()
+}
+
+fn problems(world: &World) -> String {
+    let metrics = world.exits(0, &["metrics"]);
+    let series = metrics.lines().filter_map(|line| line.strip_prefix("onceward_problem{kind=\"OFFSITE_"));
+    series
+        .map(|line| line.split(",severity").next().unwrap().replace("\",subject=\"", " ").replace('"', ""))
+        .collect()
+}
+
+/// Leaves only restic's file.
+fn destroy(world: &World) {
+    for name in ["state", "state-witness", "onceward.toml", "password", "heartbeat"] {
+        let _ = fs::remove_dir_all(world.path(name)).or_else(|_| fs::remove_file(world.path(name)));
+    }
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn only_a_change_is_uploaded() {
+    let (world, repository) = (World::with("[alert]\nwebhook = 'env:ONCEWARD_HOOK'"), Repository::new());
+    repository.give_to(&world);
+    let hook = Receiver::start();
+    let agent = world.start_with(&[("HOOK", &hook.url("/"))]);
+    assert!(store(&world).contains("no message or opt-out yet"));
+    assert!(world.command(&["check"]).out.contains(UNPROVEN));
+
+    world.ends(&world.insert("a"), "SENT", 1);
+    let first = store(&world);
+    for part in ["Stored snapshot", "intact, up to turn", "the secret env:ONCEWARD_HOOK", "Keep a copy of"] {
+        assert!(first.contains(part), "{part}: {first}");
+    }
+    assert!(!world.command(&["check"]).out.contains(UNPROVEN));
+
+    let (before, turn) = (files(&repository.path()), || sql(&world, "SELECT number FROM turn"));
+    let idle_turn = turn();
+    world.skip(2 * HOUR);
+    hurry(&world, "the idle agent has committed", || turn() != idle_turn);
+    assert_eq!(problems(&world), "OVERDUE copy");
+    assert!(store(&world).starts_with("Nothing has changed"));
+    assert_eq!((files(&repository.path()), problems(&world)), (before, String::new()));
+
+    agent.stop();
+    world.open("outbox").execute_batch("INSERT INTO suppress (recipient) VALUES ('01000000009')").unwrap();
+    stored(&world);
+    world.insert("queued while the agent is stopped");
+    stored(&world);
+    world.configure("timeout = '9s'");
+    stored(&world);
+
+    world.exits(0, &["backup", "--final", world.path("final").to_str().unwrap()]);
+    assert!(store(&world).contains("retired"));
+    let listed = repository.run(&["ls", "latest"]);
+    assert!(
+        listed.contains("/databases/inbox.db")
+            && !listed.contains("witness")
+            && !listed.contains("restic.env"),
+        "{listed}"
+    );
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_branch_is_rebuilt_from_the_repository_alone_and_a_drill_is_silent() {
+    let (monitor, repository) = (Receiver::start(), Repository::new());
+    let biz = BIZPPURIO.replace("'off'", "{ poll = '1s' }");
+    let world =
+        World::with(&format!("{biz}\n[alert]\nheartbeat = 'file:heartbeat'\nheartbeat_interval = '1s'"));
+    write_secret(&world, "heartbeat", &monitor.url("/ping"));
+    repository.give_to(&world);
+    let agent = world.start();
+    world.ends(&world.insert("before"), "SENT", 1);
+    world.exits(0, &["suppress", "add", "01000000009"]);
+    world.exits(0, &["pause"]);
+    let after = world.insert("after");
+    wait("it waits", || world.told(&after) == "PUBLISHED");
+    stored(&world);
+    world.exits(0, &["resume"]);
+    world.ends(&after, "SENT", 1);
+    agent.kill();
+    let settings = fs::read_to_string(world.path("onceward.toml")).unwrap();
+    destroy(&world);
+
+    let said = world.exits(0, &["restore", "--offsite"]);
+    assert!(
+        said.contains("is intact") && said.contains("onceward adopt") && !said.contains("Could not"),
+        "{said}"
+    );
+    assert_eq!(fs::read_to_string(world.path("onceward.toml")).unwrap(), settings);
+    assert_eq!(fs::metadata(world.path("password")).unwrap().permissions().mode() & 0o777, 0o600);
+
+    // This vendor sees every call, also a login or a poll.
+    let vendor = Receiver::start();
+    world.write(
+        "onceward.toml",
+        &settings.replace(&world.vendor.address().to_string(), &vendor.address.to_string()),
+    );
+    let (beats, agent) = (monitor.with("/ping").len(), world.start());
+    world.exits(0, &["resume"]);
+    let drill_ends_ms = world.now_ms() + 600_000;
+    hurry(&world, "the drill has run", || world.now_ms() > drill_ends_ms);
+    assert!(store(&world).contains("wait for `onceward adopt`"));
+    assert_eq!((vendor.with("").len(), monitor.with("/ping").len()), (0, beats));
+    agent.stop();
+
+    world.write("onceward.toml", &settings);
+    let _agent = world.start();
+    world.exits(0, &["adopt"]);
+    world.ends(&world.insert("new"), "SENT", 1);
+    world.ends(&world.insert("before"), "SENT", 1);
+    world.ends(&after, "HELD", 1);
+    world.ends(&world.insert_with("opted out", &[("recipient", "'01000000009'")]), "SKIPPED", 0);
+    stored(&world);
+    assert_eq!(repository.branches(), [2]);
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_missing_mount_a_wrong_password_and_damage_raise_alerts_and_stop_nothing() {
+    let (world, repository) = (World::new(), Repository::new());
+    let agent = world.start();
+    world.ends(&world.insert("a"), "SENT", 1);
+    let fails = |code, problem: &str, why: &str| {
+        let said = world.exits(code, &["backup", "--offsite"]);
+        assert!(said.contains(why), "{said}");
+        assert_eq!(problems(&world), problem);
+        said
+    };
+    let alerts = |text: &str| {
+        hurry(&world, text, || {
+            agent.log().lines().any(|line| line.contains("alert: ") && line.contains(text))
+        })
+    };
+
+    write_secret(&world, "restic.env", "RESTIC_REPOSITORY=mnt/nas\nRESTIC_PASSWORD=hunter2");
+    fs::create_dir(world.path("mnt")).unwrap();
+    fails(69, "FAILING copy", "own disk");
+    assert!(fs::read_dir(world.path("mnt")).unwrap().next().is_none());
+    alerts("The off-site copy has failed");
+
+    repository.give_to(&world);
+    let good = stored(&world);
+    assert_eq!(problems(&world), "");
+    let away = repository.path().with_extension("away");
+    fs::rename(repository.path(), &away).unwrap();
+    fails(69, "FAILING copy", "no longer has the repository");
+    fs::rename(away, repository.path()).expect("nothing was created in its place");
+
+    let right = fs::read_to_string(world.path("restic.env")).unwrap();
+    write_secret(&world, "restic.env", &format!("{right}\nRESTIC_PASSWORD=hunter2"));
+    assert!(!fails(69, "FAILING copy", "wrong password").contains("hunter2"));
+    write_secret(&world, "restic.env", &right);
+
+    world.ends(&world.insert("b"), "SENT", 1);
+    let old_packs = files(&repository.path().join("data"));
+    stored(&world);
+    for pack in files(&repository.path().join("data")).difference(&old_packs) {
+        let zeros = vec![0; fs::metadata(pack).unwrap().len() as usize];
+        fs::remove_file(pack).and_then(|()| fs::write(pack, zeros)).unwrap();
+    }
+    world.skip(7 * DAY);
+    fails(69, "FAILING proof", "cannot be read back");
+    alerts("The off-site copy cannot be read back");
+    world.ends(&world.insert("c"), "SENT", 1);
+
+    assert!(world.exits(75, &["restore", "--offsite"]).contains("in use"));
+    agent.stop();
+    destroy(&world);
+    assert!(world.exits(69, &["restore", "--offsite"]).contains(&good));
+    assert!(!world.path("onceward.toml").exists());
+    world.exits(0, &["restore", "--offsite", &good]);
+    assert_eq!(sql(&world, "SELECT dedup_key FROM inbox"), "a");
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
+    let ([one, other], repository) = ([World::new(), World::new()], Repository::new());
+    for (world, recipient) in [(&one, "'01000000001'"), (&other, "'01000000002'")] {
+        repository.give_to(world);
+        let _agent = world.start();
+        world.ends(&world.insert_with("a", &[("recipient", recipient)]), "SENT", 1);
+        stored(world);
+    }
+    assert!(one.exits(0, &["erase", "--to", "01000000001", "--yes"]).contains("for up to 15 days"));
+    stored(&one);
+    assert_eq!(repository.branches(), [2, 1]);
+
+    // A process dies with a lock, and another with a working copy.
+    let mut dead = repository
+        .command(&["backup", "--stdin"])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .spawn()
+        .unwrap();
+    wait("it has a lock", || {
+        files(&repository.path().join("locks")).iter().any(|lock| lock.file_name().unwrap().len() == 64)
+    });
+    dead.kill().and_then(|()| dead.wait()).unwrap();
+    let in_own_folder =
+        |mut command: Command| command.env("RUNTIME_DIRECTORY", one.path("run")).output().unwrap();
+    fs::create_dir(one.path("run")).unwrap();
+    one.insert("b");
+    let mut killed = one.program(&["backup", "--offsite"]);
+    killed.env("ONCEWARD_KILL_AT", "offsite-before-upload:1");
+    assert!(!in_own_folder(killed).status.success());
+    let left = fs::read_dir(one.path("run")).unwrap().next().expect("a working copy").unwrap();
+    assert_eq!(left.metadata().unwrap().permissions().mode() & 0o777, 0o700);
+
+    one.skip(15 * DAY);
+    let done = in_own_folder(one.program(&["backup", "--offsite"]));
+    assert!(
+        done.status.success() && String::from_utf8_lossy(&done.stdout).contains("Removed 2 old snapshots"),
+        "{done:?}"
+    );
+    assert!(!left.path().exists());
+    assert_eq!(repository.branches(), [1, 1]);
+
+    // A new disk does not take the branch's place, and `init`'s settings give way.
+    other.lose_disk();
+    other.skip(15 * DAY);
+    assert!(store(&other).contains("Nothing is stored"));
+    other.configure("timeout = '9s'");
+    let asked = other.exits(64, &["restore", "--offsite"]);
+    let second =
+        asked.split_whitespace().find(|word| word.ends_with("-2")).unwrap_or_else(|| panic!("{asked}"));
+    assert!(other.exits(0, &["restore", "--offsite", second]).contains("The previous file is"));
+    assert!(!fs::read_to_string(other.path("onceward.toml")).unwrap().contains("9s"));
+    assert_eq!(sql(&other, "SELECT recipient FROM inbox"), "01000000002");
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_copied_or_damaged_state_is_not_stored() {
+    let (world, repository) = (World::new(), Repository::new());
+    repository.give_to(&world);
+    let agent = world.start();
+    world.ends(&world.insert("a"), "SENT", 1);
+    agent.stop();
+    fs::rename(world.path("state-witness"), world.path("aside")).unwrap();
+    assert!(store(&world).contains("restored or copied"));
+    fs::rename(world.path("aside"), world.path("state-witness")).unwrap();
+
+    let damage = "PRAGMA writable_schema = ON;
+                  UPDATE sqlite_schema SET sql = replace(sql, '(dedup_key)', '(kind)') WHERE name = 'outbox_conflict_key'";
+    world
+        .open("outbox")
+        .execute_batch(&format!("INSERT INTO outbox_conflict (dedup_key, kind) VALUES ('a', 'K'); {damage}"))
+        .unwrap();
+    assert!(world.exits(74, &["backup", "--offsite"]).contains("outbox.db: is damaged"));
+    assert!(repository.branches().is_empty());
+}
