@@ -1,23 +1,28 @@
 //! A dead disk under load, with real Litestream as the only copy.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, Receiver, TryRecvError};
 use std::time::Duration;
 
 use super::*;
 use crate::support::litestream::{self, Litestream};
+use crate::support::load;
 
-/// Small enough for a slow machine to send within the test's timeout.
-const MESSAGES_MAX: u32 = 6_000;
-
-fn produce(world: &World, is_over: &AtomicBool) {
+/// Inserts messages for as long as the test needs them, but only a bounded backlog ahead of the vendor. The backlog is what remains to be
+/// settled and sent after the restore.
+fn produce(world: &World, stop: Receiver<()>) {
     let insert = r#"WITH RECURSIVE n(i) AS (SELECT ?1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1 + 19)
                     INSERT INTO outbox (dedup_key, kind, destination, recipient, payload)
                     SELECT 'k' || i, 'K', 'sol', printf('0102%07d', i), json_object('text', 'k' || i) FROM n"#;
     let outbox = world.open("outbox");
-    for first in (0..MESSAGES_MAX).step_by(20).take_while(|_| !is_over.load(Ordering::Relaxed)) {
-        outbox.execute(insert, [first]).expect("inserted");
-        std::thread::sleep(Duration::from_millis(50));
+    let (backlog, mut inserted) = (load::size(120, 4_000), 0_u32);
+    while stop.try_recv() == Err(TryRecvError::Empty) {
+        if u64::from(inserted) < world.vendor.ledger().totals().accepted + backlog {
+            outbox.execute(insert, [inserted]).expect("inserted");
+            inserted += 20;
+        } else {
+            std::thread::sleep(Duration::from_millis(20));
+        }
     }
 }
 
@@ -32,14 +37,16 @@ fn ids(world: &World, condition: &str) -> BTreeSet<String> {
 #[ignore = "needs Litestream"]
 fn what_the_replica_knows_and_the_vendor_has_is_settled_without_a_person() {
     let world = World::with(SOLAPI);
+    let _storage = litestream::mount(&world);
     // Slower than the producer, so that the replica always has a backlog.
     world.faults(&["delay=20ms"]);
     let agent = world.start();
     let mut litestream = Litestream::start(&world);
     let accepted = || world.vendor.ledger().totals().accepted;
-    let is_over = AtomicBool::new(false);
     std::thread::scope(|scope| {
-        scope.spawn(|| produce(&world, &is_over));
+        // The producer stops when this is dropped, also after a panic.
+        let (_producing, stop) = mpsc::channel();
+        scope.spawn(|| produce(&world, stop));
         wait("the load has begun", || accepted() >= 200);
         litestream.catch_up(&world);
         // The replica lags: these requests are not in it.
@@ -47,7 +54,6 @@ fn what_the_replica_knows_and_the_vendor_has_is_settled_without_a_person() {
         let replicated = accepted();
         wait("more is sent", || accepted() >= replicated + 50);
         agent.kill();
-        is_over.store(true, Ordering::Relaxed);
     });
 
     world.lose_disk();
