@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// `LIBSQLITE3_FLAGS` of `.cargo/config.toml`.
-const OUR_OPTIONS: &[&str] = &["HAVE_FDATASYNC=1", "SQLITE_DEFAULT_MEMSTATUS=0"];
+const OUR_OPTIONS: &[&str] = &["HAVE_FDATASYNC=1", "SQLITE_DEFAULT_MEMSTATUS=0", "SQLITE_ENABLE_DBPAGE_VTAB"];
 
 /// The options that libsqlite3-sys sets on Linux. `packaging/test-cargo-install` compares the two builds.
 const BUNDLED_OPTIONS: &[&str] = &[

@@ -1,16 +1,19 @@
 //! What retention deletes is gone from the disk, and nothing is deleted early.
 
+use std::process::Command;
 use std::time::Duration;
 
 use crate::open_readers::reader;
-use crate::support::run;
-use crate::support::{Agent, World, wait};
+use crate::support::{Agent, World, programs, run, wait};
 
 const DAY: Duration = Duration::from_secs(86_400);
 
 /// Sent messages whose day has ended, among scheduled ones that keep their pages alive.
 fn sent(count: i64) -> (World, Agent) {
-    let world = World::new();
+    sent_in(World::new(), count)
+}
+
+fn sent_in(world: World, count: i64) -> (World, Agent) {
     let agent = world.start();
     wait("the first day begins", || world.ask("inbox", "SELECT count(*) > 0 FROM day") == Some(true));
     let insert = "WITH RECURSIVE number (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM number WHERE n < ?1 * 11 / 10)
@@ -59,6 +62,56 @@ fn automatic_retention_leaves_no_trace() {
     let (world, _agent) = sent(60);
     world.skip(31 * DAY);
     wait("the text is erased", || traces(&world) == 0);
+}
+
+fn is_erased(world: &World) -> bool {
+    let sql = "SELECT count(*) = 2 AND min(value) = max(value) FROM meta WHERE key IN ('erase wiped', 'erase rebuilt')";
+    world.ask("inbox", sql) == Some(true)
+}
+
+#[test]
+fn automatic_retention_finishes_in_a_large_file() {
+    let world = World::new();
+    let ballast = "PRAGMA synchronous = OFF; PRAGMA journal_mode = OFF; PRAGMA page_size = 65536; VACUUM;
+                   CREATE TABLE ballast AS SELECT zeroblob(65 << 20); PRAGMA journal_mode = WAL";
+    world.open("outbox").execute_batch(ballast).unwrap();
+    let (world, _agent) = sent_in(world, 60);
+    world.skip(31 * DAY);
+    world.hurry("the erasure is complete", || is_erased(&world));
+    assert_eq!(world.rows("outbox", "PRAGMA integrity_check"), "ok");
+    world.ends(&world.insert("next"), "SENT", 1);
+}
+
+#[test]
+#[ignore = "needs root, to mount a small disk"]
+fn erasure_waits_for_space_says_why_and_lets_sending_continue() {
+    struct Mount(std::path::PathBuf);
+    impl Drop for Mount {
+        fn drop(&mut self) {
+            let _ = Command::new("umount").arg("--lazy").arg(&self.0).status();
+        }
+    }
+    let mount = |options: &str, path: &std::path::Path| {
+        let status = Command::new("mount").args(["-t", "tmpfs", "-o", options, "tmpfs"]).arg(path).status();
+        assert!(status.unwrap().success());
+    };
+    programs::require_root();
+    let world = World::new();
+    std::fs::remove_dir_all(world.path("state-witness")).unwrap();
+    mount("size=80m", &world.path("state"));
+    let disk = Mount(world.path("state"));
+    world.exits(0, &["init"]);
+    let (world, _agent) = sent_in(world, 60);
+    let _disk = disk; // unmounted before the folder is removed
+    world.skip(31 * DAY);
+    world.hurry("status says why", || {
+        world.command(&["status"]).text().contains("needs 80 MiB of free disk space")
+    });
+    world.ends(&world.insert("next"), "SENT", 1);
+    assert!(!is_erased(&world));
+    mount("remount,size=128m", &world.path("state"));
+    world.skip(Duration::from_secs(60));
+    world.hurry("the text is erased", || is_erased(&world) && traces(&world) == 0);
 }
 
 #[test]

@@ -42,7 +42,7 @@ pub struct LockedWal<'a> {
     /// The first region of the wal-index, in shared memory.
     index: *mut c_void,
     /// Keeps the file open and the region mapped. Its exclusive borrow of the connection rules out any other call into SQLite.
-    _transaction: Transaction<'a>,
+    transaction: Transaction<'a>,
 }
 
 impl<'a> LockedWal<'a> {
@@ -58,7 +58,7 @@ impl<'a> LockedWal<'a> {
         let mut index = ptr::null_mut();
         // SAFETY: the file is open, and WAL mode with normal locking implies that it has shared memory methods.
         unsafe { call!(database, xShmMap, 0, INDEX_REGION_BYTES, 0, &raw mut index)? };
-        let wal = Self { file, index, _transaction: transaction };
+        let wal = Self { file, index, transaction };
         if index.is_null() || wal.index_word(VERSION_OFFSET) != INDEX_VERSION {
             return Err(failure(ffi::SQLITE_PROTOCOL));
         }
@@ -101,6 +101,11 @@ impl<'a> LockedWal<'a> {
     pub fn invalidate_index(self) {
         // SAFETY: the byte is in the mapped region, and only the holder of the write lock writes the header.
         unsafe { self.index.byte_add(IS_INIT_OFFSET).cast::<u8>().write_volatile(0) };
+    }
+
+    /// Continues with SQL, without releasing the write lock.
+    pub fn into_transaction(self) -> Transaction<'a> {
+        self.transaction
     }
 
     fn index_word(&self, offset: usize) -> u32 {

@@ -73,7 +73,10 @@ pub(super) fn erase(operator: &Operator) -> Result<Vec<PathBuf>, Refusal> {
         }
         std::thread::sleep(POLL);
     }
-    files.rebuild(erasure, u64::MAX, operator.running()?)?;
+    files.scrub(erasure, u64::MAX, operator.running()?, &mut |time| {
+        std::thread::sleep(time);
+        true
+    })?;
     Ok(retry_truncation(
         || files.truncate_wals(),
         |result| result.as_ref().is_ok_and(|blocked| !blocked.is_empty()),

@@ -1,7 +1,7 @@
 //! Housekeeping on the bytes of `inbox.db`, `outbox.db` and the mirrors: erases what is left of deleted text, and shrinks the WAL files.
 //!
 //! `secure_delete` overwrites a deleted row, but not the copies that page splits have left, nor old frames in the WAL. So after
-//! retention has wiped messages, the files are rebuilt with VACUUM, and their WALs are truncated once readers have left. Neither step
+//! retention has wiped messages, the files are scrubbed, and their WALs are truncated once readers have left. Neither step
 //! changes a row, so the dispatcher remains the only writer of the inbox's content.
 
 mod opt_outs;
@@ -15,20 +15,21 @@ use crossbeam_channel::Receiver;
 use crate::base::health::Thread;
 use crate::base::{channel, clock, disk, kill, systemd};
 use crate::engine::dispatcher::ToDispatcher;
+use crate::store::db::scrub::{self, Pause, ScrubError};
 use crate::store::db::{self, DbError, FilePlace, Use};
 use crate::store::inbox::{self, Erasure, Inbox};
 use crate::store::outbox::follow::files as mirrors;
 use crate::store::outbox::{OWN, Source, sqlite};
 
 const ROUND_EVERY: Duration = Duration::from_secs(2);
-const REBUILD_RETRY: Duration = Duration::from_secs(60);
+const SCRUB_RETRY: Duration = Duration::from_secs(60);
 /// At least twice the size at which our WALs are checkpointed. Only a long reader or a huge transaction leaves a larger one.
 const WAL_BYTES_MAX: u64 = 16 << 20;
-/// A rebuild blocks writers, so larger files are rebuilt only by `purge`.
+/// A file that cannot be scrubbed is rebuilt instead. That blocks writers, so a larger one waits for `purge`.
 const AUTOMATIC_REBUILD_BYTES_MAX: u64 = 64 << 20;
 
-/// Keeps `purge` and the maintenance thread from rebuilding at the same time.
-static REBUILDING: Mutex<()> = Mutex::new(());
+/// Keeps `purge` and the maintenance thread from scrubbing at the same time.
+static SCRUBBING: Mutex<()> = Mutex::new(());
 
 pub(crate) struct OwnFiles {
     inbox: PathBuf,
@@ -94,24 +95,35 @@ impl OwnFiles {
         Ok(awaited.into_iter().min().filter(|change| *change <= erasure.wiped))
     }
 
-    /// Rebuilds each file of at most `bytes_max` if text was wiped since the last rebuild. No change of `erasure` may still be awaited.
-    pub(crate) fn rebuild(
+    /// Removes the remnants from each file, if text was wiped since the last time. No change of `erasure` may still be awaited.
+    pub(crate) fn scrub(
         &self,
         erasure: Erasure,
-        bytes_max: u64,
+        rebuild_bytes_max: u64,
         dispatcher: &ToDispatcher,
+        pause: Pause<'_>,
     ) -> Result<(), DbError> {
-        let _alone = REBUILDING.lock().unwrap_or_else(PoisonError::into_inner);
-        if !self.erasure()?.needs_rebuild() {
+        let _alone = SCRUBBING.lock().unwrap_or_else(PoisonError::into_inner);
+        if !self.erasure()?.needs_rebuild() || kill::point("maintenance-before-scrub").is_err() {
             return Ok(());
         }
-        let (small, large): (Vec<_>, Vec<_>) =
-            self.all().into_iter().partition(|path| size(path) <= bytes_max);
-        small.iter().try_for_each(|path| rebuild(path))?;
-        if large.is_empty() {
-            // If the dispatcher is still backing off from our lock, the only cost is one more rebuild.
-            let _ = dispatcher.write(move |turn| turn.mark_rebuilt(erasure.wiped));
+        for path in &self.all() {
+            match scrub::scrub(path, pause) {
+                Ok(()) => {}
+                Err(ScrubError::Interrupted) => return Ok(()),
+                Err(ScrubError::Unsupported) if size(path) <= rebuild_bytes_max => rebuild(path)?,
+                Err(ScrubError::Unsupported) => {
+                    let why =
+                        "deleted text cannot be erased in place. Run `onceward purge` outside busy hours";
+                    return Err(DbError::unusable(path, why));
+                }
+                Err(ScrubError::Unusable(why)) => return Err(DbError::unusable(path, why)),
+                Err(ScrubError::Sqlite(error)) => return Err(DbError::new(path, error)),
+                Err(ScrubError::Open(error)) => return Err(error),
+            }
         }
+        // If this fails, the only cost is one more scrub.
+        let _ = dispatcher.write(move |turn| turn.mark_rebuilt(erasure.wiped));
         Ok(())
     }
 
@@ -134,39 +146,28 @@ pub(crate) struct Maintenance {
     dispatcher: ToDispatcher,
     /// The state in which all WALs were last truncated.
     truncated: Option<Erasure>,
-    /// The state in which the files that are small enough were last rebuilt.
-    rebuilt: Option<Erasure>,
-    next_rebuild: Instant,
+    next_scrub: Instant,
 }
 
 impl Maintenance {
     pub(crate) fn new(files: OwnFiles, dispatcher: ToDispatcher) -> Result<Self, DbError> {
         let (places, inbox) = (files.both().map(FilePlace::of), Inbox::open_reader(&files.inbox)?);
-        Ok(Self {
-            files,
-            places,
-            inbox,
-            dispatcher,
-            truncated: None,
-            rebuilt: None,
-            next_rebuild: clock::mono(),
-        })
+        Ok(Self { files, places, inbox, dispatcher, truncated: None, next_scrub: clock::mono() })
     }
 
     pub(crate) fn run(mut self, stop: &Receiver<()>) {
         let health = self.dispatcher.health.clone();
         while !channel::stops_within(stop, ROUND_EVERY) {
-            match health.guard(Thread::Maintenance, || self.round()) {
+            match health.guard(Thread::Maintenance, || self.round(stop)) {
                 None | Some(Ok(()) | Err(DbError::Locked { .. })) => {}
                 Some(Err(error)) => health.report(Thread::Maintenance, error.to_string()),
             }
         }
     }
 
-    fn round(&mut self) -> Result<(), DbError> {
+    fn round(&mut self, stop: &Receiver<()>) -> Result<(), DbError> {
         let _ = kill::point("maintenance-before-round");
-        // A checkpoint into a file that was replaced would damage it. The dispatcher and the relay report these cases.
-        if self.dispatcher.trouble().is_some() || self.places.iter().any(|place| place.check().is_err()) {
+        if !self.may_write() {
             return Ok(());
         }
         opt_outs::copy_reported(&self.files, &self.inbox, &self.dispatcher)?;
@@ -180,18 +181,37 @@ impl Maintenance {
             }
         }
         let erasure = Erasure::read(&self.inbox).map_err(|error| DbError::new(&self.files.inbox, error))?;
-        let rebuilds =
-            erasure.needs_rebuild() && self.rebuilt != Some(erasure) && self.next_rebuild <= clock::mono();
-        if !rebuilds && self.truncated == Some(erasure) || self.files.awaited_change(erasure)?.is_some() {
+        let scrubs = erasure.needs_rebuild() && self.next_scrub <= clock::mono();
+        if !scrubs && self.truncated == Some(erasure) || self.files.awaited_change(erasure)?.is_some() {
             return Ok(());
         }
-        if rebuilds {
-            self.next_rebuild = clock::mono() + REBUILD_RETRY;
-            self.files.rebuild(erasure, AUTOMATIC_REBUILD_BYTES_MAX, &self.dispatcher)?;
-            self.rebuilt = Some(erasure);
+        if scrubs {
+            let mut pause = |time| self.pause_scrub(stop, time);
+            let scrubbed =
+                self.files.scrub(erasure, AUTOMATIC_REBUILD_BYTES_MAX, &self.dispatcher, &mut pause);
+            self.next_scrub = clock::mono() + SCRUB_RETRY;
+            scrubbed?;
+            if !self.may_write() {
+                return Ok(());
+            }
         }
         self.truncated = self.files.truncate_wals()?.is_empty().then_some(erasure);
         Ok(())
+    }
+
+    /// A checkpoint into a file that was replaced would damage it. The dispatcher and the relay report these cases.
+    fn may_write(&self) -> bool {
+        self.dispatcher.trouble().is_none() && self.places.iter().all(|place| place.check().is_ok())
+    }
+
+    /// A large file takes minutes, for which neither a stop nor an opt-out may wait.
+    fn pause_scrub(&self, stop: &Receiver<()>, time: Duration) -> bool {
+        let continues = !channel::stops_within(stop, time) && self.may_write();
+        if continues {
+            // The next round reports a failure.
+            let _ = opt_outs::copy_reported(&self.files, &self.inbox, &self.dispatcher);
+        }
+        continues
     }
 }
 

@@ -12,6 +12,7 @@ mod named_row;
 pub mod pool;
 mod raw_text;
 pub(crate) mod read_only;
+pub(crate) mod scrub;
 pub(crate) mod side_files;
 pub(crate) mod sql_text;
 pub(crate) mod wal;

@@ -101,6 +101,37 @@ fn rewrite(connection: &mut Connection) -> Result<(), RewriteError> {
     Ok(())
 }
 
+/// How far a WAL has been read.
+pub(super) struct Position {
+    /// The salt changes whenever the WAL restarts.
+    salt: Option<[u32; 2]>,
+    frame: u32,
+}
+
+impl Position {
+    pub(super) fn at_end(wal: &LockedWal<'_>) -> rusqlite::Result<Self> {
+        Ok(Self { salt: Header::read(wal)?.map(|header| header.salt()), frame: wal.last_commit().frame })
+    }
+
+    /// Moves to the end, and returns the pages of the frames in between. The caller must keep a read transaction open from the
+    /// first position on: the WAL then restarts only before it has a newer frame, so none is missed.
+    pub(super) fn advance(&mut self, wal: &LockedWal<'_>) -> rusqlite::Result<Vec<u32>> {
+        let former = std::mem::replace(self, Self::at_end(wal)?);
+        let first = if former.salt == self.salt { former.frame } else { 0 };
+        if first == self.frame {
+            return Ok(Vec::new());
+        }
+        let header = Header::read(wal)?.filter(|_| first < self.frame).ok_or(RewriteError::Damaged)?;
+        let frame_bytes = (FRAME_HEADER_BYTES + header.page_bytes()) as i64;
+        let page_of = |frame: u32| {
+            let mut number = [0; 4];
+            wal.read_at(&mut number, HEADER_BYTES as i64 + i64::from(frame) * frame_bytes)?;
+            Ok(u32::from_be_bytes(number))
+        };
+        (first..self.frame).map(page_of).collect()
+    }
+}
+
 /// The valid header of a WAL. The format is described in SQLite's `wal.c`.
 struct Header([u8; HEADER_BYTES]);
 
@@ -116,6 +147,10 @@ impl Header {
 
     fn page_bytes(&self) -> usize {
         word(&self.0, 8) as usize
+    }
+
+    fn salt(&self) -> [u32; 2] {
+        [word(&self.0, 16), word(&self.0, 20)]
     }
 
     fn checksum(&self) -> [u32; 2] {
@@ -188,6 +223,25 @@ mod tests {
         let frames = std::fs::read(folder.path().join("other-wal")).expect("read");
         std::fs::write(folder.path().join("db-wal"), frames).expect("written");
         assert!(matches!(try_make_durable(&mut writer), Err(RewriteError::Damaged)));
+    }
+
+    #[test]
+    fn a_position_yields_the_pages_written_since_also_across_a_restart() {
+        for checkpoint in ["", "PRAGMA wal_checkpoint(PASSIVE)", "PRAGMA wal_checkpoint(TRUNCATE)"] {
+            let folder = tempfile::tempdir().expect("a folder");
+            let (mut writer, reader) = database(&folder.path().join("db"), 4_096);
+            reader.execute_batch(&format!("COMMIT; {checkpoint}; BEGIN; SELECT * FROM t")).expect("reads");
+            let mut position = Position::at_end(&LockedWal::new(&mut writer).expect("locked")).expect("read");
+            for (sql, pages) in [
+                ("", &[][..]),
+                ("INSERT INTO t VALUES (2); PRAGMA wal_checkpoint; PRAGMA user_version = 1", &[2, 1]),
+                ("PRAGMA wal_checkpoint; INSERT INTO t VALUES (3)", &[2]),
+            ] {
+                writer.execute_batch(sql).expect("written");
+                let wal = LockedWal::new(&mut writer).expect("locked");
+                assert_eq!(position.advance(&wal).expect("read"), pages, "{checkpoint}: {sql}");
+            }
+        }
     }
 
     #[test]

@@ -227,16 +227,13 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
             Scene::start(with_fallback("advertising = { name = 'Shop', opt_out_number = '080-123-4567' }"))
         }
         ErasureIncomplete => {
-            let scene = with_message("", &[]).reaches("SENT");
-            add_megabytes(&scene.world, 65); // too large to be rebuilt automatically
+            let world = World::new();
+            world.insert("it");
+            let scene = Scene::start_with(world, &[("FAIL_AT", "maintenance-before-scrub:1:1000000")])
+                .reaches("SENT");
             slowly("it is wiped", || {
                 scene.world.skip(Duration::from_secs(31 * 86_400));
                 scene.sql("SELECT phone IS NULL FROM v_record") == "1"
-            });
-            // On a slow disk, writing the ballast locks the relay out for long enough to be another problem.
-            slowly("the relay works again", || {
-                scene.world.ask("outbox", "SELECT recipient = '' FROM outbox") == Some(true)
-                    && scene.world.ask("inbox", "SELECT state = 'OK' FROM source") == Some(true)
             });
             scene
         }

@@ -29,3 +29,4 @@ pin! { fn f(a0: &std::fs::File, a1: std::ops::Range<i32>) -> std::io::Result<boo
 pin! { fn f(a0: &std::fs::File, a1: std::ops::Range<i32>) -> std::io::Result<()> { onceward_wal::byte_locks::lock(a0, a1) } }
 pin! { fn f(a0: &std::fs::File, a1: std::ops::Range<i32>) -> std::io::Result<()> { onceward_wal::byte_locks::unlock(a0, a1) } }
 pin! { fn f(a0: u16) { onceward_wal::sleep_ms(a0) } }
+pin! { fn f<'a>(a0: onceward_wal::LockedWal<'a>) -> rusqlite::Transaction<'a> { onceward_wal::LockedWal::into_transaction(a0) } }

@@ -1,4 +1,5 @@
-//! Tracks across restarts whether the database files may still contain deleted text. [`crate::service::maintenance`] rebuilds such files.
+//! Tracks across restarts whether the database files may still contain deleted text. [`crate::service::maintenance`] scrubs or
+//! rebuilds such files, and "rebuilt" stands for both here.
 
 use rusqlite::Connection;
 

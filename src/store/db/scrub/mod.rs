@@ -1,0 +1,252 @@
+//! Overwrites the unused bytes of a database, where SQLite leaves copies of rows that were deleted later. VACUUM does that too, but
+//! blocks writers throughout and needs twice the file's size. This uses short transactions on `sqlite_dbpage`, and changes no row.
+//!
+//! One sweep through the file proves nothing, because a concurrent write can give a page a number that the sweep has passed. So a second
+//! step lists what is left in a snapshot, and clears those pages and every page that the WAL shows as written since. After its last
+//! commit, no page has anything that was deleted before the snapshot.
+
+mod page;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::time::Duration;
+
+use onceward_wal::LockedWal;
+use rusqlite::{Connection, OptionalExtension, Transaction, ffi, params};
+
+use self::page::Trunk;
+use super::wal::Position;
+use super::{DbError, FilePlace, Use};
+use crate::base::{clock, disk};
+
+/// The limits of one transaction. Pages are also read in groups of this size without the write lock.
+const READS_MAX: usize = 8_192;
+const WRITES_MAX: usize = 1_024;
+/// How many more transactions than its own list needs a snapshot may take to catch up with other writers.
+const CATCH_UP_MAX: usize = 100;
+const SNAPSHOTS_MAX: usize = 3;
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// Leaves room for a WAL of ordinary size, so that scrubbing never stops sending.
+pub(crate) const FREE_BYTES_MIN: u64 = disk::FREE_MIN + (16 << 20);
+
+/// Called between steps, while other connections can write. Waits for the given time, and returns whether to continue.
+pub(crate) type Pause<'a> = &'a mut dyn FnMut(Duration) -> bool;
+
+/// Why a database may still have remnants.
+#[derive(Debug)]
+pub(crate) enum ScrubError {
+    /// By its [`Pause`].
+    Interrupted,
+    /// SQLite was built without `sqlite_dbpage`, or the file has `auto_vacuum` or too many pages.
+    Unsupported,
+    Unusable(String),
+    Sqlite(rusqlite::Error),
+    Open(DbError),
+}
+
+impl From<rusqlite::Error> for ScrubError {
+    fn from(error: rusqlite::Error) -> Self {
+        Self::Sqlite(error)
+    }
+}
+
+/// Old frames stay in the WAL until the caller truncates it.
+pub(crate) fn scrub(path: &Path, pause: Pause<'_>) -> Result<(), ScrubError> {
+    let open = |purpose| super::open(path, purpose).map_err(ScrubError::Open);
+    let (mut writer, reader) = (open(Use::Own)?, open(Use::Reading)?);
+    let mut scrub = Scrub { path, place: FilePlace::of(path), reader, pause };
+    scrub.sweep(&mut writer)?;
+    for _ in 0..SNAPSHOTS_MAX {
+        let is_clean = scrub.finish(&mut writer)?;
+        scrub.reader.execute_batch("COMMIT")?;
+        if is_clean {
+            return Ok(());
+        }
+    }
+    Err(ScrubError::Unusable("is written too quickly to erase deleted text now".into()))
+}
+
+struct Scrub<'a, 'p> {
+    path: &'a Path,
+    place: FilePlace,
+    reader: Connection,
+    pause: Pause<'p>,
+}
+
+/// The pages that remain to be cleared.
+#[derive(Default)]
+struct Pending {
+    pages: BTreeSet<u32>,
+    /// For free and overflow pages, where their unused bytes begin in the snapshot. Unlike a b-tree page, they do not say so themselves.
+    tails: BTreeMap<u32, usize>,
+    /// Such pages that were written since. Their former use says nothing about them now.
+    reused: BTreeSet<u32>,
+    /// One of those may have kept its remnants.
+    needs_new_snapshot: bool,
+}
+
+impl Scrub<'_, '_> {
+    /// Does most of the work without a snapshot, which would make the WAL grow with each transaction.
+    fn sweep(&mut self, writer: &mut Connection) -> Result<(), ScrubError> {
+        for first in (2..=page_count(&self.reader)?).step_by(READS_MAX) {
+            let mut pending = Pending::default();
+            let reading = self.reader.unchecked_transaction()?;
+            for number in (first..).take(READS_MAX) {
+                let Some(mut page) = read(&reading, number)? else { break };
+                if page::unused_in_btree(&page).is_some_and(|unused| page::clear(&mut page, unused)) {
+                    pending.pages.insert(number);
+                }
+            }
+            drop(reading);
+            while !pending.pages.is_empty() {
+                self.clear_some(self.lock(writer)?.into_transaction(), &mut pending)?;
+            }
+            self.pause(Duration::ZERO)?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether the file is clean. Leaves the reader in its snapshot.
+    fn finish(&mut self, writer: &mut Connection) -> Result<bool, ScrubError> {
+        let wal = self.lock(writer)?;
+        let mut position = Position::at_end(&wal)?;
+        self.reader.execute_batch("BEGIN; SELECT count(*) FROM sqlite_schema")?;
+        drop(wal);
+        let mut pending = self.survey()?;
+        for _ in 0..pending.pages.len() / WRITES_MAX + CATCH_UP_MAX {
+            let wal = self.lock(writer)?;
+            for number in position.advance(&wal)? {
+                pending.pages.insert(number);
+                if pending.tails.contains_key(&number) {
+                    pending.reused.insert(number);
+                }
+            }
+            self.clear_some(wal.into_transaction(), &mut pending)?;
+            if pending.pages.is_empty() {
+                return Ok(!pending.needs_new_snapshot);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Lists the pages of the snapshot that have remnants. Fails if a page has two uses, because clearing it could then destroy a row.
+    fn survey(&mut self) -> Result<Pending, ScrubError> {
+        let damaged = || rusqlite::Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_CORRUPT), None);
+        let (reader, pause) = (&self.reader, &mut self.pause);
+        let page_count = page_count(reader)?;
+        let (mut pending, mut is_seen, mut seen) =
+            (Pending::default(), vec![false; page_count as usize + 1], 0);
+        let mut visit = |number: u32, tail: Option<usize>| {
+            let mut page = read(reader, number)?.ok_or_else(damaged)?;
+            if std::mem::replace(&mut is_seen[number as usize], true) {
+                return Err(damaged().into());
+            }
+            let unused = tail.map(|tail| Vec::from_iter(Some(tail..page.len())));
+            if unused
+                .or_else(|| page::unused_in_btree(&page))
+                .is_some_and(|unused| page::clear(&mut page, unused))
+            {
+                pending.pages.insert(number);
+                pending.tails.extend(tail.map(|tail| (number, tail)));
+            }
+            seen += 1;
+            if seen % READS_MAX == 0 && !pause(Duration::ZERO) {
+                Err(ScrubError::Interrupted)
+            } else {
+                Ok(())
+            }
+        };
+        let mut used = reader.prepare("SELECT pageno, pagetype, payload FROM dbstat")?;
+        let mut rows = used.query([])?;
+        while let Some(row) = rows.next()? {
+            let tail = match row.get::<_, String>("pagetype")?.as_str() {
+                "internal" | "leaf" => None,
+                "overflow" => Some(4 + row.get::<_, u32>("payload")? as usize),
+                _ => return Err(damaged().into()),
+            };
+            visit(row.get("pageno")?, tail)?;
+        }
+        let mut next = page::first_trunk(&read(reader, 1)?.ok_or_else(damaged)?);
+        while next != 0 {
+            let trunk =
+                read(reader, next)?.and_then(|page| Trunk::read(&page, page_count)).ok_or_else(damaged)?;
+            visit(next, trunk.stale_from)?;
+            trunk.leaves.iter().try_for_each(|leaf| visit(*leaf, Some(0)))?;
+            next = trunk.next;
+        }
+        Ok(pending)
+    }
+
+    /// One transaction, and then a pause of the same length for the other writers.
+    fn clear_some(&mut self, transaction: Transaction<'_>, pending: &mut Pending) -> Result<(), ScrubError> {
+        let (began, mut writes) = (clock::mono(), 0);
+        page_count(&transaction)?; // an administrator may have changed the format meanwhile
+        for _ in 0..READS_MAX {
+            let Some(number) = pending.pages.pop_first() else { break };
+            let Some(mut page) = read(&transaction, number)? else { continue };
+            let (tail, is_reused) = (pending.tails.remove(&number), pending.reused.remove(&number));
+            let unused = match tail {
+                // The comparison is a second safeguard, because a mistake here would destroy a row.
+                Some(tail) if !is_reused && read(&self.reader, number)?.as_ref() == Some(&page) => {
+                    Some(Vec::from_iter(Some(tail..page.len())))
+                }
+                _ => page::unused_in_btree(&page),
+            };
+            pending.needs_new_snapshot |= tail.is_some() && unused.is_none();
+            if unused.is_some_and(|unused| page::clear(&mut page, unused)) {
+                if writes == 0 {
+                    self.require_space()?;
+                }
+                transaction
+                    .prepare_cached("UPDATE sqlite_dbpage SET data = ?2 WHERE pgno = ?1")?
+                    .execute(params![number, page])?;
+                writes += 1;
+            }
+            if writes == WRITES_MAX {
+                break;
+            }
+        }
+        transaction.commit()?;
+        self.pause(clock::mono().saturating_duration_since(began).min(PAUSE_MAX))
+    }
+
+    fn lock<'c>(&self, writer: &'c mut Connection) -> Result<LockedWal<'c>, ScrubError> {
+        self.place.check().map_err(ScrubError::Unusable)?;
+        Ok(LockedWal::new(writer)?)
+    }
+
+    fn require_space(&self) -> Result<(), ScrubError> {
+        if disk::free_bytes(self.path).is_some_and(|free| free < FREE_BYTES_MIN) {
+            let why = format!("erasing deleted text needs {} MiB of free disk space", FREE_BYTES_MIN >> 20);
+            return Err(ScrubError::Unusable(why));
+        }
+        Ok(())
+    }
+
+    fn pause(&mut self, time: Duration) -> Result<(), ScrubError> {
+        if (self.pause)(time) { Ok(()) } else { Err(ScrubError::Interrupted) }
+    }
+}
+
+/// Fails unless the first byte of each page tells whether it belongs to a b-tree.
+fn page_count(connection: &Connection) -> Result<u32, ScrubError> {
+    let (count, has_table) = connection.query_row(
+        "SELECT page_count, sqlite_compileoption_used('ENABLE_DBPAGE_VTAB') FROM pragma_page_count",
+        [],
+        |row| Ok((row.get::<_, u32>(0)?, row.get::<_, bool>(1)?)),
+    )?;
+    let is_supported = has_table
+        && count < page::PAGES_MAX
+        && read(connection, 1)?.is_some_and(|first| page::has_plain_pages(&first));
+    if is_supported { Ok(count) } else { Err(ScrubError::Unsupported) }
+}
+
+/// `None` beyond the end of the file.
+fn read(connection: &Connection, number: u32) -> rusqlite::Result<Option<Vec<u8>>> {
+    connection
+        .prepare_cached("SELECT data FROM sqlite_dbpage WHERE pgno = ?1")?
+        .query_row([number], |row| row.get(0))
+        .optional()
+}
