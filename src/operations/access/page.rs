@@ -1,5 +1,7 @@
 //! `page`: one-time login links, and the browser sessions that they create.
 
+use jiff::Span;
+use jiff::tz::TimeZone;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
@@ -10,8 +12,10 @@ use crate::store::inbox::admin::logins;
 use crate::store::inbox::{self, Login, StoredLogin};
 
 const LINK_LIFETIME_MS: i64 = 10 * 60_000;
-/// The lifetime of a browser session.
+/// The default lifetime of a browser session.
 pub const BROWSER_MS: i64 = 30 * 86_400_000;
+/// Browsers keep no cookie for longer than 400 days. The minimum refuses `6m`, which means minutes but is typed for months.
+const LIFETIMES_MS: std::ops::RangeInclusive<i64> = 3_600_000..=400 * 86_400_000;
 
 /// The path of a link to the loopback address, which logs in as soon as it is opened.
 pub(crate) const LOCAL_LINK: &str = "/login/";
@@ -48,9 +52,25 @@ pub struct CreateLogin {
     #[arg(long)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub local: bool,
+    /// How long the login lasts once the link is opened, like 8h, 90d or 1y [default: 30d]
+    #[arg(long = "for", value_name = "DURATION")]
+    #[serde(rename = "for", skip_serializing_if = "Option::is_none")]
+    pub(crate) lifetime: Option<String>,
 }
 
 impl CreateLogin {
+    /// The secret of a new link, followed by the login's lifetime. The stored digest covers both, so an edited link does not work.
+    fn new_code(&self) -> Result<String, Refusal> {
+        let Some(text) = &self.lifetime else { return Ok(random::<16>()) };
+        let today = clock::local(clock::wall_ms(), &TimeZone::UTC).date();
+        let lifetime = text.parse::<Span>().and_then(|span| span.to_duration(today)).ok();
+        let ms = lifetime.and_then(|lifetime| i64::try_from(lifetime.as_millis()).ok());
+        let ms = ms.filter(|ms| LIFETIMES_MS.contains(ms)).ok_or_else(|| {
+            Refusal::new(Kind::Usage, "--for must be a duration from 1h to 400d, like 8h, 90d, 6mo or 1y")
+        })?;
+        Ok(format!("{}-{ms}", random::<16>()))
+    }
+
     /// Includes the creator, so that a chosen name cannot impersonate another user in the audit log.
     fn audit_name(&self, creator: &str) -> Result<String, Refusal> {
         let Some(name) = self.name.as_deref().map(str::trim) else { return Ok(creator.to_owned()) };
@@ -91,7 +111,7 @@ impl Request for CreateLogin {
             let what = "the web page is not enabled. Set http = \"127.0.0.1:7780\" under [listen] in the settings, and restart the agent";
             Refusal::unavailable(what)
         })?;
-        let code = random::<16>();
+        let code = self.new_code()?;
         let link = digest_of(&code);
         let login = Login { who: self.audit_name(who)?, may_act: !self.read_only };
         let send_lists = self.send_lists;
@@ -115,8 +135,9 @@ impl Operator {
     pub fn open_link(&self, code: &str) -> Result<Option<String>, Refusal> {
         let cookie = random::<16>();
         let (link, browser) = (digest_of(code), digest_of(&cookie));
+        let lifetime_ms = lifetime_ms(code);
         let opened =
-            self.write(move |turn| turn.open_login_link(&link, &browser, turn.now_ms + BROWSER_MS))?;
+            self.write(move |turn| turn.open_login_link(&link, &browser, turn.now_ms + lifetime_ms))?;
         Ok(opened.then_some(cookie))
     }
 
@@ -135,6 +156,12 @@ impl Operator {
     pub fn login(&self, cookie: &str) -> Result<Option<Login>, Refusal> {
         Ok(inbox::login(&*self.read()?, &digest_of(cookie), clock::wall_ms())?)
     }
+}
+
+/// How long the login lasts that the link with this code creates.
+pub(crate) fn lifetime_ms(code: &str) -> i64 {
+    let given = code.split_once('-').and_then(|(_, ms)| ms.parse().ok());
+    given.filter(|ms| LIFETIMES_MS.contains(ms)).unwrap_or(BROWSER_MS)
 }
 
 /// SHA-256 in hexadecimal digits.

@@ -5,10 +5,13 @@ use onceward_wire::{Answer, Head};
 
 use super::words::{Words, say};
 use super::{Visit, alone, cookie, html, is_same_origin, redirect, render};
-use crate::operations::access::page::{BROWSER_MS, LOCAL_LINK, PUBLIC_LINK};
+use crate::operations::access::page::{LOCAL_LINK, PUBLIC_LINK, lifetime_ms};
 use crate::operations::{ListLogins, Operator, Refusal, Request, RevokeLogins};
 use crate::store::inbox::StoredLogin;
 use crate::web::proxy;
+
+/// How long before the end of a login the page warns.
+const WARNING_MS: i64 = 7 * 86_400_000;
 
 pub(super) fn link_code(path: &str) -> Option<&str> {
     path.strip_prefix(LOCAL_LINK).or_else(|| path.strip_prefix(PUBLIC_LINK))
@@ -53,7 +56,7 @@ pub(super) fn open_link(
     let Some(cookie) = operator.open_link(code)? else { return Ok(invalid_link(words)) };
     // Not a redirect: if the navigation began on another site, the browser would withhold the cookie.
     let page = html(200, render("welcome.html", words, context! {}));
-    Ok(page.header("Set-Cookie", &set_session(operator, head, &cookie, BROWSER_MS)))
+    Ok(page.header("Set-Cookie", &set_session(operator, head, &cookie, lifetime_ms(code))))
 }
 
 /// Whether this request may use up the link. Scripts rely on a plain GET of a loopback link.
@@ -97,13 +100,25 @@ fn describe(login: &StoredLogin, words: &Words) -> Value {
         let at = words.at(login.expires_at_ms);
         say!(words, "Unused link, valid until {at}", "사용 전 링크, {at}까지 유효")
     } else {
-        let at = words.at(login.expires_at_ms - BROWSER_MS);
-        say!(words, "Signed in {at}", "{at} 로그인")
+        let at = words.time(login.expires_at_ms, words.say("%-d %b %Y %H:%M", "%Y년 %-m월 %-d일 %H:%M"));
+        say!(words, "Signed in until {at}", "{at}까지 로그인 유지")
     };
     context! { id => login.id.as_str(), who => login.who.as_str(), rights, state }
 }
 
 impl Visit<'_> {
+    /// The warning that this login is about to end.
+    pub(super) fn login_ends(&self) -> Option<String> {
+        let (words, at) = (self.words, self.words.day_at(self.login.expires_at_ms));
+        (self.login.expires_at_ms - words.now_ms <= WARNING_MS).then(|| {
+            say!(
+                words,
+                "Your sign-in ends soon ({at}). Ask your administrator for a new link. Sending is not affected.",
+                "{at}에 로그인이 만료됩니다. 서버 담당자에게 새 접속 링크를 요청해 주세요. 발송에는 영향이 없습니다."
+            )
+        })
+    }
+
     pub(super) fn ask_to_log_out(&self) -> Result<Answer, Refusal> {
         Ok(self.render("login.html", context! { step => "out", login => describe(&self.login, self.words) }))
     }

@@ -273,6 +273,7 @@ impl<'a> Visit<'a> {
             token => self.token.as_str(),
             may_act => self.login.may_act,
             may_send_lists => self.login.may_send_lists,
+            login_ends => self.login_ends(),
             host => display_host_name(),
             zone => self.words.zone(),
             version => env!("CARGO_PKG_VERSION"),

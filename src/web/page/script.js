@@ -18,11 +18,11 @@ function lose() {
   document.body.classList.add("lost");
 }
 
-// All regions change together: each page has the same ones in every state.
+// All regions change together: each page has the same ones in every state. One with data-follows does not make a page live.
 function refresh(fresh) {
   // A number that was shown stays, until there is something else to say.
   if (find("#shown") && document.title === fresh.title) return;
-  for (const old of document.querySelectorAll("[data-live]")) {
+  for (const old of document.querySelectorAll("[data-live], [data-follows]")) {
     const now = fresh.getElementById(old.id);
     if (!now || now.innerHTML === old.innerHTML) continue;
     const focused = document.activeElement;

@@ -1,5 +1,7 @@
 //! Rights, logout and revocation.
 
+use std::time::Duration;
+
 use serde_json::Value;
 
 use super::Page;
@@ -61,6 +63,30 @@ fn a_prefetch_leaves_the_link_and_the_session_keeps_its_id_and_rights() {
     page.link(&["--name", "plain"]);
     assert_eq!(page.listed_login("plain")["may_send_lists"], false);
     assert_eq!(page.world.command(&["page", "--read-only", "--send-lists"]).code, 64);
+}
+
+#[test]
+fn a_login_lasts_as_long_as_asked_and_the_page_warns_before_it_ends() {
+    let page = Page::with(|_| {});
+    for wrong in ["6m", "401d", "2y", "-1y", "30", "always"] {
+        assert_eq!(page.world.command(&["page", &format!("--for={wrong}")]).code, 64, "{wrong}");
+    }
+    let link = page.link(&["--for", "1h"]);
+    assert_eq!(page.ask(&format!("GET {link}0"), "", "").status, 401, "ten hours");
+    let link = page.link(&["--for", "400d"]);
+    assert!(page.ask(&format!("GET {link}"), "", "").head.contains("Max-Age=34560000"));
+
+    let (month, year) = (page.log_in(&[]), page.log_in(&["--for", "1y"]));
+    let skip_days = |days: u64| page.world.skip(Duration::from_secs(days * 86_400));
+    let warns =
+        || [year.get("/?lang=en").contains("sign-in ends"), year.get("/?lang=ko").contains("로그인이 만료")];
+    skip_days(357);
+    assert!(!page.admits(&month));
+    assert_eq!(warns(), [false; 2]);
+    skip_days(7);
+    assert_eq!(warns(), [true; 2]);
+    skip_days(3);
+    assert!(!page.admits(&year));
 }
 
 #[test]
