@@ -74,7 +74,7 @@ impl VendorSettings {
 
     fn unused() -> Self {
         let (notes, empty) = (Notes::default(), DeTable::new());
-        let secrets = Secrets { read: Reading::Nothing, beside: Path::new("") };
+        let secrets = Secrets::new(Reading::Nothing, Path::new(""));
         Self::Http(HttpSettings::read(&Section::root(&notes, &empty), secrets))
     }
 }

@@ -24,7 +24,7 @@ pub(super) fn read(section: &Section<'_>) -> Option<&'static AdapterType> {
 
 /// The type that knows more of the section's keys than any other.
 fn guess_by_keys(section: &Section<'_>) -> Option<&'static AdapterType> {
-    let secrets = Secrets { read: Reading::Nothing, beside: Path::new("") };
+    let secrets = Secrets::new(Reading::Nothing, Path::new(""));
     let keys_of = |kind: &AdapterType| section.keys_read_by(|copy| drop((kind.read)(copy, secrets)));
     let fit = |kind: &AdapterType| keys_of(kind).iter().filter(|key| section.has(key)).count();
     let best = registry::TYPES.iter().copied().max_by_key(|kind| fit(kind))?;

@@ -45,6 +45,16 @@ pub fn is_root() -> bool {
     geteuid().is_root()
 }
 
+/// The user's name in `/etc/passwd`.
+pub(crate) fn name(uid: u32) -> Option<String> {
+    let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
+    users.lines().find_map(|line| {
+        let mut fields = line.split(':');
+        let name = fields.next()?;
+        (fields.nth(1)?.parse() == Ok(uid)).then(|| name.to_owned())
+    })
+}
+
 /// The service's user and group ids, if the package has created them.
 pub fn service() -> Option<(u32, u32)> {
     Some((*run_id("-u", SERVICE_USER).first()?, *run_id("-g", SERVICE_USER).first()?))

@@ -39,7 +39,6 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
     let folder = config.parent().unwrap_or(Path::new("/"));
     make_folder(folder, 0o755)?;
     let preset = args.vendor.clone().unwrap_or_default();
-    let secrets: Vec<PathBuf> = preset.secrets.iter().map(|name| folder.join(name)).collect();
     if !config.exists() {
         let (state_dir, socket) = if config == Path::new(DEFAULT_PATH) {
             ("/var/lib/onceward".into(), "/run/onceward/onceward.sock".into())
@@ -47,8 +46,8 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
             (folder.join("state"), folder.join("onceward.sock"))
         };
         say(&config, write_new(&config, 0o644, &preset.settings(&state_dir, &socket))?);
-        for secret in &secrets {
-            say(secret, write_new(secret, 0o600, "change-me\n")?);
+        for secret in preset.secrets.iter().map(|name| folder.join(name)) {
+            say(&secret, write_new(&secret, 0o600, "change-me\n")?);
         }
     } else {
         say(&config, false);
@@ -58,10 +57,17 @@ pub fn run(config: &Path, args: &Args) -> Result<(), Refusal> {
         require_vendor(&settings, preset.name)?;
     }
     let state_dir = &settings.agent.state_dir;
-    let owner = Owner::of(&settings);
-    let made = init::init_for(owner, state_dir, &secrets)?;
+    let (made, left) = init::init_with(Owner::of(&settings), &settings)?;
     say(&sqlite::own_path(state_dir), made.outbox);
     say(&inbox::path(state_dir), made.inbox);
+    for secret in left {
+        outln!(
+            "\n{0} keeps its owner, because it is outside {1} or is a link. To let the agent read it: sudo chown --reference='{2}' '{0}'",
+            secret.display(),
+            folder.display(),
+            state_dir.display()
+        );
+    }
     if made.inbox && !made.outbox {
         outln!(
             "\nThe outbox is older than the inbox. Run `onceward adopt` to put unfinished messages on hold and start sending new ones."

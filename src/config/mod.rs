@@ -171,7 +171,7 @@ fn sound(path: &Path, (settings, problems): (Settings, Vec<Problem>)) -> Result<
 }
 
 fn read(path: &Path, text: &str, reading: Reading<'_>) -> (Settings, Vec<Problem>) {
-    let secrets = Secrets { read: reading, beside: path.parent().unwrap_or(Path::new("")) };
+    let secrets = Secrets::new(reading, path.parent().unwrap_or(Path::new("")));
     let (settings, problems) = read_text(text, secrets);
     // Absolute, because the agent reloads the file for `onceward check`.
     let file = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
@@ -190,6 +190,8 @@ fn read_text(text: &str, secrets: Secrets<'_>) -> (Settings, Vec<Problem>) {
 
 fn all(root: Section<'_>, secrets: Secrets<'_>) -> Settings {
     let agent = AgentSettings::read(root.table("agent"), secrets);
+    let state_dir = agent.state_dir.clone();
+    let secrets = Secrets { state_dir: Some(&state_dir), ..secrets };
     let threads = root.table("worker").get("threads", "5", whole(1, 256));
     let sections = root.tables("destination");
     if sections.is_empty() && !root.has("destination") {
@@ -245,7 +247,7 @@ pub fn keys() -> Vec<Key> {
     let text = &(destinations.collect::<String>() + "[[route]]\n[[source]]\n[[template]]\nalimtalk = {}\n");
     let document = DeTable::parse(text).expect("TOML");
     let notes = Notes::new(text);
-    all(Section::root(&notes, document.get_ref()), Secrets { read: Reading::Nothing, beside: Path::new("") });
+    all(Section::root(&notes, document.get_ref()), Secrets::new(Reading::Nothing, Path::new("")));
     notes.into_parts().1
 }
 

@@ -3,11 +3,14 @@
 use std::cell::RefCell;
 use std::fmt;
 use std::io::ErrorKind;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use ring::digest::{SHA256, digest};
 use toml::de::DeValue;
+
+use crate::base::text::lines::read_file;
+use crate::base::user;
 
 /// A value that is redacted in debug output. Empty if the settings were loaded without secrets.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -20,7 +23,7 @@ impl Secret {
     }
     /// Resolves a reference such as `file:PATH`.
     pub fn read(place: &str) -> Result<Self, String> {
-        Secrets { read: Reading::All, beside: Path::new("") }.get(|_| Ok(()))(&DeValue::String(place.into()))
+        Secrets::new(Reading::All, Path::new("")).get(|_| Ok(()))(&DeValue::String(place.into()))
     }
     /// The plain value.
     pub fn reveal(&self) -> &str {
@@ -43,6 +46,8 @@ pub(crate) struct Secrets<'a> {
     pub(crate) read: Reading<'a>,
     /// The folder of the settings file, where relative paths start.
     pub(crate) beside: &'a Path,
+    /// The agent runs as the owner of this folder.
+    pub(crate) state_dir: Option<&'a Path>,
 }
 
 /// Which secrets are read. The others are empty, and only the form of their references is checked.
@@ -74,6 +79,12 @@ pub(crate) enum Reference {
 const PLACES: &str =
     "must be a reference to a secret: \"credential:NAME\" (systemd), \"file:PATH\" or \"env:NAME\"";
 
+impl<'a> Secrets<'a> {
+    pub(crate) fn new(read: Reading<'a>, beside: &'a Path) -> Self {
+        Self { read, beside, state_dir: None }
+    }
+}
+
 impl Secrets<'_> {
     /// Parses a secret and validates it with `check`. Errors never quote an invalid reference, which may be the secret itself.
     pub(crate) fn get(
@@ -104,12 +115,7 @@ impl Secrets<'_> {
     }
 
     fn fetch(self, (kind, name): (&str, &str), credentials: Option<&Path>) -> Result<String, String> {
-        let read = |path: &Path| {
-            crate::base::text::lines::read_file(path).map_err(|error| match error.kind() {
-                ErrorKind::NotFound => format!("{} does not exist", path.display()),
-                _ => format!("{} cannot be read: {error}", path.display()),
-            })
-        };
+        let read = |path: &Path| read_file(path).map_err(|error| unreadable(path, &error));
         match kind {
             "credential" => read(&credentials.map(|folder| folder.join(name)).ok_or_else(|| {
                 format!(
@@ -117,15 +123,47 @@ impl Secrets<'_> {
                 )
             })?),
             "env" => std::env::var(name).map_err(|_| "is not set, or is not valid UTF-8".into()),
-            _ => {
-                let path = self.beside.join(name);
-                let mode = std::fs::metadata(&path).map_or(0, |file| file.permissions().mode());
-                if mode & 0o077 != 0 {
-                    return Err(format!("is accessible to other users; run: chmod 600 '{}'", path.display()));
-                }
-                read(&path)
-            }
+            _ => self.read_private(&self.beside.join(name)),
         }
+    }
+
+    /// An error has the whole remedy, so that mending the mode does not just reveal the wrong owner.
+    fn read_private(self, path: &Path) -> Result<String, String> {
+        let file = std::fs::metadata(path).map_err(|error| match error.kind() {
+            ErrorKind::PermissionDenied => format!(
+                "{}. The agent's user must be able to enter every folder above it, and must own the file",
+                unreadable(path, &error)
+            ),
+            _ => unreadable(path, &error),
+        })?;
+        let agent =
+            self.state_dir.and_then(|folder| std::fs::metadata(folder).ok()).map(|folder| folder.uid());
+        let chmod = format!("chmod 600 '{}'", path.display());
+        let remedy = agent.filter(|agent| ![0, file.uid()].contains(agent)).map(|agent| {
+            let agent = user::name(agent).unwrap_or_else(|| agent.to_string());
+            format!(
+                "does not belong to the agent's user; run: sudo chown {agent} '{}' && sudo {chmod}",
+                path.display()
+            )
+        });
+        if file.mode() & 0o077 != 0 {
+            return Err(match remedy {
+                Some(remedy) => format!("is accessible to other users, and {remedy}"),
+                None => format!("is accessible to other users; run: {chmod}"),
+            });
+        }
+        read_file(path).map_err(|error| {
+            remedy
+                .filter(|_| error.kind() == ErrorKind::PermissionDenied)
+                .unwrap_or_else(|| unreadable(path, &error))
+        })
+    }
+}
+
+fn unreadable(path: &Path, error: &std::io::Error) -> String {
+    match error.kind() {
+        ErrorKind::NotFound => format!("{} does not exist", path.display()),
+        _ => format!("{} cannot be read: {error}", path.display()),
     }
 }
 
@@ -145,12 +183,14 @@ fn one_line(text: String) -> Result<String, String> {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
     use super::*;
 
     #[test]
     fn a_secret_is_one_line_in_a_file_of_its_owner() {
         let folder = tempfile::tempdir().expect("a folder");
-        let secrets = Secrets { read: Reading::All, beside: folder.path() };
+        let secrets = Secrets::new(Reading::All, folder.path());
         let path = folder.path().join("gateway");
         for (content, mode, expected) in [
             ("hunter2\n", 0o600, Ok("hunter2")),
@@ -177,7 +217,7 @@ mod tests {
     fn a_credential_is_read_in_the_service_only() {
         let folder = tempfile::tempdir().expect("a folder");
         std::fs::write(folder.path().join("gateway"), "hunter2").expect("written");
-        let secrets = Secrets { read: Reading::All, beside: Path::new("/") };
+        let secrets = Secrets::new(Reading::All, Path::new("/"));
         let place = ("credential", "gateway");
         assert_eq!(secrets.fetch(place, Some(folder.path())).as_deref(), Ok("hunter2"));
         assert!(secrets.fetch(place, None).expect_err("no service").contains("LoadCredential=gateway"));

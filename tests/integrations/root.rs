@@ -37,6 +37,53 @@ fn the_default_installation_belongs_to_the_service_whatever_the_umask() {
 
 #[test]
 #[ignore = "needs root and mount namespaces"]
+fn one_message_has_the_whole_remedy_for_a_new_secret_file() {
+    namespace::run(
+        r#"onceward init
+           install -d -o onceward /run/onceward
+           sed -i "s/file:bizppurio.password/file:new/; s/127.0.0.1:7790/$VENDOR/" /etc/onceward/onceward.toml
+           for mode in 644 600; do
+             rm -f /etc/onceward/new; echo secret > /etc/onceward/new; chmod $mode /etc/onceward/new
+             if onceward check > said; then exit 1; fi
+             remedy=$(sed -n 's/.*; run: //p' said | sed 's/sudo //g')
+             sh -ec "$remedy"
+             test "$(stat -c '%U %a' /etc/onceward/new)" = 'onceward 600'
+           done
+           start; onceward check; stop"#,
+    );
+}
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
+fn init_gives_the_service_the_secrets_in_the_settings_folder_and_nothing_else() {
+    namespace::run(
+        r#"mkdir -p /etc/onceward/more /etc/other
+           (cd /etc/onceward
+            for file in key hook more/token unnamed ../other/a ../other/b ../other/c ../other/d ../other/e; do
+              install -m 600 -o 1234 /dev/null $file
+            done
+            ln -s ../other/a link; ln -s ../other folder; ln ../other/c hard
+            cat > onceward.toml <<END
+[[destination]]
+name = 'gateway'
+type = 'http'
+url = 'http://127.0.0.1:1/send'
+headers = { Key = 'file:key', A = 'file:link', B = 'file:folder/b', C = 'file:hard', D = 'file:../other/d', E = 'file:/etc/other/e' }
+[listen]
+token = 'file:/etc/onceward/more/token'
+[alert]
+webhook = 'file:hook'
+heartbeat = 'file:missing'
+END
+           )
+           onceward init > said
+           test "$(find /etc -user onceward | sort | xargs)" = '/etc/onceward/hook /etc/onceward/key /etc/onceward/more/token'
+           test $(grep -c 'keeps its owner' said) = 5"#,
+    );
+}
+
+#[test]
+#[ignore = "needs root and mount namespaces"]
 fn the_audit_log_names_the_caller() {
     let backup = tempfile::tempdir().unwrap();
     namespace::run(&format!(

@@ -30,11 +30,5 @@ pub fn peer(stream: &UnixStream, own_word: Option<&str>) -> String {
 }
 
 fn name(uid: u32) -> String {
-    let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
-    let found = users.lines().find_map(|line| {
-        let mut fields = line.split(':');
-        let name = fields.next()?;
-        (fields.nth(1)?.parse() == Ok(uid)).then(|| name.to_owned())
-    });
-    found.unwrap_or_else(|| format!("uid {uid}"))
+    crate::base::user::name(uid).unwrap_or_else(|| format!("uid {uid}"))
 }

@@ -1,13 +1,15 @@
 //! `init`: creates both databases, with their folders and permissions. Existing files are kept.
 
 use std::fs::{DirBuilder, File, Permissions};
-use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown, lchown};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt, chown, fchown, lchown};
 use std::path::{Path, PathBuf};
 
 use jiff::tz::TimeZone;
 use rusqlite::Connection;
+use rustix::fs::{Mode, OFlags, openat};
 
 use crate::base::{clock, user};
+use crate::config::{DEFAULT_PATH, Reference, Settings};
 use crate::operations::{Kind, Refusal};
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::{self, Inbox, Witness};
@@ -36,8 +38,8 @@ pub(crate) enum Owner {
 
 impl Owner {
     /// Root continues as the owner of the state folder, so an owner that cannot use it would lock root out, too.
-    pub(crate) fn of(settings: &crate::config::Settings) -> Self {
-        let is_for_service = settings.file == Path::new(crate::config::DEFAULT_PATH)
+    pub(crate) fn of(settings: &Settings) -> Self {
+        let is_for_service = settings.file == Path::new(DEFAULT_PATH)
             || (user::is_root() && user::service_can_use(&settings.agent.state_dir, &settings.listen.socket));
         if is_for_service { Self::Service } else { Self::Caller }
     }
@@ -46,6 +48,56 @@ impl Owner {
 /// Creates the missing folders and databases. An initialised state folder keeps its owner.
 pub(crate) fn init_for(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> Result<Made, Refusal> {
     make_top_folders(new_owner, state_dir, secrets)?;
+    make_databases(state_dir)
+}
+
+/// [`init_for`] with the secret files that the settings name. Also returns those that [`give_secrets`] has left.
+pub(crate) fn init_with(new_owner: Owner, settings: &Settings) -> Result<(Made, Vec<PathBuf>), Refusal> {
+    make_top_folders(new_owner, &settings.agent.state_dir, &[])?;
+    let left = give_secrets(settings)?;
+    Ok((make_databases(&settings.agent.state_dir)?, left))
+}
+
+/// If run as root, gives the secret files in the settings' folder to the owner of the state folder. Returns the files that have another
+/// owner but are outside it, or have a second name that may be.
+fn give_secrets(settings: &Settings) -> Result<Vec<PathBuf>, Refusal> {
+    let state_dir = &settings.agent.state_dir;
+    let owner = std::fs::metadata(state_dir).map_err(|error| cannot(state_dir, &error))?;
+    if !user::is_root() || owner.uid() == 0 {
+        return Ok(Vec::new());
+    }
+    let folder = settings.file.parent().unwrap_or(Path::new("/"));
+    let folder = folder.canonicalize().map_err(|error| cannot(folder, &error))?;
+    let mut left = Vec::new();
+    for reference in settings.references() {
+        let Reference::SecretFile(path) = reference else { continue };
+        if !std::fs::metadata(&path).is_ok_and(|file| file.uid() != owner.uid()) {
+            continue;
+        }
+        let failed = |error| cannot(&path, &error);
+        match open_beneath(&folder, &path).map_err(failed)? {
+            Some(file) => fchown(file, Some(owner.uid()), Some(owner.gid())).map_err(failed)?,
+            None => left.push(path),
+        }
+    }
+    Ok(left)
+}
+
+/// Opens `path` if it is a regular file whose only name is below `folder`, which must be canonical.
+fn open_beneath(folder: &Path, path: &Path) -> std::io::Result<Option<File>> {
+    let path = path.canonicalize()?;
+    let Ok(inside) = path.strip_prefix(folder) else { return Ok(None) };
+    let mut file = File::open(folder)?;
+    // The path has no links now, but whoever can write to a folder could add one.
+    for name in inside {
+        let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
+        file = openat(&file, name, flags, Mode::empty())?.into();
+    }
+    let found = file.metadata()?;
+    Ok((found.is_file() && found.nlink() == 1).then_some(file))
+}
+
+fn make_databases(state_dir: &Path) -> Result<Made, Refusal> {
     user::become_owner_of(state_dir)?;
     FOLDERS.iter().try_for_each(|(name, mode)| make_folder(&state_dir.join(name), *mode))?;
     let _lock = Lock::take(state_dir)?;
@@ -100,7 +152,7 @@ fn make_top_folders(new_owner: Owner, state_dir: &Path, secrets: &[PathBuf]) -> 
 }
 
 /// Creates the folders without databases, so that a restore does not take empty ones for the replaced state.
-pub(super) fn make_folders_for_restore(settings: &crate::config::Settings) -> Result<(), Refusal> {
+pub(super) fn make_folders_for_restore(settings: &Settings) -> Result<(), Refusal> {
     let state_dir = &settings.agent.state_dir;
     make_top_folders(Owner::of(settings), state_dir, &[])?;
     let owner = std::fs::metadata(state_dir).map_err(|error| cannot(state_dir, &error))?;
