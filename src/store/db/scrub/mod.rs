@@ -10,6 +10,7 @@ mod page;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
@@ -26,7 +27,7 @@ const READS_MAX: usize = 8_192;
 const WRITES_MAX: usize = 1_024;
 /// How many more transactions than its own list needs a snapshot may take to catch up with other writers.
 const CATCH_UP_MAX: usize = 100;
-const SNAPSHOTS_MAX: usize = 3;
+const SNAPSHOTS_MAX: usize = 5;
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 /// Leaves room for a WAL of ordinary size, so that scrubbing never stops sending.
 pub(crate) const FREE_BYTES_MIN: u64 = disk::FREE_MIN + (16 << 20);
@@ -186,15 +187,7 @@ impl Scrub<'_, '_> {
         for _ in 0..READS_MAX {
             let Some(number) = pending.pages.pop_first() else { break };
             let Some(mut page) = read(&transaction, number)? else { continue };
-            let (tail, is_reused) = (pending.tails.remove(&number), pending.reused.remove(&number));
-            let unused = match tail {
-                // The comparison is a second safeguard, because a mistake here would destroy a row.
-                Some(tail) if !is_reused && read(&self.reader, number)?.as_ref() == Some(&page) => {
-                    Some(Vec::from_iter(Some(tail..page.len())))
-                }
-                _ => page::unused_in_btree(&page),
-            };
-            pending.needs_new_snapshot |= tail.is_some() && unused.is_none();
+            let unused = self.unused(&transaction, number, &page, pending)?;
             if unused.is_some_and(|unused| page::clear(&mut page, unused)) {
                 if writes == 0 {
                     self.require_space()?;
@@ -210,6 +203,33 @@ impl Scrub<'_, '_> {
         }
         transaction.commit()?;
         self.pause(clock::mono().saturating_duration_since(began).min(PAUSE_MAX))
+    }
+
+    /// The bytes of a pending page that can be cleared under the write lock.
+    fn unused(
+        &self,
+        transaction: &Transaction<'_>,
+        number: u32,
+        page: &[u8],
+        pending: &mut Pending,
+    ) -> Result<Option<Vec<Range<usize>>>, ScrubError> {
+        let Some(tail) = pending.tails.remove(&number) else { return Ok(page::unused_in_btree(page)) };
+        let rest = |from: usize| Vec::from_iter(Some(from..page.len()));
+        let former = read(&self.reader, number)?.unwrap_or_default();
+        // The comparison is a second safeguard, because a mistake here would destroy a row.
+        if !pending.reused.remove(&number) && former == page {
+            return Ok(Some(rest(tail)));
+        }
+        // Each allocation writes the first trunk, so waiting for a snapshot in which it stays the same could take forever.
+        let page_count = page_count(transaction)?;
+        if read(transaction, 1)?.is_some_and(|first| page::first_trunk(&first) == number)
+            && let Some(trunk) = Trunk::read(page, page_count)
+        {
+            return Ok(trunk.stale_from.map(rest));
+        }
+        let unused = page::unused_in_btree(page);
+        pending.needs_new_snapshot |= unused.is_none() && page::keeps_text(&former, page, tail, page_count);
+        Ok(unused)
     }
 
     fn lock<'c>(&self, writer: &'c mut Connection) -> Result<LockedWal<'c>, ScrubError> {

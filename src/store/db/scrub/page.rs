@@ -59,6 +59,12 @@ pub(super) fn unused_in_btree(page: &[u8]) -> Option<Vec<Range<usize>>> {
     cells.iter().all(|cell| unused.iter().all(|range| !range.contains(cell))).then_some(unused)
 }
 
+/// Whether a page still has, from `tail` on, a word of its `former` content that is not just a page number.
+pub(super) fn keeps_text(former: &[u8], page: &[u8], tail: usize, page_count: u32) -> bool {
+    let mut words = (tail.next_multiple_of(4)..former.len().min(page.len())).step_by(4);
+    words.any(|at| word(former, at) > page_count && word(former, at) == word(page, at))
+}
+
 /// Returns whether a byte changed.
 pub(super) fn clear(page: &mut [u8], ranges: impl IntoIterator<Item = Range<usize>>) -> bool {
     let mut has_changed = false;

@@ -111,6 +111,19 @@ fn a_free_page_that_is_reused_after_the_snapshot_keeps_its_new_content() {
     twins.assert_clean_and_intact();
 }
 
+/// The file is large enough for a pause during each survey.
+#[test]
+fn steady_allocations_from_a_stale_freelist_do_not_keep_a_scrub_from_finishing() {
+    let twins = Twins::new(512, false, 0);
+    twins.run("INSERT INTO t VALUES (1, '', replace(hex(zeroblob(320000)), '0', 'PRIVATE')); DELETE FROM t");
+    scrub(&twins.path, &mut |_| {
+        twins.run("INSERT INTO t VALUES (NULL, '', hex(zeroblob(260)))");
+        true
+    })
+    .expect("scrubbed");
+    twins.assert_clean_and_intact();
+}
+
 #[test]
 fn a_page_that_is_both_free_and_in_use_is_left_alone() {
     let twins = Twins::new(1_024, false, 300);
