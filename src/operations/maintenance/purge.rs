@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::clock;
 use crate::operations::{Operator, Refusal, Request};
-use crate::service::maintenance::OwnFiles;
+use crate::service::maintenance::{Method, OwnFiles};
 use crate::store::inbox::Erasure;
 use crate::store::inbox::events::EventRetention;
 
@@ -49,7 +49,7 @@ impl Request for Purge {
             if !aged.more {
                 let retention = EventRetention::new(&operator.settings);
                 while operator.write(move |turn| turn.expire_events(retention))? {}
-                return erase(operator).map(|_| purged).map_err(|refusal| {
+                return erase(operator, Method::Rebuild).map(|_| purged).map_err(|refusal| {
                     let text = format!("old texts are deleted, but not yet erased from the files: {}. Run `onceward purge` again", refusal.text);
                     Refusal { text, ..refusal }
                 });
@@ -59,7 +59,7 @@ impl Request for Purge {
 }
 
 /// Removes remnants of wiped messages from our own files. Returns the files whose WAL a reader still holds.
-pub(super) fn erase(operator: &Operator) -> Result<Vec<PathBuf>, Refusal> {
+pub(super) fn erase(operator: &Operator, method: Method) -> Result<Vec<PathBuf>, Refusal> {
     let files = OwnFiles::new(&operator.settings.agent.state_dir);
     let erasure = Erasure::read(&*operator.read()?)?;
     let (mut awaited, mut since) = (0, clock::mono());
@@ -73,7 +73,7 @@ pub(super) fn erase(operator: &Operator) -> Result<Vec<PathBuf>, Refusal> {
         }
         std::thread::sleep(POLL);
     }
-    files.scrub(erasure, u64::MAX, operator.running()?, &mut |time| {
+    files.scrub(erasure, method, operator.running()?, &mut |time| {
         std::thread::sleep(time);
         true
     })?;

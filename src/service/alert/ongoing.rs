@@ -29,6 +29,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         // In a crash loop, a run may deliver the alert and die before it has stored that.
         Crashed if Crash::recent(state_dir).is_some_and(|crash| crash.is_repeated()) => SLOW,
         Crashed => Duration::ZERO,
+        ErasureIncomplete => REPEAT_EVERY,
         OffsiteFailing => Duration::ZERO,
         // After a boot, the timer catches up by then.
         OffsiteOverdue => SLOW,
@@ -57,7 +58,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         OutageEnded => return None,
         // An operator has caused these, or they end without one.
         Stopping | NotRunning | Paused | Throttled | SandboxVendor => return None,
-        BackupMissing | FallbackIncomplete | ErasureIncomplete => return None,
+        BackupMissing | FallbackIncomplete => return None,
     };
     Some(Lasting { what: problem.headline.clone(), why: problem.explanation(), after })
 }

@@ -31,6 +31,15 @@ const AUTOMATIC_REBUILD_BYTES_MAX: u64 = 64 << 20;
 /// Keeps `purge` and the maintenance thread from scrubbing at the same time.
 static SCRUBBING: Mutex<()> = Mutex::new(());
 
+/// How to remove the remnants of deleted text.
+#[derive(Clone, Copy)]
+pub(crate) enum Method {
+    /// While others write. A file that does not allow that is rebuilt, up to this size.
+    InPlace { rebuild_bytes_max: u64 },
+    /// Blocks writers, but also shrinks the files.
+    Rebuild,
+}
+
 pub(crate) struct OwnFiles {
     inbox: PathBuf,
     outbox: PathBuf,
@@ -99,7 +108,7 @@ impl OwnFiles {
     pub(crate) fn scrub(
         &self,
         erasure: Erasure,
-        rebuild_bytes_max: u64,
+        method: Method,
         dispatcher: &ToDispatcher,
         pause: Pause<'_>,
     ) -> Result<(), DbError> {
@@ -108,6 +117,10 @@ impl OwnFiles {
             return Ok(());
         }
         for path in &self.all() {
+            let Method::InPlace { rebuild_bytes_max } = method else {
+                rebuild(path)?;
+                continue;
+            };
             match scrub::scrub(path, pause) {
                 Ok(()) => {}
                 Err(ScrubError::Interrupted) => return Ok(()),
@@ -187,8 +200,12 @@ impl Maintenance {
         }
         if scrubs {
             let mut pause = |time| self.pause_scrub(stop, time);
-            let scrubbed =
-                self.files.scrub(erasure, AUTOMATIC_REBUILD_BYTES_MAX, &self.dispatcher, &mut pause);
+            let scrubbed = self.files.scrub(
+                erasure,
+                Method::InPlace { rebuild_bytes_max: AUTOMATIC_REBUILD_BYTES_MAX },
+                &self.dispatcher,
+                &mut pause,
+            );
             self.next_scrub = clock::mono() + SCRUB_RETRY;
             scrubbed?;
             if !self.may_write() {

@@ -192,7 +192,7 @@ impl Survey<'_> {
         if Erasure::read(self.inbox)?.needs_rebuild() {
             self.add(ErasureIncomplete, Notice, "", "Erasure is incomplete")
                 .because("fragments of deleted text may remain in the database files")
-                .advise("`onceward purge` erases them");
+                .advise("The running agent erases them by itself, and so does `onceward purge`");
         }
         Ok(())
     }

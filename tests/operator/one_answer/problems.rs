@@ -338,8 +338,8 @@ fn on_a_small_disk() -> Scene {
 /// What the alert says, if there is one, and the seconds for which the problem must last first.
 fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
     Some(match kind {
-        Stopping | NotRunning | Paused | Throttled | SandboxVendor | FallbackIncomplete
-        | ErasureIncomplete => return None,
+        Stopping | NotRunning | Paused | Throttled | SandboxVendor | FallbackIncomplete => return None,
+        ErasureIncomplete => (headline, 24 * 3_600),
         Held => return None, // by an operator
         UnknownOutcome => ("ERROR at gateway", 0),
         Parked => ("PARKED", 0),

@@ -17,6 +17,7 @@ use crate::base::{clock, kill};
 use crate::model::recipient::RecipientSearch;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::service::maintenance::Method;
 use crate::service::maintenance::OwnFiles;
 use crate::store::inbox::{self, By};
 
@@ -63,7 +64,7 @@ impl Request for Erase {
                 turn.audit(&by, &target, None, None).and_then(|()| turn.request_rebuild())
             })?;
             let _ = kill::point("erase-before-rebuild");
-            match purge::erase(operator) {
+            match purge::erase(operator, Method::InPlace { rebuild_bytes_max: u64::MAX }) {
                 Ok(paths) => blocked = paths,
                 Err(refusal) => sweep.leave(Remainder::FileBytes, &refusal.text),
             }
