@@ -46,7 +46,7 @@ END
   gzip -9n "$doc"/{changelog,changelog.Debian,libraries}
 }
 
-# $1 lists dependencies, and $2 further lintian tags to ignore.
+# $1 lists dependencies, $2 further lintian tags to ignore, and $3 recommended packages.
 build_deb() {
   local libc newline=$'\n'
   chmod -R u=rwX,go=rX "$root"
@@ -60,7 +60,7 @@ Maintainer: $maintainer
 Section: net
 Priority: optional
 Installed-Size: $(find "$root/usr" -type f -printf '%s\n' | awk '{ kib += int($1 / 1024) + 1 } END { print kib }')
-Depends: $1, libc6 (>= ${libc#GLIBC_}), libgcc-s1, systemd
+Depends: $1, libc6 (>= ${libc#GLIBC_}), libgcc-s1, systemd${3:+${newline}Recommends: $3}
 Description: $summary
  ${description//$newline/$newline }
 END
@@ -75,7 +75,7 @@ END
     --suppress-tags "maintainer-script-calls-systemctl,initial-upload-closes-no-bugs${2:+,$2}" "$out/$package"_*.deb
 }
 
-# $1 lists dependencies.
+# $1 lists dependencies, and $2 recommended packages.
 build_rpm() {
   cat > "$out/$package.spec" <<END
 Name: $package
@@ -84,6 +84,7 @@ Release: 1
 Summary: ${summary^}
 License: MIT OR Apache-2.0
 Requires: $1
+${2:+Recommends: $2}
 Requires(post): systemd
 %description
 $description
