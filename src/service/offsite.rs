@@ -13,6 +13,7 @@ use crate::store::inbox;
 pub(crate) const FILE: &str = "offsite.json";
 /// Snapshots expire at this age.
 pub(crate) const KEPT_DAYS: i64 = 14;
+pub(crate) const TWO_SERVERS: &str = "If both are in use, both may send the same messages";
 const HOUR_MS: i64 = 3_600_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -52,6 +53,8 @@ pub(crate) struct Record {
     newest: Option<String>,
     /// A clone of the server has this file too.
     machine: String,
+    /// The branch that another server has continued, and when that was noticed.
+    fork: Option<(String, i64)>,
     /// The snapshot that was read back last.
     pub(crate) proven: Option<String>,
     /// Snapshots may have been removed, but not their data.
@@ -100,6 +103,18 @@ impl Record {
 
     pub(crate) fn continues(&self) -> Option<&str> {
         self.newest.as_deref().filter(|_| self.machine == inbox::machine())
+    }
+
+    pub(crate) fn fork_from(&mut self, branch: &str) {
+        self.fork = Some((branch.to_owned(), clock::wall_ms()));
+    }
+
+    /// The branch that another server has continued within the last week.
+    pub(crate) fn recent_fork(&self) -> Option<&str> {
+        self.fork
+            .as_ref()
+            .filter(|(_, ms)| distance_ms(*ms) < 7 * 24 * HOUR_MS)
+            .map(|(branch, _)| branch.as_str())
     }
 
     pub(crate) fn has_snapshots(&self) -> bool {

@@ -77,7 +77,7 @@ fn offsite(verdicts: &mut Verdicts, state_dir: &Path) -> Option<Gap> {
                 verdicts.add(
                     Grade::Ok,
                     what,
-                    format!("current {} ago, read back {} ago", span(copy_ms), span(proof_ms)),
+                    format!("checked {} ago, read back {} ago", span(copy_ms), span(proof_ms)),
                 );
             }
             return None;

@@ -207,7 +207,11 @@ impl Maintenance {
                 &mut pause,
             );
             self.next_scrub = clock::mono() + SCRUB_RETRY;
-            scrubbed?;
+            match scrubbed {
+                // Sending is not affected, and ERASURE_INCOMPLETE raises an alert if this lasts.
+                Err(error @ DbError::Unusable { .. }) => log::warn!("{error}"),
+                scrubbed => scrubbed?,
+            }
             if !self.may_write() {
                 return Ok(());
             }

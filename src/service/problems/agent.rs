@@ -190,8 +190,14 @@ impl Survey<'_> {
                 .advise("Run `sudo systemctl enable --now onceward-backup.timer` for daily backups, and `sudo systemctl start onceward-backup` for one now");
         }
         if Erasure::read(self.inbox)?.needs_rebuild() {
+            let why = match disk::free_bytes(folder).is_some_and(|free| free < db::scrub::FREE_BYTES_MIN) {
+                true => {
+                    format!(". Erasing them needs {} MiB of free disk space", db::scrub::FREE_BYTES_MIN >> 20)
+                }
+                false => String::new(),
+            };
             self.add(ErasureIncomplete, Notice, "", "Erasure is incomplete")
-                .because("fragments of deleted text may remain in the database files")
+                .because(format!("fragments of deleted text may remain in the database files{why}"))
                 .advise("The running agent erases them by itself, and so does `onceward purge`");
         }
         Ok(())

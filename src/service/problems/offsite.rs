@@ -4,7 +4,7 @@ use super::Survey;
 use crate::base::text::format;
 use crate::model::problem::ProblemKind::{OffsiteFailing, OffsiteOverdue};
 use crate::model::problem::Severity::Warning;
-use crate::service::offsite::{Record, Step};
+use crate::service::offsite::{Record, Step, TWO_SERVERS};
 use crate::store::inbox;
 use crate::store::inbox::recovery::moving::Retirement;
 
@@ -18,6 +18,16 @@ impl Survey<'_> {
         let Some(record) = Record::read(&self.settings.agent.state_dir) else { return Ok(()) };
         if inbox::needs_adopt(self.inbox)?.is_some() || Retirement::exists(self.inbox)? {
             return Ok(());
+        }
+        if let Some(branch) = record.recent_fork() {
+            self.add(
+                OffsiteFailing,
+                Warning,
+                "branch",
+                "Another server was restored from this one's off-site copy",
+            )
+            .because(format!("it has continued the branch {branch}. {TWO_SERVERS}"))
+            .advise("Stop one of them. This is shown for a week");
         }
         for (step, subject, failing, overdue) in [
             (

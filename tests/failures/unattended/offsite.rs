@@ -225,8 +225,9 @@ fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
         files(&repository.path().join("locks")).iter().any(|lock| lock.file_name().unwrap().len() == 64)
     });
     dead.kill().and_then(|()| dead.wait()).unwrap();
-    let in_own_folder =
-        |mut command: Command| command.env("RUNTIME_DIRECTORY", one.path("run")).output().unwrap();
+    let in_own_folder = |mut command: Command| {
+        command.envs(["RUNTIME_DIRECTORY", "TMPDIR"].map(|name| (name, one.path("run")))).output().unwrap()
+    };
     fs::create_dir(one.path("run")).unwrap();
     one.insert("b");
     let mut killed = one.program(&["backup", "--offsite"]);
@@ -259,6 +260,38 @@ fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
 
 #[test]
 #[ignore = "needs restic"]
+fn a_server_notices_that_another_has_continued_its_branch() {
+    let ([original, drill], repository) = ([World::new(), World::new()], Repository::new());
+    repository.give_to(&original);
+    repository.give_to(&drill);
+    original.insert("a");
+    stored(&original);
+    drill.exits(0, &["restore", "--offsite"]);
+    drill.exits(0, &["adopt"]);
+    stored(&drill);
+    assert!(store(&original).contains("Another server has continued"));
+    assert_eq!((problems(&original), repository.branches()), ("FAILING branch".into(), vec![2, 1]));
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_drill_on_the_same_server_leaves_the_branch_alone() {
+    let ([live, drill], repository) = ([World::new(), World::new()], Repository::new());
+    repository.give_to(&live);
+    repository.give_to(&drill);
+    let absolute = format!("'{}'", live.path("state").display());
+    edit(&live, "'state'", &absolute);
+    live.insert("a");
+    stored(&live);
+    assert!(drill.exits(1, &["restore", "--offsite"]).contains("For a drill"));
+    edit(&drill, &absolute, "'practice'");
+    drill.exits(0, &["restore", "--offsite"]);
+    assert!(drill.path("practice/inbox/inbox.db").exists());
+    assert!(store(&live).starts_with("Nothing has changed"));
+}
+
+#[test]
+#[ignore = "needs restic"]
 fn a_copied_or_damaged_state_is_not_stored() {
     let (world, repository) = (World::new(), Repository::new());
     repository.give_to(&world);
@@ -266,7 +299,8 @@ fn a_copied_or_damaged_state_is_not_stored() {
     world.ends(&world.insert("a"), "SENT", 1);
     agent.stop();
     fs::rename(world.path("state-witness"), world.path("aside")).unwrap();
-    assert!(store(&world).contains("restored or copied"));
+    assert!(world.exits(1, &["backup", "--offsite"]).contains("may be a copy"));
+    assert_eq!(problems(&world), "FAILING copy");
     fs::rename(world.path("aside"), world.path("state-witness")).unwrap();
 
     let damage = "PRAGMA writable_schema = ON;

@@ -19,7 +19,7 @@ pub(super) struct Environment {
     /// All other variables.
     pub(super) variables: BTreeMap<String, String>,
     /// `None` if the variables are the process's own.
-    pub(super) file: Option<PathBuf>,
+    file: Option<PathBuf>,
 }
 
 impl Environment {
@@ -45,7 +45,7 @@ impl Environment {
                 *path = absolute(path)?;
             }
         }
-        let repository = match (variables.remove(REPOSITORY), variables.remove(REPOSITORY_FILE)) {
+        let repository = match (variables.remove(REPOSITORY), variables.get(REPOSITORY_FILE).cloned()) {
             (Some(repository), _) => repository,
             (None, Some(file)) => lines::read_file(file.as_ref())
                 .map_err(|error| Refusal::unreadable(file.as_ref(), &error))?
@@ -63,6 +63,22 @@ impl Environment {
     /// The repository, if it is a folder.
     pub(super) fn folder(&self) -> Option<&Path> {
         folder_of(&self.repository).map(Path::new)
+    }
+
+    /// What the owner must keep elsewhere, in words.
+    pub(super) fn needed_for_restore(&self) -> String {
+        let mut all =
+            vec![self.file.as_ref().map_or("restic's variables".into(), |file| file.display().to_string())];
+        all.extend(
+            [REPOSITORY_FILE, "RESTIC_PASSWORD_FILE"]
+                .iter()
+                .filter_map(|name| self.variables.get(*name).cloned()),
+        );
+        all.extend(
+            self.variables.contains_key("RESTIC_PASSWORD_COMMAND").then(|| "the password itself".into()),
+        );
+        all.extend(self.repository.starts_with("sftp:").then(|| "the SSH key and known_hosts".into()));
+        all.join(" and ")
     }
 
     /// Removes the secrets from a text that may end up in an alert.

@@ -54,7 +54,11 @@ impl Repository {
             Err(SettingsError::Missing(_)) => None,
             Err(error) => return Err(error.into()),
         };
-        let has_history = present.as_deref().map_or(Ok(false), has_history)?;
+        // Only the samples of `init` give way. Settings without databases were written by a person, or have survived the data disk.
+        let is_sample = match &present {
+            Some(state_dir) => !has_history(state_dir)? && inbox::path(state_dir).exists(),
+            None => false,
+        };
         super::Workspace::remove_abandoned();
         let (workspace, setup) = super::read_back(&self.restic, snapshot, Locking::None)
             .map_err(|refusal| self.with_earlier(snapshot, refusal))?;
@@ -65,7 +69,7 @@ impl Repository {
             time(snapshot)
         ));
 
-        setup.put_back(settings_file, !has_history)?.into_iter().for_each(say);
+        setup.put_back(settings_file, is_sample)?.into_iter().for_each(say);
         if !setup.left_out.is_empty() {
             say(format!(
                 "The snapshot does not contain {}. Provide that before you start the agent.",
@@ -74,11 +78,23 @@ impl Repository {
         }
         let (settings, _) = Settings::load_despite_mistakes(settings_file)?;
         let state_dir = &settings.agent.state_dir;
+        if present.as_ref() != Some(state_dir) && has_history(state_dir).unwrap_or(true) {
+            let text = format!(
+                "the restored settings name {}, which has databases. For a drill, set another state_dir and socket in {}. Then repeat this command, which otherwise restores over them",
+                state_dir.display(),
+                settings_file.display()
+            );
+            return Err(Refusal::new(Kind::Conflict, text));
+        }
         init::make_folders_for_restore(&settings)?;
         let restored = restore::run(state_dir, &workspace.databases())?;
         let mut record = Record::read(state_dir).unwrap_or_else(Record::new);
         record.continue_from(&self.snapshots.of(&snapshot.branch)[0].id, store::location(&self.restic));
         record.write(state_dir).map_err(|error| cannot(state_dir, &error))?;
+        say(format!(
+            "Repeat the opt-outs, cancellations and erasures that were made after {}.",
+            time(snapshot)
+        ));
         say(restored.to_string());
         Ok(settings)
     }

@@ -95,6 +95,7 @@ impl Restic {
     fn run(&self, arguments: &[&str], workspace: Option<&Workspace>) -> Result<(String, String), Refusal> {
         let mut command = Command::new("restic");
         command.args(arguments).env_clear().envs(&self.0.variables).stdin(Stdio::null());
+        command.env_remove("RESTIC_REPOSITORY_FILE");
         command.envs([("RESTIC_REPOSITORY", self.0.repository.as_str()), ("TZ", "UTC")]);
         if let Some(workspace) = workspace {
             command.current_dir(workspace.contents()).env("TMPDIR", workspace.root());

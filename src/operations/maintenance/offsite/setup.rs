@@ -40,7 +40,9 @@ struct SetupFile {
     mode: u32,
     /// These stand for the ids, which differ between servers.
     belongs_to_root: bool,
-    has_root_group: bool,
+    has_service_group: bool,
+    /// For a folder that has to be created.
+    folder_mode: u32,
     #[serde(skip)]
     bytes: Vec<u8>,
 }
@@ -148,10 +150,12 @@ impl Setup {
                 Err(error) => return Err(Refusal::unreadable(&path, &error)),
             }
             let parent = path.parent().unwrap_or(folder);
-            Vec::from_iter(parent.ancestors())
-                .into_iter()
-                .rev()
-                .try_for_each(|folder| make_folder(folder, 0o755))?;
+            Vec::from_iter(parent.ancestors()).into_iter().rev().try_for_each(|folder| {
+                make_folder(
+                    folder,
+                    if folder == parent && file.belongs_to_root { file.folder_mode } else { 0o755 },
+                )
+            })?;
             file.write(&path, service).map_err(|error| cannot(&path, &error))?;
         }
         lines.reverse();
@@ -172,7 +176,8 @@ impl SetupFile {
             path: path.strip_prefix(settings_folder).unwrap_or(path).to_owned(),
             mode: found.mode() & 0o777,
             belongs_to_root: found.uid() == 0,
-            has_root_group: found.gid() == 0,
+            has_service_group: found.gid() != 0 && user::service().is_some_and(|(_, gid)| gid == found.gid()),
+            folder_mode: fs::metadata(path.parent().unwrap_or(path))?.mode() & 0o755,
             bytes,
         })
     }
@@ -182,7 +187,7 @@ impl SetupFile {
         let _ = fs::remove_file(&new);
         let mut file = File::options().write(true).create_new(true).mode(0o600).open(&new)?;
         if let Some((uid, gid)) = service {
-            fchown(&file, (!self.belongs_to_root).then_some(uid), (!self.has_root_group).then_some(gid))?;
+            fchown(&file, (!self.belongs_to_root).then_some(uid), self.has_service_group.then_some(gid))?;
         }
         file.write_all(&self.bytes)?;
         file.set_permissions(Permissions::from_mode(self.mode & 0o777))?;

@@ -6,8 +6,8 @@ use ring::digest::{Context, SHA256};
 
 use super::setup::Setup;
 use crate::model::fingerprint::hex;
-use crate::operations::Refusal;
 use crate::operations::maintenance::backup::{Database, databases, mirrors};
+use crate::operations::{Kind, Refusal};
 use crate::store::db::migrate::{INBOX, OUTBOX};
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::recovery::moving::Retirement;
@@ -34,8 +34,12 @@ pub(super) fn objection(state_dir: &Path) -> Result<Option<&'static str>, Refusa
     });
     Ok(if Retirement::exists(&inbox)? {
         Some("this server is retired")
-    } else if !is_witnessed || inbox::needs_adopt(&inbox)?.is_some() {
+    } else if inbox::needs_adopt(&inbox)?.is_some() {
         Some("these databases are restored or copied, and wait for `onceward adopt`")
+    } else if !is_witnessed {
+        // A failure, because a running agent goes on sending, and reports nothing else.
+        let text = "the witness does not confirm these databases, so they may be a copy. Restart the agent, and see `onceward status`";
+        return Err(Refusal::new(Kind::Conflict, text));
     } else if is_fresh(state_dir)? {
         Some("this server has had no message or opt-out yet")
     } else {

@@ -15,7 +15,7 @@ use crate::operations::maintenance::backup;
 use crate::operations::maintenance::init::cannot;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
-use crate::service::offsite::{Record, Step};
+use crate::service::offsite::{Record, Step, TWO_SERVERS};
 use crate::store::inbox;
 
 struct Run<'a> {
@@ -100,10 +100,8 @@ impl Run<'_> {
         if let Some(former) =
             self.record.continues().and_then(|id| snapshots.find(id)).filter(|former| former.branch != branch)
         {
-            (self.say)(format!(
-                "Another server has continued the branch {}. If both are in use, both may send the same messages.",
-                former.branch
-            ));
+            (self.say)(format!("Another server has continued the branch {}. {TWO_SERVERS}.", former.branch));
+            self.record.fork_from(&former.branch);
         }
         // After a failed proof, a new snapshot may avoid the damage.
         let is_current =
@@ -201,10 +199,9 @@ impl Run<'_> {
             newest.label.turn
         ));
         if self.record.proven.replace(newest.id.clone()).is_none() {
-            let secrets =
-                restic.0.file.as_ref().map_or("restic's password".into(), |file| file.display().to_string());
+            let secrets = restic.0.needed_for_restore();
             (self.say)(format!(
-                "Keep a copy of {secrets} away from this server. Nothing can be restored without it."
+                "Keep a copy of {secrets} away from this server. Nothing can be restored without that."
             ));
         }
         Ok(())
@@ -230,7 +227,8 @@ impl Run<'_> {
     }
 }
 
-/// A digest, because the URL may contain a password.
+/// A digest of the repository's place, without the login that its URL may have.
 pub(super) fn location(restic: &Restic) -> String {
-    state::digest(&[restic.0.repository.clone().into()])
+    let repository = &restic.0.repository;
+    state::digest(&[repository.rsplit('@').next().unwrap_or(repository).into()])
 }

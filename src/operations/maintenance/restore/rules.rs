@@ -258,7 +258,8 @@ pub(super) const OUTBOX: &[Table] = &[
 #[rustfmt::skip]
 pub(super) const MIRROR: &[Table] = &[
     table("log_row", Rule::UnionAndNewer(
-        "INSERT OR IGNORE INTO main.log_row SELECT * FROM replaced.log_row",
+        "INSERT INTO main.log_row SELECT * FROM replaced.log_row WHERE TRUE
+         ON CONFLICT DO UPDATE SET is_disputed = 1 WHERE excluded.is_disputed",
         "INSERT OR REPLACE INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key = 'log'",
     )),
 ];
