@@ -62,8 +62,8 @@ pub(crate) struct Record {
 }
 
 impl Record {
-    pub(crate) fn new() -> Self {
-        Self { began_ms: clock::wall_ms(), ..Self::default() }
+    pub(crate) fn read_or_begin(state_dir: &Path) -> Self {
+        Self::read(state_dir).unwrap_or_else(|| Self { began_ms: clock::wall_ms(), ..Self::default() })
     }
 
     /// `None` if the command has never run. An unreadable file counts as long overdue.

@@ -88,7 +88,7 @@ impl Repository {
         }
         init::make_folders_for_restore(&settings)?;
         let restored = restore::run(state_dir, &workspace.databases())?;
-        let mut record = Record::read(state_dir).unwrap_or_else(Record::new);
+        let mut record = Record::read_or_begin(state_dir);
         record.continue_from(&self.snapshots.of(&snapshot.branch)[0].id, store::location(&self.restic));
         record.write(state_dir).map_err(|error| cannot(state_dir, &error))?;
         say(format!(

@@ -30,8 +30,7 @@ pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refus
     let state_dir = &settings.agent.state_dir;
     let _lock = lock(state_dir)?;
     Workspace::remove_abandoned();
-    let mut run =
-        Run { settings, state_dir, record: Record::read(state_dir).unwrap_or_else(Record::new), say };
+    let mut run = Run { settings, state_dir, record: Record::read_or_begin(state_dir), say };
     let Some((restic, snapshots, newest)) = run.step(Step::Copy, Run::copy)? else { return Ok(()) };
     let has_proven =
         snapshots.of(&newest.branch).iter().any(|one| Some(&one.id) == run.record.proven.as_ref());
