@@ -151,21 +151,28 @@ fn post(client: &Client, url: &str, text: &str) -> Result<(), DeliveryError> {
     }
 }
 
+/// Every pipe holds at least a page.
+const PIPE_BYTES_MIN: usize = 4_096;
+
 fn run(words: &[String], timeout: Duration, text: &str, stop: &Receiver<()>) -> Result<(), String> {
+    let cannot_start = |error| format!("cannot start {}: {error}", words[0]);
+    // A write after the command has exited raises SIGPIPE, which would end `check --alerts`. So fill the pipe first.
+    let (reader, mut writer) = std::io::pipe().map_err(cannot_start)?;
+    let (head, rest) = text.as_bytes().split_at(text.len().min(PIPE_BYTES_MIN));
+    writer.write_all(head).map_err(cannot_start)?;
     let mut child = Command::new(&words[0])
         .args(&words[1..])
         .current_dir("/")
         .env_clear()
         .env("PATH", PATH)
         .process_group(0)
-        .stdin(Stdio::piped())
+        .stdin(reader)
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .spawn()
-        .map_err(|error| format!("cannot start {}: {error}", words[0]))?;
-    if let Some(mut stdin) = child.stdin.take() {
-        let _ = stdin.write_all(text.as_bytes()); // the command need not read its input
-    }
+        .map_err(cannot_start)?;
+    let _ = writer.write_all(rest); // the command need not read its input
+    drop(writer);
     let mut end = clock::mono() + timeout;
     loop {
         match child.try_wait() {
