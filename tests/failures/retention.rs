@@ -78,6 +78,7 @@ fn automatic_retention_finishes_in_a_large_file() {
     let (world, _agent) = sent_in(world, 60);
     world.skip(31 * DAY);
     world.hurry("the erasure is complete", || is_erased(&world));
+    wait("no trace is left", || traces(&world) == 0);
     assert_eq!(world.rows("outbox", "PRAGMA integrity_check"), "ok");
     world.ends(&world.insert("next"), "SENT", 1);
 }

@@ -132,7 +132,7 @@ fn a_branch_is_rebuilt_from_the_repository_alone_and_a_drill_is_silent() {
     agent.stop();
 
     world.write("onceward.toml", &settings);
-    let _agent = world.start();
+    let agent = world.start();
     world.exits(0, &["adopt"]);
     world.ends(&world.insert("new"), "SENT", 1);
     world.ends(&world.insert("before"), "SENT", 1);
@@ -140,6 +140,16 @@ fn a_branch_is_rebuilt_from_the_repository_alone_and_a_drill_is_silent() {
     world.ends(&world.insert_with("opted out", &[("recipient", "'01000000009'")]), "SKIPPED", 0);
     stored(&world);
     assert_eq!(repository.branches(), [2]);
+
+    // The drill's silence counts only if the same agent polls and beats once it is adopted.
+    agent.stop();
+    edit(
+        &world,
+        "type = 'bizppurio'\nurl = 'http://",
+        &format!("type = 'bizppurio'\nurl = 'http://{}' # ", vendor.address),
+    );
+    let _agent = world.start();
+    hurry(&world, "it calls both", || !vendor.with("").is_empty() && monitor.with("/ping").len() > beats);
 }
 
 #[test]
@@ -172,9 +182,11 @@ fn a_missing_mount_a_wrong_password_and_damage_raise_alerts_and_stop_nothing() {
     let away = repository.path().with_extension("away");
     fs::rename(repository.path(), &away).unwrap();
     fails(69, "FAILING copy", "no longer has the repository");
+    let right = fs::read_to_string(world.path("restic.env")).unwrap();
+    write_secret(&world, "restic.env", &right.replace("/repository'", "/repository/'"));
+    fails(69, "FAILING copy", "no longer has the repository");
     fs::rename(away, repository.path()).expect("nothing was created in its place");
 
-    let right = fs::read_to_string(world.path("restic.env")).unwrap();
     write_secret(&world, "restic.env", &format!("{right}\nRESTIC_PASSWORD=hunter2"));
     assert!(!fails(69, "FAILING copy", "wrong password").contains("hunter2"));
     write_secret(&world, "restic.env", &right);
@@ -288,6 +300,24 @@ fn a_drill_on_the_same_server_leaves_the_branch_alone() {
     drill.exits(0, &["restore", "--offsite"]);
     assert!(drill.path("practice/inbox/inbox.db").exists());
     assert!(store(&live).starts_with("Nothing has changed"));
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_restore_does_not_trust_the_cached_list_of_snapshots() {
+    let (world, repository) = (World::new(), Repository::new());
+    repository.give_to(&world);
+    world.insert("a");
+    stored(&world);
+    world.insert("b");
+    let newest = stored(&world);
+    let is_newest = |file: &PathBuf| file.file_name().unwrap().to_string_lossy().starts_with(&newest);
+    let cached =
+        files(&repository.path().with_file_name("cache")).into_iter().find(is_newest).expect("it is cached");
+    let zeros = vec![0; fs::metadata(&cached).unwrap().len() as usize];
+    fs::remove_file(&cached).and_then(|()| fs::write(&cached, zeros)).unwrap();
+    destroy(&world);
+    assert!(world.exits(0, &["restore", "--offsite"]).contains(&newest));
 }
 
 #[test]

@@ -93,7 +93,12 @@ impl Environment {
             self.repository.split_once("//").and_then(|(_, rest)| rest.rsplit_once('@')?.0.split_once(':'));
         // A very short one would garble the text, and show itself by that.
         let secrets = secrets.chain(login.map(|(_, password)| password)).filter(|secret| secret.len() > 3);
-        secrets.fold(text.to_owned(), |text, secret| text.replace(secret, "***"))
+        let text = secrets.fold(text.to_owned(), |text, secret| text.replace(secret, "***"));
+        // restic takes these characters for the end of the host, and quotes what precedes them as an invalid port.
+        match login.and_then(|(_, password)| password.split_once(['#', '/', '?'])) {
+            Some((start, _)) if !start.is_empty() => text.replace(&format!(":{start}"), ":***"),
+            _ => text,
+        }
     }
 }
 
@@ -115,7 +120,7 @@ fn read(file: &Path) -> Result<Vec<(String, String)>, Refusal> {
     }
     parse(&lines::read_file(file).map_err(unreadable)?).map_err(|line| {
         invalid(&format!(
-            ":{line}: must be NAME=value. Put a value that has blanks, quotes, $ or \\ in single quotes"
+            ":{line}: must be NAME=value. Put a value that has blanks, quotes, $, ~ or \\ in single quotes"
         ))
     })
 }
@@ -128,7 +133,7 @@ fn parse(text: &str) -> Result<Vec<(String, String)>, usize> {
         let (value, special) = match (within('\''), within('"')) {
             (Some(value), _) => (value, "'"),
             (_, Some(value)) => (value, "\"$`\\"),
-            _ => (value, "'\"$`\\ \t;&|<>()"),
+            _ => (value, "'\"$`\\ \t;&|<>()~"),
         };
         let is_name =
             !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
@@ -137,7 +142,7 @@ fn parse(text: &str) -> Result<Vec<(String, String)>, usize> {
     };
     let lines = text
         .lines()
-        .map(str::trim)
+        .map(str::trim_ascii)
         .zip(1_usize..)
         .filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
     let all: Result<Vec<_>, _> = lines.map(|(line, number)| assignment(line).ok_or(number)).collect();
@@ -150,12 +155,16 @@ mod tests {
 
     #[test]
     fn a_value_is_read_as_a_shell_would_or_refused() {
-        for (line, value) in
-            [("A=b/c+d=#", "b/c+d=#"), ("export A='b $c\"'\r", "b $c\""), (" A=\"b c\"", "b c")]
-        {
+        for (line, value) in [
+            ("A=b/c+d=#", "b/c+d=#"),
+            ("export A='b $c\"'\r", "b $c\""),
+            (" A=\"b c\"", "b c"),
+            ("A=b\u{a0}", "b\u{a0}"),
+        ] {
             assert_eq!(parse(&format!("# note\n\n{line}\nB=")), Ok(vec![("A".into(), value.into())]));
         }
-        for line in ["A", "A = b", "A=b c", "A=b # note", "A=$b", "A=\"$b\"", "A='b", "A=b;c", "=b"] {
+        for line in ["A", "A = b", "A=b c", "A=b # note", "A=$b", "A=\"$b\"", "A='b", "A=b;c", "=b", "A=~/b"]
+        {
             assert_eq!(parse(&format!("\n{line}")), Err(2), "{line}");
         }
     }
@@ -169,5 +178,10 @@ mod tests {
             file: None,
         };
         assert_eq!(environment.redact("wJalr /root/pw branch:hunter2@"), "*** /root/pw branch:***@");
+        let environment = Environment { repository: "rest:http://u:hun#ter2@host/".into(), ..environment };
+        assert_eq!(
+            environment.redact(r#""http://u:hun": invalid port ":hun""#),
+            r#""http://u:***": invalid port ":***""#
+        );
     }
 }

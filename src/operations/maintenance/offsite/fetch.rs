@@ -5,7 +5,7 @@ use std::path::Path;
 use jiff::tz::TimeZone;
 
 use super::environment::Environment;
-use super::restic::{Locking, Restic};
+use super::restic::{Cache, Locking, Restic};
 use super::snapshots::{Snapshot, Snapshots};
 use super::{state, store};
 use crate::base::clock;
@@ -29,7 +29,7 @@ pub(crate) struct Repository {
 impl Repository {
     pub(crate) fn open(settings_file: &Path) -> Result<Self, Refusal> {
         let restic = Restic(Environment::load(settings_file)?);
-        let snapshots = restic.snapshots()?;
+        let snapshots = restic.snapshots(Cache::Bypass)?;
         if snapshots.newest_of_each().next().is_none() {
             return Err(Refusal::not_found("the repository has no snapshot of Onceward"));
         }

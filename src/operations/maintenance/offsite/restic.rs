@@ -23,10 +23,19 @@ pub(super) enum Locking {
     None,
 }
 
+/// restic's cache saves a download for each snapshot in a list, but also keeps a damaged one.
+#[derive(Clone, Copy)]
+pub(super) enum Cache {
+    Use,
+    Bypass,
+}
+
 impl Restic {
     /// Writes nothing to the repository. [`Kind::NotFound`] means that there may be none.
-    pub(super) fn snapshots(&self) -> Result<Snapshots, Refusal> {
-        let (json, warnings) = self.run(&["snapshots", "--json", "--no-lock", "--tag", TAG], None)?;
+    pub(super) fn snapshots(&self, cache: Cache) -> Result<Snapshots, Refusal> {
+        let mut arguments = vec!["snapshots", "--json", "--no-lock", "--tag", TAG];
+        arguments.extend(matches!(cache, Cache::Bypass).then_some("--no-cache"));
+        let (json, warnings) = self.run(&arguments, None)?;
         Snapshots::parse(&json, warnings.contains("could not load snapshot") || warnings.contains("Ignoring"))
     }
 

@@ -13,6 +13,8 @@ use crate::service::offsite::KEPT_DAYS;
 /// Other snapshots in the repository are never touched.
 pub(super) const TAG: &str = "onceward";
 const DAY_MS: i64 = 86_400_000;
+/// One expiry removes at most this many days, so that a wrong clock cannot take the whole history. With two, it catches up after an outage.
+const DAYS_REMOVED_MAX: usize = 2;
 
 /// A snapshot's tags.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -128,14 +130,21 @@ impl Snapshots {
 
     /// All stay for a day, and the last of each day for [`KEPT_DAYS`]. The newest and the proven one stay whatever their age.
     pub(super) fn expired(&self, branch: &str, proven: &str, now_ms: i64) -> Vec<&Snapshot> {
-        let mut days = HashSet::new();
-        let is_expired = |(at, snapshot): &(usize, &Snapshot)| {
+        let (mut days, mut expired, mut old_days) = (HashSet::new(), Vec::new(), Vec::new());
+        for (at, snapshot) in self.of(branch).iter().enumerate() {
             let (age_ms, is_last_of_day) =
                 ((now_ms - snapshot.at_ms).abs(), days.insert(snapshot.at_ms / DAY_MS));
-            let is_kept = age_ms < DAY_MS || is_last_of_day && age_ms < KEPT_DAYS * DAY_MS;
-            *at > 0 && snapshot.id != proven && !is_kept
-        };
-        self.of(branch).iter().enumerate().filter(is_expired).map(|(_, snapshot)| snapshot).collect()
+            if at == 0 || snapshot.id == proven || age_ms < DAY_MS {
+                continue;
+            }
+            if !is_last_of_day {
+                expired.push(snapshot);
+            } else if age_ms >= KEPT_DAYS * DAY_MS {
+                old_days.push(snapshot);
+            }
+        }
+        expired.extend(old_days.into_iter().rev().take(DAYS_REMOVED_MAX));
+        expired
     }
 }
 
@@ -167,12 +176,22 @@ mod tests {
 
     #[test]
     fn old_snapshots_expire_except_the_newest_and_the_proven_one() {
-        let hours = [900, 800, 340, 50, 49, 20, 19, -9_000, 700];
-        let mut all = Vec::from_iter(hours.map(|hours| ("shop", "a", hours)));
+        let mut all = Vec::from_iter([900, 800, 340, 50, 49, 20, 19, 700].map(|hours| ("shop", "a", hours)));
         all.push(("till", "b", 900));
-        let all = listed(&all);
-        let expired =
-            Vec::from_iter(all.expired("shop", "2", NOW_MS).iter().map(|snapshot| snapshot.id.as_str()));
-        assert_eq!(expired, ["8", "4", "3", "1"]);
+        assert_eq!(expired(&listed(&all), "2", NOW_MS), ["4", "1", "3"]);
+        let future = listed(&[("shop", "a", -9_000), ("shop", "a", 1)]);
+        assert_eq!(expired(&future, "2", NOW_MS), ["1"]);
+    }
+
+    #[test]
+    fn a_wrong_clock_takes_only_the_two_oldest_days() {
+        let week = listed(&Vec::from_iter((0..7).rev().map(|days| ("shop", "a", days * 24))));
+        for days_off in [-30, 365] {
+            assert_eq!(expired(&week, "7", NOW_MS + days_off * DAY_MS), ["1", "2"]);
+        }
+    }
+
+    fn expired<'a>(all: &'a Snapshots, proven: &str, now_ms: i64) -> Vec<&'a str> {
+        all.expired("shop", proven, now_ms).into_iter().map(|snapshot| snapshot.id.as_str()).collect()
     }
 }

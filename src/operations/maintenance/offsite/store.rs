@@ -4,7 +4,7 @@ use std::fs::{File, TryLockError};
 use std::path::Path;
 
 use super::environment::Environment;
-use super::restic::{Locking, Restic};
+use super::restic::{Cache, Locking, Restic};
 use super::setup::Setup;
 use super::snapshots::{Label, Snapshot, Snapshots};
 use super::state::{self, State};
@@ -132,7 +132,7 @@ impl Run<'_> {
 
     /// Creates a repository only where this server has never had one. Otherwise it is a mount that is missing.
     fn open(&self, restic: &Restic) -> Result<Snapshots, Refusal> {
-        let missing = match restic.snapshots() {
+        let missing = match restic.snapshots(Cache::Use) {
             Err(refusal) if refusal.kind == Kind::NotFound => Refusal::unavailable(refusal.text),
             snapshots => return snapshots,
         };
@@ -181,7 +181,7 @@ impl Run<'_> {
         let _ = kill::point("offsite-before-upload");
         restic.store(&workspace, branch, &label, clock::wall_ms())?;
         drop(workspace);
-        let snapshots = restic.snapshots()?;
+        let snapshots = restic.snapshots(Cache::Use)?;
         let stored = snapshots.of(branch).iter().find(|snapshot| snapshot.label == label).cloned();
         let stored = stored.ok_or_else(|| {
             Refusal::unavailable("the repository does not list the snapshot that was just stored")
@@ -228,6 +228,6 @@ impl Run<'_> {
 
 /// A digest of the repository's place, without the login that its URL may have.
 pub(super) fn location(restic: &Restic) -> String {
-    let repository = &restic.0.repository;
+    let repository = restic.0.repository.trim_end_matches('/');
     state::digest(&[repository.rsplit('@').next().unwrap_or(repository).into()])
 }
