@@ -89,22 +89,15 @@ struct Pending {
 }
 
 impl Scrub<'_, '_> {
-    /// Does most of the work without a snapshot, which would make the WAL grow with each transaction.
+    /// Does most of the work after its snapshot has ended, which would make the WAL grow with each transaction. A damaged file stays unchanged.
     fn sweep(&mut self, writer: &mut Connection) -> Result<(), ScrubError> {
-        for first in (2..=page_count(&self.reader)?).step_by(READS_MAX) {
-            let mut pending = Pending::default();
-            let reading = self.reader.unchecked_transaction()?;
-            for number in (first..).take(READS_MAX) {
-                let Some(mut page) = read(&reading, number)? else { break };
-                if page::unused_in_btree(&page).is_some_and(|unused| page::clear(&mut page, unused)) {
-                    pending.pages.insert(number);
-                }
-            }
-            drop(reading);
-            while !pending.pages.is_empty() {
-                self.clear_some(self.lock(writer)?.into_transaction(), &mut pending)?;
-            }
-            self.pause(Duration::ZERO)?;
+        self.reader.execute_batch("BEGIN")?;
+        let Pending { mut pages, tails, .. } = self.survey()?;
+        self.reader.execute_batch("COMMIT")?;
+        pages.retain(|number| !tails.contains_key(number));
+        let mut pending = Pending { pages, ..Pending::default() };
+        while !pending.pages.is_empty() {
+            self.clear_some(self.lock(writer)?.into_transaction(), &mut pending)?;
         }
         Ok(())
     }

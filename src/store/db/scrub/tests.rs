@@ -133,7 +133,10 @@ fn a_page_that_is_both_free_and_in_use_is_left_alone() {
     page[4..12].copy_from_slice(&[0, 0, 0, 1, 0, 0, 0, 2]); // its only leaf is the table's root
     file.execute("UPDATE sqlite_dbpage SET data = ?2 WHERE pgno = ?1", params![trunk, page])
         .expect("damaged");
+    let version = || file.query_row("PRAGMA data_version", [], |row| row.get::<_, i64>(0));
+    let before = version();
     assert!(matches!(scrub(&twins.path, &mut |_| true), Err(ScrubError::Sqlite(_))));
+    assert_eq!(version(), before, "nothing was written");
     let bytes = |writer: &Connection| {
         writer.query_row("SELECT sum(length(body)) FROM t", [], |row| row.get::<_, i64>(0))
     };
