@@ -314,6 +314,28 @@ fn nothing_is_written_to_a_replica_that_is_not_mounted() {
 
 #[test]
 #[ignore = "needs Litestream"]
+fn a_replica_that_is_already_on_the_own_disk_continues_with_a_warning() {
+    let world = World::new();
+    let storage = litestream::mount(&world);
+    Litestream::start(&world).stop();
+    let replica = world.path("replica");
+    let mounted = std::fs::read_link(&replica).expect("a link");
+    std::fs::remove_file(&replica).expect("unlinked");
+    assert!(
+        std::process::Command::new("cp")
+            .arg("-a")
+            .args([&mounted, &replica])
+            .status()
+            .expect("it runs")
+            .success()
+    );
+    drop(storage);
+    refuses(&world, "approve", 0, "own disk");
+    Litestream::start(&world).stop();
+}
+
+#[test]
+#[ignore = "needs Litestream"]
 fn an_empty_database_is_not_approved_over_a_replica_with_messages() {
     let world = World::new();
     let _storage = litestream::mount(&world);
