@@ -167,6 +167,9 @@ pub struct RestoreArgs {
     /// Restore the settings and databases from the restic repository that restic.env names: a branch's newest snapshot, or one by its id
     #[arg(long, value_name = "BRANCH", conflicts_with = "folder")]
     offsite: Option<Option<String>>,
+    /// Merge another server's branch into this one's messages without asking
+    #[arg(long, requires = "offsite")]
+    yes: bool,
 }
 
 /// Bypasses the agent, so that root can save the backup anywhere.
@@ -209,7 +212,7 @@ pub fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
             outln!("{}", restore::run(&settings.agent.state_dir, folder)?);
             settings
         }
-        None => offsite::restore(settings, args.offsite.as_ref().and_then(Option::as_deref))?,
+        None => offsite::restore(settings, args.offsite.as_ref().and_then(Option::as_deref), args.yes)?,
     };
     if let Err(error) = Recorder::record_restore(&settings) {
         log::warn!("the SQL views are incomplete until the next start: {error}");

@@ -74,10 +74,15 @@ fn offsite(verdicts: &mut Verdicts, state_dir: &Path) -> Option<Gap> {
                 .into_iter()
                 .all(|step| !record.has_failed(step) && !record.is_overdue(step))
             {
+                let branch = record.branch.as_deref().unwrap_or_default();
                 verdicts.add(
                     Grade::Ok,
                     what,
-                    format!("checked {} ago, read back {} ago", span(copy_ms), span(proof_ms)),
+                    format!(
+                        "branch {branch}, checked {} ago, read back {} ago",
+                        span(copy_ms),
+                        span(proof_ms)
+                    ),
                 );
             }
             return None;

@@ -287,7 +287,8 @@ fn in_words(settings: &Settings, trouble: &NewTrouble) -> String {
     if cause.is_empty() { format!("{status}{place}") } else { format!("{status}{place}, {cause}") }
 }
 
-/// Sends a test alert to every hook and calls the heartbeat, and passes each result to `found`.
+/// Sends a test alert to every hook and calls the heartbeat, and passes each result to `found`. A restored or copied state leaves
+/// the heartbeat alone, because a call would hide the death of the original.
 pub fn try_hooks(settings: &Settings, mut found: impl FnMut(&str, Result<(), String>)) -> Result<(), String> {
     let (_stop, stopped) = bounded(0);
     for hook in Hook::all(&settings.alert)? {
@@ -295,7 +296,10 @@ pub fn try_hooks(settings: &Settings, mut found: impl FnMut(&str, Result<(), Str
         found(hook.name(), result.map_err(|error| error.reason));
     }
     if let Some(monitor) = Monitor::new(&settings.alert)? {
-        found(heartbeat::NAME, monitor.call());
+        let inbox = inbox::Inbox::open_reader(&inbox::path(&settings.agent.state_dir));
+        let is_copy = inbox.is_ok_and(|inbox| inbox::needs_adopt(&inbox).is_ok_and(|why| why.is_some()));
+        let result = if is_copy { Err("not called until `onceward adopt`".into()) } else { monitor.call() };
+        found(heartbeat::NAME, result);
     }
     Ok(())
 }

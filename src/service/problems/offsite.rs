@@ -29,6 +29,11 @@ impl Survey<'_> {
             .because(format!("it has continued the branch {branch}. {TWO_SERVERS}"))
             .advise("Stop one of them. This is shown for a week");
         }
+        if let Some(id) = record.unreadable.first() {
+            self.add(OffsiteFailing, Warning, "snapshot", "An off-site snapshot is damaged")
+                .because(format!("restic cannot read the file snapshots/{id}* of the repository"))
+                .advise("If that lasts, delete that file, and run `sudo onceward backup --offsite`");
+        }
         for (step, subject, failing, overdue) in [
             (
                 Step::Copy,

@@ -128,6 +128,7 @@ fn a_branch_is_rebuilt_from_the_repository_alone_and_a_drill_is_silent() {
     let drill_ends_ms = world.now_ms() + 600_000;
     hurry(&world, "the drill has run", || world.now_ms() > drill_ends_ms);
     assert!(store(&world).contains("wait for `onceward adopt`"));
+    assert!(world.command(&["check", "--alerts"]).out.contains("not called until"));
     assert_eq!((vendor.with("").len(), monitor.with("/ping").len()), (0, beats));
     agent.stop();
 
@@ -185,12 +186,15 @@ fn a_missing_mount_a_wrong_password_and_damage_raise_alerts_and_stop_nothing() {
     let right = fs::read_to_string(world.path("restic.env")).unwrap();
     write_secret(&world, "restic.env", &right.replace("/repository'", "/repository/'"));
     fails(69, "FAILING copy", "no longer has the repository");
+    world.write("state/offsite.json", "{\"locat");
+    fails(69, "FAILING copy", "no longer has the repository");
     fs::rename(away, repository.path()).expect("nothing was created in its place");
 
     write_secret(&world, "restic.env", &format!("{right}\nRESTIC_PASSWORD=hunter2"));
     assert!(!fails(69, "FAILING copy", "wrong password").contains("hunter2"));
     write_secret(&world, "restic.env", &right);
 
+    store(&world);
     world.ends(&world.insert("b"), "SENT", 1);
     let old_packs = files(&repository.path().join("data"));
     stored(&world);
@@ -268,6 +272,76 @@ fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
     assert!(other.exits(0, &["restore", "--offsite", second]).contains("The previous file is"));
     assert!(!fs::read_to_string(other.path("onceward.toml")).unwrap().contains("9s"));
     assert_eq!(sql(&other, "SELECT recipient FROM inbox"), "01000000002");
+
+    one.exits(0, &["restore", "--offsite", second.trim_end_matches("-2")]);
+    assert!(one.exits(1, &["restore", "--offsite", second]).contains("merges the two"));
+    one.exits(0, &["restore", "--offsite", second, "--yes"]);
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_wrong_date_neither_removes_nor_keeps_a_snapshot() {
+    let (world, repository) = (World::new(), Repository::new());
+    repository.give_to(&world);
+    world.write("steady", "600000");
+    for (key, days_off) in [("a", 0), ("b", 400), ("c", 0), ("d", 900)] {
+        world.skip(DAY);
+        world.set_clock_off(days_off * DAY.as_millis() as i64);
+        world.insert(key);
+        stored(&world);
+    }
+    assert_eq!(repository.branches(), [4]);
+    world.set_clock_off(0);
+    world.skip(14 * DAY);
+    assert!(store(&world).contains("Removed 3 old snapshots"));
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_damaged_snapshot_file_is_named_and_replaced_within_a_day() {
+    let (world, repository) = (World::new(), Repository::new());
+    repository.give_to(&world);
+    world.insert("a");
+    stored(&world);
+    store(&world);
+    let file = files(&repository.path().join("snapshots")).pop_first().unwrap();
+    let zeros = vec![0; fs::metadata(&file).unwrap().len() as usize];
+    fs::remove_file(&file).and_then(|()| fs::write(&file, zeros)).unwrap();
+    world.skip(DAY);
+    assert!(store(&world).contains("It is intact"));
+    let said = world.command(&["status"]).out;
+    assert!(
+        said.contains(&format!("snapshots/{:.8}", file.file_name().unwrap().to_string_lossy())),
+        "{said}"
+    );
+    fs::remove_file(file).unwrap();
+    store(&world);
+    assert_eq!((problems(&world), repository.branches()), (String::new(), vec![1]));
+}
+
+#[test]
+#[ignore = "needs restic"]
+fn a_copy_in_another_folder_begins_a_branch_of_its_own() {
+    let ([original, copy], repository) = ([World::new(), World::new()], Repository::new());
+    repository.give_to(&original);
+    repository.give_to(&copy);
+    original.insert("a");
+    stored(&original);
+    fs::remove_dir_all(copy.path("state")).unwrap();
+    assert!(
+        Command::new("cp")
+            .arg("-a")
+            .args([original.path("state"), copy.path("state")])
+            .status()
+            .unwrap()
+            .success()
+    );
+    let agent = copy.start();
+    copy.exits(0, &["adopt"]);
+    agent.stop();
+    stored(&copy);
+    assert!(store(&original).starts_with("Nothing has changed"));
+    assert_eq!((problems(&original), repository.branches()), (String::new(), vec![1, 1]));
 }
 
 #[test]

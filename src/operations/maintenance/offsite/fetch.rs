@@ -13,7 +13,7 @@ use crate::config::{Settings, SettingsError};
 use crate::operations::maintenance::init::{self, cannot};
 use crate::operations::maintenance::restore;
 use crate::operations::{Kind, Refusal};
-use crate::service::offsite::Record;
+use crate::service::offsite::{Record, RunningTime};
 use crate::store::inbox;
 use crate::store::lock::Lock;
 use crate::store::outbox::sqlite;
@@ -41,12 +41,14 @@ impl Repository {
         self.snapshots.newest_of_each().map(|newest| (newest.branch.clone(), time(newest))).collect()
     }
 
-    /// `name` is a branch, or the id of a snapshot. Returns the settings that are in place afterwards.
+    /// `name` is a branch, or the id of a snapshot. `confirm` gets a warning, and fails unless the operator accepts it. Returns the
+    /// settings that are in place afterwards.
     pub(crate) fn restore(
         &self,
         name: &str,
         settings_file: &Path,
         say: &dyn Fn(String),
+        confirm: &dyn Fn(String) -> Result<(), Refusal>,
     ) -> Result<Settings, Refusal> {
         let snapshot = self.choose(name)?;
         let present = match Settings::load_despite_mistakes(settings_file) {
@@ -54,11 +56,18 @@ impl Repository {
             Err(SettingsError::Missing(_)) => None,
             Err(error) => return Err(error.into()),
         };
-        // Only the samples of `init` give way. Settings without databases were written by a person, or have survived the data disk.
-        let is_sample = match &present {
-            Some(state_dir) => !has_history(state_dir)? && inbox::path(state_dir).exists(),
-            None => false,
-        };
+        let mut is_sample = false;
+        if let Some(state_dir) = &present {
+            if !has_history(state_dir)? {
+                // Only the samples of `init` give way. Settings without databases were written by a person, or have survived the data disk.
+                is_sample = inbox::path(state_dir).exists();
+            } else if !self.is_own(&snapshot.branch, state_dir) {
+                confirm(format!(
+                    "This server has messages of its own, and did not store the branch {}. A restore merges the two for good",
+                    snapshot.branch
+                ))?;
+            }
+        }
         super::Workspace::remove_abandoned();
         let (workspace, setup) = super::read_back(&self.restic, snapshot, Locking::None)
             .map_err(|refusal| self.with_earlier(snapshot, refusal))?;
@@ -89,7 +98,11 @@ impl Repository {
         init::make_folders_for_restore(&settings)?;
         let restored = restore::run(state_dir, &workspace.databases())?;
         let mut record = Record::read_or_begin(state_dir);
-        record.continue_from(&self.snapshots.of(&snapshot.branch)[0].id, store::location(&self.restic));
+        let newest = &self.snapshots.of(&snapshot.branch)[0];
+        if record.branch.as_ref() != Some(&newest.branch) {
+            record.time = RunningTime::from_ms(newest.label.running_ms);
+        }
+        record.continue_from(&newest.id, &newest.branch, store::location(&self.restic), state_dir);
         record.write(state_dir).map_err(|error| cannot(state_dir, &error))?;
         say(format!(
             "Repeat the opt-outs, cancellations and erasures that were made after {}.",
@@ -99,6 +112,13 @@ impl Repository {
         Ok(settings)
     }
 
+    /// Whether this server has stored the branch, or was restored from it.
+    fn is_own(&self, branch: &str, state_dir: &Path) -> bool {
+        let has_stored = |agent| self.snapshots.of(branch).iter().any(|one| one.label.agent == agent);
+        Record::read_or_begin(state_dir).branch.as_deref() == Some(branch)
+            || state::agent(state_dir).is_ok_and(has_stored)
+    }
+
     fn choose(&self, name: &str) -> Result<&Snapshot, Refusal> {
         let Some(snapshot) = self.snapshots.find(name) else {
             let branches = Vec::from_iter(self.branches().into_iter().map(|(name, _)| name)).join(", ");
@@ -106,7 +126,7 @@ impl Repository {
                 "the repository has no branch or snapshot {name:?}. Its branches are: {branches}"
             )));
         };
-        if self.snapshots.has_unreadable && snapshot.branch == name {
+        if !self.snapshots.unreadable.is_empty() && snapshot.branch == name {
             let text = format!(
                 "some snapshots in the repository are unreadable, and may be newer. To restore the one from {}, run `onceward restore --offsite {}`",
                 time(snapshot),

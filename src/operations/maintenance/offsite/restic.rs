@@ -36,7 +36,7 @@ impl Restic {
         let mut arguments = vec!["snapshots", "--json", "--no-lock", "--tag", TAG];
         arguments.extend(matches!(cache, Cache::Bypass).then_some("--no-cache"));
         let (json, warnings) = self.run(&arguments, None)?;
-        Snapshots::parse(&json, warnings.contains("could not load snapshot") || warnings.contains("Ignoring"))
+        Snapshots::parse(&json, unreadable(&warnings))
     }
 
     /// restic refuses if the repository exists.
@@ -130,6 +130,16 @@ impl Restic {
         let why = summary(&self.0.redact(&errors)).unwrap_or_else(|| output.status.to_string());
         Err(Refusal::new(kind, format!("restic {} failed: {why}", arguments[0])))
     }
+}
+
+/// The id of each snapshot that a listing has skipped.
+fn unreadable(warnings: &str) -> Vec<String> {
+    let id = |line: &str| {
+        let id = line.split(|letter: char| !letter.is_ascii_hexdigit()).find(|word| word.len() >= 8);
+        id.unwrap_or("?").to_owned()
+    };
+    let is_skip = |line: &&str| line.contains("could not load snapshot") || line.contains("Ignoring");
+    warnings.lines().filter(is_skip).map(id).collect()
 }
 
 /// The first error, which is usually the cause, and the fatal one.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File, Permissions};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown, lchown};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -43,6 +43,8 @@ struct SetupFile {
     has_service_group: bool,
     /// For a folder that has to be created.
     folder_mode: u32,
+    #[serde(default)]
+    folder_has_service_group: bool,
     #[serde(skip)]
     bytes: Vec<u8>,
 }
@@ -149,13 +151,7 @@ impl Setup {
                 }
                 Err(error) => return Err(Refusal::unreadable(&path, &error)),
             }
-            let parent = path.parent().unwrap_or(folder);
-            Vec::from_iter(parent.ancestors()).into_iter().rev().try_for_each(|folder| {
-                make_folder(
-                    folder,
-                    if folder == parent && file.belongs_to_root { file.folder_mode } else { 0o755 },
-                )
-            })?;
+            file.make_folders(path.parent().unwrap_or(folder), service)?;
             file.write(&path, service).map_err(|error| cannot(&path, &error))?;
         }
         lines.reverse();
@@ -169,6 +165,8 @@ impl SetupFile {
         if !found.is_file() || found.len() > FILE_BYTES_MAX || path.to_str().is_none() {
             return Err(io::Error::other("not an ordinary file of at most 4 MiB with a UTF-8 name"));
         }
+        let folder = fs::metadata(path.parent().unwrap_or(path))?;
+        let is_service_group = |id: u32| id != 0 && user::service().is_some_and(|(_, gid)| gid == id);
         let mut bytes = Vec::new();
         File::open(path)?.read_to_end(&mut bytes)?;
         Ok(Self {
@@ -176,10 +174,25 @@ impl SetupFile {
             path: path.strip_prefix(settings_folder).unwrap_or(path).to_owned(),
             mode: found.mode() & 0o777,
             belongs_to_root: found.uid() == 0,
-            has_service_group: found.gid() != 0 && user::service().is_some_and(|(_, gid)| gid == found.gid()),
-            folder_mode: fs::metadata(path.parent().unwrap_or(path))?.mode() & 0o755,
+            has_service_group: is_service_group(found.gid()),
+            folder_mode: folder.mode() & 0o755,
+            folder_has_service_group: is_service_group(folder.gid()),
             bytes,
         })
+    }
+
+    /// Folders that exist stay as they are.
+    fn make_folders(&self, parent: &Path, service: Option<(u32, u32)>) -> Result<(), Refusal> {
+        if parent.is_dir() {
+            return Ok(());
+        }
+        Vec::from_iter(parent.ancestors().skip(1))
+            .into_iter()
+            .rev()
+            .try_for_each(|above| make_folder(above, 0o755))?;
+        make_folder(parent, if self.belongs_to_root { self.folder_mode } else { 0o755 })?;
+        let group = service.filter(|_| self.folder_has_service_group).map(|(_, gid)| gid);
+        lchown(parent, None, group).map_err(|error| cannot(parent, &error))
     }
 
     fn write(&self, path: &Path, service: Option<(u32, u32)>) -> io::Result<()> {
@@ -267,6 +280,31 @@ impl DropIns {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Root gives the files to a made-up service user, and any other user to itself.
+    #[test]
+    fn a_file_and_its_missing_folder_get_their_modes_and_the_new_group() {
+        let (root, own) =
+            (tempfile::tempdir().expect("a folder"), fs::metadata("/proc/self").expect("it exists"));
+        let (uid, gid) = if user::is_root() { (4_241, 4_242) } else { (own.uid(), own.gid()) };
+        let file = SetupFile {
+            name: "0-key".into(),
+            path: root.path().join("above/private/key"),
+            mode: 0o640,
+            belongs_to_root: true,
+            has_service_group: true,
+            folder_mode: 0o750,
+            folder_has_service_group: true,
+            bytes: b"secret".into(),
+        };
+        file.make_folders(&root.path().join("above/private"), Some((uid, gid))).expect("made");
+        file.write(&file.path, Some((uid, gid))).expect("written");
+        let found = ["above", "above/private", "above/private/key"].map(|name| {
+            let found = fs::metadata(root.path().join(name)).expect("it exists");
+            (found.mode() & 0o777, found.uid(), found.gid())
+        });
+        assert_eq!(found, [(0o755, own.uid(), own.gid()), (0o750, own.uid(), gid), (0o640, own.uid(), gid)]);
+    }
 
     #[test]
     fn drop_ins_say_which_secrets_are_in_files() {

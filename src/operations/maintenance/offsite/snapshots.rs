@@ -1,6 +1,6 @@
 //! What a repository says about its snapshots: whose they are, which is the newest, and which have expired.
 //!
-//! A branch is restic's host name. Its snapshots are ordered by a counter, so a wrong clock cannot make the newest look old.
+//! A branch is restic's host name. Its snapshots are ordered by a counter and age by its running time, so their dates decide nothing.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -13,8 +13,6 @@ use crate::service::offsite::KEPT_DAYS;
 /// Other snapshots in the repository are never touched.
 pub(super) const TAG: &str = "onceward";
 const DAY_MS: i64 = 86_400_000;
-/// One expiry removes at most this many days, so that a wrong clock cannot take the whole history. With two, it catches up after an outage.
-const DAYS_REMOVED_MAX: usize = 2;
 
 /// A snapshot's tags.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -27,12 +25,16 @@ pub(super) struct Label {
     /// The last turn of its `inbox.db`.
     pub(super) turn: i64,
     pub(super) bytes: u64,
+    /// The branch's [`RunningTime`](crate::service::offsite::RunningTime).
+    pub(super) running_ms: i64,
 }
 
 impl Label {
     pub(super) fn tags(&self) -> String {
-        let Self { number, agent, state, turn, bytes } = self;
-        format!("{TAG},number:{number},agent:{agent},state:{state},turn:{turn},bytes:{bytes}")
+        let Self { number, agent, state, turn, bytes, running_ms } = self;
+        format!(
+            "{TAG},number:{number},agent:{agent},state:{state},turn:{turn},bytes:{bytes},running:{running_ms}"
+        )
     }
 
     fn parse(tags: &[String]) -> Option<Self> {
@@ -43,6 +45,7 @@ impl Label {
             state: tag("state")?.to_owned(),
             turn: tag("turn")?.parse().ok()?,
             bytes: tag("bytes")?.parse().ok()?,
+            running_ms: tag("running").map_or(Some(0), |ms| ms.parse().ok())?,
         })
     }
 }
@@ -66,12 +69,12 @@ impl Snapshot {
 pub(super) struct Snapshots {
     /// Each branch has at least one, and the newest comes first.
     branches: BTreeMap<String, Vec<Snapshot>>,
-    /// restic could not read some of them.
-    pub(super) has_unreadable: bool,
+    /// The ids of those that restic could not read.
+    pub(super) unreadable: Vec<String>,
 }
 
 impl Snapshots {
-    pub(super) fn parse(json: &str, has_unreadable: bool) -> Result<Self, Refusal> {
+    pub(super) fn parse(json: &str, unreadable: Vec<String>) -> Result<Self, Refusal> {
         #[derive(Deserialize)]
         struct Listed {
             id: String,
@@ -79,14 +82,14 @@ impl Snapshots {
             time: String,
             tags: Vec<String>,
         }
-        let unreadable = |why: &dyn std::fmt::Display| {
+        let invalid = |why: &dyn std::fmt::Display| {
             Refusal::new(Kind::BadData, format!("restic's list of snapshots is unreadable: {why}"))
         };
-        let listed: Option<Vec<Listed>> = serde_json::from_str(json).map_err(|error| unreadable(&error))?;
+        let listed: Option<Vec<Listed>> = serde_json::from_str(json).map_err(|error| invalid(&error))?;
         let mut branches = BTreeMap::<_, Vec<_>>::new();
         for Listed { id, hostname, time, tags } in listed.unwrap_or_default() {
             let Some(label) = Label::parse(&tags) else { continue };
-            let at_ms = time.parse::<Timestamp>().map_err(|error| unreadable(&error))?.as_millisecond();
+            let at_ms = time.parse::<Timestamp>().map_err(|error| invalid(&error))?.as_millisecond();
             branches.entry(hostname.clone()).or_default().push(Snapshot {
                 id,
                 branch: hostname,
@@ -97,7 +100,7 @@ impl Snapshots {
         for snapshots in branches.values_mut() {
             snapshots.sort_by(|one, other| (other.label.number, &other.id).cmp(&(one.label.number, &one.id)));
         }
-        Ok(Self { branches, has_unreadable })
+        Ok(Self { branches, unreadable })
     }
 
     /// The newest first.
@@ -129,22 +132,14 @@ impl Snapshots {
     }
 
     /// All stay for a day, and the last of each day for [`KEPT_DAYS`]. The newest and the proven one stay whatever their age.
-    pub(super) fn expired(&self, branch: &str, proven: &str, now_ms: i64) -> Vec<&Snapshot> {
-        let (mut days, mut expired, mut old_days) = (HashSet::new(), Vec::new(), Vec::new());
-        for (at, snapshot) in self.of(branch).iter().enumerate() {
-            let (age_ms, is_last_of_day) =
-                ((now_ms - snapshot.at_ms).abs(), days.insert(snapshot.at_ms / DAY_MS));
-            if at == 0 || snapshot.id == proven || age_ms < DAY_MS {
-                continue;
-            }
-            if !is_last_of_day {
-                expired.push(snapshot);
-            } else if age_ms >= KEPT_DAYS * DAY_MS {
-                old_days.push(snapshot);
-            }
-        }
-        expired.extend(old_days.into_iter().rev().take(DAYS_REMOVED_MAX));
-        expired
+    pub(super) fn expired(&self, branch: &str, proven: &str, running_ms: i64) -> Vec<&Snapshot> {
+        let mut days = HashSet::new();
+        let has_expired = |(at, snapshot): &(usize, &Snapshot)| {
+            let stored_ms = snapshot.label.running_ms;
+            let kept_days = if days.insert(stored_ms / DAY_MS) { KEPT_DAYS } else { 1 };
+            *at > 0 && snapshot.id != proven && running_ms.saturating_sub(stored_ms) >= kept_days * DAY_MS
+        };
+        self.of(branch).iter().enumerate().filter(has_expired).map(|(_, snapshot)| snapshot).collect()
     }
 }
 
@@ -157,11 +152,13 @@ mod tests {
     /// The branch, the agent and the age in hours of each snapshot, in the order in which they were stored.
     fn listed(all: &[(&str, &str, i64)]) -> Snapshots {
         let one = |((branch, agent, hours), number): (&(&str, &str, i64), u64)| {
-            let label = Label { number, agent: (*agent).into(), state: "s".into(), turn: 1, bytes: 1 };
-            let time = Timestamp::from_millisecond(NOW_MS - hours * 3_600_000).expect("a time").to_string();
+            let running_ms = NOW_MS - hours * 3_600_000;
+            let label =
+                Label { number, agent: (*agent).into(), state: "s".into(), turn: 1, bytes: 1, running_ms };
+            let time = "2001-01-01T00:00:00Z";
             serde_json::json!({ "id": format!("{number}"), "hostname": branch, "time": time, "tags": Vec::from_iter(label.tags().split(',')) })
         };
-        Snapshots::parse(&serde_json::Value::from_iter(all.iter().zip(1..).map(one)).to_string(), false)
+        Snapshots::parse(&serde_json::Value::from_iter(all.iter().zip(1..).map(one)).to_string(), Vec::new())
             .expect("valid")
     }
 
@@ -176,22 +173,12 @@ mod tests {
 
     #[test]
     fn old_snapshots_expire_except_the_newest_and_the_proven_one() {
-        let mut all = Vec::from_iter([900, 800, 340, 50, 49, 20, 19, 700].map(|hours| ("shop", "a", hours)));
+        let mut all = Vec::from_iter([900, 800, 340, 50, 49, 20, 19].map(|hours| ("shop", "a", hours)));
         all.push(("till", "b", 900));
-        assert_eq!(expired(&listed(&all), "2", NOW_MS), ["4", "1", "3"]);
-        let future = listed(&[("shop", "a", -9_000), ("shop", "a", 1)]);
-        assert_eq!(expired(&future, "2", NOW_MS), ["1"]);
-    }
-
-    #[test]
-    fn a_wrong_clock_takes_only_the_two_oldest_days() {
-        let week = listed(&Vec::from_iter((0..7).rev().map(|days| ("shop", "a", days * 24))));
-        for days_off in [-30, 365] {
-            assert_eq!(expired(&week, "7", NOW_MS + days_off * DAY_MS), ["1", "2"]);
-        }
-    }
-
-    fn expired<'a>(all: &'a Snapshots, proven: &str, now_ms: i64) -> Vec<&'a str> {
-        all.expired("shop", proven, now_ms).into_iter().map(|snapshot| snapshot.id.as_str()).collect()
+        let all = listed(&all);
+        let expired =
+            |now_ms| Vec::from_iter(all.expired("shop", "2", now_ms).iter().map(|one| one.id.as_str()));
+        assert_eq!(expired(NOW_MS), ["4", "3", "1"]);
+        assert_eq!(expired(NOW_MS + 99 * DAY_MS), ["6", "5", "4", "3", "1"]);
     }
 }

@@ -47,6 +47,11 @@ pub(super) fn objection(state_dir: &Path) -> Result<Option<&'static str>, Refusa
     })
 }
 
+/// A digest of the agent's id.
+pub(super) fn agent(state_dir: &Path) -> Result<String, Refusal> {
+    Ok(digest(&[inbox::agent_id(&INBOX.open(&inbox::path(state_dir), Use::Reading)?)?.into()]))
+}
+
 pub(super) fn is_fresh(state_dir: &Path) -> Result<bool, Refusal> {
     Ok(progress::is_fresh(&INBOX.open(&inbox::path(state_dir), Use::Reading)?)?
         && sqlite::progress::is_fresh(&OUTBOX.open(&sqlite::own_path(state_dir), Use::Reading)?)?)
@@ -70,7 +75,7 @@ impl State {
             .chain([&inbox])
             .flat_map(|database| ["", "-wal"].map(|end| db::beside(&database.path, end)));
         let bytes = files.flat_map(|file| file.metadata()).map(|found| found.len()).sum();
-        Ok(Self { agent: digest(&[inbox::agent_id(&reader)?.into()]), digest: digest(&parts), bytes })
+        Ok(Self { agent: agent(state_dir)?, digest: digest(&parts), bytes })
     }
 }
 

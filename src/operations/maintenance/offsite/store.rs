@@ -1,6 +1,6 @@
 //! `backup --offsite`: stores a snapshot if anything has changed, and proves and expires snapshots when that is due.
 
-use std::fs::{File, TryLockError};
+use std::fs::File;
 use std::path::Path;
 
 use super::environment::Environment;
@@ -15,7 +15,7 @@ use crate::operations::maintenance::backup;
 use crate::operations::maintenance::init::cannot;
 use crate::operations::text::words;
 use crate::operations::{Kind, Refusal};
-use crate::service::offsite::{Record, Step, TWO_SERVERS};
+use crate::service::offsite::{Record, RunningTime, Step, TWO_SERVERS};
 use crate::store::inbox;
 
 struct Run<'a> {
@@ -28,7 +28,7 @@ struct Run<'a> {
 /// Records each step's result for the agent, which raises the problems.
 pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refusal> {
     let state_dir = &settings.agent.state_dir;
-    let _lock = lock(state_dir)?;
+    let _lock = lock(state_dir, say)?;
     Workspace::remove_abandoned();
     let mut run = Run { settings, state_dir, record: Record::read_or_begin(state_dir), say };
     let Some((restic, snapshots, newest)) = run.step(Step::Copy, Run::copy)? else { return Ok(()) };
@@ -44,7 +44,7 @@ pub(crate) fn run(settings: &Settings, say: &dyn Fn(String)) -> Result<(), Refus
 }
 
 /// Not the lock of `backup --keep`, which a slow upload must not keep from running.
-fn lock(state_dir: &Path) -> Result<Option<File>, Refusal> {
+fn lock(state_dir: &Path, say: &dyn Fn(String)) -> Result<Option<File>, Refusal> {
     let path = inbox::witness_dir(state_dir);
     // A state without a witness stores nothing.
     let Some(folder) =
@@ -52,13 +52,11 @@ fn lock(state_dir: &Path) -> Result<Option<File>, Refusal> {
     else {
         return Ok(None);
     };
-    match folder.try_lock() {
-        Ok(()) => Ok(Some(folder)),
-        Err(TryLockError::WouldBlock) => {
-            Err(Refusal::try_again("another off-site copy is running. Try again when it has finished"))
-        }
-        Err(TryLockError::Error(error)) => Err(cannot(&path, &error)),
+    if folder.try_lock().is_err() {
+        say("Waiting for another off-site copy to finish.".into());
+        folder.lock().map_err(|error| cannot(&path, &error))?;
     }
+    Ok(Some(folder))
 }
 
 impl Run<'_> {
@@ -83,11 +81,20 @@ impl Run<'_> {
         self.record.write(self.state_dir).map_err(|error| cannot(self.state_dir, &error))
     }
 
+    /// The repository itself is listed daily, and for as long as it has damage.
+    fn cache(&self) -> Cache {
+        let is_due = self.record.is_due(Step::Expiry) || !self.record.unreadable.is_empty();
+        if is_due { Cache::Bypass } else { Cache::Use }
+    }
+
     fn copy(&mut self) -> Result<Option<(Restic, Snapshots, Snapshot)>, Refusal> {
+        // Also if the repository is out of reach, because each boot's time counts up to its last reading.
+        let running_ms = self.record.time.read();
         let restic = Restic(Environment::load(&self.settings.file)?);
         let objection = state::objection(self.state_dir)?;
         // Also without anything to store, so that a wrong setup shows at once.
         let snapshots = self.open(&restic)?;
+        self.record.unreadable.clone_from(&snapshots.unreadable);
         if let Some(why) = objection {
             (self.say)(format!("Nothing is stored, because {why}."));
             return Ok(None);
@@ -95,12 +102,17 @@ impl Run<'_> {
         let setup = Setup::collect(self.settings)?;
         let state = State::read(self.state_dir, &setup)?;
         let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
-        let branch = snapshots.branch_for(&state.agent, self.record.continues(), &host);
+        let continues = self.record.continues(self.state_dir);
+        let branch = snapshots.branch_for(&state.agent, continues, &host);
         if let Some(former) =
-            self.record.continues().and_then(|id| snapshots.find(id)).filter(|former| former.branch != branch)
+            continues.and_then(|id| snapshots.find(id)).filter(|former| former.branch != branch)
         {
             (self.say)(format!("Another server has continued the branch {}. {TWO_SERVERS}.", former.branch));
             self.record.fork_from(&former.branch);
+        }
+        // After a move, or a loss of the record.
+        if let Some(newest) = snapshots.of(&branch).first().filter(|one| one.label.running_ms > running_ms) {
+            self.record.time = RunningTime::from_ms(newest.label.running_ms);
         }
         // After a failed proof, a new snapshot may avoid the damage.
         let is_current =
@@ -122,7 +134,7 @@ impl Run<'_> {
         if !setup.left_out.is_empty() {
             (self.say)(format!("It does not contain {}. Keep a copy elsewhere.", setup.left_out.join(", ")));
         }
-        self.record.continue_from(&newest.id, location(&restic));
+        self.record.continue_from(&newest.id, &branch, location(&restic), self.state_dir);
         self.record.is_on_local_disk = restic.is_on_local_disk(self.state_dir);
         if self.record.is_on_local_disk {
             (self.say)("The repository is on this server's own disk, and would be lost with it.".into());
@@ -132,11 +144,11 @@ impl Run<'_> {
 
     /// Creates a repository only where this server has never had one. Otherwise it is a mount that is missing.
     fn open(&self, restic: &Restic) -> Result<Snapshots, Refusal> {
-        let missing = match restic.snapshots(Cache::Use) {
+        let missing = match restic.snapshots(self.cache()) {
             Err(refusal) if refusal.kind == Kind::NotFound => Refusal::unavailable(refusal.text),
             snapshots => return snapshots,
         };
-        let is_known = self.record.location.as_ref() == Some(&location(restic));
+        let is_known = self.record.may_have_used(&location(restic));
         if let Some(folder) =
             restic.0.folder().filter(|_| is_known || restic.is_on_local_disk(self.state_dir))
         {
@@ -159,7 +171,7 @@ impl Run<'_> {
     }
 
     fn store(
-        &self,
+        &mut self,
         restic: &Restic,
         setup: &Setup,
         state: State,
@@ -175,13 +187,13 @@ impl Run<'_> {
             backup::copy_pages,
         )?;
         // A page copy would pass damage on, and the good snapshots would expire.
-        let label =
-            Label { number, agent, state: digest, turn: state::verify(&workspace.databases())?, bytes };
+        let turn = state::verify(&workspace.databases())?;
+        let label = Label { number, agent, state: digest, turn, bytes, running_ms: self.record.time.read() };
         setup.write(&workspace.contents())?;
         let _ = kill::point("offsite-before-upload");
         restic.store(&workspace, branch, &label, clock::wall_ms())?;
         drop(workspace);
-        let snapshots = restic.snapshots(Cache::Use)?;
+        let snapshots = restic.snapshots(self.cache())?;
         let stored = snapshots.of(branch).iter().find(|snapshot| snapshot.label == label).cloned();
         let stored = stored.ok_or_else(|| {
             Refusal::unavailable("the repository does not list the snapshot that was just stored")
@@ -207,8 +219,9 @@ impl Run<'_> {
     }
 
     fn expire(&mut self, restic: &Restic, snapshots: &Snapshots, branch: &str) -> Result<(), Refusal> {
+        let running_ms = self.record.time.read();
         let expired =
-            snapshots.expired(branch, self.record.proven.as_deref().unwrap_or_default(), clock::wall_ms());
+            snapshots.expired(branch, self.record.proven.as_deref().unwrap_or_default(), running_ms);
         if !expired.is_empty() {
             self.record.must_prune = true;
             self.save()?;

@@ -1,11 +1,14 @@
 //! What `backup --offsite` has done on this server. That command writes the file, and the agent finds its problems and metrics there.
 
+mod running_time;
+
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::running_time::RunningTime;
 use super::last_backup;
 use crate::base::clock;
 use crate::store::inbox;
@@ -47,12 +50,18 @@ pub(crate) struct Record {
     /// Why the last attempt failed. It has no secret.
     failures: BTreeMap<Step, String>,
     /// A digest of the place in which this server has found a repository.
-    pub(crate) location: Option<String>,
+    location: Option<String>,
+    /// This file was unreadable, so the server may have had a repository in any place.
+    has_lost_location: bool,
     pub(crate) is_on_local_disk: bool,
     /// The newest snapshot of this server's branch, as of its last run or restore.
     newest: Option<String>,
-    /// A clone of the server has this file too.
-    machine: String,
+    pub(crate) branch: Option<String>,
+    /// The machine and the state directory. A copy of either has this file too.
+    home: String,
+    pub(crate) time: RunningTime,
+    /// The ids of snapshots that restic cannot read, of any branch.
+    pub(crate) unreadable: Vec<String>,
     /// The branch that another server has continued, and when that was noticed.
     fork: Option<(String, i64)>,
     /// The snapshot that was read back last.
@@ -71,7 +80,8 @@ impl Record {
         match std::fs::read(state_dir.join(FILE)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             bytes => {
-                Some(bytes.ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default())
+                let record = bytes.ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
+                Some(record.unwrap_or_else(|| Self { has_lost_location: true, ..Self::default() }))
             }
         }
     }
@@ -96,13 +106,23 @@ impl Record {
         self.failures.clear();
     }
 
-    pub(crate) fn continue_from(&mut self, snapshot: &str, location: String) {
-        (self.newest, self.machine, self.location) =
-            (Some(snapshot.to_owned()), inbox::machine(), Some(location));
+    /// Whether a missing repository in this place may be one that this server has used.
+    pub(crate) fn may_have_used(&self, location: &str) -> bool {
+        self.has_lost_location || self.location.as_deref() == Some(location)
     }
 
-    pub(crate) fn continues(&self) -> Option<&str> {
-        self.newest.as_deref().filter(|_| self.machine == inbox::machine())
+    pub(crate) fn continue_from(&mut self, snapshot: &str, branch: &str, location: String, state_dir: &Path) {
+        if self.location.as_ref().is_some_and(|former| *former != location) {
+            // The proof was one of the former repository.
+            self.succeeded_ms.remove(&Step::Proof);
+            (self.began_ms, self.proven) = (clock::wall_ms(), None);
+        }
+        (self.newest, self.branch) = (Some(snapshot.to_owned()), Some(branch.to_owned()));
+        (self.home, self.location, self.has_lost_location) = (home(state_dir), Some(location), false);
+    }
+
+    pub(crate) fn continues(&self, state_dir: &Path) -> Option<&str> {
+        self.newest.as_deref().filter(|_| self.home == home(state_dir))
     }
 
     pub(crate) fn fork_from(&mut self, branch: &str) {
@@ -141,6 +161,11 @@ impl Record {
     pub(crate) fn is_overdue(&self, step: Step) -> bool {
         self.age_ms(step).unwrap_or_else(|| distance_ms(self.began_ms)) > step.limits_ms().1
     }
+}
+
+fn home(state_dir: &Path) -> String {
+    let folder = state_dir.canonicalize().unwrap_or_else(|_| state_dir.to_owned());
+    format!("{}:{}", inbox::machine(), folder.display())
 }
 
 fn distance_ms(ms: i64) -> i64 {
