@@ -99,6 +99,35 @@ impl<'a> Canceller<'a> {
         })
     }
 
+    /// Keeps `resend` from copying the matching messages that have failed, or that a report may still show as undelivered.
+    pub(super) fn prevent_resends(&mut self, filter: &Selection, done: &mut Changed) -> Result<(), Refusal> {
+        // Without `as_of`, which would omit the messages that were sent during the cancellation.
+        let states = vec![Status::Sent, Status::Failed];
+        let ended = filter.with(Filter { states, as_of: None, ..filter.filter.clone() });
+        let mut failed = 0;
+        for_each_match(self.operator, &ended, |mut records| {
+            records.retain(|record| !record.wiped && record.delivery.as_deref() != Some("DELIVERED"));
+            let has_failed = |record: &&Record| record.status == Status::Failed || record.delivery.is_some();
+            failed += records.iter().filter(has_failed).count() as u32;
+            if self.dry_run || records.is_empty() {
+                return Ok(());
+            }
+            let (ids, by) = (Vec::from_iter(records.iter().map(|record| record.id)), self.by.clone());
+            self.operator.write(move |turn| {
+                inbox::records(turn, &ids)?
+                    .iter()
+                    .try_for_each(|record| turn.cancel(record, None, &by).map(drop))
+            })
+        })?;
+        if failed > 0 {
+            let failed =
+                words::count(failed, "failed or undelivered message", "failed or undelivered messages");
+            let verb = if self.dry_run { "could" } else { "can" };
+            done.text += &format!(" {failed} {verb} no longer be resent.");
+        }
+        Ok(())
+    }
+
     fn reason(&self) -> String {
         ReasonCode::Cancel.with(self.by.note.as_deref().unwrap_or(legacy::NO_NOTE))
     }

@@ -6,7 +6,7 @@ use super::batch::{Changed, Changes};
 use super::cancel::Canceller;
 use super::edit_check::EditCheck;
 use super::queue::nothing_selected;
-use super::stop_batch::stop_in_outbox;
+use super::stop_batch::{is_batch, stop_in_outbox};
 use super::vendor_check::VendorCheck;
 use crate::adapters::Unfit;
 use crate::base::clock;
@@ -198,7 +198,14 @@ impl<'a> Run<'a> {
         });
         match change.action {
             _ if narrower.states.is_empty() => Ok(()),
-            Action::Cancel => self.canceller.all(&narrower, &mut self.changed),
+            Action::Cancel => {
+                self.canceller.all(&narrower, &mut self.changed)?;
+                // Other filters clear a backlog, after which an operator may well resend what has failed.
+                if filter.states().is_none() && is_batch(filter) {
+                    self.canceller.prevent_resends(&narrower, &mut self.changed)?;
+                }
+                Ok(())
+            }
             action => self.with_changes(|changes, changed| {
                 changes.all_where(
                     &narrower,

@@ -16,6 +16,10 @@ use crate::store::outbox::sqlite::batches;
 
 const ROWS_PER_TURN: usize = 256;
 
+pub(super) fn is_batch(filter: &Selection) -> bool {
+    filter.key.as_ref().is_some_and(|key| key.starts_with(PREFIX))
+}
+
 /// Returns the number of stopped rows, or `None` if the change does not stop queued messages of a batch.
 pub(super) fn stop_in_outbox(
     operator: &Operator,
@@ -23,13 +27,12 @@ pub(super) fn stop_in_outbox(
     filter: &Selection,
     by: &By,
 ) -> Result<Option<u32>, Refusal> {
-    let is_batch = filter.key.as_ref().is_some_and(|key| key.starts_with(PREFIX));
     let covers_outbox = filter.states.contains(&Status::Pending)
         && !filter.undelivered
         && filter.source.as_ref().is_none_or(|source| source == OWN);
     let (to, code) = match change.action {
-        Action::Hold if is_batch && covers_outbox => (Status::Held, ReasonCode::Hold),
-        Action::Cancel if is_batch && covers_outbox => (Status::Cancelled, ReasonCode::Cancel),
+        Action::Hold if is_batch(filter) && covers_outbox => (Status::Held, ReasonCode::Hold),
+        Action::Cancel if is_batch(filter) && covers_outbox => (Status::Cancelled, ReasonCode::Cancel),
         _ => return Ok(None),
     };
     // An upload in progress would add rows afterwards.

@@ -153,3 +153,24 @@ fn a_failure_is_explained_and_a_dry_run_predicts_the_refusal_during_an_outage() 
         assert!(done.code == 1 && done.error.contains("cannot be fetched"), "{}", done.text());
     }
 }
+
+#[test]
+fn a_cancelled_batch_is_not_resent() {
+    let world = world(WEBHOOK);
+    let _agent = world.start();
+    world.write("list.csv", "mobile\n01020000001\n01020000002\n");
+    let file = world.path("list.csv").display().to_string();
+    succeeds(&world, &["send", &file, "--batch", "visit", "--text", "hello", "--dest", "biz", "--yes"]);
+    wait("both are sent", || world.count("SENT") == 2);
+    let ids = world.rows("inbox", "SELECT message_id FROM inbox");
+    let (early, late) = ids.split_once('\n').expect("two rows");
+    report(&world, early, UNDELIVERED);
+    succeeds(&world, &["cancel", "--batch", "visit", "--dry-run"]);
+    assert!(succeeds(&world, &["resend", "--batch", "visit", "--dry-run"]).starts_with("1 message"));
+
+    assert!(succeeds(&world, &["cancel", "--batch", "visit"]).contains("no longer be resent"));
+    report(&world, late, UNDELIVERED);
+    succeeds(&world, &["resend", "--batch", "visit"]);
+    world.exits(1, &["resend", late]);
+    assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox"), Some(2));
+}
