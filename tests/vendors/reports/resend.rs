@@ -174,3 +174,34 @@ fn a_cancelled_batch_is_not_resent() {
     world.exits(1, &["resend", late]);
     assert_eq!(world.ask("inbox", "SELECT count(*) FROM inbox"), Some(2));
 }
+
+#[test]
+fn copies_keep_their_order_and_do_not_wait_for_a_later_message() {
+    let world = world(WEBHOOK);
+    let _agent = world.start();
+    let in_line = |key: &str, not_before_ms: i64| {
+        let (payload, time) = (format!("'{SMS}'"), not_before_ms.to_string());
+        let columns = [
+            ("destination", "'biz'"),
+            ("payload", &payload),
+            ("ordering_key", "'kim'"),
+            ("not_before_ms", &time),
+        ];
+        world.insert_with(key, &columns)
+    };
+    for key in ["a", "b"] {
+        let id = in_line(key, world.now_ms() - 1_000);
+        world.ends(&id, "SENT", 1);
+        report(&world, &id, UNDELIVERED);
+    }
+    let later = in_line("next week", world.now_ms() + 7 * 86_400_000);
+    wait("it is queued", || world.status(&later) == "PENDING");
+    succeeds(&world, &["pause"]);
+    succeeds(&world, &["resend", "--since", "1h"]);
+    assert_eq!(world.rows("inbox", "SELECT dedup_key FROM inbox WHERE behind & 1"), "b#resend");
+    succeeds(&world, &["resume"]);
+    for key in ["a", "b"] {
+        world.ends(&copy_of(&world, key).expect("a copy"), "SENT", 1);
+    }
+    assert_eq!(world.status(&later), "PENDING");
+}

@@ -44,6 +44,12 @@ pub(crate) fn eligibility(inbox: &Connection, record: &Record) -> rusqlite::Resu
     })
 }
 
+/// Copies keep their order among themselves. Under the original's key, they would wait for its later messages, which can be weeks away.
+/// `erase` ignores the `#` when it compares ordering keys, and the result fits the 200 characters of a shared outbox.
+fn ordering_key_of_copies(key: &str) -> String {
+    key.chars().take(199).chain(['#']).collect()
+}
+
 fn delivered_after_all(original: &MessageId) -> String {
     ReasonCode::OriginalDelivered
         .with(format_args!("the original message {original} was delivered after all"))
@@ -91,6 +97,9 @@ impl Turn<'_> {
             ..self.input(parent.id)?
         };
         message.dedup_key += COPY_SUFFIX;
+        if !parent.is_copy() {
+            message.ordering_key = message.ordering_key.as_deref().map(ordering_key_of_copies);
+        }
         if let Some(name) = destination {
             message.destination = DestinationName::new(name);
         }
