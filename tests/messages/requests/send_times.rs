@@ -54,3 +54,23 @@ fn advertising_goes_at_once_when_it_is_released_early_or_moved_to_the_past() {
     world.ends(&moved, "SENT", 1);
     world.ends(&released, "SENT", 1);
 }
+
+/// Messages expire six hours after they were meant to go.
+fn world_with_max_age() -> World {
+    let world = World::new();
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
+    world.write("onceward.toml", &settings.replace("kind = '*'", "kind = '*'\nmax_age = '6h'"));
+    world.set_time_of_day(12);
+    world
+}
+
+#[test]
+fn a_message_that_is_moved_to_the_past_is_not_too_old() {
+    let world = world_with_max_age();
+    let _agent = world.start();
+    let [created, time] = [-3, 7].map(|days| (world.now_ms() + days * DAY_MS).to_string());
+    let id = world.insert_with("a", &[("created_at_ms", &created), ("not_before_ms", &time)]);
+    wait("it is queued", || world.status(&id) == "PENDING");
+    world.open("outbox").execute_batch(&reschedule("a", world.now_ms() - DAY_MS)).expect("inserted");
+    world.ends(&id, "SENT", 1);
+}

@@ -1,6 +1,7 @@
 //! Cancels and reschedules the messages of an event, for every interface: `outbox_request`, commands, the API and the page.
 
 use super::Decision;
+use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::actions::event_group;
@@ -116,7 +117,9 @@ impl Turn<'_> {
             let detail = "it would expire first. Cancel it, and insert a new message with a new dedup_key";
             return Ok(Decision::Refused(ReasonCode::PastDeadline.with(detail)));
         }
-        self.set_requested_time(id, not_before_ms)?;
+        // A past time means "at once", so `max_age` and the quiet hours count from now.
+        let earliest_ms = if clock::now().trusted { self.now_ms } else { i64::MIN };
+        self.set_requested_time(id, not_before_ms.max(earliest_ms))?;
         // Allocates a change number, so that the new time is written back.
         self.move_on(id, status, status, record.reason.as_deref().filter(|_| status != Status::Pending))?;
         self.audit(by, message.message_id.as_str(), Some(status.as_str()), Some(status.as_str()))?;
