@@ -93,6 +93,14 @@ impl Policy {
         now.trusted && matches!(self.advertising.judge(now.ms, Stage::Claim, now.ms), Hours::Open(_))
     }
 
+    /// The reason for which a claim would expire the message now.
+    pub(crate) fn expiry(&self, message: &Message, now: Now) -> Option<String> {
+        match self.judge(message, Stage::Claim, now) {
+            Verdict::Expire(reason) => Some(reason),
+            _ => None,
+        }
+    }
+
     /// Applies every rule except opt-outs, which are in [`consent`].
     pub fn judge(&self, message: &Message, stage: Stage, now: Now) -> Verdict {
         if !self.environment.allows_message(message) {

@@ -5,10 +5,12 @@ use std::collections::HashSet;
 use serde::{Deserialize, Serialize};
 
 use super::vendor_check::can_be_verified;
+use crate::base::clock;
 use crate::config::Settings;
 use crate::ingest::render;
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
+use crate::model::message::Message;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Selection};
 use crate::policy::Policy;
@@ -203,7 +205,10 @@ impl Planned {
         };
         if turn.change(change, by)? {
             // Otherwise a message that is released "to be sent now" would wait for the morning, or expire.
-            if change.at_once && policy.is_late(&record.outgoing(), turn.now_ms) {
+            let is_overdue = |message: Message| {
+                policy.is_late(&message, turn.now_ms) || policy.expiry(&message, clock::now()).is_some()
+            };
+            if change.at_once && change.to == Status::Pending && is_overdue(record.outgoing()) {
                 turn.reschedule_to_now(change, by)?;
             }
             return render_again(turn, change, policy.settings()).map(|()| Written::Done);

@@ -221,9 +221,10 @@ impl<'a> Run<'a> {
         work: impl FnOnce(&Changes<'_>, &mut Changed) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
         let Self { change, operator, by, lift, vendors, edits, changed, .. } = self;
+        let policy = Policy::new(&operator.settings);
         let plan = &|record: &Record| match change.action {
             Action::Hold => change.plan_hold(record),
-            _ => change.plan_release(record, *lift, operator, vendors, edits),
+            _ => change.plan_release(record, *lift, operator, &policy, vendors, edits),
         };
         work(&Changes { operator, by: by.clone(), dry_run: change.dry_run, plan }, changed)
     }
@@ -331,13 +332,14 @@ impl Change {
         record: &Record,
         lift: Lift,
         operator: &Operator,
+        policy: &Policy,
         vendors: &VendorCheck<'_>,
         edits: &EditCheck,
     ) -> Result<Move, String> {
         if !self.action.states().contains(&record.status) {
             return Err(unfitting(self.action, record));
         }
-        let is_late = || Policy::new(&operator.settings).is_late(&record.outgoing(), clock::wall_ms());
+        let is_late = || policy.is_late(&record.outgoing(), clock::wall_ms());
         if record.status == Status::Pending && record.due_ms <= clock::wall_ms() && !is_late() {
             return Err("it is already due".into());
         }
@@ -349,12 +351,22 @@ impl Change {
         if record.has_incomplete_history() && !self.dry_run {
             vendors.allows_sending(record)?;
         }
-        Ok(Move {
-            at_once: self.action == Action::ReleaseNow,
-            destination: can_go(record, operator)?,
-            ..change
-        })
+        let (at_once, destination) = (self.action == Action::ReleaseNow, can_go(record, operator)?);
+        check_expiry(record, at_once, policy)?;
+        Ok(Move { at_once, destination, ..change })
     }
+}
+
+/// Fails if the message would expire as soon as it is queued. With `at_once`, its age counts from now.
+pub(super) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> Result<(), String> {
+    let (message, now) = (record.outgoing(), clock::now());
+    let fresh = Message { not_before_ms: now.ms, ..message.clone() };
+    let Some(reason) = policy.expiry(if at_once { &fresh } else { &message }, now) else { return Ok(()) };
+    let advice = match policy.expiry(&fresh, now) {
+        None => "Send it with `onceward release --now`, or cancel it",
+        Some(_) => "Cancel it, and insert a new message with a new dedup_key",
+    };
+    Err(format!("it would expire at once, because {}. {advice}", Reason::parse(&reason).detail))
 }
 
 /// The change that leaves a waiting message with exactly these holds.

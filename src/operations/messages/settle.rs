@@ -1,15 +1,18 @@
 //! `settle`: records the outcome of an ERROR message, after an operator has asked the vendor.
 
+use std::cell::Cell;
+
 use serde::{Deserialize, Serialize};
 
 use super::batch::{Changed, Changes};
-use super::change::can_go;
+use super::change::{can_go, check_expiry};
 use super::edit_check::EditCheck;
 use super::vendor_check::VendorCheck;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{ReasonCode, legacy};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::policy::Policy;
 use crate::store::inbox::{By, Move, Record};
 
 /// Settles messages whose outcome is unknown.
@@ -53,11 +56,19 @@ impl Request for Settle {
         }
         let reports = VendorCheck::new(operator);
         let edits = EditCheck::default();
+        let (policy, expiring) = (Policy::new(&operator.settings), Cell::new(0));
         let changes = Changes {
             operator,
             by: By { who: who.to_owned(), did: "SETTLE", note: self.note.clone() },
             dry_run: false,
-            plan: &|record| self.plan(record, operator, &reports, &edits),
+            plan: &|record| {
+                let change = self.plan(record, operator, &reports, &edits)?;
+                // Not refused as in `release`, because the outcome is worth recording.
+                if change.to == Status::Pending && check_expiry(record, true, &policy).is_err() {
+                    expiring.set(expiring.get() + 1);
+                }
+                Ok(change)
+            },
         };
         let mut changed = Changed::default();
         changes.named(&self.messages, self.source.as_deref(), &mut changed)?;
@@ -65,6 +76,10 @@ impl Request for Settle {
             Fate::Sent => changed.say("is SENT", "are SENT"),
             Fate::Failed => changed.say("is FAILED", "are FAILED"),
             Fate::NotSent => changed.say("will be sent again", "will be sent again"),
+        }
+        if expiring.get() > 0 {
+            let expiring = words::count(expiring.get(), "message", "messages");
+            changed.text += &format!(" Warning: {expiring} will expire instead, because of the deadline.");
         }
         if changed.still_held > 0 {
             changed.text += &format!(

@@ -74,3 +74,45 @@ fn a_message_that_is_moved_to_the_past_is_not_too_old() {
     world.open("outbox").execute_batch(&reschedule("a", world.now_ms() - DAY_MS)).expect("inserted");
     world.ends(&id, "SENT", 1);
 }
+
+#[test]
+fn release_refuses_a_message_that_would_expire_at_once() {
+    let world = world_with_max_age();
+    let deadline = (world.now_ms() + DAY_MS).to_string();
+    let [old, overdue] = [("old", "NULL"), ("overdue", &deadline)]
+        .map(|(key, deadline)| world.insert_with(key, &[("expires_at_ms", deadline)]));
+    world.exits(0, &["hold", "old", "overdue"]);
+    world.skip(std::time::Duration::from_secs(3 * 86_400));
+    let _agent = world.start();
+    assert!(world.exits(1, &["release", "old"]).contains("release --now"));
+    assert!(world.exits(1, &["release", "overdue", "--now"]).contains("would expire"));
+    world.exits(0, &["release", "old", "--now"]);
+    world.ends(&old, "SENT", 1);
+    world.ends(&overdue, "HELD", 0);
+}
+
+#[test]
+fn advertising_whose_day_is_over_goes_only_with_release_now() {
+    let world = World::new();
+    world.set_time_of_day(12);
+    let id =
+        world.insert_with("a", &[("class", "'ADVERTISING'"), ("not_before_ms", &world.now_ms().to_string())]);
+    world.exits(0, &["hold", "a"]);
+    world.skip(std::time::Duration::from_secs(3 * 86_400));
+    let _agent = world.start();
+    world.exits(1, &["release", "a"]);
+    world.exits(0, &["release", "a", "--now"]);
+    world.ends(&id, "SENT", 1);
+}
+
+#[test]
+fn settle_warns_that_a_message_will_expire() {
+    let world = World::new();
+    world.faults(&["reset"]);
+    let id = world.insert_with("a", &[("expires_at_ms", &(world.now_ms() + DAY_MS).to_string())]);
+    let _agent = world.start();
+    world.ends(&id, "ERROR", 1);
+    world.skip(std::time::Duration::from_secs(2 * 86_400));
+    assert!(world.exits(0, &["settle", "a", "--not-sent", "--note", "asked"]).contains("will expire"));
+    world.ends(&id, "EXPIRED", 1);
+}
