@@ -164,6 +164,19 @@ impl Planner<'_> {
         Ok(false)
     }
 
+    /// A moved message as its original destination would send it, with the channels that the fallback lacks. `same_text` compares this.
+    pub(super) fn before_failover(&self, waiting: &Waiting) -> rusqlite::Result<Option<Message>> {
+        if route::fallback(self.rules.policy.settings(), &waiting.message.kind).is_none() {
+            return Ok(None);
+        }
+        match origin(self.turn, &waiting.message.message_id)? {
+            Some(origin) if origin != waiting.message.destination => {
+                Ok(self.render_for(waiting, &origin)?.map(|(_, message)| message))
+            }
+            _ => Ok(None),
+        }
+    }
+
     /// Renders the message for the destination `to`. Returns `None` if it must not be moved, or cannot be rendered for `to`.
     fn render_for(
         &self,

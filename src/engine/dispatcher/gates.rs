@@ -258,5 +258,11 @@ fn age_is_known(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlit
 /// Counts the message against `[limits]`, and holds it if it exceeds one.
 fn within_limits(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
     let Some(limiter) = &planner.limiter else { return Ok(Decision::Pass) };
-    Ok(Decision::pass_unless(!limiter.admit(&candidate.waiting, planner.region)?))
+    let (waiting, settings) = (&candidate.waiting, planner.rules.policy.settings());
+    let unmoved = planner.before_failover(waiting)?;
+    Ok(Decision::pass_unless(!limiter.admit(
+        waiting.id,
+        unmoved.as_ref().unwrap_or(&waiting.message),
+        settings,
+    )?))
 }

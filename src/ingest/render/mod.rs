@@ -1,5 +1,7 @@
 //! Turns a producer's input into what its destination sends. Needs no secret and no I/O, so any thread or command can call it.
 
+use std::borrow::Cow;
+
 use serde_json::Value;
 
 use crate::adapters::Unfit;
@@ -65,6 +67,25 @@ pub(crate) fn moved(
         render_neutral(&moved, Expanded { content, is_advertising }, destination, settings.agent.region)?;
     fitness::check(settings, &rendered.apply(moved))?;
     Ok(rendered)
+}
+
+/// The payload of a rendered message without its destination's advertising marks, default subject and template code.
+pub(crate) fn without_additions<'a>(settings: &Settings, rendered: &'a Message) -> Cow<'a, str> {
+    let is_advertising = rendered.class == Class::Advertising;
+    let strip = || {
+        let destination = settings.neutral_destination(rendered.destination.as_str()).filter(|one| {
+            is_advertising
+                || one.content.default_subject.is_some()
+                || !one.content.alimtalk_templates.is_empty()
+        })?;
+        let mut content = Neutral::of(rendered).ok()??;
+        remove_additions(&mut content, destination, is_advertising);
+        if let (Some(text), true) = (&mut content.text, is_advertising) {
+            *text = advertising::without_mark(text).to_owned();
+        }
+        serde_json::to_string(&content).ok()
+    };
+    strip().map_or(Cow::Borrowed(&rendered.payload), Cow::Owned)
 }
 
 /// Undoes what [`render_neutral`] has added for a destination.

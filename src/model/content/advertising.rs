@@ -94,7 +94,7 @@ impl Advertiser {
     }
 }
 
-fn without_mark(text: &str) -> &str {
+pub(crate) fn without_mark(text: &str) -> &str {
     let mark = captures!(&format!(r"^\s*[{OPEN}]\s*광\s*고\s*[{CLOSE}]"), text);
     text[mark.map_or(0, |mark| mark[0].len())..].trim()
 }

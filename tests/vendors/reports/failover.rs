@@ -296,3 +296,30 @@ fn check_warns_of_a_fallback_that_cannot_mark_advertising() {
         assert_eq!(world.command(&["check"]).text().contains("cannot fail over"), second.is_empty());
     }
 }
+
+#[test]
+fn same_text_finds_a_repeat_after_a_failover() {
+    let marks = |name: &str| {
+        format!("advertising = {{ name = '{name}', opt_out_number = '080-123-{:04}' }}", name.len())
+    };
+    // Only the fallback sends Alimtalk.
+    let (world, second) = two_vendors(&format!("{HTTP}\n{}", marks("First")), "0s");
+    let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("readable");
+    let more = format!("{}\nkakao_channel = 'shop'\n[limits]\nsame_text = '1d'", marks("Second"));
+    world.write("onceward.toml", &(settings + &more));
+    world.set_time_of_day(12);
+    let payloads = [r#"{"text":"(광고) sale"}"#, r#"{"text":"hi","alimtalk":{"template":"t","text":"hi"}}"#];
+    let _agent = world.start();
+    let send = |key: &str| {
+        payloads.map(|payload| insert(&world, &format!("{key}{payload}"), payload, "01000000001"))
+    };
+    send("original").iter().for_each(|id| world.ends(id, "SENT", 1));
+    let named = [("destination", "'second'"), ("payload", &format!("'{}'", payloads[0]))];
+    world.ends(&world.insert_with("named", &named), "HELD", 0);
+
+    world.vendor.refuse(true).expect("closed");
+    let other = text(&world, "other");
+    world.ends(&other, "SENT", 0);
+    send("repeat").iter().for_each(|id| world.ends(id, "HELD", 0));
+    assert_eq!(second.ledger().order(), [other]);
+}

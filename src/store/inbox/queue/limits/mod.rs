@@ -17,17 +17,18 @@ pub(crate) use self::recent::RecentTexts;
 pub(crate) use self::steady::Reading;
 use self::steady::SteadyClock;
 use crate::base::clock::{self, Now, ms};
-use crate::config::LimitSettings;
+use crate::config::{LimitSettings, Settings};
+use crate::ingest::render;
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
-use crate::model::recipient::{Region, without_origin};
+use crate::model::recipient::without_origin;
 use crate::policy::{consent, lateness};
 use crate::settings::limits::Quota;
 use crate::store::db::Lossy;
 use crate::store::inbox::admin::outages;
-use crate::store::inbox::{Turn, Waiting, meta, set_meta};
+use crate::store::inbox::{Turn, meta, set_meta};
 
 const CLOCK_KEY: &str = "limits clock";
 const HASH_KEY: &str = "limits key";
@@ -57,17 +58,18 @@ struct Hashes {
 }
 
 impl Hashes {
-    fn of(key: &hmac::Key, message: &Message, region: Region) -> Self {
+    fn of(key: &hmac::Key, message: &Message, settings: &Settings) -> Self {
         let hash = |text: &str| {
             let tag = hmac::sign(key, text.as_bytes());
             i64::from_be_bytes(*tag.as_ref().first_chunk().expect("SHA-256 has 32 bytes"))
         };
-        let recipient = hash(consent::keys(message, region).first().unwrap_or(&message.recipient));
+        let recipient =
+            hash(consent::keys(message, settings.agent.region).first().unwrap_or(&message.recipient));
         Self {
             recipient,
             content: hash(&format!(
                 "{recipient} {}",
-                fingerprint::canonical(&without_origin(&message.payload))
+                fingerprint::canonical(&without_origin(&render::without_additions(settings, message)))
             )),
         }
     }
@@ -85,32 +87,31 @@ impl<'a> Limiter<'a> {
         Some(Self { turn, limits, reading, longest_window: limits.longest_window()? })
     }
 
-    /// Counts a message that is about to be claimed, or holds it and returns false.
-    pub(crate) fn admit(&self, waiting: &Waiting, region: Region) -> rusqlite::Result<bool> {
+    /// Counts a rendered message that is about to be claimed, or holds it and returns false.
+    pub(crate) fn admit(&self, id: i64, message: &Message, settings: &Settings) -> rusqlite::Result<bool> {
         // A message with an attempt from before the limits were set is treated as counted: it may be in doubt, so it cannot be held.
         let state: Option<String> = self
             .turn
             .prepare_cached("SELECT ifnull(limit_state, (SELECT ?2 FROM attempt WHERE message = ?1)) FROM inbox WHERE id = ?1")?
-            .query_row(params![waiting.id, COUNTED], |row| row.lossy(0))?;
+            .query_row(params![id, COUNTED], |row| row.lossy(0))?;
         if state.as_deref() == Some(COUNTED) {
             return Ok(true);
         }
-        let admission = self.admission(&waiting.message, region)?;
-        let (exceeded, held_state) =
-            match (state.as_deref(), self.repeated_text(&admission, &waiting.message)?) {
-                (Some(HELD), _) | (Some(HELD_BY_QUOTA), None) => (None, HELD),
-                (_, Some(reason)) => (Some(reason), HELD),
-                (_, None) => (self.exceeded_quota(&admission)?, HELD_BY_QUOTA),
-            };
+        let admission = self.admission(message, settings)?;
+        let (exceeded, held_state) = match (state.as_deref(), self.repeated_text(&admission, message)?) {
+            (Some(HELD), _) | (Some(HELD_BY_QUOTA), None) => (None, HELD),
+            (_, Some(reason)) => (Some(reason), HELD),
+            (_, None) => (self.exceeded_quota(&admission)?, HELD_BY_QUOTA),
+        };
         match &exceeded {
             Some(reason) => {
-                self.turn.move_on(waiting.id, Status::Pending, Status::Held, Some(reason))?;
+                self.turn.move_on(id, Status::Pending, Status::Held, Some(reason))?;
             }
-            None => self.insert(&admission, &waiting.message)?,
+            None => self.insert(&admission, message)?,
         }
         self.turn
             .prepare_cached("UPDATE inbox SET limit_state = ?2 WHERE id = ?1")?
-            .execute(params![waiting.id, if exceeded.is_some() { held_state } else { COUNTED }])?;
+            .execute(params![id, if exceeded.is_some() { held_state } else { COUNTED }])?;
         Ok(exceeded.is_none())
     }
 
@@ -186,9 +187,9 @@ impl<'a> Limiter<'a> {
         Ok(found.is_repeat)
     }
 
-    fn admission(&self, message: &Message, region: Region) -> rusqlite::Result<Admission> {
+    fn admission(&self, message: &Message, settings: &Settings) -> rusqlite::Result<Admission> {
         let (key, at_ms) = (self.turn.hash_key(HASH_KEY)?, self.steady_ms()?);
-        let Hashes { recipient, content } = Hashes::of(&key, message, region);
+        let Hashes { recipient, content } = Hashes::of(&key, message, settings);
         let due_ms = at_ms - lateness::age_ms(message.meant_ms(), self.reading.wall.ms);
         Ok(Admission {
             at_ms,
