@@ -45,12 +45,12 @@ struct Direction {
     fallback: Fallback,
     from: usize,
     to: usize,
-    /// True if this direction leads from the fallback to the route's destination. Only messages that have failed over move this way.
+    /// True if this direction leads from the fallback to the route's destination. Messages that have failed over return without a delay.
     is_return: bool,
     /// For each urgency, the position of the last unmovable message. The next scan resumes after it.
     skipped: HashMap<i64, QueuePosition>,
     rescan_at: Option<Instant>,
-    /// A message has moved during the current outage.
+    /// A message has left its own destination during the current outage.
     has_moved: bool,
 }
 
@@ -107,7 +107,7 @@ impl Failover {
     pub(super) fn active(&self, destinations: &[Destination]) -> BTreeSet<ActiveFailover> {
         self.directions
             .iter()
-            .filter(|direction| direction.has_moved && !direction.is_return)
+            .filter(|direction| direction.has_moved)
             .map(|direction| (&destinations[direction.from], &destinations[direction.to]))
             .filter(|(from, to)| !from.paused && !to.paused && to.down_since().is_none())
             .map(|(from, to)| ActiveFailover { from: from.name.to_string(), to: to.name.to_string() })
@@ -207,11 +207,15 @@ fn free_slots(destination: &Destination, now: Instant) -> usize {
     }
 }
 
+fn is_down_for(destination: &Destination, time: Duration, now: Instant) -> bool {
+    destination.down_since().is_some_and(|since| now.saturating_duration_since(since) >= time)
+}
+
 impl Direction {
     fn capacity(&mut self, destinations: &[Destination], now: Instant) -> usize {
         let from = &destinations[self.from];
-        let after = if self.is_return { Duration::ZERO } else { self.fallback.after };
-        let is_down = from.down_since().is_some_and(|since| now.saturating_duration_since(since) >= after);
+        let is_down =
+            is_down_for(from, if self.is_return { Duration::ZERO } else { self.fallback.after }, now);
         self.has_moved &= is_down;
         // If the destination that is down may send a trial message now, nothing moves in this turn.
         if is_down && !from.paused && free_slots(from, now) == 0 {
@@ -277,8 +281,9 @@ impl Direction {
         if !planner.requests.admits(planner.turn, waiting)? {
             return Ok(false);
         }
+        let is_returning = origin(planner.turn, &waiting.message.message_id)?.as_ref() == Some(to);
         planner.turn.fail_over(waiting, to, rendered)?;
-        if !std::mem::replace(&mut self.has_moved, true) {
+        if !(self.is_return && is_returning) && !std::mem::replace(&mut self.has_moved, true) {
             let (from, kind) = (&waiting.message.destination, &self.fallback.route.kind);
             log::warn!("{from} is down: neutral messages of the route {kind:?} go to {to}");
         }
@@ -301,18 +306,20 @@ impl Direction {
         let message = &waiting.message;
         let has_lost_lease =
             plan.leases.iter().any(|lease| lease.source == waiting.source && lease.until <= planner.mono);
+        let own = origin(turn, &message.message_id)?.unwrap_or_else(|| message.destination.clone());
+        // The fallback has messages of its own if it was the route's destination when they arrived.
         let may_move = route::fallback(settings, &message.kind) == Some(&self.fallback)
             && !has_lost_lease
-            && (!self.is_return || origin(turn, &message.message_id)?.as_ref() == Some(&to.name))
+            && (own == to.name
+                || is_down_for(&plan.destinations[self.from], self.fallback.after, planner.mono))
             && matches!(planner.judge(message, to, planner.is_timed_by_arrival(waiting)?), Verdict::Go(_));
         if !may_move {
             return Ok(None);
         }
         let Some((rendered, moved)) = planner.render_for(waiting, &to.name)? else { return Ok(None) };
         // Opt-outs at the message's original destination still apply, and may cover a channel that only the fallback would use.
-        let own = if self.is_return { &to.name } else { &message.destination };
         let is_opted_out_there = planner.opt_out(&moved)?.is_some()
-            || planner.opt_out(&Message { destination: own.clone(), ..moved })?.is_some();
+            || planner.opt_out(&Message { destination: own, ..moved })?.is_some();
         // If the recipient has opted out at both destinations, move the message anyway, so that it is SKIPPED now, not after the outage.
         Ok((!is_opted_out_there || planner.opt_out(message)?.is_some()).then_some(rendered))
     }

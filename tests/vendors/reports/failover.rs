@@ -323,3 +323,25 @@ fn same_text_finds_a_repeat_after_a_failover() {
     send("repeat").iter().for_each(|id| world.ends(id, "HELD", 0));
     assert_eq!(second.ledger().order(), [other]);
 }
+
+#[test]
+fn the_backlog_moves_after_the_destination_and_the_fallback_are_swapped() {
+    let (world, second) = two_vendors(HTTP, "5m");
+    world.vendor.refuse(true).expect("closed");
+    let id = text(&world, "a");
+    let agent = world.start();
+    wait("the first vendor is down", || state(&world, "first") == "CLOSED");
+    agent.stop();
+    edit(&world, "destination = 'first'\nfallback = 'second'", "destination = 'second'\nfallback = 'first'");
+    let _agent = world.start();
+    let_turns_pass(&world, "before the delay");
+    assert_eq!(world.status(&id), "PENDING");
+    wait("it is sent", || {
+        world.skip(Duration::from_secs(20));
+        world.status(&id) == "SENT"
+    });
+    assert_eq!((world.requests(&id), second.ledger().order()), (0, vec![id]));
+    wait("it is shown", || {
+        world.command(&["status"]).text().contains("for first are failing over to second")
+    });
+}
