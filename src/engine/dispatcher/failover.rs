@@ -190,6 +190,7 @@ impl Planner<'_> {
             return Ok(None);
         }
         let input = turn.input(waiting.id)?;
+        let settings = &turn.settings_to_render(waiting.id, settings)?;
         let is_rendered = !render::is_needed(settings, &waiting.message, waiting.message_type);
         let rendered = render::moved(settings, &input, is_rendered.then_some(&waiting.message), to).ok();
         Ok(rendered.map(|rendered| {

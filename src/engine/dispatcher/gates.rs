@@ -198,6 +198,7 @@ fn can_be_rendered(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusq
         return Ok(Decision::Pass);
     }
     let input = planner.turn.input(waiting.id)?;
+    let settings = &planner.turn.settings_to_render(waiting.id, settings)?;
     match render::again(settings, &input, waiting.message_type) {
         Ok(rendered) => {
             planner.turn.store_rendered(waiting.id, &rendered)?;

@@ -41,6 +41,13 @@ pub(crate) fn for_sending(text: &str, region: Region) -> Option<String> {
     unmistakable(text, Origin::Region(region))
 }
 
+/// A region in which `text` clearly means the number `e164`.
+pub(crate) fn region_that_reads(text: &str, e164: &str) -> Option<Region> {
+    let plans = phonenumber::metadata::DATABASE.by_code(&calling_code(e164)?.parse::<u16>().ok()?)?;
+    let mut regions = plans.iter().filter_map(|plan| plan.id().parse().ok());
+    regions.find(|region| for_sending(text, *region).as_deref() == Some(e164))
+}
+
 fn unmistakable(text: &str, origin: Origin) -> Option<String> {
     let digits = spelling::digits(&spelling::clean(text)).ok()??;
     let phone = phone::best(&digits, origin).filter(|phone| phone.confidence > Confidence::Possible)?;

@@ -15,7 +15,9 @@ pub(crate) mod strict;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::forms::{calling_code, for_korean_vendor, for_sending, replicated_forms, stored_form};
+pub(crate) use self::forms::{
+    calling_code, for_korean_vendor, for_sending, region_that_reads, replicated_forms, stored_form,
+};
 pub(crate) use self::payload::{keys_with_payload, number_in_other_region, with_origin, without_origin};
 pub(crate) use self::phone::{Confidence, Phone};
 use self::plan::Origin;

@@ -226,7 +226,8 @@ fn render_again(turn: &Turn<'_>, change: &Move, settings: &Settings) -> rusqlite
     if change.to != Status::Pending || change.from == Status::Pending {
         return Ok(());
     }
-    turn.store_rendered(change.id, &render::predict(settings, &mut turn.input(change.id)?))
+    let settings = turn.settings_to_render(change.id, settings)?;
+    turn.store_rendered(change.id, &render::predict(&settings, &mut turn.input(change.id)?))
 }
 
 impl Changed {

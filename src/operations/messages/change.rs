@@ -400,7 +400,9 @@ pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, St
         }
         new = Some(message.destination.to_string());
     }
-    check_content(record, &message, settings).map(|()| new).map_err(|unfit| advice(record, &unfit))
+    check_content(record, &message, &record.settings_to_render(settings))
+        .map(|()| new)
+        .map_err(|unfit| advice(record, &unfit))
 }
 
 /// Checks what would be sent. `input` has the destination that the message would go to.

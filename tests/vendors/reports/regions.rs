@@ -1,6 +1,6 @@
 //! A payload's `region` or `country` is part of the recipient, wherever recipients are compared.
 
-use super::{SMS, WEBHOOK, insert, report, send, settings, world};
+use super::{SMS, WEBHOOK, edit, insert, report, send, settings, world};
 use crate::support::{World, wait};
 
 const ABROAD: &str = "+12025550123";
@@ -52,4 +52,45 @@ fn a_test_system_checks_the_number_that_is_dialled() {
         let _agent = world.start();
         world.ends(&insert_abroad(&world, "a"), status, requests);
     }
+}
+
+#[test]
+fn a_number_keeps_its_country_after_a_change_of_region() {
+    let world = World::with(&format!("{}\n{}", settings(WEBHOOK), "[[template]]\nname = 'old'\ntext = 'a'"));
+    std::fs::write(world.path("password"), super::SECRET).expect("written");
+    edit(&world, "[agent]", "[agent]\nregion = 'US'");
+    // Both the US and Germany have this number. Only Germany has the other.
+    let [both, german] = ["'3022345678'", "'015112345678'"];
+    let insert_for = |key, to, payload: &str| {
+        world.insert_with(
+            key,
+            &[("destination", "'biz'"), ("recipient", to), ("payload", &format!("'{payload}'"))],
+        )
+    };
+    let agent = world.start();
+    let undelivered = insert_for("undelivered", both, SMS);
+    world.ends(&undelivered, "SENT", 1);
+    report(&world, &undelivered, 4410);
+    world.exits(0, &["pause"]);
+    insert_for("held", both, SMS);
+    insert_for("unrendered", both, r#"{"template":"new"}"#);
+    insert_for("invalid", german, SMS);
+    wait("two are parked", || world.count("PARKED") == 2);
+    world.exits(0, &["hold", "held"]);
+    agent.stop();
+
+    edit(&world, "'US'", "'DE'");
+    edit(&world, "'old'", "'new'");
+    let _agent = world.start();
+    for command in
+        [&["release", "held", "unrendered", "invalid"][..], &["resend", "undelivered"], &["resume"]]
+    {
+        world.exits(0, command);
+    }
+    wait("all are sent", || world.count("SENT") == 5);
+    let sql = "SELECT dedup_key, ifnull(rendered_payload ->> 'region', recipient) FROM inbox WHERE id > 1 ORDER BY id";
+    assert_eq!(
+        world.rows("inbox", sql),
+        "held|US\nunrendered|US\ninvalid|DE\nundelivered#resend|+13022345678"
+    );
 }

@@ -7,6 +7,7 @@ use super::event_group::{self, COPY_SUFFIX, Lineage, copy_id};
 use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, Message, MessageId};
 use crate::model::reason::ReasonCode;
+use crate::model::recipient::for_sending;
 use crate::store::db::Lossy;
 use crate::store::inbox::doubt::{Grounds, Objection, objection};
 use crate::store::inbox::{
@@ -99,6 +100,11 @@ impl Turn<'_> {
         message.dedup_key += COPY_SUFFIX;
         if !parent.is_copy() {
             message.ordering_key = message.ordering_key.as_deref().map(ordering_key_of_copies);
+        }
+        if let Some(number) =
+            parent.former_region(self.region).and_then(|region| for_sending(&message.recipient, region))
+        {
+            message.recipient = number;
         }
         if let Some(name) = destination {
             message.destination = DestinationName::new(name);

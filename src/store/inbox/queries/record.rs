@@ -7,6 +7,7 @@ use crate::model::content::{MessageType, Rendered};
 use crate::model::lifecycle::Status;
 use crate::model::message::{Message, MessageId};
 use crate::model::reason::{self, Reason, ReasonCode};
+use crate::store::db::migrate::INBOX;
 use crate::store::db::{Lossy, NamedRow, from_row};
 use crate::store::inbox::doubt::{self, Cause};
 use crate::store::inbox::queue::behind::Behind::EarlierMessage;
@@ -24,6 +25,8 @@ pub struct Record {
     /// The unrendered message.
     pub message: Message,
     pub(crate) rendered: Option<Rendered>,
+    /// The recipient as it was read at ingest.
+    pub(crate) phone: Option<String>,
     /// The current status.
     pub status: Status,
     /// An earlier message of its `ordering_key` is not finished.
@@ -58,6 +61,7 @@ impl Record {
             id: 0,
             source: source.to_owned(),
             rendered: None,
+            phone: None,
             status: Status::Pending,
             behind: false,
             due_ms: message.not_before_ms,
@@ -87,8 +91,9 @@ impl Record {
 /// The messages with these ids, in the same order. Omits deleted ones.
 pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>> {
     let (rendered, doubt) = (rendered::columns(inbox)?, doubt::cause_sql(inbox)?);
+    let phone = if INBOX.version(inbox)? < 12 { "NULL AS phone" } else { "phone" };
     let mut statement = inbox.prepare_cached(&format!(
-        "SELECT {MESSAGE}, id, source, status, behind & {EarlierMessage} AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
+        "SELECT {MESSAGE}, {phone}, id, source, status, behind & {EarlierMessage} AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
                 vendor_ref, delivery, fingerprint IS NOT NULL AS wiped, {rendered},
                 {doubt} AS doubt,
                 (SELECT max(started_at_ms) FROM attempt WHERE message = inbox.id) AS asked_at_ms FROM inbox WHERE id = ?1"
@@ -103,7 +108,7 @@ pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>>
 fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
     let row = &NamedRow::new(row)?;
     from_row!(row => Record {
-        message: message(row)?, id, source, status, behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
+        message: message(row)?, phone, id, source, status, behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
         vendor_ref, delivery, wiped, asked_at_ms, rendered: rendered::read(row)?, doubt: row.lossy::<Option<String>>("doubt")?.as_deref().map(Cause::parse)
     })
 }

@@ -1,12 +1,17 @@
 //! The rendered form of a message, which is what the vendor gets. `payload` and `class` stay as the application wrote them, because
 //! fingerprints and shared outboxes compare them, and a release renders them again.
 
+use std::borrow::Cow;
+
 use rusqlite::{Connection, params};
 
-use crate::model::content::{MessageType, Rendered};
+use crate::config::Settings;
+use crate::ingest::render;
+use crate::model::content::{self, MessageType, Rendered};
 use crate::model::message::{Class, Message};
+use crate::model::recipient::{Region, for_sending, region_that_reads};
 use crate::store::db::NamedRow;
-use crate::store::inbox::{MESSAGE, Turn, message};
+use crate::store::inbox::{MESSAGE, Record, Turn, message, records};
 
 pub(super) const RENDERED: &str =
     "rendered_payload, coalesce(rendered_class, class) AS rendered_class, message_type";
@@ -32,7 +37,46 @@ pub(in crate::store::inbox) fn apply(rendered: Option<&Rendered>, input: Message
     }
 }
 
+impl Record {
+    /// The region in which the recipient was read, if `current` would read it differently. A number that was invalid has none, so that
+    /// correcting `[agent] region` repairs it.
+    pub(in crate::store::inbox) fn former_region(&self, current: Region) -> Option<Region> {
+        let read_in = |region| for_sending(&self.message.recipient, region);
+        let is_rendered = self.message_type() != Some(MessageType::Invalid)
+            && render::was_neutral(&self.message, self.message_type());
+        if is_rendered {
+            let region = content::region(&self.outgoing().payload).unwrap_or(Region::KOREA);
+            return Some(region)
+                .filter(|_| read_in(region).is_some_and(|number| Some(number) != read_in(current)));
+        }
+        // `phone` is only the most likely reading, so it may prevent a send to another number, but not make an invalid one valid.
+        let phone = self.phone.as_ref().filter(|_| content::is_neutral(&self.message.payload))?;
+        read_in(current).filter(|number| number != phone)?;
+        region_that_reads(&self.message.recipient, phone)
+    }
+
+    /// The settings with which to render this message again, so that it keeps its number after a change of `[agent] region`.
+    pub(crate) fn settings_to_render<'a>(&self, settings: &'a Settings) -> Cow<'a, Settings> {
+        let mut settings = Cow::Borrowed(settings);
+        if let Some(region) = self.former_region(settings.agent.region) {
+            settings.to_mut().agent.region = region;
+        }
+        settings
+    }
+}
+
 impl Turn<'_> {
+    /// See [`Record::settings_to_render`].
+    pub(crate) fn settings_to_render<'a>(
+        &self,
+        id: i64,
+        settings: &'a Settings,
+    ) -> rusqlite::Result<Cow<'a, Settings>> {
+        Ok(records(self, &[id])?
+            .pop()
+            .map_or(Cow::Borrowed(settings), |record| record.settings_to_render(settings)))
+    }
+
     /// The unrendered message, with its current destination.
     pub(crate) fn input(&self, id: i64) -> rusqlite::Result<Message> {
         self.prepare_cached(&format!("SELECT {MESSAGE} FROM inbox WHERE id = ?1"))?
