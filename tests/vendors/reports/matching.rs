@@ -111,3 +111,15 @@ fn a_missed_webhook_is_requested_again() {
     assert_eq!(result(&world, &id), "SENT DELIVERED");
     assert_eq!(world.ask("inbox", "SELECT count(*) FROM awaited_report"), Some(0));
 }
+
+#[test]
+fn an_overdue_result_shows_in_the_outbox_until_it_arrives() {
+    let world = super::world(super::WEBHOOK);
+    let _agent = world.start();
+    let id = super::send(&world, "a", super::SMS);
+    let reason = || world.rows("outbox", "SELECT reason FROM outbox");
+    world.skip(std::time::Duration::from_secs(25 * 3_600));
+    world.hurry("the row says so", || reason().starts_with("NO_RESULT:"));
+    super::report(&world, &id, 4100);
+    world.hurry("the reason is gone", || reason().is_empty());
+}

@@ -67,9 +67,9 @@ impl Turn<'_> {
         {
             // One that an operator has settled has no report to wait for.
             self.prepare_cached(
-                "UPDATE inbox SET reason = ?2 WHERE id = ?1 AND ifnull(reason, '') NOT GLOB 'SETTLE:*'",
+                "UPDATE inbox SET reason = ?2, change = ?3 WHERE id = ?1 AND ifnull(reason, '') NOT GLOB 'SETTLE:*'",
             )?
-            .execute(params![id, reason])?;
+            .execute(params![id, reason, self.next_change()])?;
         }
         set_meta(self, CURSOR, &format!("[{time_ms},{last_id}]"))
     }

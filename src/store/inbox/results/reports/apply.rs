@@ -177,11 +177,11 @@ impl Turn<'_> {
 
     /// Stores the message's delivery result. DELIVERED is final, whatever other reports say.
     fn store_delivery(&self, subject: &Subject, delivery: Delivery) -> rusqlite::Result<()> {
-        // Alerts and the write-back of UNDELIVERED both need a change number.
+        // Alerts need a change number, and so does the write-back of UNDELIVERED or of the end of NO_RESULT.
         let change = (subject.status == Status::Sent).then(|| self.next_change());
         let noted = self.prepare_cached(
             "UPDATE inbox SET delivery = ?2, reason = iif(reason GLOB 'NO_RESULT:*', NULL, reason),
-                              change = CASE WHEN 'UNDELIVERED' IN (?2, delivery) THEN coalesce(?3, change) ELSE change END
+                              change = CASE WHEN 'UNDELIVERED' IN (?2, delivery) OR reason GLOB 'NO_RESULT:*' THEN coalesce(?3, change) ELSE change END
               WHERE id = ?1 AND delivery IS NOT 'DELIVERED' AND delivery IS NOT ?2",
         )?
         .execute(params![subject.id, delivery, change])?;
