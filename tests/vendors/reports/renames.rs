@@ -122,3 +122,28 @@ fn an_unknown_outcome_is_looked_up_under_the_new_name() {
     });
     assert_eq!(world.requests(&id), 1);
 }
+
+#[test]
+fn a_backup_from_before_the_rename_can_be_restored_repeatedly() {
+    let world = world(WEBHOOK);
+    let backups = ["before", "after"].map(|name| world.path(name).display().to_string());
+    let agent = world.start();
+    let id = send(&world, "a", SMS);
+    report(&world, &id, 4100);
+    send(&world, "no report", SMS);
+    run(&world, &["pause", "biz"]);
+    run(&world, &["backup", &backups[0]]);
+    agent.stop();
+    edit(&world, "'biz'", "'shop'");
+    world.start().stop();
+    run(&world, &["backup", &backups[1]]);
+    for backup in [0, 0, 1, 0] {
+        run(&world, &["restore", &backups[backup]]);
+        run(&world, &["adopt"]);
+        world.start().stop();
+        assert_eq!(column(&world, "SELECT destination, count(*) FROM report GROUP BY 1"), "shop|1");
+        assert_eq!(column(&world, "SELECT name FROM destination WHERE paused_at_ms"), "shop");
+        assert_eq!(result(&world, &id), "SENT DELIVERED");
+        run(&world, &["check", "--ledger"]);
+    }
+}

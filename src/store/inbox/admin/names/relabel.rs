@@ -11,9 +11,19 @@ use crate::store::inbox::{Turn, meta, set_meta};
 const RELABEL: &[&str] = &[
     "UPDATE inbox SET destination = ?2 WHERE destination = ?1",
     "UPDATE awaited_report SET destination = ?2 WHERE destination = ?1",
-    // A report stored under both names keeps both rows, because only one of them may have the message id.
+    // A restore can bring back a report under both names. The later row absorbs the earlier one, so that no id is used again.
+    "UPDATE report SET message_id = iif(report.message_id = '', twin.message_id, report.message_id),
+            fallback_open = report.fallback_open AND twin.fallback_open, final_failure = report.final_failure OR twin.final_failure
+       FROM report AS twin
+      WHERE report.destination IN (?1, ?2) AND twin.destination IN (?1, ?2) AND twin.item = report.item AND twin.id < report.id
+        AND (twin.message_id IN ('', report.message_id) OR report.message_id = '')",
+    "DELETE FROM report WHERE destination IN (?1, ?2) AND EXISTS (
+       SELECT 1 FROM report AS twin
+        WHERE twin.destination IN (?1, ?2) AND twin.item = report.item AND twin.id > report.id AND report.message_id IN ('', twin.message_id))",
+    // Rows that name different messages both stay. The suffix is random, because a restore renumbers the rows.
     "UPDATE report SET destination = ?2,
-            item = iif(EXISTS (SELECT 1 FROM report AS same WHERE (same.destination, same.item) = (?2, report.item)), item || '#' || id, item)
+            item = iif(EXISTS (SELECT 1 FROM report AS same WHERE (same.destination, same.item) = (?2, report.item)),
+                       item || '#' || hex(randomblob(8)), item)
       WHERE destination = ?1",
     "UPDATE audit SET before = iif(before = ?1, ?2, before), after = iif(after = ?1, ?2, after) WHERE did = 'FAILOVER' AND ?1 IN (before, after)",
     "INSERT INTO tally (day, destination, status, count) SELECT day, ?2, status, count FROM tally WHERE destination = ?1 AND day <> ''
