@@ -242,3 +242,21 @@ fn check_really_writes_to_both_databases() {
     let after = commits();
     assert!(before[0] != after[0] && before[1] != after[1], "{before:?} {after:?}");
 }
+
+#[test]
+fn every_writer_of_the_inbox_records_the_boot() {
+    let world = World::new();
+    let (record, backup) = ("state/inbox/boot-id", world.path("backup").display().to_string());
+    let this_boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").expect("readable");
+    world.exits(0, &["backup", &backup]);
+    for command in [&["run"][..], &["pause"], &["purge"], &["restore", &backup], &["adopt"]] {
+        world.write(record, "00000000-0000-0000-0000-000000000000");
+        match command {
+            ["run"] => world.start().kill(),
+            _ => drop(world.exits(0, command)),
+        }
+        // A container with a boot id of its own has no record.
+        let recorded = std::fs::read_to_string(world.path(record));
+        assert!(recorded.ok().is_none_or(|id| id == this_boot.trim()), "{command:?}");
+    }
+}

@@ -66,6 +66,15 @@ fn a_hole_in_the_inbox_wal_is_repaired_despite_readers() {
 }
 
 #[test]
+fn the_inbox_wal_is_not_rewritten_after_a_reboot_unless_the_former_boot_is_unknown() {
+    let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
+    readers::two_power_cuts(world::EARLIER_BOOT);
+    for unknown in ["", &world::EARLIER_BOOT[..20]] {
+        assert!(fails_with(world::DUPLICATE, move || readers::two_power_cuts(unknown)));
+    }
+}
+
+#[test]
 fn a_hole_in_the_inbox_file_is_repaired_despite_readers() {
     let _disk = DISK.lock().unwrap_or_else(PoisonError::into_inner);
     readers::hole_in_the_inbox_file(None);

@@ -34,6 +34,7 @@ const STEPS: u64 = 80;
 /// It has to come to rest within so many.
 const REST: u32 = 4_000;
 const AGENT: &str = "simulated";
+pub const EARLIER_BOOT: &str = "00000000-0000-0000-0000-000000000000";
 
 /// What was tried.
 #[derive(Default, Debug)]
@@ -181,6 +182,11 @@ fn pass(span: Duration) {
     });
 }
 
+/// Replaces the record of the boot in which `inbox.db` was last written. The simulation cannot change the kernel's id instead.
+fn set_recorded_boot(id: &str) {
+    std::fs::write(stage().inbox.with_file_name("boot-id"), id).expect("written");
+}
+
 fn turn() {
     pass(Duration::from_millis(1));
     DISPATCHER.with_borrow_mut(|dispatcher| {
@@ -234,6 +240,7 @@ impl World {
     fn new(seed: u64, story: bool) -> Self {
         let stage = stage();
         SEED.set(seed);
+        set_recorded_boot(EARLIER_BOOT);
         DISPATCHER.take();
         simvfs::reset(&stage.images.each_ref().map(|(name, image)| (&name[..], &image[..])), seed);
         TIME.set((Instant::now(), clock::built_ms() + 86_400_000));
@@ -460,6 +467,7 @@ impl World {
             }
             End::Power => {
                 self.readers.clear();
+                set_recorded_boot(EARLIER_BOOT);
                 self.figures.power_cuts += 1;
                 self.figures.power_cuts_with_readers += has_readers;
             }

@@ -124,6 +124,8 @@ struct Disk {
     opens_foreign: bool,
     /// Writes that change no byte are dropped in files whose name ends with this.
     drops_rewrites: Option<&'static str>,
+    /// A write that changes no byte destroys those bytes and kills the process, in files whose name ends with this.
+    garbles_rewrites: Option<&'static str>,
 }
 
 static DISK: Mutex<Option<Disk>> = Mutex::new(None);
@@ -204,6 +206,11 @@ pub fn in_other_process<T>(open: impl FnOnce() -> T) -> T {
 /// Drops writes that change no byte in files whose name ends with `suffix`, to test that a missing rewrite is detected.
 pub fn drop_rewrites(suffix: Option<&'static str>) {
     disk().drops_rewrites = suffix;
+}
+
+/// The power fails during the next write that changes no byte in a file whose name ends with `suffix`, and those bytes are lost.
+pub fn garble_rewrites(suffix: Option<&'static str>) {
+    disk().garbles_rewrites = suffix;
 }
 
 /// Takes back all faults that have not struck, and makes room.
@@ -386,6 +393,14 @@ impl Disk {
             && self.files[file].live.get(*at..at + bytes.len()) == Some(bytes)
         {
             return Ok(());
+        }
+        if let Change::Write { at, bytes } = &change
+            && self.has_suffix(file, self.garbles_rewrites)
+            && self.files[file].live.get(*at..at + bytes.len()) == Some(bytes)
+        {
+            Change::Write { at: *at, bytes: vec![0; bytes.len()] }.apply(&mut self.files[file].durable);
+            self.dead = true;
+            return Err(Refusal::Io);
         }
         let grows = match &change {
             Change::Write { at, bytes } => at + bytes.len() > self.files[file].live.len(),

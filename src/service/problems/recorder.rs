@@ -77,6 +77,7 @@ impl Recorder {
         // An agent that has started since does all this itself.
         let Ok(_lock) = Lock::take(&settings.agent.state_dir) else { return Ok(()) };
         let path = inbox::path(&settings.agent.state_dir);
+        db::boot::record(&path)?;
         let mut connection = db::open(&path, Use::Own)?;
         let mut record = || {
             let tx = connection.transaction()?;

@@ -2,6 +2,7 @@
 //!
 //! Only SQLite may open a database file. Closing any other descriptor of that file would release SQLite's locks, allowing two writers.
 
+pub(crate) mod boot;
 pub(crate) mod descriptors;
 pub(crate) mod guard;
 pub mod holder;

@@ -79,6 +79,7 @@ use crate::base::kill;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Class, DestinationName, Message};
 use crate::model::recipient::Region;
+use crate::store::db::boot::{self, LastWrite};
 use crate::store::db::migrate::INBOX;
 use crate::store::db::wal::{self, RewriteError};
 use crate::store::db::{self, DbError, FilePlace, Lossy, Use, from_row};
@@ -119,8 +120,15 @@ impl Inbox {
     /// Opens an existing inbox for writing, and migrates it to the current format.
     pub fn open(path: &Path) -> Result<Self, DbError> {
         let mut connection = INBOX.open(path, Use::Own)?;
-        // The previous process may have ended after a failed sync.
-        let wal_in_doubt = match wal::try_make_durable(&mut connection) {
+        let durable = match boot::record(path).inspect_err(|_| db::skip_checkpoint_on_close(&connection))? {
+            LastWrite::BeforeThisBoot => {
+                let _ = db::try_truncate_wal(&connection); // only frees disk space
+                Ok(())
+            }
+            // The previous process may have ended after a failed sync.
+            LastWrite::PossiblyThisBoot => wal::try_make_durable(&mut connection),
+        };
+        let wal_in_doubt = match durable {
             Ok(()) => false,
             Err(damaged @ RewriteError::Damaged) => return Err(DbError::new(path, damaged.into())),
             Err(RewriteError::Sqlite(_)) => true, // the dispatcher retries before its first turn

@@ -6,7 +6,7 @@ use onceward::db::{self, Use};
 use rusqlite::Connection;
 use simvfs::End;
 
-use super::{Figures, STEPS, World, stage, turn};
+use super::{Figures, STEPS, World, set_recorded_boot, stage, turn};
 
 pub const INBOX: &str = "inbox.db";
 pub const INBOX_WAL: &str = "inbox.db-wal";
@@ -44,6 +44,19 @@ pub fn hole_in_the_inbox_wal(disabled_rewrite: Option<&'static str>) {
     world.crash_after_failed_commit();
     world.begin_reading();
     world.send_and_cut_power();
+    world.finish();
+}
+
+/// The power fails after some requests, and again during the next start, which finds `recorded_boot`.
+pub fn two_power_cuts(recorded_boot: &str) {
+    let mut world = World { rounds_to_rest: 100, ..World::new(0, false) };
+    world.send_and_cut_power();
+    set_recorded_boot(recorded_boot);
+    simvfs::garble_rewrites(Some(INBOX_WAL));
+    world.agent();
+    simvfs::garble_rewrites(None);
+    world.end_process(End::Power);
+    world.finish();
 }
 
 /// One checkpoint stops at a reader's snapshot, and the sync of the next one loses the pages of both.
@@ -142,7 +155,7 @@ impl World {
         self.end_process(End::Kill);
     }
 
-    fn send_and_cut_power(mut self) {
+    fn send_and_cut_power(&mut self) {
         while self.events.len() < 3 {
             self.insert();
         }
@@ -155,6 +168,5 @@ impl World {
         }
         assert!(self.figures.requests > before, "the readers kept the agent from sending");
         self.end_process(End::Power);
-        self.finish();
     }
 }
