@@ -263,6 +263,9 @@ CREATE TABLE inbox (
   limit_state   TEXT,                         -- COUNTED against [limits], or HELD by one, which a release overrides
   former_options TEXT,                        -- JSON array of each [not_before_ms, destination] that the agent has replaced
   phone         TEXT,                         -- the recipient in E.164, or else as a normalised id; redacted with it
+  role          TEXT,                         -- NULL: an original. Otherwise CONFLICT, SHARED_CONFLICT, COPY or TOMBSTONE
+  parent        TEXT,                         -- the dedup_key from which it derives
+  revision      TEXT,                         -- its real changes, which order two copies of it: see src/model/revision.rs
   UNIQUE (source, dedup_key),
   CONSTRAINT status_is_known CHECK (status = 'PENDING' OR status = 'SENDING' OR status = 'SENT' OR status = 'FAILED' OR status = 'ERROR'
     OR status = 'HELD' OR status = 'PARKED' OR status = 'SKIPPED' OR status = 'EXPIRED' OR status = 'CANCELLED')
@@ -492,7 +495,7 @@ BEGIN
     FROM (SELECT max(id), at_ms, text, code FROM report WHERE message_id = NEW.message_id AND delivery = NEW.delivery);
 END;
 
--- Audit log of operator actions and of messages settled by lookups.
+-- Audit log of operator actions and of messages settled by lookups. Whether a message may be sent does not depend on it.
 CREATE TABLE audit (
   id     INTEGER PRIMARY KEY,
   at_ms  INTEGER NOT NULL,
@@ -504,6 +507,16 @@ CREATE TABLE audit (
   note   TEXT
 ) STRICT;
 CREATE INDEX audit_target ON audit (target);
+
+-- What past actions mean for later ones. Never delete from it: that could let a cancelled or sent message go again.
+CREATE TABLE fact (
+  id      INTEGER PRIMARY KEY,
+  at_ms   INTEGER NOT NULL,
+  subject TEXT NOT NULL,                      -- message id, source or agent
+  kind    TEXT NOT NULL,                      -- CANCELLED, COPIED, OVERRULED, ...: see src/store/inbox/history/facts.rs
+  value   TEXT NOT NULL,
+  UNIQUE (subject, kind, value)
+) STRICT;
 
 -- Messages that count against [limits]. Times are by a clock that never jumps: see src/store/inbox/queue/limits/steady.rs.
 CREATE TABLE admission (
@@ -636,10 +649,9 @@ CREATE TABLE opt_out_key (key TEXT NOT NULL, entry INTEGER NOT NULL, PRIMARY KEY
 CREATE TABLE opt_out_cursor (seq INTEGER NOT NULL, token INTEGER NOT NULL);
 INSERT INTO opt_out_cursor VALUES (0, 0);
 
--- Keys include schema (format version), agent (agent id), held (why the agent waits for `onceward adopt`), runs (recent starts),
--- seen (the agent's last heartbeat), running (absent after a clean stop), outage (the current one) and last outage (its summary).
+-- src/store/inbox/meta_keys.rs lists the keys. They include schema (format version), agent (its id) and held (why it waits for `adopt`).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '17');
+INSERT INTO meta (key, value) VALUES ('schema', '18');
 
 -- The stable SQL interface, described in docs/operators/sql.md. These views must work in a stock sqlite3 3.37.
 
@@ -710,14 +722,16 @@ SELECT id, problem, updated_at_ms
         UNION ALL SELECT id, source, dedup_key, 'UNDELIVERED', updated_at_ms FROM inbox INDEXED BY inbox_undelivered
                    WHERE delivery = 'UNDELIVERED' AND status = 'SENT') AS ended
  WHERE updated_at_ms > (SELECT (now_ms / 86400000 - 7) * 86400000 FROM v_agent)
-   AND NOT EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = ended.source AND copy.dedup_key = ended.dedup_key || '#resend'
+   AND NOT EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = ended.source AND copy.parent = ended.dedup_key AND copy.role = 'COPY'
+                      AND copy.dedup_key > ended.dedup_key || '#' AND copy.dedup_key < ended.dedup_key || '$'  -- for the index
                       AND copy.status NOT IN ('CANCELLED', 'SKIPPED'));
 
 -- A message that was handed back to a shared outbox belongs to another agent, so its tombstone is in no view.
 CREATE VIEW v_record AS
 SELECT id, message_id, source, dedup_key, kind, destination, phone, status, delivery,
        EXISTS (SELECT 1 FROM doubt WHERE message = inbox.id) AS in_doubt,
-       EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.dedup_key = inbox.dedup_key || '#resend'
+       EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.parent = inbox.dedup_key AND copy.role = 'COPY'
+                  AND copy.dedup_key > inbox.dedup_key || '#' AND copy.dedup_key < inbox.dedup_key || '$'
                   AND copy.status NOT IN ('CANCELLED', 'SKIPPED')) AS resent,
        (SELECT waits_for FROM wait_reason WHERE wait_reason.id = inbox.id) AS waits_for,
        iif(delivery = 'UNDELIVERED' AND status = 'SENT',
@@ -728,7 +742,7 @@ SELECT id, message_id, source, dedup_key, kind, destination, phone, status, deli
        strftime('%Y-%m-%dT%H:%M:%SZ', updated_at_ms / 1000, 'unixepoch') AS changed_at,
        (SELECT iif(updated_at_ms < ends_ms, day, NULL) FROM calendar
          WHERE starts_ms <= updated_at_ms ORDER BY starts_ms DESC LIMIT 1) AS day
-  FROM inbox WHERE source IN known_source AND (status <> 'CANCELLED' OR dedup_key NOT GLOB '#handed-back:*');
+  FROM inbox WHERE source IN known_source AND role IS NOT 'TOMBSTONE';
 
 CREATE VIEW v_queue AS
 SELECT * FROM v_record
@@ -747,32 +761,31 @@ SELECT calendar.day, strftime('%Y-%m-%dT%H:%M:%SZ', updated_at_ms / 1000, 'unixe
        (SELECT reason FROM v_record WHERE v_record.id = inbox.id) AS reason
   FROM calendar CROSS JOIN ended_message AS inbox ON updated_at_ms >= starts_ms AND updated_at_ms < ends_ms
  WHERE status IN ('SENT', 'FAILED', 'ERROR', 'SKIPPED', 'EXPIRED', 'CANCELLED')
-   AND (status <> 'CANCELLED' OR dedup_key NOT GLOB '#handed-back:*');
+   AND role IS NOT 'TOMBSTONE';
 
 CREATE VIEW v_history AS
 SELECT message_id, source, dedup_key, at_ms * 10 + rank AS position,
        strftime('%Y-%m-%dT%H:%M:%SZ', at_ms / 1000, 'unixepoch') AS at, step, detail
   FROM (SELECT message_id, source, dedup_key, created_at_ms AS at_ms, 0 AS rank, 'INSERTED' AS step, kind AS detail
-          FROM inbox WHERE source IN known_source
+          FROM inbox WHERE source IN known_source AND role IS NOT 'TOMBSTONE'
         UNION ALL
-        SELECT message_id, source, dedup_key, taken_at_ms, 1, 'INGESTED', NULL FROM inbox WHERE source IN known_source
+        SELECT message_id, source, dedup_key, taken_at_ms, 1, 'INGESTED', NULL FROM inbox WHERE source IN known_source AND role IS NOT 'TOMBSTONE'
         UNION ALL
         SELECT message_id, source, dedup_key, started_at_ms, 2, 'ATTEMPT', outcome || coalesce(': ' || coalesce(attempt.reason, code), '')
-          FROM inbox CROSS JOIN attempt ON message = inbox.id WHERE source IN known_source
+          FROM inbox CROSS JOIN attempt ON message = inbox.id WHERE source IN known_source AND role IS NOT 'TOMBSTONE'
         UNION ALL
         SELECT inbox.message_id, inbox.source, dedup_key, at_ms, 3, 'APPLICATION', result || coalesce(': ' || request.reason, '')
-          FROM inbox CROSS JOIN request USING (message_id) WHERE inbox.source IN known_source
+          FROM inbox CROSS JOIN request USING (message_id) WHERE inbox.source IN known_source AND role IS NOT 'TOMBSTONE'
         UNION ALL
         SELECT message_id, source, dedup_key, at_ms, 4, 'ACTION', did || ' by ' || who || coalesce(': ' || note, '')
-          FROM inbox CROSS JOIN audit ON target = message_id WHERE source IN known_source
+          FROM inbox CROSS JOIN audit ON target = message_id WHERE source IN known_source AND role IS NOT 'TOMBSTONE'
         UNION ALL
         SELECT inbox.message_id, source, dedup_key, at_ms, 5, 'REPORT',
                iif(text GLOB report.delivery || ':*', text, coalesce(report.delivery, 'NO RESULT') || coalesce(': ' || text, ''))
-          FROM inbox CROSS JOIN report USING (message_id) WHERE source IN known_source
+          FROM inbox CROSS JOIN report USING (message_id) WHERE source IN known_source AND role IS NOT 'TOMBSTONE'
         UNION ALL
         SELECT message_id, source, dedup_key, updated_at_ms, 6, 'STATUS', status || coalesce(': ' || reason, '')
-          FROM inbox WHERE source IN known_source)
- WHERE dedup_key NOT GLOB '#handed-back:*';
+          FROM inbox WHERE source IN known_source AND role IS NOT 'TOMBSTONE');
 
 -- Counts the rows of v_result. `tally` would not follow a change of time zone, or count messages that a restore has recovered.
 CREATE VIEW v_day AS
@@ -787,7 +800,7 @@ SELECT day,
        (SELECT count(*) FROM ended_message WHERE status = 'SKIPPED' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1) AS skipped,
        (SELECT count(*) FROM ended_message WHERE status = 'EXPIRED' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1) AS expired,
        (SELECT count(*) FROM ended_message WHERE status = 'CANCELLED' AND updated_at_ms BETWEEN starts_ms AND ends_ms - 1
-                                             AND dedup_key NOT GLOB '#handed-back:*') AS cancelled
+                                             AND role IS NOT 'TOMBSTONE') AS cancelled
   FROM calendar WHERE starts_ms <= (SELECT now_ms FROM v_agent);
 
 CREATE VIEW v_opt_out AS

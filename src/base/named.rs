@@ -11,6 +11,7 @@ macro_rules! named_enum {
             $($(#[$doc])* #[serde(rename = $spelling)] $variant,)*
         }
 
+        #[allow(dead_code, reason = "a private enum may not need all three")]
         impl $name {
             /// Every variant, in the order of declaration.
             pub const ALL: &[Self] = &[$(Self::$variant),*];

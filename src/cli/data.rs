@@ -7,16 +7,16 @@ use std::path::{Path, PathBuf};
 use clap::ValueEnum;
 
 use super::flow::source_row;
-use super::offsite;
 use super::print::{self, errln, outln};
 use super::reach::Context;
+use super::{input, offsite};
 use crate::config::Settings;
 use crate::operations::maintenance::{backup, moving, restore, rotation};
 use crate::operations::sources::follow::Followed;
 use crate::operations::text::words;
 use crate::operations::{
-    AddSourceTable, Adopt, AdoptMoved, FollowSource, ImportKeys, Kind, ListSources, Migrate, MigrationScript,
-    Purge, Reassign, Refusal, RemoveSource,
+    AccountForPeriod, AddSourceTable, Adopt, AdoptMoved, FollowSource, ImportKeys, Kind, ListSources,
+    Migrate, MigrationScript, Purge, Reassign, Refusal, RemoveSource,
 };
 use crate::service::problems::Recorder;
 use crate::store::outbox::follow::Existing;
@@ -153,6 +153,12 @@ pub struct AdoptArgs {
     /// State that the data is from `backup --final`, and that no server has run from that backup. Nothing is put on hold
     #[arg(long)]
     moved: bool,
+    /// State that nothing of the period that a restore has lost is left to repeat. New rows of lists are then no longer held
+    #[arg(long, conflicts_with = "moved")]
+    accounted: bool,
+    /// Confirm --accounted
+    #[arg(long, requires = "accounted")]
+    yes: bool,
 }
 
 fn backups_to_keep(text: &str) -> Result<NonZeroUsize, &'static str> {
@@ -209,7 +215,7 @@ pub fn restore(settings: &Path, args: &RestoreArgs) -> Result<(), Refusal> {
     let settings = match &args.folder {
         Some(folder) => {
             let (settings, _) = Settings::load_despite_mistakes(settings)?;
-            outln!("{}", restore::run(&settings.agent.state_dir, folder)?);
+            outln!("{}", restore::run(&settings.agent.state_dir, folder)?.in_words(&settings.agent.timezone));
             settings
         }
         None => offsite::restore(settings, args.offsite.as_ref().and_then(Option::as_deref), args.yes)?,
@@ -231,12 +237,31 @@ pub fn purge(context: &Context) -> Result<(), Refusal> {
 }
 
 pub fn adopt(context: &Context, args: &AdoptArgs) -> Result<(), Refusal> {
+    if args.accounted {
+        return account_for_period(context, args.yes);
+    }
     let adopted = if args.moved { context.ask(&AdoptMoved {})? } else { context.ask(&Adopt {})? };
     outln!("{}", adopted.text);
     for (name, why) in &adopted.left {
         errln!("{name}: {why}");
     }
     if adopted.left.is_empty() { Ok(()) } else { Err(Refusal::new(Kind::TryAgain, "")) }
+}
+
+fn account_for_period(context: &Context, yes: bool) -> Result<(), Refusal> {
+    let Some(period) = context.ask(&AccountForPeriod { dry_run: true })? else {
+        outln!("No period is missing.");
+        return Ok(());
+    };
+    let warning = format!(
+        "A list that was sent {period}, and is uploaded again after this, reaches its customers twice."
+    );
+    input::confirm(&warning, yes)?;
+    context.ask(&AccountForPeriod { dry_run: false })?;
+    outln!(
+        "The period is accounted for. New rows of lists are sent again, and those that are on hold stay there."
+    );
+    Ok(())
 }
 
 #[derive(clap::Args)]

@@ -60,7 +60,7 @@ pub fn status(context: &Context, args: &StatusArgs) -> Result<(), Refusal> {
 }
 
 const HEADS: [&str; 8] =
-    ["DESTINATION", "STATE", "QUEUED", "OLDEST", "SCHEDULED", "ATTENTION", "TODAY", "REASON"];
+    ["DESTINATION", "STATE", "QUEUED", "OLDEST", "SCHEDULED", "UNDECIDED", "TODAY", "REASON"];
 
 fn destination(one: &DestinationStatus) -> Vec<String> {
     let today: Vec<String> =

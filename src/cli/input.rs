@@ -1,9 +1,10 @@
 //! Input files of commands. They are opened before root switches to the agent's user, who may not be allowed to read them.
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, ErrorKind, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
+use super::print::errln;
 use crate::operations::{Kind, Refusal};
 
 pub(super) struct Input {
@@ -34,4 +35,13 @@ pub(super) fn reads_yes() -> Result<bool, Refusal> {
     let mut line = String::new();
     std::io::stdin().read_line(&mut line)?;
     Ok(matches!(line.trim().to_lowercase().as_str(), "y" | "yes"))
+}
+
+/// Shows a warning before the action that it warns of. Fails unless `--yes` was given, or a person at a terminal agrees.
+pub(super) fn confirm(warning: &str, yes: bool) -> Result<(), Refusal> {
+    if !yes && !std::io::stdin().is_terminal() {
+        return Err(Refusal::new(Kind::Usage, format!("{warning} Confirm with --yes")));
+    }
+    errln!("{warning}{}", if yes { "" } else { "\nGo on? [y/N]" });
+    if yes || reads_yes()? { Ok(()) } else { Err(Refusal::new(Kind::No, "nothing was changed")) }
 }

@@ -13,6 +13,7 @@ use super::print::{self, ago, errln, outln, time};
 use super::reach::Context;
 use super::vendor_list::{self, ListArgs};
 use crate::base::clock;
+use crate::model::fingerprint::original_key;
 use crate::model::reason::{Holds, ReasonCode};
 use crate::model::wait::WaitReason;
 use crate::operations::messages::batch::Changed;
@@ -115,11 +116,7 @@ fn row(message: &Summary, with_destination: bool, zone: &TimeZone) -> Vec<String
         at.as_deref().into_iter().chain(waits).chain(due.as_deref()).chain(reason).collect();
     // Hide the long fingerprint that is appended to the key of a conflict.
     let is_other = Holds::parse(message.reason.as_deref()).has(ReasonCode::OtherContent);
-    let key = message
-        .dedup_key
-        .rsplit_once('#')
-        .filter(|_| is_other)
-        .map_or(message.dedup_key.as_str(), |(key, _)| key);
+    let key = original_key(&message.dedup_key).filter(|_| is_other).unwrap_or(&message.dedup_key);
     let mut row = vec![
         message.message_id.clone(),
         print::end_of(key, KEY_WIDTH),
@@ -293,17 +290,21 @@ fn release_restored(context: &Context, args: ReleaseArgs) -> Result<(), Refusal>
         "Sends, cancellations and opt-outs since the backup are unknown, unless the restore could read them.";
     let request =
         ReleaseRestored { scheduled: args.scheduled, dry_run: args.change.dry_run, note: args.change.note };
-    if !args.yes && !request.dry_run {
-        let plan = context.ask(&ReleaseRestored { dry_run: true, ..request })?;
-        if plan.changed + plan.still_held == 0 {
+    if !request.dry_run {
+        let plan = context.ask(&ReleaseRestored { dry_run: true, ..request.clone() })?;
+        if plan.changed + plan.still_held == 0 && !args.yes {
             return ids::report(plan);
         }
-        return Err(Refusal::new(Kind::Usage, format!("{} {WARNING} Confirm with --yes", plan.text)));
+        if !args.yes || plan.may_repeat > 0 {
+            let risk = if plan.may_repeat > 0 {
+                " A customer may get a message twice, or against their wish."
+            } else {
+                ""
+            };
+            input::confirm(&format!("{} {WARNING}{risk}", plan.text), args.yes)?;
+        }
     }
     let changed = context.ask(&request)?;
-    if changed.may_repeat > 0 {
-        errln!("{WARNING} A customer may get a message twice, or against their wish.");
-    }
     ids::report(changed)
 }
 

@@ -3,6 +3,7 @@
 use std::io::IsTerminal;
 use std::path::Path;
 
+use super::input;
 use super::print::{errln, outln};
 use crate::config::Settings;
 use crate::operations::maintenance::offsite::fetch::Repository;
@@ -18,18 +19,8 @@ pub fn restore(settings_file: &Path, name: Option<&str>, yes: bool) -> Result<Se
     let settings_file = std::path::absolute(settings_file)?;
     let repository = Repository::open(&settings_file)?;
     let name = name.map_or_else(|| choose_branch(&repository), |name| Ok(name.to_owned()))?;
-    let confirm = |warning: String| if yes { Ok(()) } else { confirm(&warning) };
+    let confirm = |warning: String| input::confirm(&warning, yes);
     repository.restore(&name, &settings_file, &|line| outln!("{line}"), &confirm)
-}
-
-fn confirm(warning: &str) -> Result<(), Refusal> {
-    if !std::io::stdin().is_terminal() {
-        return Err(Refusal::new(Kind::Conflict, format!("{warning}. Add --yes if you mean that")));
-    }
-    errln!("{warning}. Type yes to go on:");
-    let mut line = String::new();
-    std::io::stdin().read_line(&mut line)?;
-    if line.trim() == "yes" { Ok(()) } else { Err(Refusal::new(Kind::Conflict, "nothing was restored")) }
 }
 
 fn choose_branch(repository: &Repository) -> Result<String, Refusal> {

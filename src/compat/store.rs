@@ -58,9 +58,11 @@ pub mod outbox {
         mod functions {
             use std::path::Path;
 
+            use crate::model::lifecycle::Status;
             use crate::model::reason::Holds;
             use crate::model::recipient::Region;
             use crate::store::db::DbError;
+            use crate::store::inbox::actions::list_update::REMOVED;
             use crate::store::inbox::recovery::adopt::{MAY_BE_SENT, RowState};
             use crate::store::inbox::{Filter, InitialStatus};
             use crate::store::outbox::Row;
@@ -72,13 +74,14 @@ pub mod outbox {
             pub fn rows_after(path: &Path, id: i64, max: u32) -> Result<Vec<(Row, InitialStatus)>, DbError> {
                 let initial = |state| match state {
                     RowState::Ended(status, reason) => InitialStatus::Ended(status, reason),
+                    RowState::Removed => InitialStatus::Ended(Status::Cancelled, Some(REMOVED.into())),
                     RowState::Open { holds, .. } => InitialStatus::Hold(
                         Holds::parse(Some(&holds)).with(&Holds::parse(Some(MAY_BE_SENT))).to_string(),
                     ),
                 };
-                Ok(states_after(path, id, max)?
+                Ok(states_after(path, id, max, 0)?
                     .into_iter()
-                    .map(|(row, state)| (row, initial(state)))
+                    .map(|(row, adopted)| (row, initial(adopted.state)))
                     .collect())
             }
 

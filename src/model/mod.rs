@@ -9,4 +9,5 @@ pub mod problem;
 pub mod reason;
 pub mod recipient;
 pub mod reports;
+pub(crate) mod revision;
 pub mod wait;

@@ -84,6 +84,8 @@ named_enum! {
         OffsiteFailing = "OFFSITE_FAILING",
         /// An off-site copy, its proof or the expiry of old snapshots is overdue.
         OffsiteOverdue = "OFFSITE_OVERDUE",
+        /// A restore has lost a period that no operator has accounted for, so new rows of lists are held.
+        PeriodMissing = "PERIOD_MISSING",
         /// Less than `[alert] disk_free` is free.
         DiskLow = "DISK_LOW",
         /// Another process keeps a database's write-ahead log from shrinking.

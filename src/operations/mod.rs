@@ -60,7 +60,7 @@ pub(crate) use self::opt_outs::ImportOptOuts;
 pub use self::opt_outs::{AddOptOuts, ListOptOuts, RemoveOptOuts};
 pub use self::refusal::{Kind, Refusal};
 pub(crate) use self::sources::AddSourceTable;
-pub(crate) use self::sources::adopt::AdoptMoved;
+pub(crate) use self::sources::adopt::{AccountForPeriod, AdoptMoved};
 pub use self::sources::adopt::{Adopt, Adopted};
 pub(crate) use self::sources::follow::FollowSource;
 pub(crate) use self::sources::import_keys::ImportKeys;
@@ -136,7 +136,7 @@ requests! {
     Migrate MigrationScript PreviewEnqueue ImportOptOuts
     ExportMessages ExportNumbers MonthlyReport SettleFromList Erase
     Reassign ImportKeys SwitchAllServers FollowSource
-    ListLogins RevokeLogins Reload QueueSelection ChangeSelection
+    AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
     PreviewList SendList ListBatches ShowBatch
 }
 

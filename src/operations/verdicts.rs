@@ -95,6 +95,7 @@ impl Verdicts {
             AlertHookFailing => (Grade::Warning, format!("alert {subject}"), explanation),
             EventWebhookFailing => (Grade::Warning, "event webhook".into(), explanation),
             OffsiteFailing | OffsiteOverdue => (Grade::Warning, "off-site copy".into(), whole),
+            PeriodMissing => (Grade::Warning, "restore".into(), whole),
             DiskLow => (Grade::Warning, "disk".into(), whole),
             WalBlocked => (Grade::Warning, subject.clone(), whole),
             // Listed last, with the other missing safety nets.

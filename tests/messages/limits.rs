@@ -98,10 +98,9 @@ fn a_retry_counts_once_and_a_resend_is_no_repeat() {
     world.faults(&[]);
     assert_eq!(world.command(&["settle", &id, "--not-sent", "--note", "asked"]).code, 0);
     world.ends(&id, "SENT", 2);
-    assert_eq!(
-        [outcome(&world, "key#resend", &[]), outcome(&world, "other#resend", &[])],
-        ["SENT", "LIMIT_TOTAL"]
-    );
+    let copy = |key, id| outcome(&world, key, &[("message_id", id)]);
+    assert_eq!(outcome(&world, "own#resend", &[]), "LIMIT_SAME_TEXT", "an application's key is no copy");
+    assert_eq!([copy("key#resend", "'ow-r1'"), copy("other#resend", "'ow-r2'")], ["SENT", "LIMIT_TOTAL"]);
 }
 
 #[test]

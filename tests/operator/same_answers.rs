@@ -118,7 +118,8 @@ fn cases(table: &'static str) -> impl Iterator<Item = Case> {
 }
 
 /// Only commands ask these: `check` adds what it finds by itself, and `page` prints a link that works once.
-const COMMANDS_ALONE: [&str; 15] = [
+const COMMANDS_ALONE: [&str; 16] = [
+    "account_for_period",
     "begin_contact",
     "follow_contact",
     "reload",

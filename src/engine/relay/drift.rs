@@ -9,6 +9,7 @@ use crate::base::clock;
 use crate::ingest::route;
 use crate::model::fingerprint;
 use crate::model::message::Message;
+use crate::store::inbox::actions::relation::Role;
 use crate::store::inbox::admin::drift::{Options, former_options};
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::{self, Arrival, InitialStatus, Record};
@@ -81,9 +82,10 @@ impl Link {
 
     /// Holds each message whose outbox row was deleted or changed. If the content changed, the new content becomes a second HELD message.
     fn hold_changed(&mut self, records: &[Record]) -> Result<(), String> {
-        let keys: Vec<&str> = records.iter().map(|record| record.message.dedup_key.as_str()).collect();
-        let keys: Vec<&str> =
-            keys.iter().copied().chain(keys.iter().filter_map(|key| original_key(key))).collect();
+        // A key conflict may be the row that has its parent's key.
+        let keys = Vec::from_iter(
+            records.iter().flat_map(|record| [&record.message.dedup_key, record.key_above(Role::Conflict)]),
+        );
         let mut rows = self.outbox.rows_with_keys(&keys).map_err(|error| error.source_reason())?;
         let names = Names::read(&self.inbox).map_err(inbox_failed)?;
         rows.iter_mut().for_each(|row| names.update(&mut row.message));
@@ -94,7 +96,7 @@ impl Link {
             match row_of(&message.dedup_key) {
                 // A copy from `resend` has no outbox row, and its original's row is finished, so the application may have deleted it.
                 None if record.is_copy() => {}
-                None if original_key(&message.dedup_key).and_then(row_of).is_some() => {}
+                None if row_of(record.key_above(Role::Conflict)).is_some() => {}
                 None => held.push((*id, "its row was deleted")),
                 Some(row) if fingerprint::of(&row.message) != fingerprint::of(message) => {
                     held.push((*id, "the content of its row was changed"));
@@ -118,12 +120,6 @@ impl Link {
         let damage = row.initial.as_ref().and_then(InitialStatus::reason).unwrap_or_default();
         Arrival { message, initial: InitialStatus::Hold(damage.to_owned()) }
     }
-}
-
-fn original_key(key: &str) -> Option<&str> {
-    // Strip only a suffix that is a content fingerprint. A key conflict in PostgreSQL has another suffix, and its own outbox row.
-    let conflict = key.rsplit_once('#').filter(|(_, suffix)| fingerprint::of_wiped("", suffix).is_some());
-    conflict.map(|(original, _)| original)
 }
 
 /// Whether the row's time, destination, expiry and class match the queued message. The message's former times and destinations, which are

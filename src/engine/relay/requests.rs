@@ -5,7 +5,7 @@ use super::{Link, inbox_failed};
 use crate::base::kill;
 use crate::engine::dispatcher::RequestProgress;
 use crate::store::db::DbError;
-use crate::store::inbox::actions::requests::{Answer, OutboxRequest, revision};
+use crate::store::inbox::actions::requests::{Answer, OutboxRequest, revised};
 use crate::store::inbox::admin::batches;
 use crate::store::inbox::{self, StatusChange};
 use crate::store::outbox::drift::Drift;
@@ -165,7 +165,7 @@ impl Link {
         answers: &[Answer],
         keys: impl Iterator<Item = &'a String>,
     ) -> Result<usize, String> {
-        let revisions = keys.filter_map(|key| revision(&self.inbox, &self.source.name, key).transpose());
+        let revisions = keys.filter_map(|key| revised(&self.inbox, &self.source.name, key).transpose());
         let revisions: Vec<_> = revisions.collect::<Result<_, _>>().map_err(inbox_failed)?;
         if answers.is_empty() && revisions.is_empty() {
             return Ok(0);

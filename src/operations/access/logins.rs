@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::clock;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::admin::logins;
-use crate::store::inbox::{By, StoredLogin};
+use crate::store::inbox::{By, Did, StoredLogin};
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -53,14 +53,14 @@ impl Request for RevokeLogins {
             return Err(Refusal::not_found(text));
         }
         logins.retain(|login| self.all || self.ids.contains(&login.id));
-        operator.end_logins(logins.clone(), By { who: who.to_owned(), did: "REVOKE", note: None })?;
+        operator.end_logins(logins.clone(), By::new(who, Did::Revoke, None))?;
         Ok(Logins { logins })
     }
 }
 
 impl Operator {
     pub(crate) fn log_out(&self, login: &StoredLogin) -> Result<(), Refusal> {
-        self.end_logins(vec![login.clone()], By { who: login.who.clone(), did: "LOGOUT", note: None })
+        self.end_logins(vec![login.clone()], By::new(&login.who, Did::Logout, None))
     }
 
     fn end_logins(&self, logins: Vec<StoredLogin>, by: By) -> Result<(), Refusal> {

@@ -9,7 +9,7 @@ use crate::base::clock;
 use crate::engine::dispatcher::Event;
 use crate::model::condition::{DestinationCondition, Scope};
 use crate::operations::{Operator, Refusal, Request};
-use crate::store::inbox::By;
+use crate::store::inbox::{By, Did};
 
 // In all three requests, `None` or `ALL` means every destination.
 
@@ -59,7 +59,7 @@ impl Request for Pause {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Flow, Refusal> {
         let scope = scope(operator, self.destination.as_deref())?;
-        let by = By { who: who.to_owned(), did: "PAUSE", note: self.note.clone() };
+        let by = By::new(who, Did::Pause, self.note.clone());
         let paused = scope.as_str().to_owned();
         operator.write(move |turn| turn.pause(&paused, &by))?;
         let obstacles = Obstacles::now(operator)?;
@@ -74,7 +74,7 @@ impl Request for Resume {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Flow, Refusal> {
         let scope = scope(operator, self.destination.as_deref())?;
-        let by = By { who: who.to_owned(), did: "RESUME", note: None };
+        let by = By::new(who, Did::Resume, None);
         let resumed = scope.as_str().to_owned();
         let ended = operator.write(move |turn| turn.resume(&resumed, &by))?;
         let begin = match ended {

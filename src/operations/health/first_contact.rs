@@ -20,7 +20,7 @@ use crate::operations::messages::enqueue::{NewMessage, Put};
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Action, Change, Enqueue, Kind, Operator, Refusal, Request};
 use crate::policy::route::CHECK_KIND;
-use crate::store::inbox::{self, Attempt, By, KeptReport, Record};
+use crate::store::inbox::{self, Attempt, By, Did, KeptReport, Record};
 
 const DEADLINE_MS: i64 = 120_000;
 /// How long a report may take, on top of the interval at which it is polled.
@@ -107,7 +107,7 @@ impl Request for BeginContact {
                 ));
             }
         };
-        let (by, target) = (By { who: who.to_owned(), did: "SEND_ONE", note: None }, message_id.clone());
+        let (by, target) = (By::new(who, Did::SendOne, None), message_id.clone());
         operator.write(move |turn| turn.audit(&by, &target, None, None))?;
         if let Some(dispatcher) = &operator.dispatcher {
             dispatcher.send(Event::TryNow(Some(destination.name.clone())));

@@ -7,10 +7,12 @@ use crate::base::clock;
 use crate::model::problem::{Problem, ProblemKind, Severity};
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::destinations::status::{AGES_S, DestinationStatus};
+use crate::operations::sources::adopt::unfinished_steps;
 use crate::operations::sources::status::{COUNT_LIMIT, SourceStatus, sources};
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::Policy;
+use crate::store::inbox::queries::views;
 use crate::store::inbox::{self, EventWebhookStatus, Load, SourceKind};
 
 /// How everything stands.
@@ -153,7 +155,14 @@ impl Request for GetStatus {
             sources,
             problems,
         };
-        (overview.text, overview.remarks) = tell(&overview, &stops, &obstacles, now_ms);
+        let troubled = match &self.destination {
+            Some(name) => views::troubled_at(&reader, name, now_ms)?,
+            None => overview.problems.iter().filter_map(|problem| problem.count).sum(),
+        };
+        (overview.text, overview.remarks) = tell(&overview, &stops, &obstacles, troubled, now_ms);
+        if self.destination.is_none() {
+            overview.remarks.extend(unfinished_steps(operator, &reader)?);
+        }
         for status in &mut overview.destinations {
             let Some(destination) = settings.destination(&status.name) else { continue };
             status.balance = inbox::AccountFacts::read(&reader, destination)?.balance;
@@ -166,6 +175,7 @@ fn tell(
     overview: &Overview,
     stops: &[String],
     obstacles: &Obstacles<'_>,
+    troubled: u32,
     now_ms: i64,
 ) -> (String, Vec<String>) {
     let Overview { total, destinations, sources, .. } = overview;
@@ -204,9 +214,6 @@ fn tell(
         let (later, are) = (total.later, if total.later == 1 { "is" } else { "are" });
         counts += &format!(" {later}{plus} {are} scheduled, the first at {}.", obstacles.time(next_ms));
     }
-    // The status of one destination has no problems with counts, because those cover all destinations.
-    let counted: u32 = overview.problems.iter().filter_map(|problem| problem.count).sum();
-    let troubled = if counted > 0 { counted } else { total.needs_you + total.undelivered };
     if troubled > 0 {
         counts += &format!(" {}.", words::count(troubled, "needs attention", "need attention"));
     }

@@ -1,4 +1,6 @@
-//! Finds or starts a batch. If its earlier keys might not all be recognised, the upload is refused.
+//! Finds or starts a batch. If its earlier keys cannot be derived, the upload is refused.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::members::{self, Members};
 use super::witness::{Stage, Witness};
@@ -9,6 +11,7 @@ use crate::model::fingerprint;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox;
 use crate::store::inbox::admin::batches::MemberQuery;
+use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::{Definition, Written};
 
@@ -16,6 +19,8 @@ pub(super) struct Batch {
     pub(super) definition: Definition,
     pub(super) members: Members,
     pub(super) is_new: bool,
+    /// Rows that are new here may have been uploaded and sent in a history that is lost.
+    pub(super) may_lack_rows: bool,
 }
 
 impl Batch {
@@ -36,17 +41,19 @@ impl Batch {
             &definition.source,
             MemberQuery { batch_key: &name.key(), with_payloads: true },
         )?;
-        let batch = Self { definition, members, is_new };
-        if !Witness::confirms(operator, &batch)? {
+        let mut batch = Self { definition, members, is_new, may_lack_rows: false };
+        let is_confirmed = Witness::confirms(operator, &batch)?;
+        if is_new && !is_confirmed || with_two_secrets(operator)?.contains(&name.key()) {
             return Err(ListError::Conflict(remark!(
                 "HISTORY_LOST",
-                "part of this batch's history is missing or cannot be verified, for example after a restore or a move to another \
-                 machine, so customers could get a second message. \
-                 Check the vendor's history, and send to the remaining customers under a new name",
+                "part of this batch's history is missing, with the secret that recognises its customers, so they could get a second message. \
+                 Check the vendor's history, and send only to the remaining customers, under a new name",
                 "복원이나 서버 이전 등으로 이 발송의 기록이 온전한지 알 수 없어 같은 고객에게 다시 발송될 수 있습니다. \
                  업체의 발송 내역을 확인하고, 받지 못한 고객에게만 새 이름으로 보내 주세요"
             )));
         }
+        let is_period_missing = MissingPeriod::read(&*operator.read()?).map_err(Refusal::from)?.is_some();
+        batch.may_lack_rows = batch.definition.source == OWN && (is_period_missing || !is_confirmed);
         Ok(batch)
     }
 }
@@ -62,8 +69,8 @@ pub(super) fn save(operator: &Operator, batch: &mut Definition, stage: Stage) ->
         operator.batch_source(&batch.source).define_batch(batch)?;
     }
     operator.batch_source(OWN).define_batch(batch)?;
-    let (key, json) = (batch.key(), batch.to_json());
-    operator.write(move |turn| turn.define_batch(&key, &json))?;
+    let (name, json) = (batch.name.clone(), batch.to_json());
+    operator.write(move |turn| turn.define_batch(&name, &json))?;
     Witness::record(operator, batch, stage)
 }
 
@@ -71,6 +78,19 @@ pub(super) fn local_definitions(operator: &Operator) -> Result<Vec<Definition>, 
     let mut all = operator.batch_source(OWN).batches()?;
     all.extend(definitions_in_inbox(&*operator.read()?)?);
     Ok(all)
+}
+
+/// The keys of the batches that were started twice and then merged. A customer can have two rows in them, which nothing relates.
+pub(crate) fn with_two_secrets(operator: &Operator) -> Result<BTreeSet<String>, Refusal> {
+    let (mut secrets, mut found) = (BTreeMap::new(), BTreeSet::new());
+    for batch in local_definitions(operator)? {
+        if batch.has_lost_secret
+            || *secrets.entry(batch.key()).or_insert_with(|| batch.secret.clone()) != batch.secret
+        {
+            found.insert(batch.key());
+        }
+    }
+    Ok(found)
 }
 
 pub(super) fn definitions_in_inbox(inbox: &rusqlite::Connection) -> rusqlite::Result<Vec<Definition>> {
@@ -145,6 +165,7 @@ fn new_definition(operator: &Operator, name: &BatchName, options: &ListOptions) 
         expires_at_ms: None,
         written: Written::default(),
         last_update: None,
+        has_lost_secret: false,
     }
 }
 

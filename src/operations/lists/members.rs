@@ -8,7 +8,7 @@ use super::schedule::Timing;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{self, ReasonCode};
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox::actions::event_group::version_key;
+use crate::store::inbox::actions::relation::list_row_key;
 use crate::store::inbox::admin::batches::{self, Member, MemberQuery};
 use crate::store::outbox::OWN;
 
@@ -25,6 +25,8 @@ pub(super) struct Known {
     pub(super) may_return: bool,
     /// A request for it, or for a copy, has or may have reached a vendor.
     pub(super) was_requested: bool,
+    /// Its text must stay as it is: it is a copy, or repeats a request.
+    is_fixed: bool,
     pub(super) is_delivered: bool,
     pub(super) is_undelivered: bool,
     pub(super) is_in_doubt: bool,
@@ -42,7 +44,7 @@ impl Known {
     }
 
     pub(super) fn is_changeable(&self) -> bool {
-        self.may_still_go() && !self.was_requested
+        self.may_still_go() && !self.is_fixed
     }
 }
 
@@ -53,7 +55,7 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
     let mut add = |member: Member| {
         let Member { key, status, payload, is_undelivered, is_delivered, is_in_doubt, has_doubt, .. } =
             member;
-        let Some(row) = RowKey::parse(version_key(&key)) else { return };
+        let Some(row) = RowKey::parse(list_row_key(&key)) else { return };
         let is_removed = reason::code(member.reason.as_deref()) == Some(ReasonCode::RowRemoved);
         let has_trouble =
             is_undelivered || !matches!(status, Some(Status::Pending | Status::Sending | Status::Sent));
@@ -65,18 +67,19 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
                 expires_at_ms: member.expires_at_ms,
             },
             reason: member.reason.filter(|_| has_trouble).map(Into::into),
-            may_return: status == Some(Status::Cancelled) && is_removed && !has_doubt && payload.is_some(),
+            may_return: status == Some(Status::Cancelled) && is_removed && payload.is_some(),
             was_requested: has_doubt
-                || key != version_key(&key)
+                || key != list_row_key(&key)
                 || matches!(
                     status,
                     None | Some(Status::Sending | Status::Sent | Status::Failed | Status::Error)
                 ),
+            is_fixed: member.is_retrying || key != list_row_key(&key),
             is_delivered,
             is_undelivered,
             is_in_doubt,
         };
-        match key.len() - version_key(&key).len() {
+        match key.len() - list_row_key(&key).len() {
             0 => members.insert(row, known),
             generation => copies.insert((row, generation), known),
         };

@@ -20,6 +20,7 @@ mod warnings;
 pub(crate) mod witness;
 
 pub(crate) use self::compose::DEFAULT_KIND;
+pub(crate) use self::identity::with_two_secrets;
 pub(crate) use self::key::BatchName;
 pub(crate) use self::options::ListOptions;
 pub(crate) use self::progress::{BatchRow, Batches, ListBatches, Progress, ShowBatch};

@@ -394,7 +394,9 @@ impl<'a> Plan<'a> {
     /// customer's earlier rows is still in the file, was certainly never sent because an update has removed it, or is about an appointment
     /// that is past, or cancelled and at another time.
     fn leave_out_rekeyed_rows(&mut self) {
-        let is_removed = |known: &Known| known.may_return || self.update.is_some() && known.is_changeable();
+        let is_removed = |known: &Known| {
+            !known.was_requested && (known.may_return || self.update.is_some() && known.is_changeable())
+        };
         let is_past = |known: &Known| self.options.before.is_some() && known.timing.has_expired(self.now_ms);
         let missing: BTreeMap<RowKey, &Known> = self
             .missing()

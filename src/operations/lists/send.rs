@@ -20,8 +20,8 @@ use crate::ingest::table::shown;
 use crate::model::message::{Class, Message};
 use crate::operations::text::file::FileBytes;
 use crate::operations::{Operator, Refusal, Request};
-use crate::store::inbox::By;
 use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::{By, Did};
 use crate::store::outbox::batches::{Definition, Written};
 
 /// Rows per transaction. Applications wait for its lock.
@@ -126,7 +126,8 @@ impl ListOptions {
                 "이 파일은 대기 중인 메시지 대부분({count}건)을 취소합니다. 아무것도 바꾸지 않았습니다. 맞는 파일이면 확인란을 선택해 주세요"
             )));
         }
-        plan.report.warnings = plan.warnings(&*operator.read()?).map_err(Refusal::from)?;
+        plan.report.warnings =
+            plan.warnings(&*operator.read()?, batch.may_lack_rows).map_err(Refusal::from)?;
         let dropped = plan.dropped_condition(&batch.definition.written);
         plan.report.warnings.extend(dropped);
         if confirmation.is_some() {
@@ -189,10 +190,13 @@ fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> 
     if count > FILE_ORDER_MAX {
         plan.additions.sort_unstable_by_key(|row| row.key);
     }
+    if batch.may_lack_rows {
+        // Before the witness forgets what it knew.
+        operator.write(|turn| turn.note_missing_history())?;
+    }
     let mut definition = redefine(plan, batch);
     identity::save(operator, &mut definition, Stage::Started(batch.members.len()))?;
-    let (by, target) =
-        (By { who: who.to_owned(), did: "SEND_LIST", note: Some(format!("{count} rows")) }, definition.key());
+    let (by, target) = (By::new(who, Did::SendList, Some(format!("{count} rows"))), definition.key());
     operator.write(move |turn| turn.audit(&by, &target, None, None))?;
     let mut write = || -> Result<u32, Refusal> {
         plan.apply_update(operator, who)?;

@@ -18,7 +18,7 @@ use crate::model::recipient::Region;
 use crate::operations::messages::enqueue::Put;
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Enqueue, Kind, Operator, Refusal, Request};
-use crate::store::inbox::By;
+use crate::store::inbox::{By, Did};
 
 #[derive(Serialize)]
 pub(crate) struct SingleMessage {
@@ -114,8 +114,7 @@ impl SingleMessage {
         }
         match (Enqueue { messages: vec![new] }).answer(operator, who)?.messages.remove(0) {
             Put::New { message_id, .. } => {
-                let (by, target) =
-                    (By { who: who.to_owned(), did: "SEND_ONE", note: None }, message_id.clone());
+                let (by, target) = (By::new(who, Did::SendOne, None), message_id.clone());
                 operator.write(move |turn| turn.audit(&by, &target, None, None))?;
                 Ok(message_id)
             }

@@ -18,8 +18,8 @@ use crate::model::message::Message;
 use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
-use crate::store::inbox::By;
 use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
+use crate::store::inbox::{By, Did};
 use crate::store::outbox::sqlite::batches;
 
 const ROWS_PER_TURN: usize = 100;
@@ -33,6 +33,8 @@ pub(super) struct Update {
     removed: Vec<RowKey>,
     /// Out of date, and beyond changing.
     to_call: Vec<RowKey>,
+    /// Changed or removed, but the customer may have the earlier text.
+    maybe_reached: Vec<RowKey>,
 }
 
 impl Update {
@@ -63,6 +65,9 @@ impl Plan<'_> {
         let differs = is_outdated
             || self.update().becomes_advertising
             || !row.timing.is_like(known.timing, self.now_ms);
+        if is_outdated {
+            self.note_if_reached(row.key, known);
+        }
         if known.may_return && is_too_late {
             self.count_too_late(row.row);
         } else if known.may_return {
@@ -98,9 +103,21 @@ impl Plan<'_> {
         false
     }
 
+    /// A message in doubt can have been sent only once it was due.
+    fn note_if_reached(&mut self, key: RowKey, known: &Known) {
+        if known.is_changeable()
+            && known.was_requested
+            && known.timing.not_before_ms <= self.now_ms
+            && !known.timing.has_expired(self.now_ms)
+        {
+            self.update().maybe_reached.push(key);
+        }
+    }
+
     fn was_sent_under_another_key(&self, row: &Checked) -> bool {
-        self.members.range(row.key.siblings()).any(|(_, known)| {
-            known.was_requested
+        self.members.range(row.key.siblings()).any(|(key, known)| {
+            *key != row.key
+                && known.was_requested
                 && (known.content, known.timing.expires_at_ms)
                     == (Some(row.content), row.timing.expires_at_ms)
         })
@@ -114,7 +131,11 @@ impl Plan<'_> {
         for (key, known) in Vec::from_iter(self.missing()) {
             if known.is_changeable() {
                 self.update().removed.push(*key);
-            } else if known.was_requested && known.content.is_some() && !known.timing.has_expired(self.now_ms)
+                self.note_if_reached(*key, known);
+            } else if known.was_requested
+                && !known.may_return
+                && known.content.is_some()
+                && !known.timing.has_expired(self.now_ms)
             {
                 self.update().to_call.push(*key);
             }
@@ -132,8 +153,9 @@ impl Plan<'_> {
         let keys = |rows: &[Checked]| Vec::from_iter(rows.iter().map(|row| row.key));
         // In a new batch, every row would be listed.
         let added = Vec::from_iter(self.to_send().filter(|_| !self.members.is_empty()).map(|row| row.key));
+        let to_call = BTreeSet::from_iter(update.to_call.iter().chain(&update.maybe_reached).copied());
         let groups = [
-            (RowAction::Call, update.to_call.clone()),
+            (RowAction::Call, Vec::from_iter(to_call.iter().copied())),
             (RowAction::Remove, update.removed.clone()),
             (RowAction::Update, keys(&update.changed)),
             (RowAction::Return, keys(&update.returning)),
@@ -151,7 +173,7 @@ impl Plan<'_> {
             updated: update.changed.len() as u32,
             returned: update.returning.len() as u32,
             removed: update.removed.len() as u32,
-            to_call: update.to_call.len() as u32,
+            to_call: to_call.len() as u32,
             cancels_most: 2 * update.removed.len() > waiting,
             changes,
         });
@@ -206,7 +228,7 @@ impl Plan<'_> {
     /// Changes the earlier messages. Those that were claimed since the plan was made join the customers to call.
     pub(super) fn apply_update(&mut self, operator: &Operator, who: &str) -> Result<(), Refusal> {
         let Some(mut update) = self.update.take() else { return Ok(()) };
-        let by = By { who: who.to_owned(), did: "SEND_LIST", note: None };
+        let by = By::new(who, Did::SendList, None);
         self.write(operator, &by, &update.to_call, |key| (*key, Step::Stop))?;
         let mut missed = self.write(operator, &by, &update.removed, |key| (*key, Step::Remove))?;
         // A new row of the same customer may be the same booking under another key.

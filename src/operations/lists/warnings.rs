@@ -18,7 +18,7 @@ use crate::store::outbox::batches::Written;
 const RESTORE_WARNING_MS: i64 = 30 * 86_400_000;
 
 impl Plan<'_> {
-    pub(super) fn warnings(&self, inbox: &Connection) -> rusqlite::Result<Vec<Remark>> {
+    pub(super) fn warnings(&self, inbox: &Connection, may_lack_rows: bool) -> rusqlite::Result<Vec<Remark>> {
         let mut all = vec![self.hidden_rows()];
         if self.update.is_none() {
             all.extend([self.missing_rows(), self.other_time()]);
@@ -28,16 +28,16 @@ impl Plan<'_> {
             all.extend([self.hidden_columns(), self.conditional_strike(), self.unfilled_placeholder()]);
         }
         if self.report.new > 0 || self.to_change().next().is_some() {
+            let adds_rows =
+                self.report.new > 0 || self.update.iter().any(|update| !update.returning.is_empty());
             all.extend([
-                self.on_hold().filter(|_| {
-                    self.report.new > 0 || self.update.iter().any(|update| !update.returning.is_empty())
-                }),
+                if may_lack_rows { Some(held_after_restore()) } else { self.on_hold() }.filter(|_| adds_rows),
                 self.total_limit(inbox)?,
                 self.recipient_limit(),
                 self.same_text_limit(),
             ]);
             all.push(self.policy());
-            if self.members.is_empty() {
+            if self.members.is_empty() && !may_lack_rows {
                 all.push(restored(inbox)?);
             }
         }
@@ -251,6 +251,14 @@ pub(super) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool)
         }
         rest = &rest[found.get(2)?.end()..];
     }
+}
+
+fn held_after_restore() -> Remark {
+    remark!(
+        "RESTORED",
+        "new and returning rows are put on hold, because they may have been sent in a period that a restore has lost. See `onceward status`",
+        "복원으로 기록이 빠진 기간에 이미 발송되었을 수 있어 새 행과 되살린 행은 확인 대기로 등록됩니다. 서버 담당자에게 알려 주세요"
+    )
 }
 
 /// On a new machine, a batch that was started after the backup looks new.

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::identity::Batch;
 use crate::operations::{Kind, Operator, Refusal};
 use crate::store::inbox;
+use crate::store::inbox::admin::batches::MemberQuery;
 use crate::store::inbox::recovery::moving::FinalMark;
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
@@ -37,7 +38,7 @@ pub(super) enum Stage {
 impl Witness {
     /// Whether the databases have all rows of the batch, as far as this machine can tell.
     pub(super) fn confirms(operator: &Operator, batch: &Batch) -> Result<bool, Refusal> {
-        let Batch { definition, members, is_new } = batch;
+        let Batch { definition, members, is_new, .. } = batch;
         // A shared outbox keeps its keys when this server is restored.
         if !is_new && definition.source != OWN {
             return Ok(true);
@@ -88,6 +89,19 @@ impl Witness {
         fs::rename(draft, path)?;
         File::open(path.parent().expect("it is in the witness directory"))?.sync_all()
     }
+}
+
+/// Makes this machine confirm each batch as the databases have it.
+pub(crate) fn accept_all(operator: &Operator) -> Result<(), Refusal> {
+    let mut all = super::identity::local_definitions(operator)?;
+    all.sort_by_key(|batch| batch.revision);
+    let latest = BTreeMap::from_iter(
+        all.into_iter().filter(|batch| batch.source == OWN).map(|batch| (batch.key(), batch)),
+    );
+    latest.iter().try_for_each(|(batch_key, batch)| {
+        let members = super::members::load(operator, OWN, MemberQuery { batch_key, with_payloads: false })?;
+        Witness::record(operator, batch, Stage::Finished(members.len()))
+    })
 }
 
 /// The witnesses of all batches by file name, for a planned move.

@@ -14,6 +14,7 @@ use crate::operations::{Kind, Refusal};
 use crate::service::last_backup;
 use crate::store::db::migrate::{INBOX, OUTBOX, Store};
 use crate::store::db::{self, DbError, Use};
+use crate::store::inbox::recovery::missing;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::inbox::{self, Witnessed};
 use crate::store::outbox::follow::files;
@@ -40,6 +41,7 @@ pub(super) fn copy_all(
         store.open(&path, Use::Reading)?;
     }
     make_empty_folder(folder)?;
+    let began_ms = clock::wall_ms();
     let mirrors = mirrors(state_dir, &files::folder(state_dir))?;
     // Outboxes first: any message ingested by then is in the inbox, which is copied later.
     for Database { path, name, .. } in mirrors.iter().chain(&databases(state_dir)) {
@@ -49,7 +51,9 @@ pub(super) fn copy_all(
             .map_err(|error| cannot(&copy, &error))?;
     }
     let (outbox, inbox) = (folder.join("outbox.db"), folder.join("inbox.db"));
-    let time = clock::local(clock::wall_ms(), zone);
+    missing::note_copy(&db::open(&inbox, Use::Application)?, Some(began_ms))
+        .map_err(|error| DbError::new(&inbox, error))?;
+    let time = clock::local(began_ms, zone);
     let why = format!("inbox.db was restored from a backup of {}", time.strftime("%Y-%m-%d %H:%M"));
     mark_as_backup(&outbox, &inbox, &why)?;
     FinalMark::remove(&db::open(&inbox, Use::Application)?).map_err(|error| DbError::new(&inbox, error))?;

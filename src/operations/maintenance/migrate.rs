@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::operations::sources::store::{AnySource, Timeout};
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::{By, SourceKind};
+use crate::store::inbox::{By, Did, SourceKind};
 use crate::store::outbox::OWN;
 use crate::store::outbox::drift::Drift;
 
@@ -128,7 +128,7 @@ impl Target<'_> {
     /// Records a change in the audit log, and returns it as a line for the user.
     fn audit(&self, operator: &Operator, who: &str, change: String) -> Result<String, Refusal> {
         let (name, line) = (self.name.clone(), format!("{}: {change}.", self.name));
-        let by = By { who: who.to_owned(), did: "MIGRATE", note: Some(change) };
+        let by = By::new(who, Did::Migrate, Some(change));
         operator.write(move |turn| turn.audit(&by, &name, None, None))?;
         Ok(line)
     }

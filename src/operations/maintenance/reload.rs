@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::agent::ReloadError;
-use crate::store::inbox::By;
 use crate::store::inbox::doubt::retries;
+use crate::store::inbox::{By, Did};
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -47,7 +47,7 @@ impl Request for Reload {
         let in_doubt = retries::waiting(&*operator.read()?)?;
         let need_restart = reloader.reload().map_err(refusal)?;
         log::info!("settings reloaded from {}", file.display());
-        let by = By { who: who.to_owned(), did: "RELOAD", note: None };
+        let by = By::new(who, Did::Reload, None);
         let stopped = dispatcher.write(move |turn| {
             turn.audit(&by, "settings", None, None)?;
             retries::count_stopped(turn, &in_doubt)

@@ -8,14 +8,13 @@ use super::vendor_check::can_be_verified;
 use crate::base::clock;
 use crate::config::Settings;
 use crate::ingest::render;
-use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Selection};
 use crate::policy::Policy;
 use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::{self, By, Move, Record, Turn};
+use crate::store::inbox::{self, By, Did, Move, Record, Turn};
 
 /// Messages per turn of the dispatcher, which delays other events.
 pub(super) const BATCH: usize = 256;
@@ -119,15 +118,19 @@ impl Changes<'_> {
         let plan = (self.plan)(record).map_err(|why| done.refuse(name, false, why)).ok()?;
         if plan.to == Status::Pending && record.has_incomplete_history() {
             done.may_repeat += 1;
-            done.unverified += u32::from(!can_be_verified(self.operator, record));
+            done.unverified += u32::from(
+                !self
+                    .operator
+                    .read()
+                    .is_ok_and(|reader| can_be_verified(&self.operator.settings, &reader, record)),
+            );
         }
-        let is_conflict = fingerprint::original_key(&record.message.dedup_key).is_some();
-        done.conflicts += u32::from(plan.to == Status::Pending && is_conflict);
+        done.conflicts += u32::from(plan.to == Status::Pending && record.is_conflict());
         let is_list_row = record.message.dedup_key.starts_with(inbox::admin::batches::PREFIX);
         done.has_list_rows |= is_list_row && plan.to == Status::Pending && plan.from != Status::Pending;
         let is_partial = match plan.to {
             Status::Pending => !record.dormant_holds().is_empty(),
-            _ => self.by.did == "RELEASE",
+            _ => self.by.did == Did::Release.as_str(),
         };
         Some(Planned { change: plan, holds: record.holds().to_string(), is_partial })
     }

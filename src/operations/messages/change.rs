@@ -19,8 +19,8 @@ use crate::model::reason::{Holds, Reason, ReasonCode, damage, legacy};
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, QueueSelection, Refusal, Request, Selection};
 use crate::policy::{Policy, fitness, number};
-use crate::store::inbox::doubt::CANCELLED_IN_DOUBT;
-use crate::store::inbox::{self, By, Move, Record};
+use crate::store::inbox::doubt::{CANCELLED_IN_DOUBT, Objection, awaits_its_outbox};
+use crate::store::inbox::{self, By, Did, Move, Record};
 
 /// Holds, releases or cancels messages.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -130,7 +130,7 @@ pub(super) struct Run<'a> {
 
 impl<'a> Run<'a> {
     pub(super) fn new(change: &'a Change, operator: &'a Operator, who: &str, lift: Lift) -> Self {
-        let by = By { who: who.to_owned(), did: change.action.name(), note: change.note.clone() };
+        let by = By::new(who, change.action.did(), change.note.clone());
         let canceller = Canceller::new(operator, by.clone(), change.dry_run);
         let (vendors, edits) = (VendorCheck::new(operator), EditCheck::default());
         Self {
@@ -343,6 +343,9 @@ impl Change {
         if record.status == Status::Pending && record.due_ms <= clock::wall_ms() && !is_late() {
             return Err("it is already due".into());
         }
+        if !operator.read().is_ok_and(|reader| matches!(awaits_its_outbox(&reader, record), Ok(false))) {
+            return Err(Objection::Unadopted.to_string());
+        }
         let change = with_holds(record, &lift.remaining(record.holds()));
         if change.to != Status::Pending {
             return Ok(change);
@@ -434,11 +437,11 @@ fn advice(record: &Record, unfit: &Unfit) -> String {
 }
 
 impl Action {
-    fn name(self) -> &'static str {
+    fn did(self) -> Did {
         match self {
-            Self::Hold => "HOLD",
-            Self::Release | Self::ReleaseNow => "RELEASE",
-            Self::Cancel => "CANCEL",
+            Self::Hold => Did::Hold,
+            Self::Release | Self::ReleaseNow => Did::Release,
+            Self::Cancel => Did::Cancel,
         }
     }
 

@@ -11,7 +11,7 @@ use crate::operations::sources::store::Timeout;
 use crate::operations::text::words;
 use crate::operations::{Filter, Operator, Refusal, Request, Selection};
 use crate::store::inbox::admin::batches::PREFIX;
-use crate::store::inbox::{self, By, Record};
+use crate::store::inbox::{self, By, Did, Record};
 use crate::store::outbox::shared::SharedRow;
 
 const PAGE_ROWS: u32 = 5_000;
@@ -121,7 +121,7 @@ impl Request for ExportNumbers {
         let page = self.0.unmasked(operator)?;
         if let (Some(newest), Some(oldest)) = (page.rows.first(), page.rows.last()) {
             let note = format!("from {} to {}", oldest.message.message_id, newest.message.message_id);
-            let by = By { who: who.to_owned(), did: "EXPORT", note: Some(note) };
+            let by = By::new(who, Did::Export, Some(note));
             let target = words::count(page.rows.len() as u32, "message", "messages");
             operator.write(move |turn| turn.audit(&by, &target, None, None))?;
         }

@@ -10,8 +10,8 @@ use crate::model::reason;
 use crate::operations::text::moment::send_time;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::actions::event_group;
-use crate::store::inbox::actions::requests::{Decision, RESCHEDULE, VALID_TIMES};
-use crate::store::inbox::{self, By};
+use crate::store::inbox::actions::requests::{Decision, VALID_TIMES};
+use crate::store::inbox::{self, By, Did};
 
 /// A time may be this far in the past, so that "now" is still valid when it arrives.
 const PAST_TOLERANCE_MS: i64 = 60_000;
@@ -60,7 +60,7 @@ impl Reschedule {
             let text = "must be a future time before the year 2286, in milliseconds since 1970";
             return Err(Refusal::in_field(Kind::BadData, "not_before_ms", text));
         }
-        let by = By { who: who.to_owned(), did: RESCHEDULE, note: self.note.clone() };
+        let by = By::new(who, Did::Reschedule, self.note.clone());
         let found = operator.find(&*operator.read()?, &self.message, source)?;
         if let Found::InOutbox(message, source, _)
         | Found::Elsewhere(inbox::Record { message, source, .. }, _) = found

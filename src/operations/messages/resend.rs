@@ -16,7 +16,7 @@ use crate::store::inbox::actions::event_group::is_superseded;
 use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::actions::resend::{Eligibility, eligibility};
 use crate::store::inbox::doubt::Objection;
-use crate::store::inbox::{self, By, Record};
+use crate::store::inbox::{self, By, Did, Record};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -42,7 +42,7 @@ impl Request for Resend {
             operator,
             reports: VendorCheck::new(operator),
             edits: EditCheck::default(),
-            by: By { who: who.to_owned(), did: "RESEND", note: self.note.clone() },
+            by: By::new(who, Did::Resend, self.note.clone()),
             dry_run: self.dry_run,
             changed: Changed::default(),
             already_copied: 0,
@@ -198,13 +198,6 @@ impl Run<'_> {
             }
             Eligibility::Refused(Objection::Copied) => self.already_copied += 1,
             Eligibility::Refused(objection) => self.changed.refuse(id, false, objection.to_string()),
-            Eligibility::KeyTaken => {
-                self.changed.refuse(
-                    id,
-                    false,
-                    "another message already has its key followed by #resend".into(),
-                );
-            }
         }
     }
 

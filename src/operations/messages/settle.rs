@@ -13,7 +13,7 @@ use crate::model::reason::{ReasonCode, legacy};
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::policy::Policy;
-use crate::store::inbox::{By, Move, Record};
+use crate::store::inbox::{By, Did, Move, Record};
 
 /// Settles messages whose outcome is unknown.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -59,7 +59,7 @@ impl Request for Settle {
         let (policy, expiring) = (Policy::new(&operator.settings), Cell::new(0));
         let changes = Changes {
             operator,
-            by: By { who: who.to_owned(), did: "SETTLE", note: self.note.clone() },
+            by: By::new(who, Did::Settle, self.note.clone()),
             dry_run: false,
             plan: &|record| {
                 let change = self.plan(record, operator, &reports, &edits)?;

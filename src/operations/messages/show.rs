@@ -16,7 +16,7 @@ use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::fitness;
-use crate::store::inbox::{self, Attempt, AuditEntry, By, KeptReport};
+use crate::store::inbox::{self, Attempt, AuditEntry, By, Did, KeptReport};
 
 /// One message.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, clap::Args)]
@@ -197,7 +197,7 @@ impl Request for Show {
         }
         // Not audited without an agent: the caller can then read the databases directly anyway.
         if self.reveal && operator.dispatcher.is_some() {
-            let by = By { who: who.to_owned(), did: "SHOW", note: None };
+            let by = By::new(who, Did::Show, None);
             let id = story.message.message_id.clone();
             operator.write(move |turn| turn.audit(&by, &id, None, None))?;
         }

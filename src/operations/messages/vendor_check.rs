@@ -4,9 +4,11 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
+use rusqlite::Connection;
+
 use crate::adapters;
 use crate::adapters::contract::Queries;
-use crate::config::DestinationSettings;
+use crate::config::{DestinationSettings, Settings};
 use crate::engine::worker::Fetcher;
 use crate::model::reason;
 use crate::operations::{Operator, Refusal};
@@ -38,11 +40,10 @@ struct Client {
 
 /// Whether every vendor that may have a message in doubt can be asked for it. Reports alone do not suffice: the lost history may have
 /// consumed them.
-pub(crate) fn can_be_verified(operator: &Operator, record: &Record) -> bool {
-    let settings = &operator.settings;
+pub(crate) fn can_be_verified(settings: &Settings, inbox: &Connection, record: &Record) -> bool {
     let has_lookups = |name| settings.destination(name).is_some_and(|one| one.capabilities().lookup);
     route::possible_destinations(settings, &record.message).into_iter().all(has_lookups)
-        && operator.read().is_ok_and(|reader| matches!(trace::is_traceable(&reader, record.id), Ok(true)))
+        && matches!(trace::is_traceable(inbox, record.id), Ok(true))
 }
 
 impl<'a> VendorCheck<'a> {

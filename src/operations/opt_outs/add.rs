@@ -13,8 +13,8 @@ use crate::operations::{Operator, Refusal, Request};
 use crate::policy::channel;
 use crate::policy::opt_out_validity::{RecipientKind, defect};
 use crate::store::db::Use;
-use crate::store::inbox::By;
 use crate::store::inbox::opt_outs::OptOutRow;
+use crate::store::inbox::{By, Did};
 use crate::store::outbox::suppress::{BATCH, rows};
 
 /// Adds opt-outs.
@@ -73,7 +73,7 @@ impl Request for ImportOptOuts {
         if self.dry_run {
             return Ok(result.summarize("would be added", "already there"));
         }
-        let by = By { who: who.to_owned(), did: "OPT_OUT", note: self.note.clone() };
+        let by = By::new(who, Did::OptOut, self.note.clone());
         replicate::additions(operator, &valid, &scope, self.note.as_deref(), &mut result)?;
         sync(operator, &mut result);
         record(operator, by, &valid, &mut result);

@@ -6,7 +6,7 @@ use super::{Listed, find, in_outbox};
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::db::Use;
-use crate::store::inbox::By;
+use crate::store::inbox::{By, Did};
 use crate::store::outbox::suppress;
 
 /// Lists opt-outs, newest first.
@@ -59,7 +59,7 @@ impl Request for ListOptOuts {
         if !self.reveal {
             rows.iter_mut().for_each(|row| row.recipient = words::masked(&row.recipient));
         } else if operator.dispatcher.is_some() && !rows.is_empty() {
-            let by = By { who: who.to_owned(), did: "EXPORT", note: None };
+            let by = By::new(who, Did::Export, None);
             let target = words::count(rows.len() as u32, "opt-out", "opt-outs");
             operator.write(move |turn| turn.audit(&by, &target, None, None))?;
         }

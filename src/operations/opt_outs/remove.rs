@@ -7,8 +7,8 @@ use super::{Covers, OptOutsChanged, find, in_outbox, record, replicate, scope, s
 use crate::model::recipient::{Recipient, RecipientError};
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::db::Use;
-use crate::store::inbox::By;
 use crate::store::inbox::admin::names::Names;
+use crate::store::inbox::{By, Did};
 use crate::store::outbox::suppress::log;
 
 /// Removes the opt-outs that have exactly this scope.
@@ -77,7 +77,7 @@ impl Request for RemoveOptOuts {
         if find(operator, &valid)?.rows().next().is_some() {
             result.warnings.push("Other opt-outs still apply: see `onceward suppress list NUMBER`.".into());
         }
-        record(operator, By { who: who.to_owned(), did: "OPT_IN", note: None }, &valid, &mut result);
+        record(operator, By::new(who, Did::OptIn, None), &valid, &mut result);
         Ok(result.summarize("removed", "not there"))
     }
 }

@@ -9,7 +9,7 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::db::{DbError, descriptors, location};
 use crate::store::inbox::admin::sources::{followed_file, former_names};
-use crate::store::inbox::{self, By};
+use crate::store::inbox::{self, By, Did};
 use crate::store::outbox::Source;
 use crate::store::outbox::follow::{
     self, Copied, Description, Existing, Mirror, Review, SqliteLog, TABLE, files,
@@ -91,7 +91,7 @@ impl Request for FollowSource {
                 create_mirror(operator, &mirror, &agent, &mut log, Review::of_existing(choice, last_id))?;
             lines.extend(describe(&copied));
         }
-        let by = By { who: who.to_owned(), did: "ADD_SOURCE", note: None };
+        let by = By::new(who, Did::AddSource, None);
         let (source, file) = (name.clone(), path.clone());
         operator.write(move |turn| {
             turn.follow_source(&source, &files::stored_path(&source), &file)?;

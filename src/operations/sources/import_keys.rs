@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::status;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::{self, By};
+use crate::store::inbox::{self, By, Did};
 use crate::store::outbox::shared::ImportCounts;
 
 const KEYS_PER_TRANSACTION: u32 = 256;
@@ -50,8 +50,7 @@ impl Request for ImportKeys {
         if total == 0 && old.is_none() {
             return Err(Refusal::not_found(format!("this agent has no keys from a source {from:?}")));
         }
-        let (by, target) =
-            (By { who: who.to_owned(), did: "IMPORT_KEYS", note: Some(from.clone()) }, source.clone());
+        let (by, target) = (By::new(who, Did::ImportKeys, Some(from.clone())), source.clone());
         operator.write(move |turn| turn.audit(&by, &target, None, None))?;
         let mut text =
             format!("Keys from {from}: {added} added to {source}, {} already known.", total - added);

@@ -17,7 +17,7 @@ use super::{Kind, Operator, Refusal, Request};
 use crate::config::SourceSettings;
 use crate::store::db::{self, DbError, location};
 use crate::store::inbox::admin::sources::followed_file;
-use crate::store::inbox::{self, By, SourceKind};
+use crate::store::inbox::{self, By, Did, SourceKind};
 use crate::store::outbox::OWN;
 use crate::store::outbox::follow::{Mirror, files};
 use crate::store::outbox::sqlite::install::{Installed, install_as};
@@ -101,7 +101,7 @@ impl Request for AddSourceTable {
         former_mirror.iter().try_for_each(Mirror::delete)?;
         // New tables in a registered file: the rows of its queued messages are gone.
         let was_reset = installed.is_new && inbox::sources(&reader)?.iter().any(|known| known.name == *name);
-        let by = By { who: who.to_owned(), did: "ADD_SOURCE", note: None };
+        let by = By::new(who, Did::AddSource, None);
         let (source, file, table) = (name.clone(), path.clone(), installed.table.to_string());
         operator.write(move |turn| {
             turn.add_source(&source, &file)?;
@@ -223,7 +223,7 @@ impl Request for RemoveSource {
                 "this is a shared outbox. Remove its [[source]] from the settings, and restart the agent";
             return Err(Refusal::new(Kind::Usage, text));
         }
-        let by = By { who: who.to_owned(), did: "REMOVE_SOURCE", note: None };
+        let by = By::new(who, Did::RemoveSource, None);
         let (removed, is_held) = operator.write(move |turn| {
             let removed = turn.remove_source(&name)?;
             if removed {

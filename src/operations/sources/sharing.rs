@@ -11,7 +11,7 @@ use crate::ingest::route;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::db::DbError;
-use crate::store::inbox::{self, By};
+use crate::store::inbox::{self, By, Did};
 use crate::store::outbox::shared::{self, Reassigned, SharedRow, SharedStore, SharingAgent, name_there};
 
 /// The timeout for queries that an operator waits for.
@@ -78,8 +78,7 @@ impl Request for Reassign {
                 ));
             }
         };
-        let (by, target) =
-            (By { who: who.to_owned(), did: "REASSIGN", note: Some(from.clone()) }, self.source.clone());
+        let (by, target) = (By::new(who, Did::Reassign, Some(from.clone())), self.source.clone());
         operator.write(move |turn| turn.audit(&by, &target, None, None))?;
         let free = words::count(free, "message was", "messages were");
         let mut text = format!(

@@ -29,7 +29,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
         // In a crash loop, a run may deliver the alert and die before it has stored that.
         Crashed if Crash::recent(state_dir).is_some_and(|crash| crash.is_repeated()) => SLOW,
         Crashed => Duration::ZERO,
-        ErasureIncomplete => REPEAT_EVERY,
+        ErasureIncomplete | PeriodMissing => REPEAT_EVERY,
         OffsiteFailing => Duration::ZERO,
         // After a boot, the timer catches up by then.
         OffsiteOverdue => SLOW,

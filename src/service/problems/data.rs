@@ -7,6 +7,7 @@ use crate::model::problem::Severity::{Critical, Warning};
 use crate::model::reason::ReasonCode;
 use crate::policy::opt_out_validity::Defect;
 use crate::store::inbox::queries::views::{self, COUNT_MAX};
+use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{self, SourceState};
 
 impl Survey<'_> {
@@ -92,6 +93,16 @@ impl Survey<'_> {
             };
             self.add(kind, Warning, "", headline).since(Some(since_ms)).advise(action).count = Some(count);
         }
+        Ok(())
+    }
+
+    pub(super) fn missing_period(&mut self) -> rusqlite::Result<()> {
+        let Some(period) = MissingPeriod::read(self.inbox)? else { return Ok(()) };
+        let words = period.in_words(&self.settings.agent.timezone);
+        self.add(PeriodMissing, Warning, "", "New rows of lists are put on hold")
+            .because(format!("the period {words} is missing"))
+            .since(Some(period.until_ms))
+            .advise("Follow the steps in `onceward status`");
         Ok(())
     }
 

@@ -63,6 +63,7 @@ impl<'a> Survey<'a> {
         self.routes()?;
         self.sources(sources);
         self.messages()?;
+        self.missing_period()?;
         self.opt_outs()?;
         self.notifications()?;
         self.host()?;

@@ -31,8 +31,11 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0015_no_result.sql"),
         include_str!("migrations/inbox/0016_conditions_without_lists.sql"),
         include_str!("migrations/inbox/0017_followed_sources.sql"),
+        DECLARED_STATE,
     ]),
 };
+
+pub(crate) const DECLARED_STATE: &str = include_str!("migrations/inbox/0018_declared_state.sql");
 
 /// `outbox.db`, and the same tables in an application's file. The relay must keep working with every version.
 pub(crate) const OUTBOX: Store = Store {

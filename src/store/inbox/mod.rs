@@ -4,6 +4,7 @@
 //! - `results`: delivery reports, lookups and the state of vendor accounts.
 //! - `doubt`: messages that may have been sent, and whether they may be sent again.
 //! - `actions`: hold, release, cancel, reschedule, settle and resend.
+//! - `history`: the audit log, and the facts that actions establish.
 //! - `queries`, `events`: what operators read, and the event feed for applications.
 //! - `opt_outs`, `privacy`: the opt-out index; retention and `erase`.
 //! - `recovery`: restores, copies and planned moves.
@@ -14,6 +15,9 @@ pub(crate) mod actions;
 pub(crate) mod admin;
 pub(crate) mod doubt;
 pub(crate) mod events;
+mod formats;
+pub(crate) mod history;
+pub(crate) mod meta_keys;
 pub(crate) mod opt_outs;
 pub(crate) mod privacy;
 pub(crate) mod queries;
@@ -26,14 +30,18 @@ use std::cell::{Cell, RefCell};
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
-use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, params};
+use rusqlite::{Connection, Transaction, TransactionBehavior, params};
 
-pub use self::actions::manual::{By, Move};
+pub use self::actions::manual::Move;
 pub use self::admin::alerts::{NewTrouble, heard, new_trouble};
 pub use self::admin::destinations::DestinationState;
 pub use self::admin::logins::{Login, StoredLogin, login};
 pub(crate) use self::admin::sources::{OWN, SourceKind};
 pub use self::events::EventWebhookStatus;
+pub use self::history::By;
+pub(crate) use self::history::{Did, Fact};
+pub(crate) use self::meta_keys::Meta;
+use self::meta_keys::{meta, remove_meta, set_meta};
 pub(crate) use self::privacy::remnants::Erasure;
 pub(crate) use self::privacy::retention::is_retained;
 pub use self::privacy::retention::{Aged, forgotten_before_ms};
@@ -56,8 +64,8 @@ pub use self::queue::claim::NextStatus;
 pub(crate) use self::queue::due::queue_heads;
 pub use self::queue::due::{Waiting, next_due_ms};
 pub(crate) use self::queue::epoch::last_row;
-pub(crate) use self::queue::holds::held_for;
 pub use self::queue::holds::on_hold;
+pub(crate) use self::queue::holds::{has_restore_holds, held_for};
 pub(crate) use self::queue::intake::known_key;
 pub use self::queue::intake::{Arrival, InitialStatus, new_message_id};
 pub(crate) use self::queue::keys::{BINARY_KEY_PREFIX, by_key_after, has_lost_keys};
@@ -65,7 +73,7 @@ pub(crate) use self::queue::signal::Signal;
 pub(crate) use self::recovery::adopt::last_adoption_ms;
 pub use self::recovery::adopt::unfinished;
 pub(crate) use self::recovery::identity::{
-    RESTORE_TOKEN, Witnessed, machine, predates_adoption, restore_token, set_restore_token,
+    RESTORE_TOKEN, Witnessed, adopted_up_to, machine, predates_adoption, restore_token, set_restore_token,
 };
 pub use self::recovery::identity::{
     Witness, agent_id, mark_as_copy, needs_adopt, new_agent_id, path, set_agent_id, witness_dir,
@@ -374,17 +382,6 @@ impl Turn<'_> {
 pub(crate) fn is_readable_by_group(state_dir: &Path) -> bool {
     use std::os::unix::fs::PermissionsExt;
     std::fs::metadata(path(state_dir)).is_ok_and(|file| file.permissions().mode() & 0o040 != 0)
-}
-
-fn meta(inbox: &Connection, key: &str) -> rusqlite::Result<Option<String>> {
-    inbox
-        .prepare_cached("SELECT value FROM meta WHERE key = ?1")?
-        .query_row([key], |row| row.get(0))
-        .optional()
-}
-
-fn set_meta(inbox: &Connection, key: &str, value: &str) -> rusqlite::Result<()> {
-    inbox.prepare_cached("INSERT OR REPLACE INTO meta VALUES (?1, ?2)")?.execute([key, value]).map(drop)
 }
 
 /// The columns that [`message`] reads.

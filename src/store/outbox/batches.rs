@@ -40,6 +40,9 @@ pub(crate) struct Definition {
     /// The confirmation of the last update, which may be repeated although that update has changed the batch.
     #[serde(default)]
     pub(crate) last_update: Option<String>,
+    /// A restore has merged two batches with this name, so some rows have keys that `secret` does not give.
+    #[serde(default)]
+    pub(crate) has_lost_secret: bool,
 }
 
 /// Further options as they were written, for the next upload.

@@ -15,7 +15,7 @@ use crate::operations::messages::queue::Summary;
 use crate::operations::{Filter, Queue, Refusal, Request};
 use crate::policy::number;
 use crate::store::inbox;
-use crate::store::inbox::actions::event_group::COPY_SUFFIX;
+use crate::store::inbox::actions::event_group::is_resent;
 
 const PAGE_SIZE: u32 = 100;
 
@@ -136,9 +136,7 @@ impl Visit<'_> {
                 happened = format!("{happened}. {}", words.explain(Reason { code, detail: &detail }));
             }
         }
-        if (is_undelivered || one.status == Status::Failed)
-            && inbox::has_key(&reader, &one.source, &format!("{}{COPY_SUFFIX}", one.dedup_key))?
-        {
+        if (is_undelivered || one.status == Status::Failed) && is_resent(&reader, &one.message_id)? {
             happened = say!(words, "Sent again since. {happened}", "재발송함. {happened}");
         }
         Ok(context! {

@@ -286,6 +286,11 @@ impl Words {
                 None,
             ),
             BackupMissing => ask_admin(say!(self, "There is no recent backup", "최근 백업이 없습니다")),
+            PeriodMissing => ask_admin(say!(
+                self,
+                "Lists are put on hold, because the data was restored",
+                "데이터를 복원하여 명단 발송이 확인 대기로 등록됩니다"
+            )),
             OffsiteFailing | OffsiteOverdue => {
                 ask_admin(say!(self, "The off-site backup needs attention", "외부 백업에 문제가 있습니다"))
             }

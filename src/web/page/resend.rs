@@ -8,14 +8,14 @@ use super::{Visit, redirect, url_encode};
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::show::Story;
 use crate::operations::{Filter, Kind, Refusal, Request, Resend, Show};
-use crate::store::inbox;
+use crate::store::inbox::{self, Did};
 
 pub(super) fn copy_id(story: &Story) -> Option<&str> {
-    story.audit.iter().find(|entry| entry.did == "RESEND")?.after.as_deref()
+    story.audit.iter().find(|entry| entry.did == Did::Resend.as_str())?.after.as_deref()
 }
 
 pub(super) fn original_id(story: &Story) -> Option<&str> {
-    story.audit.iter().find(|entry| entry.did == "COPY")?.before.as_deref()
+    story.audit.iter().find(|entry| entry.did == Did::Copy.as_str())?.before.as_deref()
 }
 
 impl Visit<'_> {

@@ -10,8 +10,7 @@ use crate::model::lifecycle::Status;
 use crate::model::reason::{self, Reason, ReasonCode, legacy};
 use crate::operations::messages::show::Story;
 use crate::operations::{Refusal, Request, Show};
-use crate::store::inbox::doubt::OVERRULE;
-use crate::store::inbox::{Attempt, AuditEntry};
+use crate::store::inbox::{Attempt, AuditEntry, Did};
 use crate::store::outbox::OWN;
 
 /// A timeline entry: time, icon, text and details.
@@ -139,8 +138,8 @@ impl Visit<'_> {
     }
 
     fn action(&self, action: &AuditEntry) -> Step<'static> {
-        let words = self.words;
-        if let ("FAILOVER", Some(from), Some(to)) = (action.did.as_str(), &action.before, &action.after) {
+        let (words, known) = (self.words, Did::parse(&action.did));
+        if let (Some(Did::Failover), Some(from), Some(to)) = (known, &action.before, &action.after) {
             let text = say!(words, "Moved from {from} to {to}", "{from} 채널에서 {to} 채널로 전환");
             let why = say!(words, "{from} was unavailable.", "{from} 채널을 사용할 수 없었습니다.");
             return (action.at_ms, "skip", text, vec![why]);
@@ -150,31 +149,31 @@ impl Visit<'_> {
             Some("PENDING") => words.say("Never received", "받은 적 없음"),
             _ => words.say("Refused", "거절했음"),
         };
-        let did = match action.did.as_str() {
-            "HOLD" => say!(words, "put it on hold", "확인 대기로 돌림"),
-            "RELEASE" => say!(words, "decided to send it", "보내기로 결정"),
-            "CANCEL" => say!(words, "cancelled it", "보내지 않기로 결정"),
-            "LATE_CANCEL" => {
+        let did = match known {
+            Some(Did::Hold) => say!(words, "put it on hold", "확인 대기로 돌림"),
+            Some(Did::Release) => say!(words, "decided to send it", "보내기로 결정"),
+            Some(Did::Cancel) => say!(words, "cancelled it", "보내지 않기로 결정"),
+            Some(Did::LateCancel) => {
                 say!(words, "asked to cancel it after sending had begun", "발송이 시작된 뒤 취소 요청")
             }
-            OVERRULE => {
+            Some(Did::Overrule) => {
                 say!(words, "accepted that it may have been sent before", "이미 발송되었을 수 있음을 확인")
             }
-            "UPDATE_ROW" => say!(words, "updated it from a new file", "명단을 다시 올려 내용 반영"),
-            "REMOVE_ROW" => say!(words, "removed its row from the list", "명단에서 빠져 취소"),
-            "SEND_ONE" => say!(words, "wrote this message", "메시지 작성"),
-            "RESCHEDULE" => say!(words, "changed the time", "발송 시각 변경"),
-            "SETTLE" | "LOOKUP" => {
+            Some(Did::UpdateRow) => say!(words, "updated it from a new file", "명단을 다시 올려 내용 반영"),
+            Some(Did::RemoveRow) => say!(words, "removed its row from the list", "명단에서 빠져 취소"),
+            Some(Did::SendOne) => say!(words, "wrote this message", "메시지 작성"),
+            Some(Did::Reschedule) => say!(words, "changed the time", "발송 시각 변경"),
+            Some(Did::Settle | Did::Lookup) => {
                 say!(words, "recorded the vendor’s answer: {answer}", "업체 답변 기록: {answer}")
             }
-            "ERASE" => say!(words, "erased the number and text", "번호와 내용 삭제"),
-            "RESEND" => say!(words, "decided to send it again", "재발송하기로 결정"),
-            "COPY" => say!(words, "created this copy to send it again", "재발송 메시지로 등록"),
-            "SHOW" => say!(words, "viewed the number and text", "번호와 내용 확인"),
-            other => other.to_owned(),
+            Some(Did::Erase) => say!(words, "erased the number and text", "번호와 내용 삭제"),
+            Some(Did::Resend) => say!(words, "decided to send it again", "재발송하기로 결정"),
+            Some(Did::Copy) => say!(words, "created this copy to send it again", "재발송 메시지로 등록"),
+            Some(Did::Show) => say!(words, "viewed the number and text", "번호와 내용 확인"),
+            _ => action.did.clone(),
         };
         // The agent itself records lookups, with an English note.
-        if words.ko && action.did == "LOOKUP" {
+        if words.ko && known == Some(Did::Lookup) {
             return (action.at_ms, "person", format!("업체 자동 조회 결과: {answer}"), Vec::new());
         }
         let who = &action.who;

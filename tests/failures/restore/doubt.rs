@@ -209,7 +209,7 @@ fn a_person_can_give_a_restored_message_its_result() {
     let world = World::new();
     let id = world.insert("order");
     back_up(&world);
-    has(&recover(&world), "cannot rule that out for 1");
+    has(&recover(&world), "cannot rule out a send for 1");
     assert_eq!(inbox(&world, "SELECT message_id FROM v_message WHERE in_doubt"), id);
     has(&inbox(&world, "SELECT to_do FROM v_trouble WHERE what = 'message'"), "may have been sent");
     has(&world.exits(1, &["settle", &id, "--not-sent", "--note", "asked"]), "onceward release");
@@ -225,7 +225,7 @@ fn an_event_that_is_inserted_again_has_a_new_id_so_release_warns() {
     world.lose_disk();
     restore(&world);
     world.insert("repeated");
-    has(&world.exits(0, &["adopt"]), "cannot rule that out for 1");
+    has(&world.exits(0, &["adopt"]), "cannot rule out a send for 1");
     has(&world.exits(0, &["release", "repeated"]), "may get it twice");
     assert!(!world.exits(0, &["release", &kept]).contains("twice"));
 }

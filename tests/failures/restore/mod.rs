@@ -1,9 +1,11 @@
 //! Restores and moves on the real program, and the events, holds and doubts that must survive them.
 
+mod declared;
 mod doubt;
 mod events;
 mod merge;
 mod moving;
+mod outboxes;
 mod replica;
 
 use rusqlite::Connection;

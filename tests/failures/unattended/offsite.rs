@@ -274,7 +274,7 @@ fn branches_share_a_repository_and_expire_only_their_own_snapshots() {
     assert_eq!(sql(&other, "SELECT recipient FROM inbox"), "01000000002");
 
     one.exits(0, &["restore", "--offsite", second.trim_end_matches("-2")]);
-    assert!(one.exits(1, &["restore", "--offsite", second]).contains("merges the two"));
+    assert!(one.exits(64, &["restore", "--offsite", second]).contains("merges the two"));
     one.exits(0, &["restore", "--offsite", second, "--yes"]);
 }
 

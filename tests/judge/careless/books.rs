@@ -76,6 +76,7 @@ pub struct Books {
     stops: Vec<Stop>,
     /// For each text: how often the operator has released it after a warning.
     excused: BTreeMap<String, u32>,
+    noted: BTreeSet<String>,
 }
 
 /// How often the vendors have accepted a text, and how often it has reached the customer.
@@ -97,7 +98,8 @@ fn count(world: &World, fallback: &Sandbox) -> BTreeMap<String, Count> {
                     .expect("a text")
                     .to_owned(),
             };
-            let count = texts.entry(text).or_default();
+            // All versions of a reminder are one event.
+            let count = texts.entry(text.split(": version").next().expect("a text").to_owned()).or_default();
             count.accepted += requests.accepted;
             count.delivered +=
                 if has_faults && id.starts_with("undelivered") { 0 } else { requests.accepted };
@@ -106,7 +108,15 @@ fn count(world: &World, fallback: &Sandbox) -> BTreeMap<String, Count> {
     texts
 }
 
+pub fn accepted(world: &World, fallback: &Sandbox, text: &str) -> u32 {
+    count(world, fallback).get(text).map_or(0, |count| count.accepted)
+}
+
 impl Books {
+    pub fn note(&mut self, violations: Vec<String>) {
+        self.noted.extend(violations);
+    }
+
     pub fn add_event(&mut self, source: &'static str, fate: Fate) -> Event {
         self.numbers += 1;
         let event = Event { number: self.numbers, scene: self.scene, source, fate };
@@ -127,7 +137,7 @@ impl Books {
         fallback: &Sandbox,
     ) {
         let text = event.text(version);
-        let accepted_before = count(world, fallback).get(&text).map_or(0, |count| count.accepted);
+        let accepted_before = accepted(world, fallback, &text);
         self.stops.push(Stop { scene: self.scene, text, why, accepted_before });
     }
 
@@ -137,9 +147,12 @@ impl Books {
         self.events.retain(|event| event.scene <= scene || event.source != "outbox");
     }
 
-    /// The keys of the HELD messages whose vendor cannot be asked. For the others, no warning excuses a duplicate.
+    /// The events of the HELD messages that no lookup can find: their vendor cannot be asked, or they are rows of a list that was uploaded
+    /// again, perhaps with a new secret. For the others, no warning excuses a duplicate.
     pub fn held(&self, world: &World) -> BTreeSet<String> {
-        let sql = "SELECT dedup_key FROM inbox WHERE status = 'HELD' AND destination = 'gateway'";
+        let sql = "SELECT dedup_key FROM inbox WHERE status = 'HELD' AND destination = 'gateway'
+                   UNION SELECT substr(payload ->> 'text', 1, instr(payload ->> 'text', ':') - 1) FROM inbox JOIN doubt ON message = id
+                          WHERE status = 'HELD' AND dedup_key GLOB 'batch:*' AND NOT is_traceable";
         rows_as_text(&world.open("inbox"), sql).expect("read").lines().map(str::to_owned).collect()
     }
 
@@ -148,7 +161,7 @@ impl Books {
     }
 
     pub fn violations(&self, world: &World, fallback: &Sandbox) -> Vec<String> {
-        let (texts, mut found) = (count(world, fallback), Vec::new());
+        let (texts, mut found) = (count(world, fallback), Vec::from_iter(self.noted.iter().cloned()));
         for (text, count) in &texts {
             if count.delivered > 1 + self.excused.get(text).copied().unwrap_or(0) {
                 found.push(format!("{text} reached its customer {} times", count.delivered));

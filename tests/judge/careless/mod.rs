@@ -1,6 +1,6 @@
 //! An operator who never looks at the vendor, runs what the manual and the program's output recommend, and confirms every warning.
 //!
-//! A round shuffles everyday decisions with backups, restores, moves, failovers and kills. Afterwards the vendors' own records must show
+//! A round shuffles everyday decisions with updates of a list, backups, restores, moves, renames, failovers and kills. Afterwards the vendors' own records must show
 //! that no customer got a text twice or after it was stopped, and every event that a surviving file knew must be accounted for.
 
 mod books;
@@ -36,10 +36,12 @@ const SCENES: &[Scene] = &[
     ("resend", Branch::resend),
     ("resend, then cancel", Branch::resend_and_cancel),
     ("erase", Branch::erase),
-    ("update a list", Branch::update_reminders),
+    ("rename", Branch::rename),
     ("backup", Branch::back_up),
     ("restore", Branch::restore),
+    ("lost inbox", Branch::lose_inbox),
     ("dead disk", Branch::lose_disk),
+    ("late mount", Branch::mount_late),
     ("restore the followed application", Branch::restore_clinic),
     ("move", Branch::move_to_a_new_server),
 ];
@@ -86,7 +88,7 @@ fn play(mut branch: Branch) {
     branch.send();
     branch.resend();
     branch.stop();
-    branch.check_reminders();
+    branch.check_removals();
     let violations = branch.books.violations(&branch.world, &branch.fallback);
     assert!(violations.is_empty(), "{}", violations.join("\n"));
 }
@@ -161,6 +163,9 @@ impl Branch {
     }
 
     fn add_shop(&mut self) {
+        if self.has_shop {
+            return;
+        }
         self.outbox("shop")
             .execute_batch("PRAGMA journal_mode = WAL; CREATE TABLE sale (id INTEGER PRIMARY KEY)")
             .expect("created");

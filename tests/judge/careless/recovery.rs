@@ -1,56 +1,161 @@
 //! The procedures of docs/administrators/backup.md. A build without `backup --final` gets those of release 0.2.0's manual, so that it can be judged too.
 
 use super::Branch;
+use super::books::{Fate, Version};
 
+#[derive(Clone)]
 pub struct Backup {
-    /// The argument of `restore`.
-    name: String,
+    /// The arguments of `restore`.
+    name: Vec<String>,
     scene: u32,
+    sheet_version: u32,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Loss {
+    Nothing,
+    Inbox,
+    Disk,
 }
 
 impl Branch {
     fn new_folder(&self) -> String {
-        self.world.path(&format!("backup-{}", self.books.scene)).display().to_string()
+        self.world.path(&format!("backup-{}", self.backups.len())).display().to_string()
+    }
+
+    fn remember(&mut self, name: Vec<String>) {
+        self.backups.push(Backup { name, scene: self.books.scene, sheet_version: self.sheet.version });
     }
 
     pub fn back_up(&mut self) {
         let name = if self.repository.is_some() {
             let said = self.world.exits(0, &["backup", "--offsite"]);
-            format!(
-                "--offsite={:.8}",
-                said.split_once("Stored snapshot ").expect("each scene has new events").1
-            )
+            vec![
+                format!("--offsite={:.8}", said.split_once(" snapshot ").expect("it names one").1),
+                "--yes".into(),
+            ]
         } else {
             self.world.exits(0, &["backup", &self.new_folder()]);
-            self.new_folder()
+            vec![self.new_folder()]
         };
         self.back_up_clinic();
-        self.backups.push(Backup { name, scene: self.books.scene });
+        self.remember(name);
     }
 
-    /// Over intact files, from any backup.
     pub fn restore(&mut self) {
-        let name = self.backups[self.dice.usize(..self.backups.len())].name.clone();
-        self.stop();
-        self.world.exits(0, &["restore", &name]);
-        self.adopt();
+        self.recover(Loss::Nothing);
     }
 
-    /// Much of the latest backup has been sent since, and the first vendor may be down during the review.
+    pub fn lose_inbox(&mut self) {
+        self.recover(Loss::Inbox);
+    }
+
     pub fn lose_disk(&mut self) {
-        self.send();
-        self.agent.take().expect("it runs").kill();
-        self.world.lose_disk();
-        let Backup { name, scene } = self.backups.last().expect("the first scene makes one");
-        self.world.exits(0, &["restore", name]);
-        self.books.lose_all_after(*scene);
-        if self.has_shop {
-            self.world
-                .exits(0, &["source", "add", "shop", self.world.path("shop.db").to_str().expect("UTF-8")]);
+        self.recover(Loss::Disk);
+    }
+
+    /// After some work on a list, restores one or two backups in any order. The first vendor may be down during the review.
+    fn recover(&mut self, loss: Loss) {
+        self.work_at_the_desk();
+        if self.dice.bool() {
+            self.send();
+            self.pause();
         }
-        self.world.vendor.refuse(self.dice.bool()).expect("it obeys");
+        self.wait_for_outbox("outbox");
+        self.suffer(loss);
+        // Mostly recent ones, which know the list.
+        let count = self.backups.len();
+        let chosen = Vec::from_iter((0..1 + self.dice.usize(..3).min(1)).map(|_| {
+            let age = if self.dice.u8(..4) == 0 {
+                self.dice.usize(..count)
+            } else {
+                self.dice.usize(..count.min(3))
+            };
+            self.backups[count - 1 - age].clone()
+        }));
+        if loss != Loss::Nothing {
+            self.books.lose_all_after(chosen.iter().map(|backup| backup.scene).max().expect("one or two"));
+        }
+        for (at, backup) in chosen.iter().enumerate() {
+            if at > 0 {
+                self.stop();
+            }
+            self.put_back(backup);
+            self.world.vendor.refuse(self.dice.u8(..4) == 0).expect("it obeys");
+            self.adopt();
+            self.world.vendor.refuse(false).expect("open");
+        }
+        let newest = chosen.iter().map(|backup| backup.sheet_version).max().expect("one or two");
+        self.check_surviving_removals(if loss == Loss::Disk { newest } else { u32::MAX });
+        self.finish_recovery();
+    }
+
+    fn suffer(&mut self, loss: Loss) {
+        match loss {
+            Loss::Nothing => return self.stop(),
+            Loss::Inbox | Loss::Disk => self.agent.take().expect("it runs").kill(),
+        }
+        if loss == Loss::Disk {
+            return self.world.lose_disk();
+        }
+        std::fs::remove_dir_all(self.world.path("state/inbox")).expect("deleted");
+        self.world.exits(0, &["init"]);
+    }
+
+    /// Nothing is sent during a review, whatever the backup says.
+    fn put_back(&mut self, backup: &Backup) {
+        println!("  restore {:?} of scene {}, version {}", backup.name, backup.scene, backup.sheet_version);
+        self.world
+            .exits(0, &Vec::from_iter(["restore"].into_iter().chain(backup.name.iter().map(String::as_str))));
+        let shop = self.world.path("shop.db");
+        if self.has_shop && shop.exists() {
+            self.world.exits(0, &["source", "add", "shop", shop.to_str().expect("UTF-8")]);
+        }
+        self.start();
+        self.pause();
+    }
+
+    /// Follows the steps that are left.
+    fn finish_recovery(&mut self) {
+        if self.run(&["status"]).out.contains("list uploads of the missing period") {
+            self.upload_every_row();
+        }
+        self.upload();
+        let steps = self.run(&["status"]).out;
+        self.follow(steps.split_once("Next steps:").unwrap_or_default().1);
+        if steps.contains("`onceward adopt --accounted`") {
+            self.world.exits(0, &["adopt", "--accounted", "--yes"]);
+        }
+        self.upload();
+    }
+
+    /// A message is cancelled after the backup, and its application's disk is mounted only after the review.
+    pub fn mount_late(&mut self) {
+        self.add_shop();
+        let event = self.books.add_event("shop", Fate::Delivered);
+        self.insert(&event, Version::Original);
+        self.back_up();
+        self.world.exits(0, &["cancel", &event.key()]);
+        self.stopped(&event, Version::Original, "cancelled in an outbox that was mounted late");
+        self.wait_for_outbox("shop");
+        self.stop();
+        self.world.lose_disk();
+        let [shop, away] = ["shop.db", "away.db"].map(|name| self.world.path(name));
+        std::fs::rename(&shop, &away).expect("renamed");
+        self.put_back(&self.backups.last().expect("just made").clone());
         self.adopt();
-        self.world.vendor.refuse(false).expect("open");
+        std::fs::rename(away, shop).expect("renamed");
+        self.adopt();
+        self.finish_recovery();
+    }
+
+    pub fn rename(&mut self) {
+        let settings = std::fs::read_to_string(self.world.path("onceward.toml")).expect("readable");
+        let (old, new) =
+            if settings.contains("'first'") { ("'first'", "'primary'") } else { ("'primary'", "'first'") };
+        self.stop();
+        self.world.write("onceward.toml", &settings.replace(old, new));
+        self.start();
     }
 
     pub fn move_to_a_new_server(&mut self) {
@@ -70,13 +175,18 @@ impl Branch {
             self.world.exits(0, &["adopt"]);
             self.run(&["release", "--all", "--yes"]);
         }
-        self.backups.push(Backup { name: folder, scene: self.books.scene });
+        self.remember(vec![folder]);
     }
 
-    /// Runs every `release` that `adopt` names.
     fn adopt(&mut self) {
-        self.start();
-        let advice = self.world.exits(0, &["adopt"]);
+        let done = self.run(&["adopt"]);
+        let is_mounted = !self.world.path("away.db").exists();
+        assert_eq!(done.code, if is_mounted { 0 } else { 75 }, "{}", done.text());
+        self.follow(&done.out);
+    }
+
+    /// Runs every `release` that the advice names.
+    fn follow(&mut self, advice: &str) {
         for command in advice.split('`').skip(1).step_by(2) {
             match command.strip_prefix("onceward ").unwrap_or(command).split(' ').collect::<Vec<_>>()[..] {
                 ["release"] => self.release(&["release", "--all"]),

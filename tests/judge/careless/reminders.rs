@@ -1,72 +1,168 @@
-//! A sheet of appointments that is uploaded again and again, between everything else that happens to the branch.
+//! A sheet of appointments that changes between backups, and is uploaded again after each disaster.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use super::Branch;
-use crate::support::rows_as_text;
-
-const PATIENTS: usize = 6;
+use crate::support::wait;
 
 #[derive(Default)]
 pub struct Sheet {
-    version: u32,
+    /// A batch that has lost its secret is given up, with its patients.
+    week: u32,
+    pub version: u32,
+    numbers: u32,
+    patients: Vec<Patient>,
+}
+
+struct Patient {
+    number: u32,
+    visit: jiff::Timestamp,
+    /// The version that removed the row, and how many reminders the vendors had accepted by then.
+    removed: Option<(u32, u32)>,
+}
+
+impl Patient {
+    fn phone(&self) -> String {
+        format!("0103000{:04}", self.number)
+    }
+
+    fn event(&self) -> String {
+        format!("reminder {}", self.number)
+    }
 }
 
 impl Branch {
-    /// Uploads three versions. In each, a random patient is missing, and the others have a new text. One reminder is due at once.
-    pub(super) fn update_reminders(&mut self) {
-        for _ in 0..3 {
-            self.sheet.version += 1;
-            let (missing, due) = (self.dice.usize(..PATIENTS), self.dice.usize(..PATIENTS));
-            let line = |patient: usize| {
-                let visit_ms = self.world.now_ms() + if patient == due { 23 } else { 480 } * 3_600_000;
-                let visit = jiff::Timestamp::from_millisecond(visit_ms).expect("valid");
-                format!("0103000000{patient},{visit},reminder {patient} version {}\n", self.sheet.version)
-            };
-            let rows: String = (0..PATIENTS).filter(|patient| *patient != missing).map(line).collect();
-            self.world.write("week.csv", &format!("Phone,Visit,Text\n{rows}"));
-            let file = self.world.path("week.csv").display().to_string();
-            let options = [
-                "--text",
-                "#{Text}",
-                "--at-column",
-                "Visit",
-                "--before",
-                "1d",
-                "--kind",
-                "ORDER",
-                "--update",
-                "--cancel-most",
-                "--yes",
-            ];
-            // A restore may have closed the batch.
-            if self.run(&[&["send", &file, "--batch", "week"][..], &options].concat()).code != 0 {
-                return;
+    /// Three versions, each of which may be backed up or sent.
+    pub(super) fn work_at_the_desk(&mut self) {
+        for round in 0..3 {
+            self.edit_sheet();
+            self.upload();
+            if round == 0 || self.dice.bool() {
+                self.back_up();
             }
-            let waiting = "SELECT payload ->> 'text' FROM inbox WHERE dedup_key GLOB 'batch:*' AND status IN ('PENDING', 'HELD', 'PARKED')";
-            let texts = rows_as_text(&self.world.open("inbox"), waiting).expect("read");
-            assert!(
-                texts.lines().all(|text| text.ends_with(&format!("version {}", self.sheet.version))),
-                "{texts}"
-            );
+            if round > 0 && self.dice.u8(..3) == 0 {
+                self.send();
+                self.pause();
+            }
         }
-        self.send();
     }
 
-    /// A new server cannot know a batch that began after its backup, as the manual says. So the count is by key.
-    pub(super) fn check_reminders(&self) {
-        let mut accepted = BTreeMap::<String, u32>::new();
-        let ids = rows_as_text(
-            &self.world.open("inbox"),
-            "SELECT message_id, dedup_key FROM inbox WHERE dedup_key GLOB 'batch:*'",
-        )
-        .expect("read");
-        for (id, key) in ids.lines().filter_map(|line| line.split_once('|')) {
-            let count =
-                [&self.world.vendor, &self.fallback].map(|vendor| vendor.ledger().counts(id).accepted);
-            *accepted.entry(key.split('#').next().expect("a key").to_owned()).or_default() +=
-                count[0] + count[1];
+    /// Everybody gets a new text, some patients leave or return, and some are new. Each reminder is due at once.
+    fn edit_sheet(&mut self) {
+        self.check_removals();
+        self.sheet.version += 1;
+        for at in 0..self.sheet.patients.len() {
+            if self.dice.bool() {
+                let accepted = self.accepted(&self.sheet.patients[at]);
+                let patient = &mut self.sheet.patients[at];
+                patient.removed = patient.removed.is_none().then_some((self.sheet.version, accepted));
+            }
         }
-        assert!(accepted.values().all(|count| *count <= 1), "{accepted:?}");
+        for _ in 0..3 {
+            self.sheet.numbers += 1;
+            let visit =
+                jiff::Timestamp::from_millisecond(self.world.now_ms() + 23 * 3_600_000).expect("valid");
+            self.sheet.patients.push(Patient { number: self.sheet.numbers, visit, removed: None });
+        }
+    }
+
+    fn accepted(&self, patient: &Patient) -> u32 {
+        super::books::accepted(&self.world, &self.fallback, &patient.event())
+    }
+
+    fn reminders(&self, column: &str, condition: &str) -> BTreeSet<String> {
+        let batch = format!("dedup_key GLOB 'batch:week-{}:*' AND recipient <> ''", self.sheet.week);
+        let rows =
+            self.world.rows("inbox", &format!("SELECT {column} FROM inbox WHERE {batch} AND {condition}"));
+        rows.lines().map(str::to_owned).collect()
+    }
+
+    /// The phone numbers, without their country code, of the reminders that meet a condition.
+    fn phones(&self, condition: &str) -> BTreeSet<String> {
+        self.reminders("'0' || substr(recipient, -10)", condition)
+    }
+
+    /// Uploads the sheet with a corrected word.
+    pub(super) fn upload(&mut self) {
+        self.upload_rows(|patient| patient.removed.is_none());
+    }
+
+    /// Stands for repeating each upload of a missing period.
+    pub(super) fn upload_every_row(&mut self) {
+        self.upload_rows(|_| true);
+    }
+
+    fn upload_rows(&mut self, is_listed: fn(&&Patient) -> bool) {
+        self.sheet.version += 1;
+        let Sheet { week, version, patients, .. } = &self.sheet;
+        let listed = || patients.iter().filter(is_listed);
+        if listed().next().is_none() {
+            return;
+        }
+        let rows =
+            listed().map(|one| format!("{},{},{}: version {version}\n", one.phone(), one.visit, one.event()));
+        self.world.write("week.csv", &format!("Phone,Visit,Text\n{}", rows.collect::<String>()));
+        let (file, batch) = (self.world.path("week.csv").display().to_string(), format!("week-{week}"));
+        let options =
+            "--text #{Text} --at-column Visit --before 1d --kind ORDER --update --cancel-most --yes";
+        let done = self
+            .run(&Vec::from_iter(["send", &file, "--batch", &batch].into_iter().chain(options.split(' '))));
+        if done.code != 0 {
+            assert!(done.error.contains("history is missing"), "{}", done.text());
+            self.sheet = Sheet { week: week + 1, patients: Vec::new(), ..self.sheet };
+            return;
+        }
+        self.wait_for_outbox("outbox");
+        let outdated =
+            format!("status IN ('PENDING', 'HELD') AND payload ->> 'text' NOT GLOB '*version {version}'");
+        let cancelled = self.phones("status = 'CANCELLED'");
+        let lost = listed().filter(|one| cancelled.contains(&one.phone()) && self.accepted(one) == 0);
+        let mut found = Vec::from_iter(
+            lost.map(|one| format!("{} is in the sheet, but was cancelled unsent", one.event())),
+        );
+        found.extend(
+            self.reminders("payload ->> 'text'", &outdated)
+                .iter()
+                .map(|text| format!("{text} is outdated, and waits")),
+        );
+        self.books.note(found);
+    }
+
+    /// Returns once an outbox shows all that the inbox knows.
+    pub(super) fn wait_for_outbox(&self, source: &str) {
+        let sql = "SELECT value >= ?1 AND NOT EXISTS (SELECT 1 FROM outbox WHERE status IN ('PENDING', 'PUBLISHING')) FROM outbox_meta WHERE key = 'told'";
+        let last = format!("SELECT ifnull(max(change), 0) FROM inbox WHERE source = '{source}'");
+        wait("it is written back", || {
+            self.outbox(source)
+                .query_row(sql, [self.world.ask::<i64>("inbox", &last)], |row| row.get(0))
+                .expect("read")
+        });
+    }
+
+    /// Call this before the sheet is uploaded again. The surviving files know the versions up to `version`.
+    pub(super) fn check_surviving_removals(&mut self, version: u32) {
+        let queued = self.phones("status = 'PENDING'");
+        let is_undone = |one: &&Patient| {
+            one.removed.is_some_and(|(removed, _)| removed <= version) && queued.contains(&one.phone())
+        };
+        let undone = self
+            .sheet
+            .patients
+            .iter()
+            .filter(is_undone)
+            .map(|one| format!("{} was removed, and is queued again", one.event()));
+        self.books.note(undone.collect());
+    }
+
+    pub(super) fn check_removals(&mut self) {
+        let was_sent =
+            |one: &&Patient| one.removed.is_some_and(|(_, accepted)| self.accepted(one) > accepted);
+        let sent = self
+            .sheet
+            .patients
+            .iter()
+            .filter(was_sent)
+            .map(|one| format!("{} was sent after its removal", one.event()));
+        self.books.note(sent.collect());
     }
 }

@@ -42,7 +42,7 @@ fn either_database_is_enough() {
 }
 
 #[test]
-fn a_backup_from_before_the_last_upload_closes_the_batch() {
+fn only_a_backup_without_the_batchs_secret_closes_it() {
     let world = clinic("");
     let folder = |name: &str| world.path(name).display().to_string();
     for (name, count) in [("none", 1), ("some", 2), ("all", 2)] {
@@ -50,14 +50,16 @@ fn a_backup_from_before_the_last_upload_closes_the_batch() {
         send(&world, &patients(0..count), &[]);
     }
     for (name, code, text) in
-        [("none", 1, "history is missing"), ("some", 1, "history is missing"), ("all", 0, "2 on hold, 1 new")]
+        [("none", 1, "history is missing"), ("some", 0, "1 on hold, 2 new"), ("all", 0, "2 on hold, 1 new")]
     {
         lose_databases(&world);
         says(&world.command(&["restore", &folder(name)]), 0, "");
         says(&world.command(&["adopt"]), 0, "");
         says(&upload(&world, &patients(0..3), &["--yes"]), code, text);
     }
-    assert_eq!(codes(&send(&world, &patients(0..4), &[])["warnings"]), ["ON_HOLD"]);
+    assert_eq!(codes(&send(&world, &patients(0..4), &[])["warnings"]), ["RESTORED"]);
+    world.exits(0, &["adopt", "--accounted", "--yes"]);
+    assert_eq!(codes(&send(&world, &patients(0..5), &[])["warnings"]), ["ON_HOLD"]);
 }
 
 #[test]
@@ -85,22 +87,43 @@ fn back_up(world: &World, name: &str) -> String {
 }
 
 #[track_caller]
-fn assert_closed_by_restore(world: &World, backup: &str) {
+fn assert_new_rows_are_held_after_restore(world: &World, backup: &str) {
     for command in [&["restore", backup][..], &["adopt"]] {
         says(&world.command(command), 0, "");
-        says(&upload(world, &patients(0..4), &["--yes"]), 1, "history is missing");
+    }
+    says(&upload(world, &patients(0..4), &["--yes"]), 0, "put on hold");
+    world.exits(0, &["resume"]);
+    assert_eq!(world.count("PENDING"), 0);
+    assert_eq!(
+        world.rows(
+            "inbox",
+            "SELECT count(*) FROM doubt JOIN inbox ON id = message WHERE recipient GLOB '*0003'"
+        ),
+        "1"
+    );
+}
+
+#[test]
+fn a_batch_from_another_machine_holds_new_rows_and_one_with_two_secrets_is_closed() {
+    let old = after_first_upload();
+    let backup = back_up(&old, "backup");
+    assert_new_rows_are_held_after_restore(&clinic(""), &backup);
+
+    let with_same_name = clinic("");
+    send(&with_same_name, &patients(0..1), &[]);
+    for command in [&["restore", &backup][..], &["adopt"], &["adopt", "--accounted", "--yes"]] {
+        says(&with_same_name.command(command), 0, "");
+        says(&upload(&with_same_name, &patients(0..4), &["--yes"]), 1, "history is missing");
     }
 }
 
 #[test]
-fn a_batch_from_another_machine_is_closed() {
-    let old = after_first_upload();
-    let backup = back_up(&old, "backup");
-    assert_closed_by_restore(&clinic(""), &backup);
-
-    let with_same_name = clinic("");
-    send(&with_same_name, &patients(0..1), &[]);
-    assert_closed_by_restore(&with_same_name, &backup);
+fn a_batch_that_began_after_the_backup_is_held_on_a_new_disk() {
+    let world = clinic("");
+    let backup = back_up(&world, "backup");
+    send(&world, &patients(0..4), &[]);
+    world.lose_disk();
+    assert_new_rows_are_held_after_restore(&world, &backup);
 }
 
 #[test]
@@ -114,7 +137,7 @@ fn a_batch_that_the_backup_lacks_is_held_if_it_is_uploaded_before_adopt() {
 
 #[test]
 #[expect(clippy::disallowed_methods, reason = "copies the file as an administrator would")]
-fn a_backup_whose_outbox_is_from_before_the_upload_closes_the_batch() {
+fn a_backup_whose_outbox_is_from_before_the_upload_holds_new_rows() {
     let world = clinic("");
     back_up(&world, "before");
     send(&world, &patients(0..3), &[]);
@@ -124,16 +147,16 @@ fn a_backup_whose_outbox_is_from_before_the_upload_closes_the_batch() {
     inbox.execute("DELETE FROM inbox WHERE id > 1", []).expect("only one row was ingested by then");
     drop(inbox);
     lose_databases(&world);
-    assert_closed_by_restore(&world, &backup);
+    assert_new_rows_are_held_after_restore(&world, &backup);
 }
 
 #[test]
-fn a_restore_after_an_unfinished_upload_closes_the_batch() {
+fn a_restore_after_an_unfinished_upload_holds_new_rows() {
     let world = clinic("");
     let mut agent = world.start_with(&[("KILL_AT", "list-after-chunk")]);
     says(&upload(&world, &patients(0..3), &["--yes", "--at", "2h"]), 69, "did not respond");
     agent.wait_for_end();
-    assert_closed_by_restore(&world, &back_up(&world, "backup"));
+    assert_new_rows_are_held_after_restore(&world, &back_up(&world, "backup"));
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod formats;
 mod guesses;
 mod mistakes;
 mod reminders;
+mod restores;
 mod results;
 mod shared;
 mod uploads;

@@ -21,31 +21,31 @@ fn day(world: &World, days: i64) -> String {
 }
 
 /// Each row is a patient's number and the day of the visit.
-fn sheet(world: &World, rows: &[(u32, i64)]) -> String {
+pub(super) fn sheet(world: &World, rows: &[(u32, i64)]) -> String {
     let line = |(number, days): &(u32, i64)| {
         format!("B{number},Patient{number},010-2000-{number:04},{} 14:30,ok\n", day(world, *days))
     };
     format!("Booking,Name,Phone,Visit,Status\n{}", rows.iter().map(line).collect::<String>())
 }
 
-fn upload(world: &World, csv: &str, flags: &[&str]) -> Done {
+pub(super) fn upload(world: &World, csv: &str, flags: &[&str]) -> Done {
     world.write("week.csv", csv);
     let file = world.path("week.csv").display().to_string();
     world.command(&[&["send", &file, "--batch", "week", "--text", "#{Name}: #{Visit}"], flags].concat())
 }
 
-fn begin(world: &World, rows: &[(u32, i64)]) {
+pub(super) fn begin(world: &World, rows: &[(u32, i64)]) {
     says(&upload(world, &sheet(world, rows), &[&OPTIONS[..], &["--yes"]].concat()), 0, "Messages per day");
 }
 
 /// The time options come from the batch.
 #[track_caller]
-fn update(world: &World, rows: &[(u32, i64)]) -> Value {
+pub(super) fn update(world: &World, rows: &[(u32, i64)]) -> Value {
     json(&upload(world, &sheet(world, rows), &["--update", "--yes", "--json"]))
 }
 
 /// Such as `remove Patient2`.
-fn changes(report: &Value) -> Vec<String> {
+pub(super) fn changes(report: &Value) -> Vec<String> {
     let describe =
         |change: &Value| format!("{} {}", change["action"], change["row"]["name"]).replace('"', "");
     report["update"]["changes"].as_array().expect("an update").iter().map(describe).collect()
@@ -66,7 +66,7 @@ fn key_of(world: &World, name: &str) -> String {
     world.ask("inbox", &format!("SELECT dedup_key FROM sheet_row WHERE name = '{name}'")).expect("stored")
 }
 
-fn wait_for_write_back(world: &World) {
+pub(super) fn wait_for_write_back(world: &World) {
     let state =
         "SELECT dedup_key, payload, coalesce(not_before_ms, 0), expires_at_ms, status = 'CANCELLED' FROM";
     let of =
@@ -308,37 +308,6 @@ fn an_update_survives_a_restore_and_the_loss_of_the_inbox() {
 }
 
 #[test]
-fn a_row_that_returned_and_was_sent_in_lost_history_does_not_return_again() {
-    for lost in [&["inbox"][..], &["inbox", "outbox"]] {
-        let world = clinic("");
-        let agent = world.start();
-        begin(&world, &[(1, 5), (2, 5), (3, 5)]);
-        update(&world, &[(1, 5), (3, 5)]);
-        wait_for_write_back(&world);
-        let backup = world.path("backup").display().to_string();
-        world.exits(0, &["backup", &backup]);
-        update(&world, &[(1, 5), (2, 0), (3, 5)]);
-        wait("it is sent", || {
-            world.ask("outbox", "SELECT count(*) FROM outbox WHERE status = 'SENT'") == Some(1)
-        });
-        agent.stop();
-        for (name, suffix) in
-            lost.iter().flat_map(|name| ["db", "db-wal", "db-shm"].map(|suffix| (name, suffix)))
-        {
-            let _ = std::fs::remove_file(world.database(name).with_extension(suffix));
-        }
-        world.exits(0, &["restore", &backup]);
-        world.command(&["adopt"]);
-        upload(&world, &sheet(&world, &[(1, 5), (2, 0), (3, 5)]), &["--update", "--yes"]);
-        let status = format!("SELECT status FROM inbox WHERE dedup_key = '{}'", key_of(&world, "Patient2"));
-        assert_eq!(
-            world.ask("inbox", &status),
-            Some(if lost.len() == 1 { "SENT" } else { "CANCELLED" }.to_owned())
-        );
-    }
-}
-
-#[test]
 fn a_bulk_cancel_also_keeps_removed_rows_from_returning() {
     let (world, all) = (clinic(""), [(1, 3), (2, 3), (3, 3), (4, 3), (5, 3)]);
     let _agent = world.start();
@@ -384,7 +353,7 @@ fn a_message_that_was_released_despite_doubt_is_not_cancelled_by_a_new_time() {
     world.exits(0, &["settle", &key_of(&world, "Patient1"), "--not-sent", "--note", "asked"]);
     let report =
         json(&upload(&world, &sheet(&world, &[(1, 1)]), &["--update", "--at", "13:00", "--yes", "--json"]));
-    assert_eq!((changes(&report), world.count("PENDING")), (vec![], 1));
+    assert_eq!((changes(&report), world.count("PENDING")), (vec!["update Patient1".into()], 1));
 }
 
 #[test]

@@ -135,6 +135,12 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
             });
             scene
         }
+        PeriodMissing => {
+            let world = World::new();
+            std::fs::remove_file(world.path("state-witness/witness")).expect("deleted");
+            world.exits(0, &["adopt"]);
+            Scene::start(world)
+        }
         OffsiteFailing => {
             let scene = start("");
             scene.world.exits(78, &["backup", "--offsite"]);
@@ -339,7 +345,7 @@ fn on_a_small_disk() -> Scene {
 fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
     Some(match kind {
         Stopping | NotRunning | Paused | Throttled | SandboxVendor | FallbackIncomplete => return None,
-        ErasureIncomplete => (headline, 24 * 3_600),
+        ErasureIncomplete | PeriodMissing => (headline, 24 * 3_600),
         Held => return None, // by an operator
         UnknownOutcome => ("ERROR at gateway", 0),
         Parked => ("PARKED", 0),

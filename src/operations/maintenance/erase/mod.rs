@@ -19,7 +19,7 @@ use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::service::maintenance::Method;
 use crate::service::maintenance::OwnFiles;
-use crate::store::inbox::{self, By};
+use crate::store::inbox::{self, By, Did};
 
 const POLL: Duration = Duration::from_millis(100);
 /// Added to the longest request timeout, for recording an outcome and writing it back.
@@ -45,7 +45,7 @@ impl Request for Erase {
         if let Some(why) = inbox::needs_adopt(&*operator.read()?)? {
             return Err(Refusal::new(Kind::Conflict, format!("{why}. Run `onceward adopt` first")));
         }
-        let by = By { who: who.to_owned(), did: "ERASE", note: None };
+        let by = By::new(who, Did::Erase, None);
         let mut sweep = Sweep::new(operator, customer, by.clone(), self.confirm);
         let found = sweep.pass()?;
         // Searches accept the last digits. Here they must not pass for a customer without messages.

@@ -163,6 +163,7 @@ impl<'a> Sweep<'a> {
                 eraser.wipe(batch, &erased).map_err(in_file)?;
                 self.correct(erased);
             }
+            eraser.delete_corrections(&self.customer).map_err(in_file)?;
         }
         // VACUUM can renumber the rows of an application's own tables, so that decision is not ours.
         if source.name != OWN {

@@ -63,7 +63,7 @@ impl Repository {
                 is_sample = inbox::path(state_dir).exists();
             } else if !self.is_own(&snapshot.branch, state_dir) {
                 confirm(format!(
-                    "This server has messages of its own, and did not store the branch {}. A restore merges the two for good",
+                    "This server has messages of its own, and did not store the branch {}. A restore merges the two for good.",
                     snapshot.branch
                 ))?;
             }
@@ -104,11 +104,7 @@ impl Repository {
         }
         record.continue_from(&newest.id, &newest.branch, store::location(&self.restic), state_dir);
         record.write(state_dir).map_err(|error| cannot(state_dir, &error))?;
-        say(format!(
-            "Repeat the opt-outs, cancellations and erasures that were made after {}.",
-            time(snapshot)
-        ));
-        say(restored.to_string());
+        say(restored.in_words(&settings.agent.timezone));
         Ok(settings)
     }
 

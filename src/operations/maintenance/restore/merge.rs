@@ -12,8 +12,9 @@ use crate::operations::maintenance::backup::Database;
 use crate::operations::maintenance::init::remove;
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox::recovery::merge::Trust;
+use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
-use crate::store::inbox::{self, Inbox, Witness, Witnessed};
+use crate::store::inbox::{self, Fact, Inbox, Witness, Witnessed};
 use crate::store::outbox::{OWN, suppress};
 
 /// A sound copy of what is readable in a file that is being replaced. It is deleted when it is dropped.
@@ -119,6 +120,8 @@ struct Identity {
     complete_after_ms: i64,
     /// Set in a final backup, until `adopt`.
     moved_from: Option<Retirement>,
+    missing: Option<MissingPeriod>,
+    adopted_up_to: Option<i64>,
 }
 
 impl Identity {
@@ -136,6 +139,8 @@ impl Identity {
                 )?
                 .unwrap_or(i64::MIN),
                 moved_from: FinalMark::read(&inbox)?.map(|mark| mark.retirement),
+                missing: MissingPeriod::read(&inbox)?,
+                adopted_up_to: inbox::adopted_up_to(&inbox)?,
             })
         };
         read().map_err(|error| DbError::new(path, error))
@@ -178,6 +183,9 @@ pub(super) fn inbox(
             || !replaced.is_intact && trust.is_same_agent && theirs.turn >= ours.turn
     });
 
+    let has_followed = trust.continues_backup
+        || Fact::FormerAgent.is_true_of(&replaced.open()?, &ours.agent).unwrap_or(false);
+
     let turn = restored.begin(clock::wall_ms(), "").map_err(failed)?;
     let sources_before = inbox::sources(&turn).map_err(failed)?;
     let mut is_complete = replaced.is_intact;
@@ -199,11 +207,26 @@ pub(super) fn inbox(
     let sources = inbox::sources(&turn).map_err(failed)?.into_iter().map(|source| source.name);
     report.sources = sources.filter(|name| sources_before.iter().all(|known| known.name != *name)).collect();
     report.is_confirmed = trust.continues_backup && is_complete;
+    let covers_backup = confirmed.is_some() && is_complete && has_followed;
+    if let Some(theirs) = &theirs {
+        let own = MissingPeriod::read(&turn).map_err(failed)?.filter(|_| !covers_backup);
+        turn.set_missing_period(MissingPeriod::union(own, theirs.missing)).map_err(failed)?;
+        // The merged messages have other row ids.
+        if theirs.adopted_up_to > ours.adopted_up_to {
+            turn.note_lost_history().map_err(failed)?;
+        }
+    }
     match confirmed.filter(|_| is_complete) {
         Some(Identity { agent, turn: number, complete_after_ms, .. }) => {
             let (agent, continues_backup) = (agent.clone(), trust.continues_backup);
-            Witnessed { agent, turn: *number, complete_after_ms: *complete_after_ms, continues_backup }
-                .store(&turn)
+            Witnessed {
+                agent,
+                turn: *number,
+                complete_after_ms: *complete_after_ms,
+                continues_backup,
+                covers_backup,
+            }
+            .store(&turn)
         }
         None if trust.is_confirmed => inbox::doubt::doubt_all(&turn),
         None => Ok(()),
@@ -226,6 +249,7 @@ pub(super) fn outbox(
     let failed = |error| DbError::new(path, error);
     let mut restored = db::open(path, Use::Application)?;
     restored.execute("ATTACH ?1 AS replaced", [replaced.path.to_string_lossy()]).map_err(failed)?;
+    rules::define_functions(&restored).map_err(failed)?;
     let mut tx = restored.transaction().map_err(failed)?;
     let triggers = drop_triggers(&tx).map_err(failed)?;
     let (is_newer, rows_before) = (is_later_state(&tx).unwrap_or(false), count_rows(&tx).map_err(failed)?);

@@ -4,45 +4,28 @@
 
 mod merge;
 mod mirrors;
+mod report;
 mod rules;
 mod salvage;
 
-use std::fmt;
 use std::path::{Path, PathBuf};
 
 use rusqlite::Connection;
 
 use self::merge::Replaced;
+pub(crate) use self::report::Restored;
 use super::backup::{Database, copy_database, databases, mark_as_backup};
 use super::init::{put_in_place, remove};
 use super::{moving, rotation};
-use crate::base::kill;
-use crate::operations::text::words;
+use crate::base::{clock, kill};
 use crate::operations::{Kind, Refusal};
 use crate::store::db::{self, DbError, Use};
 use crate::store::inbox;
 use crate::store::inbox::doubt::trace;
+use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::lock::Lock;
-
-/// What a restore has kept of the replaced files, and what it could not read.
-#[derive(Default)]
-pub(crate) struct Restored {
-    /// Added or changed in the inbox.
-    messages: usize,
-    outbox_rows: u32,
-    sources: Vec<String>,
-    pub(crate) opt_outs: usize,
-    pub(crate) has_all_opt_outs: bool,
-    unread: Vec<String>,
-    /// The replaced inbox is known to be the backup's own, latest state.
-    is_confirmed: bool,
-    is_final: bool,
-    /// There were no files to replace.
-    is_new_server: bool,
-    /// The text for the operator if this restore cancels a move.
-    called_off: Option<String>,
-}
+use crate::store::outbox::suppress;
 
 pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> {
     let _lock = Lock::take(state_dir)?;
@@ -55,6 +38,7 @@ pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> 
 
     let mut report =
         Restored { is_new_server: databases.iter().all(|one| !one.path.exists()), ..Restored::default() };
+    report.lacks_outbox = !folder.join(&outbox.name).exists();
     let (old_outbox, old_inbox) =
         (Replaced::read(outbox, new_outbox, &mut report)?, Replaced::read(inbox, new_inbox, &mut report)?);
     let mark = FinalMark::read(&db::open(new_inbox, Use::Reading)?)?;
@@ -84,6 +68,8 @@ pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> 
         }
     }
 
+    report.missing = MissingPeriod::after_adopt(&db::open(new_inbox, Use::Reading)?, clock::wall_ms())?;
+
     // Inbox first: once it is replaced nothing is sent, even after a crash. `outbox.db` last, because it shows `adopt` that all are.
     let mirrors = mirrors.iter().map(|(mirror, new)| (mirror, new));
     for (Database { path, mode, .. }, new) in
@@ -107,20 +93,41 @@ fn copy_backup(folder: &Path, databases: &[Database; 2]) -> Result<[PathBuf; 2],
         );
         return Err(Refusal::new(Kind::NotFound, text));
     }
-    for Database { name, store, .. } in databases {
+    let [outbox, inbox] = databases;
+    let has_outbox = folder.join(&outbox.name).exists();
+    let copies = databases.each_ref().map(|database| db::beside(&database.path, ".new"));
+    let in_backup =
+        Vec::from_iter([(inbox, &copies[1])].into_iter().chain(has_outbox.then_some((outbox, &copies[0]))));
+    for (Database { name, store, .. }, _) in &in_backup {
         store.open(&folder.join(name), Use::Reading)?;
     }
-    let copies = databases.each_ref().map(|database| db::beside(&database.path, ".new"));
-    for (Database { name, store, .. }, new) in databases.iter().zip(&copies) {
+    for (Database { name, store, .. }, new) in in_backup {
         remove(new)?;
         copy_database(&folder.join(name), new)?;
         store.migrate(&mut db::open(new, Use::Application)?, new)?;
+    }
+    if !has_outbox {
+        make_outbox(&copies[0], &copies[1])?;
     }
     // A replica has not been marked by `backup`.
     mark_as_backup(&copies[0], &copies[1], "inbox.db was restored from a backup")?;
     pair(&db::open(&copies[0], Use::Application)?, &db::open(&copies[1], Use::Application)?)
         .map_err(|error| DbError::new(&copies[1], error))?;
     Ok(copies)
+}
+
+/// An outbox for a backup that has none. It gets the inbox's opt-outs.
+fn make_outbox(path: &Path, inbox: &Path) -> Result<(), Refusal> {
+    remove(path)?;
+    let outbox = db::create_with_pages(
+        path,
+        &[db::schema("outbox"), db::schema("opt-outs")].concat(),
+        db::OUTBOX_PAGE_BYTES,
+    )?;
+    let inbox = db::open(inbox, Use::Application)?;
+    suppress::rows::merge_index(&outbox, &inbox)?;
+    // A planned move takes every message along.
+    Ok(FinalMark::remove(&inbox)?)
 }
 
 /// Tells `adopt` which outbox belongs to this inbox, and which of its rows are the backup's own.
@@ -147,59 +154,5 @@ fn check_unused(path: &Path) -> Result<(), Refusal> {
             path.display()
         ))),
         _ => Ok(()),
-    }
-}
-
-impl fmt::Display for Restored {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.is_new_server {
-            true => writeln!(f, "Restored the databases.")?,
-            false => writeln!(f, "Restored. The previous databases were kept, with .old- in their names.")?,
-        }
-        let kept = [
-            (self.messages as u32, "message", "messages"),
-            (self.outbox_rows, "outbox row", "outbox rows"),
-            (self.opt_outs as u32, "opt-out", "opt-outs"),
-        ];
-        let mut kept: Vec<String> = kept
-            .iter()
-            .filter(|(count, ..)| *count > 0)
-            .map(|(count, one, many)| words::count(*count, one, many))
-            .collect();
-        kept.extend(self.sources.iter().map(|name| format!("the source {name}")));
-        if !kept.is_empty() {
-            writeln!(f, "Kept from them what is newer than the backup: {}.", kept.join(", "))?;
-        }
-        if self.is_confirmed {
-            writeln!(
-                f,
-                "The previous inbox.db was intact and up to date, so it is known which messages were sent."
-            )?;
-        }
-        for what in self.unread.iter().filter(|_| !self.is_new_server) {
-            writeln!(f, "Could not read all of the previous files: {what}.")?;
-        }
-        // The empty files of a new disk are readable, but have no history.
-        let may_lack_history = !(self.is_confirmed || self.is_final);
-        if may_lack_history {
-            writeln!(
-                f,
-                "Sources newer than the backup may be missing. Check `onceward source list`, and add them before you continue."
-            )?;
-        }
-        if may_lack_history || !self.has_all_opt_outs {
-            writeln!(
-                f,
-                "Opt-outs newer than the backup may be missing. Check `onceward suppress list` before you continue."
-            )?;
-        }
-        if let Some(text) = &self.called_off {
-            writeln!(f, "{text}")?;
-        }
-        f.write_str(match self.is_final {
-            true if self.called_off.is_some() => "If no other server has run from it, continue with `onceward adopt --moved`; otherwise run `onceward adopt`. Nothing is sent until then.",
-true => "This is a final backup. If no server has run from it, run `onceward adopt --moved`; otherwise run `onceward adopt`. Nothing is sent until then.",
-            false => "Nothing is sent until you run `onceward adopt`.",
-        })
     }
 }

@@ -3,6 +3,15 @@
 //! The SQL runs on the restored file, with the replaced one attached as `replaced`. The rules run in the order in which they are listed.
 
 use std::borrow::Cow;
+use std::cmp::Ordering;
+
+use rusqlite::Connection;
+use rusqlite::functions::FunctionFlags;
+
+use crate::model::revision::Revision;
+use crate::store::inbox::Meta;
+use crate::store::inbox::meta_keys::OnRestore;
+use crate::store::inbox::recovery::revisions::FORKED;
 
 pub(super) struct Table {
     pub(super) name: &'static str,
@@ -20,6 +29,8 @@ pub(super) enum Rule {
     Newer(&'static str),
     /// Takes both of these.
     UnionAndNewer(&'static str, &'static str),
+    /// Applies the rule of each [`Meta`] key, and then these as [`Rule::UnionAndNewer`] does.
+    Keys(&'static str, &'static str),
     /// The rule of another table covers it, or nothing in it prevents a send or a loss. The entry says which.
     Nothing,
 }
@@ -27,6 +38,10 @@ pub(super) enum Rule {
 impl Rule {
     pub(super) fn sql(&self, is_newer: bool) -> Cow<'static, str> {
         match *self {
+            Self::Keys(union, newer) => {
+                let keys = String::from_iter(Meta::ALL.iter().map(|key| key_rule(*key, is_newer)));
+                format!("{keys}{}", Self::UnionAndNewer(union, newer).sql(is_newer)).into()
+            }
             Self::UnionAndNewer(union, newer) if is_newer => format!("{union};{newer}").into(),
             Self::Union(sql) | Self::UnionAndNewer(sql, _) => sql.into(),
             Self::Newer(sql) if is_newer => sql.into(),
@@ -35,17 +50,52 @@ impl Rule {
     }
 }
 
+fn key_rule(key: Meta, is_newer: bool) -> String {
+    let (is_key, into) = (key.sql(), "INTO main.meta SELECT key, value FROM replaced.meta WHERE");
+    match key.on_restore() {
+        OnRestore::Union => format!("INSERT OR IGNORE {into} {is_key};"),
+        OnRestore::Newer if is_newer => format!("INSERT OR REPLACE {into} {is_key};"),
+        OnRestore::Highest => format!(
+            "INSERT {into} {is_key} ON CONFLICT DO UPDATE SET value = max(CAST(value AS INTEGER), CAST(excluded.value AS INTEGER));"
+        ),
+        OnRestore::Dropped => format!("DELETE FROM main.meta WHERE {is_key};"),
+        OnRestore::Backup | OnRestore::Newer | OnRestore::Merged => String::new(),
+    }
+}
+
+/// For the rules of an outbox. Each function takes the restored and the replaced file's revision of a row.
+pub(super) fn define_functions(outbox: &Connection) -> rusqlite::Result<()> {
+    let flags = FunctionFlags::SQLITE_UTF8 | FunctionFlags::SQLITE_DETERMINISTIC;
+    let both = |call: &rusqlite::functions::Context<'_>| {
+        Ok::<_, rusqlite::Error>((call.get::<Revision>(0)?, call.get::<Revision>(1)?))
+    };
+    outbox.create_scalar_function("is_replaced_newer", 2, flags, move |call| {
+        both(call).map(|(ours, theirs)| theirs.partial_cmp(&ours) == Some(Ordering::Greater))
+    })?;
+    outbox.create_scalar_function("fork_reason", 2, flags, move |call| {
+        both(call).map(|(ours, theirs)| {
+            (ours.partial_cmp(&theirs).is_none() && !ours.merged(&theirs).is_removal()).then_some(FORKED)
+        })
+    })?;
+    outbox.create_scalar_function("merged_revision", 2, flags, move |call| {
+        both(call).map(|(ours, theirs)| ours.merged(&theirs))
+    })
+}
+
 const fn table(name: &'static str, rule: Rule) -> Table {
     Table { name, rule }
 }
 
-/// The definition of each batch with the higher revision, in a table of keys and values.
+/// The definition of each batch with the higher revision, in a table of keys and values. If the files have started a batch separately, one
+/// of its two secrets is lost.
 macro_rules! batches {
     ($table:literal) => {
         concat!(
             "INSERT INTO main.", $table, " (key, value) SELECT key, value FROM replaced.", $table, " WHERE key GLOB 'batch:*' AND json_valid(value)
-             ON CONFLICT DO UPDATE SET value = excluded.value
-              WHERE iif(json_valid(value), excluded.value ->> 'secret' = value ->> 'secret' AND excluded.value ->> 'revision' > value ->> 'revision', TRUE);"
+             ON CONFLICT DO UPDATE SET value = iif(NOT json_valid(value), excluded.value, json_set(
+               iif(excluded.value ->> 'secret' = value ->> 'secret' AND excluded.value ->> 'revision' > value ->> 'revision', excluded.value, value),
+               '$.has_lost_secret', json(iif(excluded.value ->> 'secret' <> value ->> 'secret' OR value ->> 'has_lost_secret'
+                                             OR excluded.value ->> 'has_lost_secret', 'true', 'false'))));"
         )
     };
 }
@@ -55,10 +105,10 @@ pub(super) const INBOX: &[Table] = &[
     // A source stays removed unless it was added again later.
     table("source", Rule::UnionAndNewer(
         "INSERT OR IGNORE INTO main.source (name, path, added_at_ms, follows) SELECT name, path, added_at_ms, follows FROM replaced.source;
-         DELETE FROM main.source WHERE 'REMOVE_SOURCE' = (
-             SELECT did FROM (SELECT at_ms, id, did, target FROM main.audit UNION ALL SELECT at_ms, id, did, target FROM replaced.audit)
-              WHERE target = source.name AND did IN ('ADD_SOURCE', 'REMOVE_SOURCE') ORDER BY at_ms DESC, id DESC LIMIT 1)
-            AND name NOT IN (SELECT name FROM replaced.source JOIN replaced.audit ON target = name AND did = 'REMOVE_SOURCE')",
+         DELETE FROM main.source WHERE 'SOURCE_REMOVED' = (
+             SELECT kind FROM (SELECT at_ms, id, kind, subject FROM main.fact UNION ALL SELECT at_ms, id, kind, subject FROM replaced.fact)
+              WHERE subject = source.name AND kind IN ('SOURCE_ADDED', 'SOURCE_REMOVED') ORDER BY at_ms DESC, id DESC LIMIT 1)
+            AND name NOT IN (SELECT name FROM replaced.source JOIN replaced.fact ON subject = name AND kind = 'SOURCE_REMOVED')",
         "UPDATE main.source SET path = r.path, follows = r.follows FROM replaced.source AS r WHERE r.name = source.name",
     )),
     table("inbox", Rule::Messages),
@@ -81,7 +131,10 @@ pub(super) const INBOX: &[Table] = &[
                                    fallback_open = fallback_open AND excluded.fallback_open, final_failure = final_failure OR excluded.final_failure
           WHERE (message_id, fallback_open, final_failure) <> (excluded.message_id, excluded.fallback_open, excluded.final_failure)",
     )),
-    // Late cancellations, resends, failovers and overruled doubts are stored only here.
+    table("fact", Rule::Union(
+        "INSERT OR IGNORE INTO main.fact (at_ms, subject, kind, value)
+         SELECT at_ms, coalesce(new_message_id, subject), kind, value FROM replaced.fact LEFT JOIN merged ON old_message_id = subject ORDER BY id",
+    )),
     table("audit", Rule::Union(
         "INSERT INTO main.audit (at_ms, who, did, target, before, after, note)
          SELECT at_ms, who, did, coalesce(new_message_id, target), before, after, note
@@ -147,18 +200,12 @@ pub(super) const INBOX: &[Table] = &[
         "DELETE FROM main.tally WHERE day IN (SELECT day FROM replaced.tally);
          INSERT INTO main.tally SELECT * FROM replaced.tally",
     )),
-    // Without the notes on accounts, no lookup retries a message by itself whose request may have gone to another account.
-    table("meta", Rule::UnionAndNewer(
+    table("meta", Rule::Keys(
         concat!(batches!("meta"),
-        "INSERT OR IGNORE INTO main.meta SELECT key, value FROM replaced.meta
-          WHERE key GLOB 'drift *' OR key GLOB 'table *' OR key GLOB 'lost keys *' OR key GLOB 'region *' OR key GLOB 'id *'
-             OR key IN ('destination names', 'phones missing');
+        "INSERT OR IGNORE INTO main.meta SELECT key, value FROM replaced.meta WHERE key = 'destination names';
          UPDATE main.meta SET value = json_set(meta.value, '$.former', json_patch(r.value -> 'former', meta.value -> 'former'))
-           FROM replaced.meta AS r WHERE r.key = meta.key AND r.key = 'destination names';
-         DELETE FROM main.meta WHERE key GLOB 'account of *'"),
-        "INSERT OR REPLACE INTO main.meta SELECT key, value FROM replaced.meta
-          WHERE key GLOB 'counter *' OR key GLOB 'pauses of *' OR key GLOB 'last pause of *';
-         UPDATE main.meta SET value = max(CAST(value AS INTEGER), (SELECT ifnull(max(id), 0) FROM replaced.inbox)) WHERE key = 'counter enqueued';
+           FROM replaced.meta AS r WHERE r.key = meta.key AND r.key = 'destination names'"),
+        "UPDATE main.meta SET value = max(CAST(value AS INTEGER), (SELECT ifnull(max(id), 0) FROM replaced.inbox)) WHERE key = 'counter enqueued';
          UPDATE main.meta SET value = json_set(r.value, '$.former', json_patch(meta.value -> 'former', r.value -> 'former'))
            FROM replaced.meta AS r WHERE r.key = meta.key AND r.key = 'destination names'",
     )),
@@ -192,7 +239,25 @@ macro_rules! same_message {
     () => {
         "r.dedup_key = outbox.dedup_key
          AND (r.message_id = outbox.message_id OR (r.kind, r.recipient, r.payload) = (outbox.kind, outbox.recipient, outbox.payload)
-              OR r.recipient = '' OR outbox.recipient = '')"
+              OR r.recipient = '' OR outbox.recipient = '' OR r.message_id GLOB 'ow-l*' OR outbox.message_id GLOB 'ow-l*')"
+    };
+}
+
+/// SQL: the revisions of the restored row `outbox` in both files, with `$between` them.
+macro_rules! revisions {
+    ($between:literal) => {
+        concat!(
+            "(SELECT value FROM main.outbox_meta WHERE key = 'revision:' || outbox.dedup_key)",
+            $between,
+            "(SELECT value FROM replaced.outbox_meta WHERE key = 'revision:' || outbox.dedup_key)"
+        )
+    };
+}
+
+/// SQL: the rows `outbox` and `r` are one message that may still go.
+macro_rules! both_wait {
+    () => {
+        concat!(same_message!(), " AND ", progress!("outbox"), " < 2 AND ", progress!("r"), " < 2")
     };
 }
 
@@ -221,7 +286,15 @@ pub(super) const OUTBOX: &[Table] = &[
         "UPDATE main.outbox SET status = r.status, reason = r.reason, not_before_ms = r.not_before_ms, updated_at_ms = r.updated_at_ms,
                                 message_id = iif(outbox.status = 'PENDING', r.message_id, outbox.message_id)
            FROM replaced.outbox AS r WHERE ", same_message!(), "
-            AND (", progress!("r"), ", coalesce(r.updated_at_ms, 0)) > (", progress!("outbox"), ", coalesce(outbox.updated_at_ms, 0));",
+            AND (", progress!("r"), ", coalesce(r.updated_at_ms, 0)) > (", progress!("outbox"), ", coalesce(outbox.updated_at_ms, 0))
+            AND (", progress!("r"), " >= 2 OR ", revisions!(" IS "), ");",
+        // A row that the agent has changed since, or differently.
+        "UPDATE main.outbox SET (status, reason, class, payload, not_before_ms, expires_at_ms, updated_at_ms, message_id) =
+                (r.status, r.reason, r.class, r.payload, r.not_before_ms, r.expires_at_ms, r.updated_at_ms, r.message_id)
+           FROM replaced.outbox AS r WHERE ", both_wait!(), "
+            AND (is_replaced_newer(", revisions!(", "), ") OR outbox.status = 'CANCELLED' AND fork_reason(", revisions!(", "), ") IS NOT NULL);
+         UPDATE main.outbox SET status = 'PUBLISHED', reason = fork_reason(", revisions!(", "), ")
+           FROM replaced.outbox AS r WHERE ", both_wait!(), " AND fork_reason(", revisions!(", "), ") IS NOT NULL;",
         // An erasure.
         "UPDATE main.outbox SET recipient = '', payload = r.payload, ordering_key = r.ordering_key
            FROM replaced.outbox AS r WHERE r.dedup_key = outbox.dedup_key AND r.recipient = '' AND r.payload GLOB '[0-9]:*'
@@ -237,7 +310,7 @@ pub(super) const OUTBOX: &[Table] = &[
         "UPDATE main.outbox SET (kind, recipient, payload, class, destination, ordering_key, priority, not_before_ms, expires_at_ms) =
                 (r.kind, r.recipient, r.payload, r.class, r.destination, r.ordering_key, r.priority, r.not_before_ms, r.expires_at_ms)
            FROM replaced.outbox AS r WHERE (r.dedup_key, r.message_id) = (outbox.dedup_key, outbox.message_id)
-            AND ", progress!("outbox"), " < 2 AND ", progress!("r"), " >= ", progress!("outbox"), ";",
+            AND ", progress!("outbox"), " < 2 AND ", progress!("r"), " >= ", progress!("outbox"), " AND ", revisions!(" IS "), ";",
         "UPDATE main.outbox SET reason = 'ROW_CHANGED: its row was no longer in the outbox.db that a restore replaced'
           WHERE status = 'PENDING' AND NOT EXISTS (SELECT 1 FROM replaced.outbox AS r WHERE r.dedup_key = outbox.dedup_key)"),
     )),
@@ -251,7 +324,12 @@ pub(super) const OUTBOX: &[Table] = &[
            FROM replaced.outbox_request AS r
           WHERE request_id IS NULL OR request_id NOT IN (SELECT request_id FROM main.outbox_request WHERE request_id IS NOT NULL) ORDER BY id",
     )),
-    table("outbox_meta", Rule::Union(batches!("outbox_meta"))),
+    table("outbox_meta", Rule::Union(concat!(
+        batches!("outbox_meta"),
+        "INSERT INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key GLOB 'revision:*'
+         ON CONFLICT DO UPDATE SET value = merged_revision(value, excluded.value);
+         INSERT OR IGNORE INTO main.outbox_meta SELECT key, value FROM replaced.outbox_meta WHERE key GLOB 'correction:*'",
+    ))),
 ];
 
 /// What a mirror has besides [`OUTBOX`]. It applies only to an intact file, because a record without its message would hide a row.

@@ -12,8 +12,8 @@ use crate::model::lifecycle::Status;
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
 use crate::operations::{Kind, Operator, Refusal, Request};
-use crate::store::inbox::By;
 use crate::store::inbox::results::vendor_list::{self, Unsettled};
+use crate::store::inbox::{By, Did};
 
 const MESSAGES_PER_TURN: usize = 256;
 
@@ -174,8 +174,7 @@ impl SettleFromList {
         operator: &Operator,
         who: &str,
     ) -> Result<(), Refusal> {
-        let (planned, by) =
-            (batch.to_vec(), By { who: who.to_owned(), did: "SETTLE", note: self.note.clone() });
+        let (planned, by) = (batch.to_vec(), By::new(who, Did::Settle, self.note.clone()));
         let statuses: Vec<_> = operator.write(move |turn| {
             planned
                 .iter()

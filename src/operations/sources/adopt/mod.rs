@@ -3,22 +3,26 @@
 //!
 //! It can be interrupted at any point and repeated. Sending resumes only after its last step.
 
+mod accounting;
 mod mirrors;
 mod moved;
 mod review;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::accounting::AccountForPeriod;
 pub(crate) use self::moved::AdoptMoved;
 use self::review::Review;
+pub(crate) use self::review::unfinished_steps;
 use crate::base::kill;
 use crate::engine::dispatcher::{Event, RequestProgress};
 use crate::ingest::route;
-use crate::operations::{Kind, Operator, Refusal, Request};
+use crate::operations::{Kind, Operator, Refusal, Request, lists};
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::doubt::trace;
 use crate::store::inbox::recovery::adopt::{AdoptedRow, Knowledge};
-use crate::store::inbox::{self, By, Witnessed};
+use crate::store::inbox::recovery::unadopted;
+use crate::store::inbox::{self, By, Did, Witnessed};
 use crate::store::outbox::follow::files;
 use crate::store::outbox::sqlite::{adopt, own_path};
 use crate::store::outbox::{OWN, Source};
@@ -53,14 +57,19 @@ impl Request for Adopt {
         let former_agent = inbox::agent_id(&*operator.read()?)?;
         if is_copy {
             check_restore_is_complete(operator)?;
-            // The original agent may still be running. A new id forces each outbox to be taken over from it.
             let id = inbox::new_agent_id(&operator.settings.agent.state_dir);
-            operator.write(move |turn| inbox::set_agent_id(turn, &id))?;
+            let files =
+                Vec::from_iter(operator.sources(&*operator.read()?)?.into_iter().map(|source| source.name));
+            operator
+                .write(move |turn| turn.become_new_agent(&id).and_then(|()| turn.mark_unadopted(&files)))?;
         }
-        let by = By { who: who.to_owned(), did: "ADOPT", note: None };
+        let by = By::new(who, Did::Adopt, None);
         let mut adopted = take_all(operator, &by)?;
         if is_copy {
             hold(operator, None, false)?;
+            for batch in lists::with_two_secrets(operator)? {
+                operator.write(move |turn| turn.hold_batch_with_two_secrets(&batch))?;
+            }
         }
         let has_changed = is_copy || !adopted.sources.is_empty();
         if has_changed {
@@ -79,7 +88,7 @@ impl Request for Adopt {
             }
             false => format!(
                 "Nothing to adopt: all databases already belong to this agent.{}",
-                Review::read(operator)?
+                Review::of_all(operator)?
             ),
         };
         for source in operator.settings.sources.iter().filter(|_| is_copy) {
@@ -131,6 +140,10 @@ fn take_all(operator: &Operator, by: &By) -> Result<Adopted, Refusal> {
                     .map(|()| true)
             },
         );
+        if taken.is_ok() && unadopted::contains(&*operator.read()?, &source.name)? {
+            let name = source.name.clone();
+            operator.write(move |turn| turn.mark_adopted(&name))?;
+        }
         match taken {
             Ok(true) => adopted.sources.push(source.name),
             Ok(false) => {}
@@ -153,32 +166,19 @@ fn take(
     if files::is_mirror(&source.path) {
         mirrors::doubt_unknown_rows(operator, source)?;
     }
-    let names = Names::read(&*operator.read()?)?;
     let backup_rows = if source.name == OWN { trace::backup_rows(&*operator.read()?)? } else { 0 };
     let mut after = 0;
     loop {
-        let rows = adopt::states_after(&source.path, after, ROWS_PER_TURN)?;
-        let Some((last, _)) = rows.last() else { break };
-        let times = adopt::send_times(&source.path, after, last.place.id())?;
+        let (read, rows): (Vec<_>, _) =
+            adopt::states_after(&source.path, after, ROWS_PER_TURN, backup_rows)?.into_iter().unzip();
+        let Some(last) = read.last() else { break };
         after = last.place.id();
-        let rows: Vec<AdoptedRow> = rows
-            .into_iter()
-            .map(|(row, state)| {
-                let (is_from_backup, mut message) = (row.place.id() <= backup_rows, row.message);
-                names.update(&mut message);
-                route::assign(&mut message, &operator.settings.routes);
-                AdoptedRow { message, state, is_from_backup }
-            })
-            .collect();
-        let (name, by) = (source.name.clone(), By { did: "ERASE", ..by.clone() });
-        operator.write(move |turn| {
-            rows.iter().try_for_each(|row| turn.adopt_row(&name, row, knowledge, &by))?;
-            times.iter().try_for_each(|row| turn.adopt_revision(&name, row))
-        })?;
+        import(operator, source, rows, knowledge, by)?;
     }
-    if !knowledge.is_current {
-        let name = source.name.clone();
-        operator.write(move |turn| turn.make_removals_final(&name))?;
+    import(operator, source, adopt::corrections(&source.path)?, knowledge, by)?;
+    // An inbox that was lost may have sent a row of a list before `outbox.db` heard of its return.
+    if source.name == OWN && inbox::needs_adopt(&*operator.read()?)?.is_none() {
+        operator.write(|turn| turn.note_missing_history())?;
     }
     replay_cancels(operator, source)?;
     // A release must not overtake a cancellation that the relay has yet to apply.
@@ -187,6 +187,34 @@ fn take(
     let _ = kill::point("adopt-before-last-step");
     // Rows inserted since then are new, and are ingested as usual.
     Ok(adopt::take(source, agent)?)
+}
+
+fn import(
+    operator: &Operator,
+    source: &Source,
+    mut rows: Vec<AdoptedRow>,
+    knowledge: Knowledge,
+    by: &By,
+) -> Result<(), Refusal> {
+    let names = Names::read(&*operator.read()?)?;
+    for AdoptedRow { message, .. } in &mut rows {
+        names.update(message);
+        route::assign(message, &operator.settings.routes);
+    }
+    let (name, by) = (source.name.clone(), by.doing(Did::Erase));
+    let new_ids = operator.write(move |turn| {
+        let mut new_ids = Vec::new();
+        for row @ AdoptedRow { message, .. } in &rows {
+            let new_id = |to| adopt::NewId {
+                dedup_key: message.dedup_key.clone(),
+                from: message.message_id.clone(),
+                to,
+            };
+            new_ids.extend(turn.adopt_row(&name, row, knowledge, &by)?.map(new_id));
+        }
+        Ok(new_ids)
+    })?;
+    Ok(adopt::change_ids(&source.path, &new_ids)?)
 }
 
 fn replay_cancels(operator: &Operator, source: &Source) -> Result<(), Refusal> {
@@ -216,6 +244,6 @@ impl Adopted {
         let left = self.left.iter().map(|(name, why)| {
             format!("The outbox {name} could not be adopted: {why}. Run `onceward adopt` again when that is fixed. ")
         });
-        Ok(format!("{}{outcome}{}", left.collect::<String>(), Review::read(operator)?))
+        Ok(format!("{}{outcome}{}", left.collect::<String>(), Review::of_all(operator)?))
     }
 }

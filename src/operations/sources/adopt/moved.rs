@@ -6,7 +6,7 @@ use super::{Adopted, take_all};
 use crate::operations::lists::witness;
 use crate::operations::{Kind, Operator, Refusal, Request};
 use crate::store::inbox::recovery::moving::FinalMark;
-use crate::store::inbox::{self, By, Witness};
+use crate::store::inbox::{self, By, Did, Witness};
 use crate::store::outbox::Source;
 use crate::store::outbox::sqlite::{adopt, waiting};
 
@@ -28,7 +28,7 @@ impl Request for AdoptMoved {
         let mark = FinalMark::read(&*operator.read()?)?;
         let mark = mark.ok_or_else(|| refuse("this data is not from an unused `onceward backup --final`"))?;
         check_unused(operator, &mark)?;
-        let by = By { who: who.to_owned(), did: "MOVE", note: None };
+        let by = By::new(who, Did::Move, None);
         let mut adopted = take_all(operator, &by)?;
         witness::import(operator, &mark)?;
         let agent = mark.retirement.agent;

@@ -1,6 +1,8 @@
-//! The messages that need review after `adopt`, grouped by the command that handles them.
+//! What is left to do after `adopt`, as numbered steps.
 
 use std::fmt;
+
+use rusqlite::Connection;
 
 use crate::base::clock;
 use crate::model::lifecycle::Status;
@@ -10,9 +12,19 @@ use crate::operations::messages::vendor_check::can_be_verified;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox;
+use crate::store::inbox::recovery::missing::MissingPeriod;
+use crate::store::inbox::recovery::unadopted;
+
+/// `status` reads no more held messages than this.
+const STATUS_LIMIT: usize = 1_000;
 
 #[derive(Default)]
 pub(super) struct Review {
+    /// The missing period, in words.
+    period: Option<String>,
+    unadopted: Vec<String>,
+    /// Not all held messages were read.
+    is_cut: bool,
     /// Only the restore holds these two groups. Without a trusted clock, all count as due.
     scheduled: u32,
     due: u32,
@@ -25,11 +37,39 @@ pub(super) struct Review {
     unknown: u32,
 }
 
+/// The lines that `status` repeats for as long as a restore needs a person.
+pub(crate) fn unfinished_steps(operator: &Operator, reader: &Connection) -> Result<Vec<String>, Refusal> {
+    if inbox::needs_adopt(reader)?.is_some()
+        || !inbox::has_restore_holds(reader)?
+            && MissingPeriod::read(reader)?.is_none()
+            && unadopted::all(reader)?.is_empty()
+    {
+        return Ok(Vec::new());
+    }
+    let review = Review::read(operator, reader, STATUS_LIMIT)?;
+    let is_done = review.period.is_none()
+        && review.unadopted.is_empty()
+        && review.scheduled + review.due == 0
+        && !review.is_cut;
+    Ok(if is_done { Vec::new() } else { review.steps() })
+}
+
 impl Review {
-    pub(super) fn read(operator: &Operator) -> Result<Self, Refusal> {
-        let (reader, now) = (operator.read()?, clock::now());
-        let (mut review, mut after, mut shared) = (Self::default(), 0, 0);
-        while let Some(records) = inbox::held_for(&reader, ReasonCode::Adopted, &mut after)? {
+    pub(super) fn of_all(operator: &Operator) -> Result<Self, Refusal> {
+        Self::read(operator, &*operator.read()?, usize::MAX)
+    }
+
+    fn read(operator: &Operator, reader: &Connection, limit: usize) -> Result<Self, Refusal> {
+        let period =
+            MissingPeriod::read(reader)?.map(|period| period.in_words(&operator.settings.agent.timezone));
+        let mut review = Self { period, unadopted: unadopted::all(reader)?, ..Self::default() };
+        let (now, mut after, mut shared, mut count) = (clock::now(), 0, 0, 0);
+        while let Some(records) = inbox::held_for(reader, ReasonCode::Adopted, &mut after)? {
+            review.is_cut = count >= limit;
+            if review.is_cut {
+                break;
+            }
+            count += records.len();
             for record in
                 records.iter().filter(|record| record.holds().without(ReasonCode::Adopted).is_empty())
             {
@@ -43,13 +83,65 @@ impl Review {
                 review.awaits_clock |= seems_scheduled && !now.trusted;
                 if record.doubt.is_some() {
                     review.in_doubt += 1;
-                    review.unverifiable += u32::from(!can_be_verified(operator, record));
+                    review.unverifiable += u32::from(!can_be_verified(&operator.settings, reader, record));
                 }
             }
         }
-        review.other_holds = inbox::on_hold(&reader)?.saturating_sub(review.scheduled + review.due + shared);
-        review.unknown = inbox::count(&reader, Status::Error)?.iter().map(|(_, count)| count).sum();
+        review.other_holds = inbox::on_hold(reader)?.saturating_sub(review.scheduled + review.due + shared);
+        review.unknown = inbox::count(reader, Status::Error)?.iter().map(|(_, count)| count).sum();
         Ok(review)
+    }
+
+    /// A heading and the steps, or nothing.
+    fn steps(&self) -> Vec<String> {
+        let many = |count: u32| if self.is_cut { format!("at least {count}") } else { count.to_string() };
+        let mut steps = Vec::from_iter(self.unadopted.iter().map(|name| {
+            format!("Make the outbox {name} available, and run `onceward adopt` again. Its messages cannot be released before.")
+        }));
+        steps.extend(self.period.iter().map(|period| {
+            format!("Repeat the opt-outs, cancellations, erasures and list uploads of the missing period, {period}. New rows of lists are held.")
+        }));
+        if self.unverifiable > 0 {
+            steps.push(format!(
+                "A lookup cannot rule out a send for {}: compare with the vendor's history, using `onceward settle --from FILE`.",
+                many(self.unverifiable)
+            ));
+        }
+        let due = if self.awaits_clock || self.is_cut { "due or scheduled" } else { "due" };
+        for (count, text) in [
+            (
+                self.scheduled,
+                format!(
+                    "Release {} not yet due: `onceward release --restored --scheduled`",
+                    many(self.scheduled)
+                ),
+            ),
+            (
+                self.due + u32::from(self.is_cut),
+                format!("Release {} {due}: `onceward release --restored`", many(self.due)),
+            ),
+            (
+                self.other_holds * u32::from(!self.is_cut),
+                format!(
+                    "Review {} on hold with other reasons: `onceward queue --state HELD`",
+                    self.other_holds
+                ),
+            ),
+            (
+                self.unknown,
+                format!("Settle {} with an unknown outcome: `onceward queue --state ERROR`", self.unknown),
+            ),
+        ] {
+            steps.extend((count > 0).then_some(text));
+        }
+        if self.period.is_some() {
+            steps.push("When nothing of that period is left to repeat, let lists send again: `onceward adopt --accounted`".into());
+        }
+        let heading = (!steps.is_empty()).then(|| "Next steps:".to_owned());
+        heading
+            .into_iter()
+            .chain(steps.iter().zip(1..).map(|(step, number)| format!("  {number}. {step}")))
+            .collect()
     }
 }
 
@@ -71,27 +163,9 @@ impl fmt::Display for Review {
         if self.in_doubt > self.unverifiable {
             f.write_str(" The running agent now asks the vendor, and settles those that it finds.")?;
         }
-        if self.unverifiable > 0 {
-            write!(
-                f,
-                " A lookup cannot rule that out for {}: first compare with the vendor's history, using `onceward settle --from FILE`.",
-                self.unverifiable
-            )?;
-        }
         if self.awaits_clock {
             f.write_str(" Some seem to be scheduled, but the clock is not synchronised. Run `onceward adopt` again when it is, to list them separately.")?;
         }
-        let due = if self.awaits_clock { "due or scheduled" } else { "due" };
-        for (indent, count, what, command) in [
-            ("  ", self.scheduled, "not yet due", "release --restored --scheduled"),
-            ("  ", self.due, due, "release --restored"),
-            ("", self.other_holds, "on hold with other reasons", "queue --state HELD"),
-            ("", self.unknown, "with an unknown outcome", "queue --state ERROR"),
-        ] {
-            if count > 0 {
-                write!(f, "\n{indent}{count} {what}: `onceward {command}`")?;
-            }
-        }
-        Ok(())
+        self.steps().iter().try_for_each(|line| write!(f, "\n{line}"))
     }
 }

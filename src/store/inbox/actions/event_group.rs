@@ -1,70 +1,39 @@
 //! The messages of one event: its original, the versions that reused its key with other content, and the copies that `resend` made of
-//! either. They are linked only by their keys and ids, which derive from the original's:
-//!
-//! | Message | Key | Id |
-//! |---|---|---|
-//! | Original | `KEY` | from the outbox row |
-//! | Key conflict | `KEY#FINGERPRINT` | a hash of the original's id and the fingerprint |
-//! | Copy | its parent's, then `#resend` | a hash of its parent's id |
-//!
-//! Because ids are derived, a conflict or copy that is recreated after a restore gets the id that the vendor already knows.
+//! either. Each names its parent: see [`super::relation`].
 
 use rusqlite::Connection;
 
-use crate::model::fingerprint;
+use super::relation::{IS_CHILD, Relation, Role, copy_id};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
-use crate::store::db::Lossy;
 use crate::store::inbox::doubt::trace;
-use crate::store::inbox::{Record, records};
-
-pub(crate) const COPY_SUFFIX: &str = "#resend";
-const COPY_ID_PREFIX: &str = "ow-r";
+use crate::store::inbox::{Fact, Record, formats, is_retained, known_key, records};
 
 /// How many generations of copies (a copy, its copy, and so on) to search for after a restore: in stored reports, and at the vendor.
 const LOST_COPIES_IN_REPORTS: usize = 16;
 const LOST_COPIES_AT_VENDOR: usize = 3;
 
-pub(crate) fn copy_id(parent: &MessageId) -> MessageId {
-    derived_id(COPY_ID_PREFIX, parent.as_str())
-}
-
-pub(in crate::store::inbox) fn is_copy_id(id: &MessageId) -> bool {
-    id.as_str().starts_with(COPY_ID_PREFIX)
-}
-
-pub(in crate::store::inbox) fn conflict_id(original: &MessageId, fingerprint: &str) -> MessageId {
-    derived_id("ow-v", &format!("{original} {fingerprint}"))
-}
-
-fn derived_id(prefix: &str, text: &str) -> MessageId {
-    let digest = ring::digest::digest(&ring::digest::SHA256, text.as_bytes());
-    MessageId::new(format!("{prefix}{}", fingerprint::hex(&digest.as_ref()[..13])))
-}
-
-/// The key without its `#resend` suffixes: that of the original or of a key conflict.
-pub(crate) fn version_key(key: &str) -> &str {
-    key.trim_end_matches(COPY_SUFFIX)
-}
-
-/// The key that the application gave to a message's event.
-pub(crate) fn event_key(key: &str) -> &str {
-    fingerprint::original_key(version_key(key)).unwrap_or(version_key(key))
-}
-
-/// Whether `other` is `key`, with or without the suffixes that the agent appends. Applications' own keys may contain `#` too.
-fn derives_from(other: &str, key: &str) -> bool {
-    other == key
-        || other
-            .strip_suffix(COPY_SUFFIX)
-            .or_else(|| fingerprint::original_key(other))
-            .is_some_and(|rest| derives_from(rest, key))
-}
-
 impl Record {
+    pub(crate) fn role(&self) -> Option<Role> {
+        self.relation.as_ref().map(|relation| relation.role)
+    }
+
     pub(crate) fn is_copy(&self) -> bool {
-        self.message.dedup_key.ends_with(COPY_SUFFIX) && is_copy_id(&self.message.message_id)
+        self.role() == Some(Role::Copy)
+    }
+
+    pub(crate) fn is_conflict(&self) -> bool {
+        matches!(self.role(), Some(Role::Conflict | Role::SharedConflict))
+    }
+
+    fn parent(&self) -> Option<&str> {
+        self.relation.as_ref().map(|relation| relation.parent.as_str())
+    }
+
+    /// Its parent's key if it has this role, and otherwise its own.
+    pub(crate) fn key_above(&self, role: Role) -> &str {
+        self.parent().filter(|_| self.role() == Some(role)).unwrap_or(&self.message.dedup_key)
     }
 
     /// Whether `name`, which selected this message, is its key rather than its id. A name that is both counts as the key.
@@ -80,23 +49,33 @@ impl Record {
 
 /// The message with this key, followed by all that derive from it, oldest first.
 pub(crate) fn members(inbox: &Connection, source: &str, key: &str) -> rusqlite::Result<Vec<Record>> {
-    let similar: Vec<(i64, String)> = inbox
-        .prepare_cached(
-            "SELECT id, dedup_key FROM inbox WHERE source = ?1 AND dedup_key = ?2 UNION ALL
-             SELECT id, dedup_key FROM inbox WHERE source = ?1 AND dedup_key > ?2 || '#' AND dedup_key < ?2 || '$' ORDER BY id",
-        )?
-        .query_map([source, key], |row| Ok((row.get("id")?, row.lossy("dedup_key")?)))?
-        .collect::<rusqlite::Result<_>>()?;
-    let ids: Vec<i64> =
-        similar.iter().filter(|(_, other)| derives_from(other, key)).map(|(id, _)| *id).collect();
+    members_where(inbox, source, key, |_| true)
+}
+
+/// Like [`members`], without those of other roles and whatever derives from them.
+pub(super) fn members_where(
+    inbox: &Connection,
+    source: &str,
+    key: &str,
+    is_wanted: impl Fn(Role) -> bool,
+) -> rusqlite::Result<Vec<Record>> {
+    let ids: Vec<i64> = formats::prepare(
+        inbox,
+        "SELECT id FROM inbox WHERE source = ?1 AND dedup_key = ?2 UNION ALL
+         SELECT id FROM inbox WHERE source = ?1 AND dedup_key > ?2 || '#' AND dedup_key < ?2 || '$' AND inbox.role IS NOT NULL",
+    )?
+    .query_map([source, key], |row| row.get(0))?
+    .collect::<rusqlite::Result<_>>()?;
     let mut found = records(inbox, &ids)?;
-    found.sort_by_key(|record| record.message.dedup_key != key);
-    // An application's own key can end like that of a copy.
+    // A parent's key is shorter than its children's.
+    found.sort_by_key(|record| record.message.dedup_key.len());
+    let mut keys = vec![key.to_owned()];
     found.retain(|record| {
-        record.is_copy()
-            || record.message.dedup_key == key
-            || !record.message.dedup_key.ends_with(COPY_SUFFIX)
+        let is_derived = matches!(&record.relation, Some(Relation { role, parent }) if is_wanted(*role) && keys.contains(parent));
+        keys.extend(is_derived.then(|| record.message.dedup_key.clone()));
+        is_derived || record.message.dedup_key == key
     });
+    found.sort_by_key(|record| (record.message.dedup_key != key, record.id));
     Ok(found)
 }
 
@@ -106,28 +85,34 @@ pub(crate) fn named_by(
     record: &Record,
     is_by_key: bool,
 ) -> rusqlite::Result<Vec<Record>> {
-    let key = &record.message.dedup_key;
-    let mut found = members(inbox, &record.source, key)?;
-    found.retain(|member| is_by_key || version_key(&member.message.dedup_key) == version_key(key));
-    Ok(found)
+    members_where(inbox, &record.source, &record.message.dedup_key, |role| is_by_key || role == Role::Copy)
+}
+
+/// Whether `resend` has made a copy of the message with this id that is still retained.
+pub(crate) fn is_resent(inbox: &Connection, id: &str) -> rusqlite::Result<bool> {
+    let sql = format!(
+        "SELECT 1 FROM inbox, inbox AS copy WHERE inbox.message_id = ?1 AND {IS_CHILD} AND copy.role = 'COPY'"
+    );
+    formats::prepare(inbox, &sql)?.exists([id])
 }
 
 /// The event's key conflicts that are newer than this message or, if it is a copy, newer than the message that it was first copied from.
 pub(crate) fn later_versions(inbox: &Connection, record: &Record) -> rusqlite::Result<Vec<Record>> {
-    let key = &record.message.dedup_key;
-    let versions =
-        members(inbox, &record.source, event_key(key))?.into_iter().filter(|member| !member.is_copy());
-    Ok(versions.skip_while(|version| version.message.dedup_key != version_key(key)).skip(1).collect())
+    let lineage = Lineage::of(inbox, record)?;
+    let versions = members_where(inbox, &record.source, lineage.event_key(), |role| role != Role::Copy)?;
+    Ok(versions
+        .into_iter()
+        .skip_while(|version| version.message.dedup_key != lineage.version_key())
+        .skip(1)
+        .collect())
 }
 
 /// Whether a later key conflict of this message's event was released by an operator, or is SENT or ERROR.
 pub(crate) fn is_superseded(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
-    let mut was_released = inbox
-        .prepare_cached("SELECT 1 FROM audit WHERE target = ?1 AND did = 'RELEASE' AND after = 'PENDING'")?;
     for later in later_versions(inbox, record)? {
-        // Check the status too, because a result that came from an outbox or a report has no entry in the audit log.
+        // The status too, because a result can come from an outbox or a report.
         if matches!(later.status, Status::Sent | Status::Error)
-            || was_released.exists([&later.message.message_id])?
+            || Fact::Released.is_true_of(inbox, later.message.message_id.as_str())?
         {
             return Ok(true);
         }
@@ -146,9 +131,9 @@ pub(crate) struct Lineage {
 impl Lineage {
     pub(crate) fn of(inbox: &Connection, record: &Record) -> rusqlite::Result<Self> {
         let mut lineage = vec![record.clone()];
-        while let Some(key) = lineage[0].message.dedup_key.strip_suffix(COPY_SUFFIX) {
-            let parent = crate::store::inbox::known_key(inbox, &record.source, key)?
-                .filter(|parent| copy_id(&parent.message_id) == lineage[0].message.message_id);
+        while let Some(key) = lineage[0].parent().filter(|_| lineage[0].is_copy()) {
+            // A later message can reuse the key of one that retention has deleted.
+            let parent = known_key(inbox, &record.source, key)?.filter(|parent| parent.id < lineage[0].id);
             let Some(parent) = parent else { break };
             lineage.splice(..0, records(inbox, &[parent.id])?);
         }
@@ -157,6 +142,16 @@ impl Lineage {
             former_ids.extend(trace::former_ids(inbox, &record.message.message_id)?);
         }
         Ok(Self { records: lineage, former_ids })
+    }
+
+    /// The key of the original or key conflict that was copied first.
+    pub(crate) fn version_key(&self) -> &str {
+        self.records[0].key_above(Role::Copy)
+    }
+
+    /// The key that the application gave to the event.
+    pub(crate) fn event_key(&self) -> &str {
+        self.records[0].parent().unwrap_or(self.version_key())
     }
 
     pub(crate) fn delivered(&self) -> Option<&Record> {
@@ -208,26 +203,8 @@ impl Lineage {
     /// Whether `resend` has copied the message. Retention may have deleted the copy, and a restore may have lost it.
     pub(crate) fn has_copy(&self, inbox: &Connection) -> rusqlite::Result<bool> {
         let Record { message, doubt, .. } = self.last();
-        let is_recorded = inbox
-            .prepare_cached("SELECT 1 FROM inbox WHERE message_id = ?2 UNION ALL SELECT 1 FROM audit WHERE target = ?1 AND did = 'RESEND'")?
-            .exists([&message.message_id, &copy_id(&message.message_id)])?;
+        let is_recorded = is_retained(inbox, copy_id(&message.message_id).as_str())?
+            || Fact::Copied.is_true_of(inbox, message.message_id.as_str())?;
         Ok(is_recorded || doubt.is_some() && self.reported_copies(inbox)? > 0)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_agents_own_suffixes_link_keys() {
-        let conflict = format!("A#1#3:{}", "a".repeat(32));
-        for other in ["A#1", "A#1#resend", "A#1#resend#resend", &conflict, &format!("{conflict}#resend")] {
-            assert!(derives_from(other, "A#1") && !derives_from(other, "A"), "{other}");
-            assert_eq!(event_key(other), "A#1");
-        }
-        for other in ["A", "A#1#2", "A#10", "A#1#3:abc", "A#1#2#resend"] {
-            assert!(!derives_from(other, "A#1"), "{other}");
-        }
     }
 }

@@ -6,7 +6,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::store::inbox::doubt::{Grounds, objection};
 use crate::store::inbox::shared::pauses::LastPause;
-use crate::store::inbox::{Turn, records};
+use crate::store::inbox::{By, Turn, records};
 
 /// A status change that an operator or a lookup requests.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -25,17 +25,6 @@ pub struct Move {
     pub at_once: bool,
     /// If `to` is PENDING: a new destination.
     pub destination: Option<String>,
-}
-
-/// The actor and action of an audit entry.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct By {
-    /// The actor's name.
-    pub who: String,
-    /// The action: HOLD, RELEASE, CANCEL, SETTLE, ...
-    pub did: &'static str,
-    /// The actor's note.
-    pub note: Option<String>,
 }
 
 impl Turn<'_> {
@@ -71,6 +60,7 @@ impl Turn<'_> {
             before.iter().try_for_each(|record| self.add_holds(*id, &record.dormant_holds()))?;
             records(self, &[*id])?.iter().try_for_each(|record| self.cancel_superseded_copies(record, by))?;
         }
+        before.iter().try_for_each(|record| self.revise_if_holds_changed(record))?;
         Ok(true)
     }
 
@@ -96,20 +86,5 @@ impl Turn<'_> {
             self.audit(by, name, None, None)?;
         }
         Ok(ended == 1)
-    }
-
-    /// Adds an entry to the audit log.
-    pub fn audit(
-        &self,
-        by: &By,
-        target: &str,
-        before: Option<&str>,
-        after: Option<&str>,
-    ) -> rusqlite::Result<()> {
-        self.prepare_cached(
-            "INSERT INTO audit (at_ms, who, did, target, before, after, note) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
-        )?
-        .execute(params![self.now_ms, by.who, by.did, target, before, after, by.note])?;
-        Ok(())
     }
 }

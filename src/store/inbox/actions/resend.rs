@@ -1,9 +1,10 @@
 //! Copies of messages that provably never reached the customer. A copy's key and id derive from its parent's (see
-//! [`event_group`]), which makes a second copy impossible.
+//! [`relation`]), which makes a second copy impossible.
 
-use rusqlite::{Connection, OptionalExtension, params};
+use rusqlite::{Connection, OptionalExtension};
 
-use super::event_group::{self, COPY_SUFFIX, Lineage, copy_id};
+use super::event_group::{self, Lineage};
+use super::relation::{self, Relation, Role, copy_id};
 use crate::model::lifecycle::Status;
 use crate::model::message::{DestinationName, Message, MessageId};
 use crate::model::reason::ReasonCode;
@@ -11,15 +12,13 @@ use crate::model::recipient::for_sending;
 use crate::store::db::Lossy;
 use crate::store::inbox::doubt::{Grounds, Objection, objection};
 use crate::store::inbox::{
-    Arrival, By, InitialStatus, Record, Turn, needs_adopt, predates_adoption, records,
+    Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, needs_adopt, predates_adoption, records,
 };
 
 pub(crate) enum Eligibility {
     Copy,
     /// A restore may have lost an earlier copy, so an operator must release this one.
     CopyOnHold,
-    /// Another message has the key that the copy would get.
-    KeyTaken,
     Refused(Objection),
 }
 
@@ -32,12 +31,6 @@ impl Eligibility {
 pub(crate) fn eligibility(inbox: &Connection, record: &Record) -> rusqlite::Result<Eligibility> {
     Ok(if let Some(objection) = objection(inbox, record.id, Grounds::FinalFailure)? {
         Eligibility::Refused(objection)
-    } else if crate::store::inbox::has_key(
-        inbox,
-        &record.source,
-        &format!("{}{COPY_SUFFIX}", record.message.dedup_key),
-    )? {
-        Eligibility::KeyTaken
     } else if predates_adoption(inbox, record.id)? || needs_adopt(inbox)?.is_some() {
         Eligibility::CopyOnHold
     } else {
@@ -77,7 +70,7 @@ impl Turn<'_> {
         let initial = match eligibility {
             Eligibility::Copy => InitialStatus::Wait,
             Eligibility::CopyOnHold => possibly_repeated(),
-            Eligibility::KeyTaken | Eligibility::Refused(_) => return Ok(eligibility),
+            Eligibility::Refused(_) => return Ok(eligibility),
         };
         self.insert_copy(&record, destination, initial, by)?;
         Ok(eligibility)
@@ -97,7 +90,12 @@ impl Turn<'_> {
             not_before_ms: self.now_ms,
             ..self.input(parent.id)?
         };
-        message.dedup_key += COPY_SUFFIX;
+        for key in relation::copy_keys(&parent.message.dedup_key) {
+            if !has_key(self, &parent.source, &key)? {
+                message.dedup_key = key;
+                break;
+            }
+        }
         if !parent.is_copy() {
             message.ordering_key = message.ordering_key.as_deref().map(ordering_key_of_copies);
         }
@@ -109,21 +107,20 @@ impl Turn<'_> {
         if let Some(name) = destination {
             message.destination = DestinationName::new(name);
         }
-        let copy = self.take_over(&parent.source, &Arrival { message, initial })?;
-        // Copy the original's FAILOVER audit entries, so that the opt-outs of its former destination apply to the copy too.
-        self.prepare_cached(
-            "INSERT INTO audit (at_ms, who, did, target, before, after)
-             SELECT at_ms, who, did, ?2, before, after FROM audit WHERE target = ?1 AND did = 'FAILOVER'",
-        )?
-        .execute(params![original, copy])?;
+        let relation = Relation { role: Role::Copy, parent: parent.message.dedup_key.clone() };
+        let copy = self.take_over_as(&parent.source, &Arrival { message, initial }, None, Some(&relation))?;
+        // The opt-outs of a former destination apply to the copy too.
+        for destination in Fact::FailedOver.values(self, original.as_str())? {
+            self.establish(Fact::FailedOver, copy.as_str(), &destination)?;
+        }
         self.audit(by, original.as_str(), None, Some(copy.as_str()))?;
-        self.audit(&By { did: "COPY", ..by.clone() }, copy.as_str(), Some(original.as_str()), None)?;
+        self.audit(&by.doing(Did::Copy), copy.as_str(), Some(original.as_str()), None)?;
         Ok(copy)
     }
 
     /// The reason to cancel a copy, if one of its ancestors was delivered after all.
     pub(crate) fn needless_copy(&self, id: i64, message: &Message) -> rusqlite::Result<Option<String>> {
-        if !event_group::is_copy_id(&message.message_id) {
+        if !relation::is_copy_id(&message.message_id) {
             return Ok(None);
         }
         let Some(record) = records(self, &[id])?.pop() else { return Ok(None) };
@@ -150,15 +147,15 @@ impl Turn<'_> {
 
     /// Cancels the copies that a released key conflict supersedes. They would deliver the old text after the correction.
     pub(super) fn cancel_superseded_copies(&self, released: &Record, by: &By) -> rusqlite::Result<()> {
-        let key = event_group::event_key(&released.message.dedup_key);
+        let lineage = Lineage::of(self, released)?;
         let reason = ReasonCode::Cancel.with(format_args!("superseded by {}", released.message.message_id));
-        for copy in event_group::members(self, &released.source, key)? {
+        for copy in event_group::members(self, &released.source, lineage.event_key())? {
             if copy.is_copy()
                 && copy.id != released.id
                 && !copy.status.is_finished()
                 && event_group::is_superseded(self, &copy)?
             {
-                self.cancel(&copy, Some(&reason), &By { did: "CANCEL", ..by.clone() })?;
+                self.cancel(&copy, Some(&reason), &by.doing(Did::Cancel))?;
             }
         }
         Ok(())

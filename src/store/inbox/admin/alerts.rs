@@ -7,7 +7,7 @@ use rusqlite::Connection;
 use crate::model::lifecycle::Status;
 use crate::model::reason::Reason;
 use crate::store::db::Lossy;
-use crate::store::inbox::{Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 /// A group of messages with the same problem.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -55,12 +55,12 @@ pub fn new_trouble(inbox: &Connection, after: i64) -> rusqlite::Result<(Vec<NewT
 
 /// The state that [`Turn::note_heard`] stored for a hook.
 pub fn heard(inbox: &Connection, hook: &str) -> rusqlite::Result<Option<String>> {
-    meta(inbox, &format!("alerts {hook}"))
+    meta(inbox, Meta::Alerts.of(hook))
 }
 
 impl Turn<'_> {
     /// Stores which alerts a hook has received, so that a restart does not repeat them.
     pub fn note_heard(&self, hook: &str, heard: &str) -> rusqlite::Result<()> {
-        set_meta(self, &format!("alerts {hook}"), heard)
+        set_meta(self, Meta::Alerts.of(hook), heard)
     }
 }

@@ -3,12 +3,31 @@
 use rusqlite::Connection;
 
 use crate::model::lifecycle::Status;
+use crate::model::message::MessageId;
+use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
 use crate::store::inbox::queries::filter::SOURCES;
-use crate::store::inbox::{Turn, doubt, set_meta};
+use crate::store::inbox::{Meta, OWN, Turn, doubt, formats, set_meta};
 
 /// The key prefix of every batch and its messages. In SQL, `'batch;'` is the upper bound of that range.
-pub(crate) const PREFIX: &str = "batch:";
+pub(crate) const PREFIX: &str = Meta::Batch.as_str();
+
+const ROW_ID_PREFIX: &str = "ow-l";
+
+/// The id of a list's row in `outbox.db`: the digits of its key. A row that is uploaded again after a restore has the id that the vendor knows.
+pub(crate) fn row_id(key: &str) -> MessageId {
+    let digits = key.rsplit(':').next().unwrap_or(key).replace('-', "");
+    MessageId::new(format!("{ROW_ID_PREFIX}{digits:0<26.26}"))
+}
+
+pub(crate) fn is_row_id(id: &MessageId) -> bool {
+    id.as_str().starts_with(ROW_ID_PREFIX)
+}
+
+/// Whether two messages with this key are one row of a list, although an update may have changed its text.
+pub(crate) fn is_same_row(key: &str, one: &MessageId, other: &MessageId) -> bool {
+    key.starts_with(PREFIX) && (one == other || is_row_id(one) || is_row_id(other))
+}
 
 /// A message of a batch, from the inbox or an outbox.
 pub(crate) struct Member {
@@ -28,6 +47,8 @@ pub(crate) struct Member {
     pub(crate) is_in_doubt: bool,
     /// The message may have been sent, whatever its status.
     pub(crate) has_doubt: bool,
+    /// It waits to repeat a request with an idempotency key, which must stay the same.
+    pub(crate) is_retrying: bool,
 }
 
 impl Member {
@@ -42,6 +63,7 @@ impl Member {
             is_undelivered: row.lossy("is_undelivered")?,
             is_in_doubt: false,
             has_doubt: false,
+            is_retrying: false,
             is_delivered: false,
         })
     }
@@ -54,10 +76,7 @@ pub(crate) struct MemberQuery<'a> {
 }
 
 pub(crate) fn definitions(inbox: &Connection) -> rusqlite::Result<Vec<String>> {
-    inbox
-        .prepare("SELECT value FROM meta WHERE key > 'batch:' AND key < 'batch;'")?
-        .query_map([], |row| row.lossy(0))?
-        .collect()
+    Ok(Meta::Batch.all(inbox)?.into_iter().map(|(_, json)| json).collect())
 }
 
 /// Visits the messages of a batch in all sources, including removed ones.
@@ -67,10 +86,10 @@ pub(crate) fn members(
     visit: &mut dyn FnMut(Member),
 ) -> rusqlite::Result<()> {
     let (doubt, has_request) = (doubt::cause_sql(inbox)?, doubt::has_request_sql());
-    inbox
-        .prepare(&format!(
+    formats::prepare(inbox, &format!(
             "SELECT status = 'CANCELLED' AND {doubt} IS NOT NULL AS is_in_doubt,
-                    {doubt} IS NOT NULL OR status IN ('PENDING', 'HELD', 'PARKED') AND {has_request} AS has_doubt, delivery IS 'DELIVERED' AS is_delivered,
+                    {doubt} IS NOT NULL OR (status IN ('PENDING', 'HELD', 'PARKED') OR reason IS NOT NULL AND reason GLOB 'ROW_REMOVED:*') AND {has_request} AS has_doubt,
+                    {doubt} IS 'RETRY' AS is_retrying, delivery IS 'DELIVERED' AS is_delivered,
                     dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms,
                     expires_at_ms, delivery IS 'UNDELIVERED' AS is_undelivered,
                     iif(delivery = 'UNDELIVERED', (SELECT text FROM report WHERE report.message_id = inbox.message_id
@@ -79,13 +98,27 @@ pub(crate) fn members(
                 AND ifnull(inbox.reason, '') NOT GLOB 'GIVEN_AWAY:*'"
         ))?
         .query_map((query.batch_key, query.with_payloads), |row| {
-            Ok(Member { is_in_doubt: row.get("is_in_doubt")?, has_doubt: row.get("has_doubt")?, is_delivered: row.get("is_delivered")?, ..Member::read(row)? })
+            Ok(Member { is_in_doubt: row.get("is_in_doubt")?, has_doubt: row.get("has_doubt")?, is_retrying: row.get("is_retrying")?,
+                is_delivered: row.get("is_delivered")?, ..Member::read(row)? })
         })?
         .try_for_each(|member| member.map(&mut *visit))
 }
 
 impl Turn<'_> {
-    pub(crate) fn define_batch(&self, key: &str, json: &str) -> rusqlite::Result<()> {
-        set_meta(self, key, json)
+    /// `release --restored` does not lift this hold.
+    pub(crate) fn hold_batch_with_two_secrets(&self, batch_key: &str) -> rusqlite::Result<()> {
+        let reason = ReasonCode::RowChanged
+            .with("its list was started twice, before and after a restore. The customer may have two rows");
+        let ids: Vec<i64> = self
+            .prepare(
+                "SELECT id FROM inbox WHERE source = ?1 AND dedup_key > ?2 || ':' AND dedup_key < ?2 || ';'",
+            )?
+            .query_map([OWN, batch_key], |row| row.get(0))?
+            .collect::<rusqlite::Result<_>>()?;
+        self.hold(&ids, &reason)
+    }
+
+    pub(crate) fn define_batch(&self, name: &str, json: &str) -> rusqlite::Result<()> {
+        set_meta(self, Meta::Batch.of(name), json)
     }
 }

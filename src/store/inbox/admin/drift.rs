@@ -5,17 +5,13 @@ use serde::Deserialize;
 
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
-use crate::store::inbox::{Inbox, Turn, meta, set_meta};
+use crate::store::inbox::{Inbox, Meta, Turn, meta, remove_meta, set_meta};
 
 /// How long a suspended source's due messages are postponed. Resuming the source ends the delay.
 const RECHECK_MS: i64 = 600_000;
 
-fn key(source: &str) -> String {
-    format!("drift {source}")
-}
-
 pub(crate) fn is_suspended(inbox: &Connection, source: &str) -> Result<bool> {
-    Ok(meta(inbox, &key(source))?.is_some())
+    Ok(meta(inbox, Meta::Drift.of(source))?.is_some())
 }
 
 pub(crate) fn queued(inbox: &Connection, source: &str) -> Result<Vec<i64>> {
@@ -46,7 +42,7 @@ pub(crate) fn former_options(inbox: &Connection, id: i64) -> Result<Vec<Options>
 
 /// The name that a source's outbox table had at `source add`. A repair needs it if all of the source's tables were dropped.
 pub(crate) fn table_of(inbox: &Connection, source: &str) -> Result<Option<String>> {
-    meta(inbox, &format!("table {source}"))
+    meta(inbox, Meta::Table.of(source))
 }
 
 impl Inbox {
@@ -54,7 +50,7 @@ impl Inbox {
     pub(crate) fn suspend_drifted(&self, has_drifted: impl Fn(&str) -> bool) -> Result<()> {
         for source in crate::store::inbox::sources(&self.connection)? {
             if has_drifted(&source.path) {
-                set_meta(&self.connection, &key(&source.name), "suspended")?;
+                set_meta(&self.connection, Meta::Drift.of(&source.name), "suspended")?;
             }
         }
         Ok(())
@@ -63,15 +59,15 @@ impl Inbox {
 
 impl Turn<'_> {
     pub(crate) fn remember_table(&self, source: &str, table: &str) -> Result<()> {
-        set_meta(self, &format!("table {source}"), table)
+        set_meta(self, Meta::Table.of(source), table)
     }
 
     pub(crate) fn suspend_source(&self, source: &str) -> Result<()> {
-        set_meta(self, &key(source), "suspended")
+        set_meta(self, Meta::Drift.of(source), "suspended")
     }
 
     pub(crate) fn resume_source(&self, source: &str) -> Result<()> {
-        self.execute("DELETE FROM meta WHERE key = ?1", [key(source)])?;
+        remove_meta(self, Meta::Drift.of(source))?;
         self.end_waits(source, ReasonCode::SourceDrift)
     }
 

@@ -11,11 +11,10 @@ use crate::base::clock;
 use crate::model::problem::Problem;
 use crate::model::recipient::{self, Region};
 use crate::store::db::Lossy;
-use crate::store::inbox::{meta, set_meta};
+use crate::store::inbox::{Meta, meta, remove_meta, set_meta};
 
 /// `v_agent` calls an agent SILENT after 150 seconds without a heartbeat.
 pub(crate) const HEARTBEAT_EVERY: Duration = Duration::from_secs(60);
-const RUNNING: &str = "running";
 const DAY_MS: i64 = 86_400_000;
 /// The calendar is extended to 400 days ahead when fewer than 366 are left, and begins at most about ten years ago.
 const DAYS_AHEAD_MIN: i64 = 366;
@@ -63,12 +62,12 @@ pub(crate) fn stored_problems(inbox: &Connection) -> rusqlite::Result<Vec<Stored
 
 /// The time of the last heartbeat, UTC milliseconds.
 pub(crate) fn last_seen_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
-    Ok(meta(inbox, "seen")?.and_then(|text| text.parse().ok()))
+    Ok(meta(inbox, Meta::Seen)?.and_then(|text| text.parse().ok()))
 }
 
 /// A copy of a running agent's file must not look like a running agent.
 pub(crate) fn mark_stopped(inbox: &Connection) -> rusqlite::Result<()> {
-    inbox.prepare_cached("DELETE FROM meta WHERE key = ?1")?.execute([RUNNING]).map(drop)
+    remove_meta(inbox, Meta::Running).map(drop)
 }
 
 /// The value of `inbox.phone`: the number in E.164, or the normalised id. `None` for a wiped message.
@@ -90,17 +89,17 @@ pub(crate) fn store_problems(inbox: &Connection, problems: &[StoredProblem]) -> 
 
 /// Records that the agent is running now.
 pub(crate) fn store_heartbeat(inbox: &Connection, now_ms: i64) -> rusqlite::Result<()> {
-    set_meta(inbox, RUNNING, "")?;
-    set_meta(inbox, "seen", &now_ms.to_string())
+    set_meta(inbox, Meta::Running, "")?;
+    set_meta(inbox, Meta::Seen, &now_ms.to_string())
 }
 
 /// Makes `calendar` cover the first message, today, and the next year. Rebuilds it after a change of zone.
 pub(crate) fn extend_calendar(inbox: &Connection, zone: &TimeZone, now_ms: i64) -> rusqlite::Result<()> {
     let offset = || clock::local(now_ms, zone).strftime("%:z").to_string();
     let name = zone.iana_name().map_or_else(offset, str::to_owned);
-    if meta(inbox, "time zone")?.as_ref() != Some(&name) {
+    if meta(inbox, Meta::TimeZone)?.as_ref() != Some(&name) {
         inbox.execute("DELETE FROM calendar", [])?;
-        set_meta(inbox, "time zone", &name)?;
+        set_meta(inbox, Meta::TimeZone, &name)?;
     }
     let first_ms: Option<i64> =
         inbox.query_row("SELECT (SELECT taken_at_ms FROM inbox ORDER BY id)", [], |row| row.lossy(0))?;
@@ -129,7 +128,7 @@ pub(crate) fn extend_calendar(inbox: &Connection, zone: &TimeZone, now_ms: i64) 
 
 /// Once after the migration that added `inbox.phone`: fills it for the messages that still have their recipient.
 pub(crate) fn fill_missing_phones(inbox: &Connection, region: Region) -> rusqlite::Result<()> {
-    if inbox.execute("DELETE FROM meta WHERE key = 'phones missing'", [])? == 0 {
+    if !remove_meta(inbox, Meta::PhonesMissing)? {
         return Ok(());
     }
     let mut select = inbox.prepare(

@@ -8,10 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::inspection::last_seen_ms;
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::{Turn, meta, needs_adopt, set_meta};
+use crate::store::inbox::{Meta, Turn, meta, needs_adopt, remove_meta, set_meta};
 
-const CURRENT: &str = "outage";
-const LAST: &str = "last outage";
 /// A summary is shown, and its waiting messages are followed, for this long after the outage.
 const SUMMARY_LASTS_MS: i64 = 86_400_000;
 /// As in `v_agent`: a shorter gap between heartbeats is no downtime.
@@ -46,13 +44,13 @@ pub(crate) struct Counts {
     pub(crate) waiting: u32,
 }
 
-fn read<T: DeserializeOwned>(inbox: &Connection, key: &str) -> Result<Option<T>> {
+fn read<T: DeserializeOwned>(inbox: &Connection, key: Meta) -> Result<Option<T>> {
     Ok(meta(inbox, key)?.and_then(|json| serde_json::from_str(&json).ok()))
 }
 
 impl Outage {
     pub(crate) fn current(inbox: &Connection) -> Result<Option<Self>> {
-        read(inbox, CURRENT)
+        read(inbox, Meta::Outage)
     }
 
     /// Reads every message that has ended since the outage began, so keep this out of the dispatcher.
@@ -94,7 +92,7 @@ impl Outage {
 impl Summary {
     /// `None` if no outage has ended recently.
     pub(crate) fn recent(inbox: &Connection, now_ms: i64) -> Result<Option<Self>> {
-        Ok(read::<Self>(inbox, LAST)?
+        Ok(read::<Self>(inbox, Meta::LastOutage)?
             .filter(|summary| (now_ms - summary.ended_ms()).abs() < SUMMARY_LASTS_MS))
     }
 
@@ -112,13 +110,13 @@ pub(crate) fn has_backlog(turn: &Turn<'_>) -> Result<bool> {
 impl Turn<'_> {
     pub(crate) fn store_outage(&self, outage: Option<&Outage>) -> Result<()> {
         match outage {
-            Some(outage) => set_meta(self, CURRENT, &serde_json::json!(outage).to_string()),
-            None => self.execute("DELETE FROM meta WHERE key = ?1", [CURRENT]).map(drop),
+            Some(outage) => set_meta(self, Meta::Outage, &serde_json::json!(outage).to_string()),
+            None => remove_meta(self, Meta::Outage).map(drop),
         }
     }
 
     pub(crate) fn store_outage_summary(&self, summary: &Summary) -> Result<()> {
-        set_meta(self, LAST, &serde_json::json!(summary).to_string())
+        set_meta(self, Meta::LastOutage, &serde_json::json!(summary).to_string())
     }
 
     /// At startup, before the first heartbeat: counts the time since the last one as an outage. A restored inbox has an old heartbeat and

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::batches::PREFIX;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::Turn;
-use crate::store::inbox::actions::event_group::version_key;
+use crate::store::inbox::actions::relation::list_row_key;
 use crate::store::inbox::queries::filter::SOURCES;
 
 /// The row of a list from which a message was made.
@@ -37,7 +37,7 @@ pub(crate) fn of_key(inbox: &Connection, key: &str) -> rusqlite::Result<Option<S
     }
     inbox
         .prepare_cached("SELECT * FROM sheet_row WHERE dedup_key = ?1")?
-        .query_row([version_key(key)], read)
+        .query_row([list_row_key(key)], read)
         .optional()
 }
 

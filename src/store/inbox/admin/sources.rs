@@ -4,7 +4,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
-use crate::store::inbox::{Turn, last_adoption_ms};
+use crate::store::inbox::{Fact, Turn, formats, last_adoption_ms};
 
 /// The kinds of outbox. They differ in who may claim a row, not only in the database.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -41,9 +41,8 @@ pub(crate) fn followed_file(inbox: &Connection, source: &str) -> rusqlite::Resul
 
 /// The names under which this file has been added.
 pub(crate) fn former_names(inbox: &Connection, file: &str) -> rusqlite::Result<Vec<String>> {
-    inbox
-        .prepare("SELECT DISTINCT target FROM audit WHERE did = 'ADD_SOURCE' AND after = ?1")?
-        .query_map([file], |row| row.lossy(0))?
+    formats::prepare(inbox, "SELECT DISTINCT subject FROM fact WHERE kind = ?1 AND value = ?2")?
+        .query_map([Fact::SourceFile.as_str(), file], |row| row.lossy(0))?
         .collect()
 }
 
@@ -78,6 +77,7 @@ impl Turn<'_> {
     /// Unregisters an outbox; false if it is unknown. Its ingested messages stay.
     pub fn remove_source(&self, name: &str) -> rusqlite::Result<bool> {
         self.unblock(Some(name))?;
+        self.mark_adopted(name)?;
         Ok(self.execute("DELETE FROM source WHERE name = ?1", [name])? == 1)
     }
 

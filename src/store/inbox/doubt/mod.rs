@@ -10,20 +10,14 @@ pub(crate) mod trace;
 use rusqlite::Connection;
 
 pub(super) use self::objection::has_request_sql;
-pub(crate) use self::objection::{Grounds, Objection, objection, was_never_requested};
+pub(crate) use self::objection::{Grounds, Objection, awaits_its_outbox, objection, was_never_requested};
 use super::{By, Record, Turn, needs_adopt};
 use crate::model::message::MessageId;
 use crate::store::db::migrate::INBOX;
+use crate::store::inbox::Did;
 
 pub(crate) const CANCELLED_IN_DOUBT: &str =
     "it is cancelled, but may have been sent before. Check the vendor's history";
-
-/// The action that the audit log records when an operator requeues a message in doubt.
-pub(crate) const OVERRULE: &str = "OVERRULE";
-
-/// SQL: whether the current row of `inbox` was queued again although a vendor may have had it.
-pub(super) const WAS_OVERRULED: &str = "EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id
-                                                   AND (did = 'OVERRULE' OR before = 'ERROR' AND after = 'PENDING'))";
 
 /// SQL: whether a message is *open*: it is in flight, or could still be sent. Only an open message can have a send
 /// that the inbox does not know about.
@@ -138,13 +132,13 @@ impl Turn<'_> {
             .map(drop)
     }
 
-    /// Ends the doubt about a message that an operator has requeued. The audit entry prevents any later failover or resend.
+    /// Ends the doubt about a message that an operator has requeued. That fact prevents any later failover or resend.
     pub(super) fn overrule_doubt(&self, id: i64, message_id: &MessageId, by: &By) -> rusqlite::Result<()> {
         // The doubt stays until `adopt` has read the outboxes. Nothing is sent before then anyway.
         if !self.has_incomplete_history(id)? || needs_adopt(self)?.is_some() {
             return Ok(());
         }
         self.remove_doubt(id)?;
-        self.audit(&By { did: OVERRULE, note: None, ..by.clone() }, message_id.as_str(), None, None)
+        self.audit(&By::new(&by.who, Did::Overrule, None), message_id.as_str(), None, None)
     }
 }

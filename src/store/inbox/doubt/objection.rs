@@ -6,13 +6,14 @@ use std::fmt;
 
 use rusqlite::Connection;
 
-use super::{CANCELLED_IN_DOUBT, Cause, WAS_OVERRULED};
+use super::{CANCELLED_IN_DOUBT, Cause};
 use crate::model::lifecycle::Status;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::actions::event_group::{Lineage, is_superseded};
 use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::queue::failover::may_have_moved_unrecorded;
-use crate::store::inbox::{Record, records};
+use crate::store::inbox::recovery::unadopted;
+use crate::store::inbox::{Fact, Meta, Record, formats, records};
 
 /// Why the caller believes that the customer does not have the message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -44,6 +45,8 @@ pub(crate) enum Objection {
     Unproven(Status),
     /// The message may have been sent without a record in this inbox: before a restore, or by another agent.
     IncompleteHistory,
+    /// `adopt` has not read its outbox, which may have a result or a cancellation.
+    Unadopted,
 }
 
 struct History {
@@ -82,6 +85,7 @@ pub(crate) fn objection(
         _ if !is_proven => Objection::Unproven(record.status),
         _ if was_cancelled(inbox, id)? => Objection::Cancelled,
         _ if record.wiped => Objection::Deleted,
+        _ if awaits_its_outbox(inbox, &record)? => Objection::Unadopted,
         Some(Cause::Restore | Cause::Unrecorded) if is_superseded(inbox, &record)? => Objection::Superseded,
         Some(_) if grounds == Grounds::Person => return Ok(None),
         Some(Cause::Retry) => Objection::Unproven(record.status),
@@ -90,12 +94,18 @@ pub(crate) fn objection(
     }))
 }
 
+pub(crate) fn awaits_its_outbox(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
+    unadopted::contains(inbox, &record.source)
+}
+
 /// SQL: whether the history of the current `inbox` row has a request that may have reached a vendor.
 pub(in crate::store::inbox) fn has_request_sql() -> String {
     format!(
         "(EXISTS (SELECT 1 FROM attempt WHERE message = inbox.id AND outcome <> 'NOT_SENT')
           OR EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id)
-          OR EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id AND before = 'ERROR') OR {WAS_OVERRULED})"
+          OR {} OR {})",
+        Fact::WasUnknown.sql(),
+        Fact::Overruled.sql()
     )
 }
 
@@ -107,21 +117,20 @@ pub(crate) fn was_never_requested(inbox: &Connection, id: i64) -> rusqlite::Resu
 
 impl History {
     fn read(inbox: &Connection, id: i64) -> rusqlite::Result<Self> {
-        let has_request = has_request_sql();
-        inbox
-            .prepare_cached(&format!(
+        let (has_request, was_overruled, needs_person) =
+            (has_request_sql(), Fact::Overruled.sql(), Fact::NeedsPerson.sql());
+        formats::prepare(inbox, &format!(
                 "SELECT EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id) AS has_report,
                         EXISTS (SELECT 1 FROM report WHERE message_id = inbox.message_id AND final_failure) AS has_final_failure,
                         (SELECT group_concat(outcome) FROM attempt WHERE message = ?1 AND outcome <> 'NOT_SENT') AS outcomes,
                         {has_request} AS has_request,
-                        {WAS_OVERRULED} AS was_overruled,
-                        EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id
-                                   AND (did = 'LOOKUP' AND after = 'PENDING' OR did IN ('HOLD', 'CANCEL') AND after = 'ERROR')) AS needs_a_person,
-                        EXISTS (SELECT 1 FROM meta WHERE key = 'account since ' || inbox.destination
+                        {was_overruled} AS was_overruled,
+                        {needs_person} AS needs_a_person,
+                        EXISTS (SELECT 1 FROM meta WHERE key = ?2 || inbox.destination
                                    AND inbox.change <= CAST(value AS INTEGER)) AS has_other_account
                    FROM inbox WHERE id = ?1"
             ))?
-            .query_row([id], |row| {
+            .query_row((id, Meta::AccountSince), |row| {
                 from_row!(row => History {
                     has_report, has_final_failure, outcomes, has_request, was_overruled, needs_a_person, has_other_account
                 })
@@ -150,6 +159,7 @@ impl fmt::Display for Objection {
             Self::Copied => "it was resent, and the customer may have the copy. See `onceward show`",
             Self::Superseded => "a correction with its key has been released. Use `onceward cancel` with this ID",
 Self::Cancelled => "the application or an operator has cancelled it",
+            Self::Unadopted => "its outbox has not been adopted, and may have cancelled it. Make that file available, and run `onceward adopt`",
             Self::CancelledInDoubt => CANCELLED_IN_DOUBT,
             Self::Unproven(Status::Pending | Status::Sending) => "it has not finished yet",
             Self::Unproven(Status::Held | Status::Parked) => "it has not finished yet. Use `onceward release`",

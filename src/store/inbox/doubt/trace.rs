@@ -5,19 +5,19 @@ use rusqlite::Connection;
 
 use crate::config::{Route, Settings};
 use crate::model::message::MessageId;
-use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
-use crate::store::inbox::{By, Turn, is_retained, meta, needs_adopt, set_meta};
+use crate::store::inbox::admin::batches;
+use crate::store::inbox::{By, Did, Fact, Meta, Turn, is_retained, meta, needs_adopt, remove_meta, set_meta};
 
 /// A key in `meta`, kept from a restore until `adopt`. Its value is the last row id in the backup's `outbox.db`. Outbox rows up to that id
 /// still have the message ids that they had before the restore.
-const BACKUP_ROWS: &str = "backup rows";
+const BACKUP_ROWS: Meta = Meta::BackupRows;
 
 /// A key in `meta`, kept until `adopt`. It is present if a vendor account or a route differs from the backup's.
-const SETTINGS_CHANGED: &str = "settings changed";
+const SETTINGS_CHANGED: Meta = Meta::SettingsChanged;
 
 /// A key in `meta`: the routes that were configured when the agent last started. A restore keeps the backup's value.
-const ROUTES: &str = "routes";
+const ROUTES: Meta = Meta::Routes;
 
 /// False if a lookup could answer "not found" although the message was sent.
 pub(crate) fn is_traceable(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
@@ -37,16 +37,23 @@ pub(crate) fn backup_rows(inbox: &Connection) -> rusqlite::Result<i64> {
 
 /// The other ids that a message had in the files that a restore merged.
 pub(crate) fn former_ids(inbox: &Connection, id: &MessageId) -> rusqlite::Result<Vec<MessageId>> {
-    inbox
-        .prepare_cached("SELECT before FROM audit WHERE target = ?1 AND did = 'MERGE' AND before <> target")?
-        .query_map([id], |row| row.lossy("before"))?
-        .collect()
+    Ok(Fact::FormerId
+        .values(inbox, id.as_str())?
+        .into_iter()
+        .map(MessageId::new)
+        .filter(|former| former != id)
+        .collect())
 }
 
 /// The time encoded in a message id that an outbox generated. `None` if the application chose the id.
 pub(crate) fn generated_at_ms(id: &MessageId) -> Option<i64> {
     let digits = id.as_str().strip_prefix("ow-").filter(|digits| digits.len() == 27)?;
     i64::from_str_radix(digits.get(..11)?, 16).ok()
+}
+
+/// Whether the same event can have had another id in a history that is lost.
+pub(crate) fn may_differ_from_lost_id(id: &MessageId) -> bool {
+    generated_at_ms(id).is_some() || batches::is_row_id(id)
 }
 
 impl Turn<'_> {
@@ -83,7 +90,7 @@ impl Turn<'_> {
         if meta(self, SETTINGS_CHANGED)?.is_some() {
             self.lose_all_traces()?;
         }
-        self.execute("DELETE FROM meta WHERE key IN (?1, ?2)", [BACKUP_ROWS, SETTINGS_CHANGED]).map(drop)
+        remove_meta(self, BACKUP_ROWS).and(remove_meta(self, SETTINGS_CHANGED)).map(drop)
     }
 
     /// Records that a vendor may know the message `kept` as `former`.
@@ -91,14 +98,14 @@ impl Turn<'_> {
         if kept == former || former_ids(self, kept)?.contains(former) {
             return Ok(());
         }
-        let by = By { who: "restore".into(), did: "MERGE", note: None };
+        let by = By::new("restore", Did::Merge, None);
         self.audit(&by, kept.as_str(), Some(former.as_str()), None)?;
-        set_meta(self, &current_id_key(former), kept.as_str())
+        set_meta(self, Meta::CurrentId.of(former), kept.as_str())
     }
 
     /// The id under which the inbox has the message that a vendor calls `id`.
     pub(crate) fn current_id(&self, id: &MessageId) -> rusqlite::Result<MessageId> {
-        Ok(match meta(self, &current_id_key(id))? {
+        Ok(match meta(self, Meta::CurrentId.of(id))? {
             Some(kept) if !is_retained(self, id.as_str())? => MessageId::new(kept),
             _ => id.clone(),
         })
@@ -107,12 +114,8 @@ impl Turn<'_> {
     /// Deletes the links from a message's former ids to `kept`. Retention calls this when it deletes the message.
     pub(crate) fn unlink_ids(&self, kept: &MessageId) -> rusqlite::Result<()> {
         for former in former_ids(self, kept)? {
-            self.execute("DELETE FROM meta WHERE key = ?1", [current_id_key(&former)])?;
+            remove_meta(self, Meta::CurrentId.of(&former))?;
         }
         Ok(())
     }
-}
-
-fn current_id_key(former: &MessageId) -> String {
-    format!("id {former}")
 }

@@ -7,9 +7,8 @@ use super::Feed;
 use crate::base::clock;
 use crate::config::Settings;
 use crate::store::db::Lossy;
-use crate::store::inbox::{Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
-const KEY: &str = "event webhook";
 /// A receiver counts as too slow when an event has waited this long.
 const LAG_MAX_MS: i64 = 5 * 60_000;
 const GAP_SHOWN_MS: u64 = 86_400_000;
@@ -41,7 +40,7 @@ impl Gap {
 impl Progress {
     /// `None` until an agent has started with a webhook. A damaged record reads as no progress, so that no event is skipped.
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
-        Ok(meta(inbox, KEY)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
+        Ok(meta(inbox, Meta::EventWebhook)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
     }
 }
 
@@ -58,7 +57,7 @@ impl Turn<'_> {
     }
 
     pub(crate) fn store_webhook_progress(&self, progress: &Progress) -> rusqlite::Result<()> {
-        set_meta(self, KEY, &serde_json::to_string(progress).unwrap_or_default())
+        set_meta(self, Meta::EventWebhook, &serde_json::to_string(progress).unwrap_or_default())
     }
 }
 

@@ -19,9 +19,10 @@ use crate::model::recipient::Region;
 use crate::policy::consent::{self, OptOut};
 use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
+use crate::store::inbox::{Did, Meta};
 
 /// Key in `meta`: the highest `opt_out.entry` ever deleted. If that number were reused, `published.rs` would miss the new row.
-const LAST_DELETED_ENTRY: &str = "last deleted opt-out entry";
+const LAST_DELETED_ENTRY: Meta = Meta::LastDeletedOptOut;
 
 pub(crate) enum Change {
     Add(Entry),
@@ -47,7 +48,7 @@ impl Turn<'_> {
             Update::Apply { changes, cursor } => self.apply_opt_outs(changes, *cursor),
             Update::RememberRegions(regions) => regions
                 .iter()
-                .try_for_each(|region| super::set_meta(self, &format!("region {region}"), region.as_str())),
+                .try_for_each(|region| super::set_meta(self, Meta::Region.of(region), region.as_str())),
         }
     }
 
@@ -63,11 +64,7 @@ impl Turn<'_> {
             }
         }
         if !unaudited.is_empty() {
-            let by = By {
-                who: "SQL".into(),
-                did: "OPT_IN",
-                note: Some(format!("row ids: {}", unaudited.join(", "))),
-            };
+            let by = By::new("SQL", Did::OptIn, Some(format!("row ids: {}", unaudited.join(", "))));
             self.audit(&by, "suppress", None, None)?;
         }
         self.prepare_cached("DELETE FROM opt_out_cursor")?.execute([])?;
@@ -137,8 +134,7 @@ pub(crate) fn cursor(inbox: &Connection) -> rusqlite::Result<Option<LogPosition>
 
 /// The values that the `region` setting has had, apart from the default.
 pub(crate) fn regions(inbox: &Connection) -> rusqlite::Result<Vec<Region>> {
-    let mut select = inbox.prepare_cached("SELECT value FROM meta WHERE key GLOB 'region *'")?;
-    select.query_map([], |row| Ok(row.lossy::<String>(0)?.parse().unwrap_or_default()))?.collect()
+    Ok(Meta::Region.all(inbox)?.into_iter().map(|(_, region)| region.parse().unwrap_or_default()).collect())
 }
 
 pub(crate) fn with_key(inbox: &Connection, key: &str) -> rusqlite::Result<Vec<Entry>> {

@@ -2,12 +2,12 @@
 
 use rusqlite::Connection;
 
-use crate::store::inbox::{Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 /// The last entry published to the outbox. Returns 0 if `epoch` has changed, which happens when the outbox may have lost commits.
 pub(crate) fn cursor(inbox: &Connection, source: &str, epoch: &str) -> rusqlite::Result<i64> {
     let in_this_epoch = |cursor: String| cursor.strip_prefix(epoch)?.strip_prefix(' ')?.parse().ok();
-    Ok(meta(inbox, &key(source))?.and_then(in_this_epoch).unwrap_or(0))
+    Ok(meta(inbox, Meta::OptOutsPublished.of(source))?.and_then(in_this_epoch).unwrap_or(0))
 }
 
 impl Turn<'_> {
@@ -17,10 +17,6 @@ impl Turn<'_> {
         epoch: &str,
         entry: i64,
     ) -> rusqlite::Result<()> {
-        set_meta(self, &key(source), &format!("{epoch} {entry}"))
+        set_meta(self, Meta::OptOutsPublished.of(source), &format!("{epoch} {entry}"))
     }
-}
-
-fn key(source: &str) -> String {
-    format!("opt-outs published to {source}")
 }

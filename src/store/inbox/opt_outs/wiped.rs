@@ -8,9 +8,8 @@ use crate::model::message::Message;
 use crate::model::recipient::{self, Region};
 use crate::policy::consent::OptOut;
 use crate::store::db::Lossy;
-use crate::store::inbox::Turn;
+use crate::store::inbox::{Meta, Turn};
 
-const HASH_KEY: &str = "wiped recipients key";
 /// How long after a message's last change a report may still come. Recipient hashes are kept only this long, because a phone number can be
 /// guessed from its hash.
 const REPORT_PERIOD_MS: i64 = 30 * 86_400_000;
@@ -62,6 +61,6 @@ impl Turn<'_> {
     }
 
     fn recipient_hash(&self, key: &str) -> rusqlite::Result<String> {
-        Ok(alias(&letters(hmac::sign(&self.hash_key(HASH_KEY)?, b"salt")), key))
+        Ok(alias(&letters(hmac::sign(&self.hash_key(Meta::WipedRecipientsKey)?, b"salt")), key))
     }
 }

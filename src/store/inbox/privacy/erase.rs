@@ -8,14 +8,10 @@ use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::model::recipient::RecipientSearch;
 use crate::store::db::Lossy;
+use crate::store::inbox::actions::relation::{Relation, Role, conflict_key};
 use crate::store::inbox::{
-    Arrival, By, InitialStatus, Record, Turn, has_key, meta, named, records, set_meta,
+    Arrival, By, InitialStatus, Meta, Record, Turn, has_key, meta, named, records, remove_meta, set_meta,
 };
-
-/// The `meta` key that marks a message as wiped by `erase`. The mark stops retention from deleting its dedup_key ahead of schedule.
-pub(in crate::store::inbox) fn early_mark(id: i64) -> String {
-    format!("erased early {id}")
-}
 
 pub(crate) fn cancel_reason() -> String {
     ReasonCode::Cancel.with("the customer's data was erased")
@@ -59,7 +55,8 @@ impl Turn<'_> {
         let is_new = self.wipe(id)?;
         let record = records(self, &[id])?.pop();
         if let Some(record) = record.as_ref().filter(|_| is_new) {
-            set_meta(self, &early_mark(id), "")?;
+            // Keeps retention from deleting its key ahead of schedule.
+            set_meta(self, Meta::ErasedEarly.of(id), "")?;
             self.track_wipes(1, true)?;
             self.audit(
                 by,
@@ -79,12 +76,18 @@ impl Turn<'_> {
         is_conflict: bool,
         by: &By,
     ) -> rusqlite::Result<Option<Record>> {
-        let mut message = message.clone();
+        let (mut message, mut relation) = (message.clone(), Relation::of_arrival(message));
         // A key conflict must not take the plain key. That belongs to the original row, which may be another customer's.
         if is_conflict && !has_key(self, source, &message.dedup_key)? {
-            message.dedup_key = format!("{}#{}", message.dedup_key, fingerprint::of(&message));
+            relation = Some(Relation { role: Role::Conflict, parent: message.dedup_key.clone() });
+            message.dedup_key = conflict_key(&message.dedup_key, &fingerprint::of(&message));
         }
-        let message_id = self.take_over(source, &Arrival { message, initial: InitialStatus::Wait })?;
+        let message_id = self.take_over_as(
+            source,
+            &Arrival { message, initial: InitialStatus::Wait },
+            None,
+            relation.as_ref(),
+        )?;
         named(self, message_id.as_str(), None)?.first().map_or(Ok(None), |id| self.erase(*id, by))
     }
 
@@ -95,14 +98,14 @@ impl Turn<'_> {
     }
 
     pub(super) fn is_erased_early(&self, id: i64) -> rusqlite::Result<bool> {
-        Ok(meta(self, &early_mark(id))?.is_some())
+        Ok(meta(self, Meta::ErasedEarly.of(id))?.is_some())
     }
 
     /// Wipes a message for retention. If `erase` wiped it earlier, it still gets a new change number, so that its
     /// deduplication key is kept for the usual period.
     pub(super) fn wipe_on_schedule(&self, id: i64) -> rusqlite::Result<bool> {
         let is_new = self.wipe(id)?;
-        if !is_new && self.remove_meta(&early_mark(id))? {
+        if !is_new && remove_meta(self, Meta::ErasedEarly.of(id))? {
             self.prepare_cached("UPDATE inbox SET change = ?2 WHERE id = ?1")?
                 .execute(params![id, self.next_change()])?;
         }

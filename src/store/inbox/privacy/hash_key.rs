@@ -3,10 +3,10 @@
 use ring::hmac;
 
 use crate::model::fingerprint;
-use crate::store::inbox::{Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 impl Turn<'_> {
-    pub(in crate::store::inbox) fn hash_key(&self, name: &str) -> rusqlite::Result<hmac::Key> {
+    pub(in crate::store::inbox) fn hash_key(&self, name: Meta) -> rusqlite::Result<hmac::Key> {
         let secret = match meta(self, name)? {
             Some(secret) => secret,
             None => {

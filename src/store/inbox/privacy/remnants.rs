@@ -3,12 +3,7 @@
 
 use rusqlite::Connection;
 
-use crate::store::inbox::{Turn, meta, set_meta};
-
-const INHERITED: &str = "erase at start";
-const WIPING: &str = "erase after wiping";
-const WIPED: &str = "erase wiped";
-const REBUILT: &str = "erase rebuilt";
+use crate::store::inbox::{Meta, Turn, meta, remove_meta, set_meta};
 
 /// How far wiping and the rebuilding of the database files have progressed, in change numbers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -25,9 +20,9 @@ impl Erasure {
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
         let number = |key| meta(inbox, key).map(|text| text.and_then(|text| text.parse().ok()).unwrap_or(0));
         Ok(Self {
-            is_inherited: meta(inbox, INHERITED)?.is_some(),
-            wiped: number(WIPED)?,
-            rebuilt: number(REBUILT)?,
+            is_inherited: meta(inbox, Meta::EraseAtStart)?.is_some(),
+            wiped: number(Meta::EraseWiped)?,
+            rebuilt: number(Meta::EraseRebuilt)?,
         })
     }
 
@@ -40,21 +35,17 @@ impl Turn<'_> {
     /// Records a step of retention. A rebuild becomes due only after the last step, so that it happens once a day.
     pub(super) fn track_wipes(&self, wiped: usize, has_more: bool) -> rusqlite::Result<()> {
         if wiped > 0 {
-            set_meta(self, WIPING, "1")?;
+            set_meta(self, Meta::EraseAfterWiping, "1")?;
         }
-        if !has_more && self.remove_meta(WIPING)? {
-            set_meta(self, WIPED, &self.next.get().change.to_string())?;
+        if !has_more && remove_meta(self, Meta::EraseAfterWiping)? {
+            set_meta(self, Meta::EraseWiped, &self.next.get().change.to_string())?;
         }
         Ok(())
     }
 
     /// Records that `inbox.db` and `outbox.db` were rebuilt after `change` was written to both.
     pub(crate) fn mark_rebuilt(&self, change: i64) -> rusqlite::Result<()> {
-        self.remove_meta(INHERITED)?;
-        set_meta(self, REBUILT, &change.to_string())
-    }
-
-    pub(in crate::store::inbox) fn remove_meta(&self, key: &str) -> rusqlite::Result<bool> {
-        Ok(self.prepare_cached("DELETE FROM meta WHERE key = ?1")?.execute([key])? == 1)
+        remove_meta(self, Meta::EraseAtStart)?;
+        set_meta(self, Meta::EraseRebuilt, &change.to_string())
     }
 }

@@ -16,7 +16,7 @@ use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::store::db::Lossy;
 use crate::store::inbox::queries::filter::SOURCES;
-use crate::store::inbox::{Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 const ROWS: u32 = 50;
 const STEP: Duration = Duration::from_millis(2);
@@ -50,7 +50,7 @@ impl Turn<'_> {
         self.prepare_cached("INSERT OR IGNORE INTO day (day, began_ms, change) VALUES (?1, ?2, ?3)")?
             .execute(params![self.day, self.now_ms, self.next.get().change])?;
         let bodies = self.change_before(self.now_ms - ms(settings.bodies))?;
-        let (wiped, more_to_wipe) = self.walk("wiped", bodies, Self::wipe_on_schedule)?;
+        let (wiped, more_to_wipe) = self.walk(Meta::WipedUpTo, bodies, Self::wipe_on_schedule)?;
         self.track_wipes(wiped, more_to_wipe)?;
         // Wiping is a message's last change, so the rest of its key's retention is counted from there.
         let rest_ms = ms(settings.keys.saturating_sub(settings.bodies));
@@ -62,7 +62,7 @@ impl Turn<'_> {
                 .optional()?
                 .unwrap_or(0)
         };
-        let (forgotten, more_to_forget) = self.walk("forgotten", keys, Self::forget)?;
+        let (forgotten, more_to_forget) = self.walk(Meta::ForgottenUpTo, keys, Self::forget)?;
         if !more_to_forget {
             self.forget_days(keys)?;
             self.forget_reported_opt_outs(ROWS)?;
@@ -82,7 +82,7 @@ impl Turn<'_> {
     /// messages `work` changed, and whether a cursor advanced.
     fn walk(
         &self,
-        what: &str,
+        cursor: Meta,
         up_to: i64,
         work: fn(&Self, i64) -> rusqlite::Result<bool>,
     ) -> rusqlite::Result<(usize, bool)> {
@@ -94,8 +94,7 @@ impl Turn<'_> {
             .query_map([], |row| row.lossy(0))?
             .collect::<rusqlite::Result<_>>()?;
         for source in sources {
-            let mark = format!("{what} {source}");
-            let from = meta(self, &mark)?.and_then(|change| change.parse().ok()).unwrap_or(0);
+            let from = meta(self, cursor.of(&source))?.and_then(|change| change.parse().ok()).unwrap_or(0);
             let mut reached = from;
             for (id, change, status) in self.next_changed(&source, from, up_to)? {
                 // Process at least one row, even on a slow machine, because callers stop when no cursor advances.
@@ -110,7 +109,7 @@ impl Turn<'_> {
             }
             if reached > from {
                 has_advanced = true;
-                set_meta(self, &mark, &reached.to_string())?;
+                set_meta(self, cursor.of(&source), &reached.to_string())?;
             }
         }
         Ok((done, has_advanced))
@@ -172,6 +171,7 @@ impl Turn<'_> {
         self.prepare_cached("DELETE FROM report WHERE message_id = ?1")?.execute([&message_id])?;
         self.unlink_ids(&MessageId::new(&message_id))?;
         self.prepare_cached("DELETE FROM audit WHERE target = ?1")?.execute([&message_id])?;
+        self.prepare_cached("DELETE FROM fact WHERE subject = ?1")?.execute([&message_id])?;
         self.prepare_cached("DELETE FROM request WHERE message_id = ?1")?.execute([&message_id])?;
         Ok(true)
     }
@@ -181,7 +181,9 @@ impl Turn<'_> {
         self.prepare_cached("DELETE FROM day WHERE change < ?1")?.execute([change])?;
         // The page's chart needs 30 days, however short retention is.
         self.prepare_cached("DELETE FROM tally WHERE day > '' AND day < min((SELECT min(day) FROM day), date(?1, '-30 days'))")?.execute([&self.day])?;
-        for (table, message) in [("report", "message_id"), ("audit", "target"), ("request", "message_id")] {
+        for (table, message) in
+            [("report", "message_id"), ("audit", "target"), ("fact", "subject"), ("request", "message_id")]
+        {
             self.prepare_cached(&format!(
                 "DELETE FROM {table} WHERE id IN (
                    SELECT id FROM (SELECT id, at_ms, {message} AS message FROM {table} ORDER BY id LIMIT {ROWS}) AS old

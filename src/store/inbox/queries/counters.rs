@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 use rusqlite::{Connection, params};
 
 use crate::model::lifecycle::Status;
-use crate::store::inbox::{EVER, Turn, meta, set_meta};
+use crate::store::inbox::{EVER, Meta, Turn, meta, set_meta};
 
 /// Key in `meta`: the number of messages ever ingested, unless the highest row id is larger. So it needs no write until an id is reused.
-const ENQUEUED: &str = "counter enqueued";
+const ENQUEUED: Meta = Meta::Enqueued;
 /// Key in `meta`: the destinations that have their own Prometheus series, separated by spaces. The list only grows.
-const LABELS: &str = "counter labels";
+const LABELS: Meta = Meta::CounterLabels;
 /// The label of destinations that are not configured. Their names come from applications, and could be anything.
 pub(crate) const OTHER: &str = "OTHER";
 

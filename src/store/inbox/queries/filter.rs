@@ -10,10 +10,12 @@ use rusqlite::{Connection, OptionalExtension, params_from_iter};
 use serde::{Deserialize, Serialize};
 
 use super::overview::{NOT_ARRIVED, undelivered_since};
+use super::views;
 use crate::base::clock::{self, wall_ms};
 use crate::model::lifecycle::Status;
 use crate::model::recipient::{RecipientSearch, Region};
 use crate::store::db::Lossy;
+use crate::store::inbox::formats;
 
 /// Selects messages. Omitted fields match all. Unknown fields are refused, so that a typo cannot widen an action.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -47,7 +49,7 @@ pub struct Filter {
     /// Only messages reported as undelivered.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub undelivered: bool,
-    /// Only ERROR, HELD and PARKED messages. If `states` is empty, also those reported as undelivered in the last week.
+    /// Only ERROR, HELD and PARKED messages. If `states` is empty, also the last week's undelivered ones and failed copies.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub trouble: bool,
 }
@@ -92,9 +94,12 @@ const BY_KEY: &str = "INDEXED BY sqlite_autoindex_inbox_2"; // of UNIQUE (source
 const BY_NUMBER: &str = "INDEXED BY inbox_to";
 const UNDELIVERED: &str = "INDEXED BY inbox_undelivered";
 
-/// Matches the key `?` and its conflicts and copies, such as `ORDER:7#3:90ab...#resend`.
-const OF_EVENT: &str = "(replace(substr(dedup_key, length(?) + 1), '#resend', '') = ''
-    OR length(replace(substr(dedup_key, length(?) + 1), '#resend', '')) = 35 AND substr(dedup_key, length(?) + 1) GLOB '#[0-9]:*')";
+/// Matches the key `?` in the inbox, and the conflicts and copies that derive from it.
+const OF_EVENT: &str = "dedup_key >= ? AND dedup_key < ? || '$' AND (dedup_key = ? OR inbox.role IS NOT NULL AND ? IN (
+    WITH RECURSIVE above (key) AS (
+      SELECT inbox.parent
+      UNION SELECT copy.parent FROM above CROSS JOIN inbox AS copy ON copy.source = inbox.source AND copy.dedup_key = key AND copy.role IS NOT NULL)
+    SELECT key FROM above))";
 /// SQL that limits a search of the index `inbox_to` to the ids from ?1 to ?2. That index groups rows into blocks of 2,000 ids.
 const BLOCKS: &str = "recipient <> '' AND id / 2000 IN (WITH RECURSIVE block (number) AS (
     SELECT ?1 / 2000 UNION ALL SELECT number + 1 FROM block WHERE number < (?2 - 1) / 2000) SELECT number FROM block)";
@@ -146,8 +151,12 @@ impl Selection {
         Self { filter, meant_before_ms: self.meant_before_ms }
     }
 
-    /// SQL conditions, each beginning with AND, on columns that `inbox` and `outbox` share. Appends their parameters to `values`.
+    /// SQL conditions on an outbox, each beginning with AND. Appends their parameters to `values`.
     pub(crate) fn conditions(&self, values: &mut Vec<Value>) -> String {
+        self.conditions_with("dedup_key = ?", values)
+    }
+
+    fn conditions_with(&self, has_key: &str, values: &mut Vec<Value>) -> String {
         let mut sql = String::new();
         let mut and = |condition: &str, value: String| {
             values.push(value.into());
@@ -159,11 +168,7 @@ impl Selection {
         for (column, pattern) in [("dedup_key", &self.key), ("kind", &self.kind)] {
             let Some(pattern) = pattern else { continue };
             match pattern.split_once('*') {
-                None if column == "dedup_key" => {
-                    and("dedup_key >= ?", pattern.clone());
-                    and("dedup_key < ? || '$'", pattern.clone());
-                    and(OF_EVENT, pattern.clone());
-                }
+                None if column == "dedup_key" => and(has_key, pattern.clone()),
                 None => and(&format!("{column} = ?"), pattern.clone()),
                 Some((begin, _)) => {
                     and(&format!("{column} >= ?"), begin.to_owned());
@@ -204,7 +209,7 @@ impl Selection {
 
         let mut values = vec![Value::Null; 3];
         let (sql, mut step) = self.build_query(inbox, region, &mut values)?;
-        let mut statement = inbox.prepare(&sql)?;
+        let mut statement = inbox.prepare(&formats::adapt(inbox, &sql)?)?;
         let mut found = Matches::default();
         let end = clock::mono() + SCAN_TIMEOUT;
         while before > first {
@@ -237,7 +242,7 @@ impl Selection {
     ) -> rusqlite::Result<(String, i64)> {
         let mut conditions = format!(
             "{} AND {}",
-            self.conditions(values),
+            self.conditions_with(OF_EVENT, values),
             crate::store::inbox::shared::hand_back::IS_NO_TOMBSTONE
         );
         if let Some(source) = &self.source {
@@ -254,7 +259,7 @@ impl Selection {
                                   ORDER BY id DESC LIMIT ?3)"
             )
         };
-        let groups = self.groups();
+        let groups = self.groups(inbox)?;
         let any: String = groups.iter().map(|(_, condition)| format!("{condition} OR ")).collect();
         let any = any + "FALSE";
         Ok(if self.has_few_keys(inbox)? {
@@ -275,14 +280,14 @@ impl Selection {
         })
     }
 
-    fn groups(&self) -> Vec<(&'static str, String)> {
+    fn groups(&self, inbox: &Connection) -> rusqlite::Result<Vec<(&'static str, String)>> {
         let recent = || (UNDELIVERED, undelivered_since(wall_ms()));
         if self.undelivered {
             let fits = self.states.is_empty() || self.states.contains(&Status::Sent);
             let group = if self.trouble { recent() } else { (UNDELIVERED, NOT_ARRIVED.to_owned()) };
-            return fits.then_some(group).into_iter().collect();
+            return Ok(fits.then_some(group).into_iter().collect());
         }
-        let Some(states) = self.states() else { return vec![(BY_ID, "TRUE".to_owned())] };
+        let Some(states) = self.states() else { return Ok(vec![(BY_ID, "TRUE".to_owned())]) };
         let group = |status| {
             let index = match status {
                 Status::Sent => BY_ID,
@@ -293,9 +298,15 @@ impl Selection {
         };
         let mut groups: Vec<_> = states.into_iter().map(group).collect();
         if self.trouble && self.states.is_empty() {
-            groups.push(recent());
+            // As in `v_attention`, a copy that has failed stands for its original.
+            let ids = format!(
+                "SELECT id FROM ({}) AS troubled WHERE problem IN ('UNDELIVERED', 'REJECTED', 'EXPIRED')
+                    AND (problem = 'UNDELIVERED' OR (SELECT copy.role FROM inbox AS copy WHERE copy.id = troubled.id) = 'COPY')",
+                views::troubled_messages(inbox, wall_ms())?
+            );
+            groups.push(("", format!("id IN ({ids})")));
         }
-        groups
+        Ok(groups)
     }
 
     /// Whether the source and key match so few rows that the key index is fastest, despite the extra sort.
@@ -391,7 +402,7 @@ mod tests {
                         iif(i % 9000 = 6, 'UNDELIVERED', NULL), i FROM n",
             )
             .expect("filled");
-        let other = "UPDATE inbox SET dedup_key = 'K:500#3:' || printf('%032x', 7) WHERE id = 7;
+        let other = "UPDATE inbox SET dedup_key = 'K:500#3:' || printf('%032x', 7), role = 'CONFLICT', parent = 'K:500' WHERE id = 7;
                      UPDATE inbox SET dedup_key = 'K:500#8' WHERE id = 8"; // an unrelated key
         inbox.execute_batch(other).expect("changed");
         for (filter, condition) in [

@@ -7,8 +7,9 @@ use crate::model::condition::{DestinationCondition, SourceCondition};
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Reason, ReasonCode};
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::SourceKind;
+use crate::store::inbox::actions::relation::IS_CHILD;
 use crate::store::inbox::queue::due::VALID_URGENCIES;
+use crate::store::inbox::{SourceKind, formats};
 
 /// Message counts for a destination.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -127,14 +128,14 @@ pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, L
 /// SQL: whether a SENT message was reported as undelivered. It must match the condition of the index `inbox_undelivered`.
 pub(super) const NOT_ARRIVED: &str = "delivery = 'UNDELIVERED' AND status = 'SENT'";
 
-/// Whether `resend` made a copy that has not failed or ended unsent.
-const HAS_LIVE_COPY: &str = "EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = inbox.source AND copy.dedup_key = inbox.dedup_key || '#resend'
-                                        AND copy.status NOT IN ('CANCELLED', 'SKIPPED', 'EXPIRED', 'FAILED'))";
-
-/// SQL for the last week's undelivered messages, except those with a live copy. The time limit exists because no action dismisses them.
+/// SQL for the last week's undelivered messages, except those with a copy that has not failed or ended unsent.
+/// The time limit exists because no action dismisses them.
 pub(super) fn undelivered_since(now_ms: i64) -> String {
     let since_ms = (now_ms / 86_400_000 - 7) * 86_400_000; // rounded, so the cached statement lasts a day
-    format!("{NOT_ARRIVED} AND updated_at_ms > {since_ms} AND NOT {HAS_LIVE_COPY}")
+    format!(
+        "{NOT_ARRIVED} AND updated_at_ms > {since_ms} AND NOT EXISTS (
+           SELECT 1 FROM inbox AS copy WHERE {IS_CHILD} AND copy.role = 'COPY' AND copy.status NOT IN ('CANCELLED', 'SKIPPED', 'EXPIRED', 'FAILED'))"
+    )
 }
 
 /// How many messages wait only because the clock may be wrong.
@@ -163,12 +164,12 @@ pub fn count(inbox: &Connection, status: Status) -> rusqlite::Result<Vec<(String
 }
 
 fn count_where(inbox: &Connection, condition: &str) -> rusqlite::Result<Vec<(String, u32)>> {
-    inbox
-        .prepare_cached(&format!(
-            "SELECT destination, count(*) AS count FROM inbox WHERE {condition} GROUP BY destination"
-        ))?
-        .query_map([], |row| Ok((row.lossy("destination")?, row.lossy("count")?)))?
-        .collect()
+    formats::prepare(
+        inbox,
+        &format!("SELECT destination, count(*) AS count FROM inbox WHERE {condition} GROUP BY destination"),
+    )?
+    .query_map([], |row| Ok((row.lossy("destination")?, row.lossy("count")?)))?
+    .collect()
 }
 
 /// The ages of a destination's due messages in milliseconds, oldest first.

@@ -9,11 +9,12 @@ use crate::model::message::{Message, MessageId};
 use crate::model::reason::{self, Reason, ReasonCode};
 use crate::store::db::migrate::INBOX;
 use crate::store::db::{Lossy, NamedRow, from_row};
+use crate::store::inbox::actions::relation::{Relation, Role};
 use crate::store::inbox::doubt::{self, Cause};
 use crate::store::inbox::queue::behind::Behind::EarlierMessage;
 use crate::store::inbox::queue::due::CLOSE_DEADLINE_MS;
 use crate::store::inbox::queue::rendered;
-use crate::store::inbox::{MESSAGE, message};
+use crate::store::inbox::{MESSAGE, formats, message};
 
 /// A row of `inbox`.
 #[derive(Clone, Debug)]
@@ -53,6 +54,8 @@ pub struct Record {
     pub wiped: bool,
     /// Why the customer may have the message, although its status does not say so.
     pub(crate) doubt: Option<Cause>,
+    /// `None` for an original.
+    pub(crate) relation: Option<Relation>,
 }
 
 impl Record {
@@ -75,6 +78,7 @@ impl Record {
             delivery: None,
             wiped: false,
             doubt: None,
+            relation: Relation::of_arrival(&message),
             message,
         }
     }
@@ -92,10 +96,10 @@ impl Record {
 pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>> {
     let (rendered, doubt) = (rendered::columns(inbox)?, doubt::cause_sql(inbox)?);
     let phone = if INBOX.version(inbox)? < 12 { "NULL AS phone" } else { "phone" };
-    let mut statement = inbox.prepare_cached(&format!(
+    let mut statement = formats::prepare(inbox, &format!(
         "SELECT {MESSAGE}, {phone}, id, source, status, behind & {EarlierMessage} AS behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
                 vendor_ref, delivery, fingerprint IS NOT NULL AS wiped, {rendered},
-                {doubt} AS doubt,
+                {doubt} AS doubt, inbox.role AS role, inbox.parent AS parent,
                 (SELECT max(started_at_ms) FROM attempt WHERE message = inbox.id) AS asked_at_ms FROM inbox WHERE id = ?1"
     ))?;
     let mut found = Vec::with_capacity(ids.len());
@@ -107,7 +111,10 @@ pub fn records(inbox: &Connection, ids: &[i64]) -> rusqlite::Result<Vec<Record>>
 
 fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
     let row = &NamedRow::new(row)?;
+    let role = row.lossy::<Option<String>>("role")?.as_deref().and_then(Role::parse);
+    let relation = role.zip(row.lossy("parent")?).map(|(role, parent)| Relation { role, parent });
     from_row!(row => Record {
+        relation: relation,
         message: message(row)?, phone, id, source, status, behind, due_ms, taken_at_ms, updated_at_ms, attempts, reason, vendor_code,
         vendor_ref, delivery, wiped, asked_at_ms, rendered: rendered::read(row)?, doubt: row.lossy::<Option<String>>("doubt")?.as_deref().map(Cause::parse)
     })

@@ -11,10 +11,10 @@ use crate::model::lifecycle::Status;
 use crate::model::reports::Delivery;
 use crate::store::db::{Lossy, NamedRow, from_row};
 use crate::store::inbox::queue::rendered;
-use crate::store::inbox::{Turn, forgotten_before_ms, meta};
+use crate::store::inbox::{Meta, Turn, forgotten_before_ms, meta};
 
 /// Key in `meta`: the finish time of the newest message that retention has deleted.
-const DELETED_UNTIL: &str = "deleted until";
+const DELETED_UNTIL: Meta = Meta::DeletedUntil;
 const SAMPLE_STEP: i64 = 200;
 
 /// A message that is SENT, FAILED or ERROR.
@@ -104,7 +104,7 @@ pub(crate) fn deleted_until_ms(inbox: &Connection, wiped_after: Duration) -> rus
         return Ok(ms.parse().ok());
     }
     // Release 0.1.0 did not store this time, so estimate it if retention has left a cursor.
-    let has_run = inbox.prepare("SELECT 1 FROM meta WHERE key GLOB 'forgotten *'")?.exists([])?;
+    let has_run = !Meta::ForgottenUpTo.all(inbox)?.is_empty();
     has_run.then(|| forgotten_before_ms(inbox, wiped_after)).transpose()
 }
 

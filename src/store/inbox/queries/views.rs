@@ -11,6 +11,7 @@ use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::wait::WaitReason;
 use crate::store::db::{self, Lossy};
+use crate::store::inbox::formats;
 
 /// Larger counts would make the list of problems as slow as the backlog is long.
 pub(crate) const COUNT_MAX: u32 = 10_000;
@@ -79,18 +80,32 @@ pub(crate) fn troubled(
     kind: ProblemKind,
     now_ms: i64,
 ) -> rusqlite::Result<Option<(u32, i64)>> {
+    let sql = format!(
+        "SELECT count(*), min(updated_at_ms) FROM (SELECT updated_at_ms FROM ({}) WHERE problem = '{}' LIMIT {COUNT_MAX})",
+        troubled_messages(inbox, now_ms)?,
+        kind.as_str()
+    );
+    formats::prepare(inbox, &sql)?.query_row([], |row| {
+        let count: u32 = row.get(0)?;
+        Ok(row.lossy::<Option<i64>>(1)?.map(|since_ms| (count, since_ms)))
+    })
+}
+
+/// How many messages of a destination need attention.
+pub(crate) fn troubled_at(inbox: &Connection, destination: &str, now_ms: i64) -> rusqlite::Result<u32> {
+    let sql = format!(
+        "SELECT count(*) FROM ({}) CROSS JOIN inbox USING (id) WHERE destination = ?1",
+        troubled_messages(inbox, now_ms)?
+    );
+    formats::prepare(inbox, &sql)?.query_row([destination], |row| row.get(0))
+}
+
+/// A query for the rows of the view `troubled_message`.
+pub(super) fn troubled_messages(inbox: &Connection, now_ms: i64) -> rusqlite::Result<String> {
     // An earlier format has neither the view nor its index.
     let has_view =
         inbox.prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'ended_message'")?.exists([])?;
     let stand_in = if has_view { "" } else { ", ended_message AS (SELECT * FROM inbox)" };
-    let sql = format!(
-        "WITH v_agent (now_ms) AS (VALUES (?1)){stand_in}
-         SELECT count(*), min(updated_at_ms) FROM (SELECT updated_at_ms FROM ({}) WHERE problem = '{}' LIMIT {COUNT_MAX})",
-        *TROUBLED_MESSAGE,
-        kind.as_str()
-    );
-    inbox.prepare_cached(&sql)?.query_row([now_ms], |row| {
-        let count: u32 = row.get(0)?;
-        Ok(row.lossy::<Option<i64>>(1)?.map(|since_ms| (count, since_ms)))
-    })
+    let day_ms = now_ms / 86_400_000 * 86_400_000; // as the view rounds it, so that a cached statement lasts a day
+    Ok(format!("WITH v_agent (now_ms) AS (VALUES ({day_ms})){stand_in} {}", *TROUBLED_MESSAGE))
 }

@@ -1,9 +1,7 @@
 //! Storage for `src/engine/dispatcher/epoch.rs`, which tracks jumps of the clock.
 
 use crate::store::db::Lossy;
-use crate::store::inbox::{Inbox, Turn, meta, set_meta};
-
-const KEY: &str = "clock epoch";
+use crate::store::inbox::{Inbox, Meta, Turn, meta, set_meta};
 
 pub(crate) fn last_row(inbox: &rusqlite::Connection) -> rusqlite::Result<i64> {
     inbox.query_row("SELECT coalesce(max(id), 0) FROM inbox", [], |row| row.get(0))
@@ -12,13 +10,13 @@ pub(crate) fn last_row(inbox: &rusqlite::Connection) -> rusqlite::Result<i64> {
 impl Inbox {
     /// The stored clock epoch, which is a period in which the wall clock has not jumped. `None` if it is missing or cannot be read.
     pub(crate) fn clock_epoch(&self) -> Option<String> {
-        meta(&self.connection, KEY).ok().flatten()
+        meta(&self.connection, Meta::ClockEpoch).ok().flatten()
     }
 }
 
 impl Turn<'_> {
     pub(crate) fn store_clock_epoch(&self, epoch: &str) -> rusqlite::Result<()> {
-        set_meta(self, KEY, epoch)
+        set_meta(self, Meta::ClockEpoch, epoch)
     }
 
     pub(crate) fn last_row(&self) -> rusqlite::Result<i64> {

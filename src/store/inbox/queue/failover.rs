@@ -1,4 +1,4 @@
-//! Moving a waiting message to another destination. Each move is a row in `audit`, with the two destinations as `before` and `after`.
+//! Moving a waiting message to another destination.
 
 use std::collections::BTreeSet;
 
@@ -8,11 +8,9 @@ use serde::{Deserialize, Serialize};
 use super::due::{read_waiting, waiting_columns};
 use crate::model::content::Rendered;
 use crate::model::message::{DestinationName, MessageId};
-use crate::store::db::{Lossy, NamedRow};
+use crate::store::db::NamedRow;
 use crate::store::inbox::doubt::{Grounds, objection};
-use crate::store::inbox::{By, Turn, Waiting, meta, set_meta};
-
-const META_KEY: &str = "failovers";
+use crate::store::inbox::{By, Did, Fact, Meta, Turn, Waiting, meta, set_meta};
 
 /// A failover in progress, for `status` and alerts.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -24,7 +22,9 @@ pub(crate) struct ActiveFailover {
 impl ActiveFailover {
     /// The failovers that the agent last recorded as active. They may be out of date while the agent is stopped.
     pub(crate) fn read_all(inbox: &Connection) -> rusqlite::Result<BTreeSet<Self>> {
-        Ok(meta(inbox, META_KEY)?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+        Ok(meta(inbox, Meta::Failovers)?
+            .and_then(|json| serde_json::from_str(&json).ok())
+            .unwrap_or_default())
     }
 
     pub(crate) fn headline(&self) -> String {
@@ -50,12 +50,7 @@ pub(crate) fn origin(
     inbox: &Connection,
     message_id: &MessageId,
 ) -> rusqlite::Result<Option<DestinationName>> {
-    inbox
-        .prepare_cached(
-            "SELECT before FROM audit WHERE target = ?1 AND did = 'FAILOVER' ORDER BY id LIMIT 1",
-        )?
-        .query_row([message_id], |row| row.lossy(0))
-        .optional()
+    Ok(Fact::FailedOver.values(inbox, message_id.as_str())?.first().map(DestinationName::new))
 }
 
 /// Whether a message may have failed over without a record here: before a restore, or at another agent.
@@ -69,7 +64,7 @@ impl Turn<'_> {
         if ActiveFailover::read_all(self)? == *active {
             return Ok(());
         }
-        set_meta(self, META_KEY, &serde_json::json!(active).to_string())
+        set_meta(self, Meta::Failovers, &serde_json::json!(active).to_string())
     }
 
     /// Whether a message has failed over from `destination` to a different vendor account.
@@ -80,11 +75,11 @@ impl Turn<'_> {
     ) -> rusqlite::Result<bool> {
         self.prepare_cached(
             "SELECT 1 FROM inbox WHERE id = ?1
-                AND EXISTS (SELECT 1 FROM audit WHERE target = inbox.message_id AND did = 'FAILOVER' AND before = ?2)
+                AND EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = ?3 AND value = ?2)
                 AND NOT EXISTS (SELECT 1 FROM vendor_account AS former JOIN vendor_account AS present USING (account)
                                  WHERE former.destination = ?2 AND present.destination = inbox.destination)",
         )?
-        .exists(params![id, destination])
+        .exists(params![id, destination, Fact::FailedOver.as_str()])
     }
 
     pub(crate) fn due_after(
@@ -147,7 +142,7 @@ impl Turn<'_> {
         self.prepare_cached("UPDATE inbox SET destination = ?2, reason = NULL, vendor_code = NULL WHERE id = ?1 AND status = 'PENDING'")?
             .execute(params![waiting.id, to])?;
         self.store_rendered(waiting.id, rendered)?;
-        let (by, message) = (By { who: "agent".into(), did: "FAILOVER", note: None }, &waiting.message);
+        let (by, message) = (By::new("agent", Did::Failover, None), &waiting.message);
         self.audit(&by, message.message_id.as_str(), Some(message.destination.as_str()), Some(to.as_str()))
     }
 }

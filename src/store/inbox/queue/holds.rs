@@ -4,6 +4,7 @@ use rusqlite::{Connection, params};
 
 use crate::model::lifecycle::Status;
 use crate::model::reason::{Holds, ReasonCode};
+use crate::model::revision::Edit;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{Record, Turn, records};
 
@@ -36,6 +37,12 @@ pub fn on_hold(inbox: &Connection) -> rusqlite::Result<u32> {
     inbox.query_row("SELECT count(*) FROM inbox WHERE status = 'HELD'", [], |row| row.get(0))
 }
 
+pub(crate) fn has_restore_holds(inbox: &Connection) -> rusqlite::Result<bool> {
+    inbox
+        .prepare_cached("SELECT 1 FROM inbox WHERE status = 'HELD' AND reason GLOB ?1 || ':*'")?
+        .exists([ReasonCode::Adopted.as_str()])
+}
+
 /// Reads the next page of HELD messages with ids above `after`, and advances `after`. Returns those whose holds
 /// include `code`, or `None` when no page is left.
 pub(crate) fn held_for(
@@ -60,7 +67,9 @@ impl Turn<'_> {
     pub fn hold(&self, ids: &[i64], reason: &str) -> rusqlite::Result<()> {
         let holds = Holds::parse(Some(reason));
         for id in ids {
+            let before = records(self, &[*id])?.pop();
             self.add_holds(*id, &holds)?;
+            before.iter().try_for_each(|record| self.revise_if_holds_changed(record))?;
             if holds.iter().any(|reason| reason.code.implies_doubt()) {
                 self.add_doubt(*id, Cause::Unrecorded)?;
             }
@@ -68,7 +77,18 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Like [`Turn::hold`] for one message, but never records doubt.
+    /// Raises the revision if a waiting message has other holds than in `before`. Those that follow from a restore are no real change.
+    pub(in crate::store::inbox) fn revise_if_holds_changed(&self, before: &Record) -> rusqlite::Result<()> {
+        let real = |record: &Record| record.holds().only(|code| !code.implies_doubt()).to_string();
+        match records(self, &[before.id])?.pop() {
+            Some(now) if now.status.is_waiting() && real(&now) != real(before) => {
+                self.revise(now.id, Edit::Holds)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Like [`Turn::hold`] for one message, but neither records doubt nor raises the revision.
     pub(crate) fn add_holds(&self, id: i64, more: &Holds<'_>) -> rusqlite::Result<()> {
         let Some(record) = records(self, &[id])?.pop().filter(|record| record.status.is_waiting()) else {
             return Ok(());

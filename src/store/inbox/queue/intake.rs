@@ -9,10 +9,10 @@ use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message, MessageId};
 use crate::model::reason::{self, Holds, ReasonCode, damage};
 use crate::store::db::Lossy;
-use crate::store::inbox::actions::event_group::conflict_id;
+use crate::store::inbox::actions::relation::{Relation, Role, conflict_id, conflict_key};
 use crate::store::inbox::admin::{batches, inspection};
 use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::{Turn, predates_adoption};
+use crate::store::inbox::{OWN, Turn, predates_adoption};
 
 /// A message to ingest.
 #[derive(Clone, Debug)]
@@ -81,25 +81,36 @@ impl Turn<'_> {
         arrival: &Arrival,
         rendered: Option<&Rendered>,
     ) -> rusqlite::Result<MessageId> {
+        self.take_over_as(source, arrival, rendered, Relation::of_arrival(&arrival.message).as_ref())
+    }
+
+    pub(in crate::store::inbox) fn take_over_as(
+        &self,
+        source: &str,
+        arrival: &Arrival,
+        rendered: Option<&Rendered>,
+        relation: Option<&Relation>,
+    ) -> rusqlite::Result<MessageId> {
         let Arrival { message, initial } = arrival;
         self.restore_key(source, &message.message_id, &message.dedup_key)?;
-        if self.insert(source, message, initial, rendered)? {
+        if self.insert(source, message, initial, rendered, relation)? {
             return Ok(message.message_id.clone());
         }
         let Some(known) = known_key(self, source, &message.dedup_key)? else {
             // The key is new, but the message id is taken.
             let message = Message { message_id: new_message_id(), ..message.clone() };
-            self.insert(source, &message, initial, rendered)?;
+            self.insert(source, &message, initial, rendered, relation)?;
             return Ok(message.message_id);
         };
         let content = fingerprint::of(message);
         // After an update of its list, the two copies of a message differ until the relay has written the change back.
         let is_same_list_row =
-            known.message_id == message.message_id && message.dedup_key.starts_with(batches::PREFIX);
+            batches::is_same_row(&message.dedup_key, &known.message_id, &message.message_id);
         if is_same_list_row || !fingerprint::tells_apart(&content, &known.fingerprint) {
             return self.absorb(known, initial);
         }
-        let dedup_key = format!("{}#{content}", message.dedup_key);
+        let dedup_key = conflict_key(&message.dedup_key, &content);
+        let conflict = Relation { role: Role::Conflict, parent: message.dedup_key.clone() };
         if let Some(aside) = known_key(self, source, &dedup_key)? {
             return self.absorb(aside, initial);
         }
@@ -117,9 +128,9 @@ impl Turn<'_> {
             Message { message_id: conflict_id(&known.message_id, &content), dedup_key, ..message.clone() };
         let initial =
             if let InitialStatus::Ended(..) = initial { initial } else { &InitialStatus::Hold(reason) };
-        if !self.insert(source, &other, initial, rendered)? {
+        if !self.insert(source, &other, initial, rendered, Some(&conflict))? {
             other.message_id = new_message_id();
-            self.insert(source, &other, initial, rendered)?;
+            self.insert(source, &other, initial, rendered, Some(&conflict))?;
         }
         // A restore may have lost an earlier ingest and release of this conflict.
         if predates_adoption(self, known.id)? {
@@ -143,6 +154,7 @@ impl Turn<'_> {
         message: &Message,
         initial: &InitialStatus,
         rendered: Option<&Rendered>,
+        relation: Option<&Relation>,
     ) -> rusqlite::Result<bool> {
         let status = initial.status();
         let change = (*initial != InitialStatus::Wait).then(|| self.next_change());
@@ -153,9 +165,9 @@ impl Turn<'_> {
                 "INSERT INTO inbox (message_id, source, dedup_key, kind, class, destination, recipient, payload, ordering_key,
                                     priority, urgency, not_before_ms, due_ms, expires_at_ms, traceparent, created_at_ms,
                                     taken_at_ms, status, reason, change, updated_at_ms, fingerprint,
-                                    rendered_payload, rendered_class, message_type, phone)
+                                    rendered_payload, rendered_class, message_type, phone, role, parent)
                  VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16, ?17, ?18, ?19, ?20, ?17, ?21,
-                         ?22, nullif(?23, ?5), ?24, ?25)
+                         ?22, nullif(?23, ?5), ?24, ?25, ?26, ?27)
                  ON CONFLICT DO NOTHING",
             )?
             .execute(params![
@@ -184,6 +196,8 @@ impl Turn<'_> {
                 class.as_str(),
                 rendered.map(|rendered| rendered.message_type.as_str()),
                 inspection::phone(&message.recipient, &message.payload, self.region),
+                relation.map(|relation| relation.role.as_str()),
+                relation.map(|relation| &relation.parent),
             ])?;
         if inserted == 0 {
             return Ok(false);
@@ -198,6 +212,13 @@ impl Turn<'_> {
             if initial.implies_doubt() {
                 self.add_doubt(id, Cause::Unrecorded)?;
             }
+            self.apply_reports(id)?;
+        }
+        let is_list_row =
+            source == OWN && relation.is_none() && message.dedup_key.starts_with(batches::PREFIX);
+        if is_list_row && status.is_waiting() && self.hold_if_period_is_missing(id)? {
+            // The lost upload may have had another secret, or have been made by a release with random ids.
+            self.lose_trace(id)?;
             self.apply_reports(id)?;
         }
         Ok(true)

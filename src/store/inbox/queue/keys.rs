@@ -3,14 +3,14 @@
 use rusqlite::{Connection, params};
 
 use crate::model::message::MessageId;
-use crate::store::inbox::{Turn, meta};
+use crate::store::inbox::{Meta, Turn, meta, remove_meta};
 
 /// Precedes the hex digits of a key that is not UTF-8 text.
 pub(crate) const BINARY_KEY_PREFIX: &str = "not-utf8:";
 
 /// Whether release 0.1.0 may have replaced this source's non-UTF-8 keys with message ids.
 pub(crate) fn has_lost_keys(inbox: &Connection, source: &str) -> rusqlite::Result<bool> {
-    Ok(meta(inbox, &format!("lost keys {source}"))?.is_some())
+    Ok(meta(inbox, Meta::LostKeys.of(source))?.is_some())
 }
 
 pub(crate) fn by_key_after(
@@ -30,7 +30,7 @@ pub(crate) fn by_key_after(
 
 impl Turn<'_> {
     pub(crate) fn mark_keys_restored(&self, source: &str) -> rusqlite::Result<()> {
-        self.execute("DELETE FROM meta WHERE key = 'lost keys ' || ?1", [source]).map(drop)
+        remove_meta(self, Meta::LostKeys.of(source)).map(drop)
     }
 
     /// Restores a non-UTF-8 key that release 0.1.0 replaced with the message id. The message's status is then written back.

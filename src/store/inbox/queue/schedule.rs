@@ -5,8 +5,8 @@ use rusqlite::{Result, params};
 
 use crate::base::clock;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::actions::requests::RESCHEDULE;
-use crate::store::inbox::{By, Move, Turn};
+use crate::model::revision::Edit;
+use crate::store::inbox::{By, Did, Move, Turn};
 
 /// SQL: whether a message is scheduled. Otherwise `not_before_ms` only reflects the application's clock, and means "at once".
 const IS_SCHEDULED: &str = "not_before_ms > created_at_ms";
@@ -61,18 +61,13 @@ impl Turn<'_> {
     /// Makes now the send time, from which the message's age counts.
     pub(crate) fn reschedule_to_now(&self, release: &Move, by: &By) -> Result<()> {
         self.set_send_time(release.id, self.now_ms)?;
-        // The change number and audit entry make the relay write the new time back.
+        // The change number makes the relay write the new time back.
         self.prepare_cached("UPDATE inbox SET change = ?2, updated_at_ms = ?3 WHERE id = ?1")?.execute([
             release.id,
             self.next_change(),
             self.now_ms,
         ])?;
-        self.audit(
-            &By { who: by.who.clone(), did: RESCHEDULE, note: None },
-            release.message_id.as_str(),
-            None,
-            None,
-        )
+        self.audit(&By::new(&by.who, Did::Reschedule, None), release.message_id.as_str(), None, None)
     }
 
     /// Sets the send time that a reschedule requests. A past time means "send at once", but advertising expires on the day after its send
@@ -88,6 +83,7 @@ impl Turn<'_> {
 
     /// Sets the send time. Also moves a future `created_at_ms` back to now, because the message could otherwise look unscheduled.
     pub(in crate::store::inbox) fn set_send_time(&self, id: i64, not_before_ms: i64) -> Result<()> {
+        self.revise(id, Edit::Time)?;
         self.prepare_cached(
             "UPDATE inbox SET not_before_ms = ?2, due_ms = max(?2, ?3), created_at_ms = min(created_at_ms, ?3) WHERE id = ?1",
         )?

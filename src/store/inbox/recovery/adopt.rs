@@ -1,14 +1,21 @@
 //! The inbox's part of `adopt`: imports the state of outbox rows, and holds the waiting messages.
 
+use std::cmp::Ordering;
+
 use rusqlite::{Connection, params};
 
+use super::missing::MissingPeriod;
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::{Message, MessageId};
 use crate::model::reason::{self, Holds, ReasonCode};
+use crate::model::revision::{Edit, Revision};
 use crate::store::inbox::actions::event_group;
+use crate::store::inbox::admin::batches;
 use crate::store::inbox::doubt::{Cause, trace};
-use crate::store::inbox::{Arrival, By, InitialStatus, Turn, has_key, named, records};
+use crate::store::inbox::{
+    Arrival, By, Fact, InitialStatus, Record, Turn, agent_id, is_retained, known_key, named, records,
+};
 
 /// The reason of the hold that `adopt` puts on a message in doubt.
 pub const MAY_BE_SENT: &str = "ADOPTED: another agent, or this one before a restore, may have sent it";
@@ -21,10 +28,14 @@ pub(crate) struct AdoptedRow {
     pub(crate) state: RowState,
     /// The row is from the backup, so any send after the backup was made used the same message id.
     pub(crate) is_from_backup: bool,
+    /// `None` if the agent has never changed the row, or if a release before 0.4.0 has.
+    pub(crate) revision: Option<Revision>,
 }
 
 pub(crate) enum RowState {
     Ended(Status, Option<String>),
+    /// An update of its list has cancelled it, and another may bring it back.
+    Removed,
     /// The row has no result. `holds` lists its holds, and names its invalid column if it has one.
     Open {
         is_ingested: bool,
@@ -58,55 +69,141 @@ pub fn unfinished(
 }
 
 pub(crate) fn last_adoption_ms(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
-    let actions = crate::store::inbox::actions(inbox, &crate::store::inbox::agent_id(inbox)?)?;
-    Ok(actions.iter().rfind(|action| action.did == "ADOPT").map(|action| action.at_ms))
+    Ok(Fact::Adopted.values(inbox, &agent_id(inbox)?)?.last().and_then(|ms| ms.parse().ok()))
 }
 
 impl Turn<'_> {
-    /// Imports an outbox row's key, result, holds and erasure.
+    /// Imports an outbox row's key, result, changes, holds and erasure. Returns the id that the row must get, so that the relay finds it.
     pub(crate) fn adopt_row(
         &self,
         source: &str,
         row: &AdoptedRow,
         knowledge: Knowledge,
         by: &By,
-    ) -> rusqlite::Result<()> {
-        let is_removed = matches!(&row.state, RowState::Ended(Status::Cancelled, reason)
-            if reason::code(reason.as_deref()) == Some(ReasonCode::RowRemoved) && !row.message.recipient.is_empty());
-        // A list's row may have returned since one of the two files heard of its removal.
-        match (is_removed, knowledge.is_current) {
-            (true, true) if has_key(self, source, &row.message.dedup_key)? => return Ok(()),
-            (false, false) => self.undo_removal(source, &row.message.dedup_key)?,
-            _ => {}
-        }
+    ) -> rusqlite::Result<Option<MessageId>> {
+        let (key, row_id) = (&row.message.dedup_key, &row.message.message_id);
+        let known =
+            records(self, &Vec::from_iter(known_key(self, source, key)?.map(|known| known.id)))?.pop();
         let initial = match &row.state {
-            RowState::Ended(status, reason) => InitialStatus::Ended(*status, reason.clone()),
-            RowState::Open { .. } => InitialStatus::Wait,
+            RowState::Ended(status, reason) => {
+                if let Some(removed) = known.as_ref().filter(|record| record.may_return()) {
+                    // The row can be from before an operator settled it as not sent.
+                    if Fact::WasUnknown.is_true_of(self, removed.message.message_id.as_str())? {
+                        self.keep_removal(&removed.message.message_id)?;
+                    }
+                    self.undo_removal(removed)?;
+                }
+                InitialStatus::Ended(*status, reason.clone())
+            }
+            RowState::Removed | RowState::Open { .. } => InitialStatus::Wait,
         };
         let last_known = self.last_row()?;
         let message_id = self.take_over(source, &Arrival { message: row.message.clone(), initial })?;
-        let Some(id) = named(self, message_id.as_str(), None)?.pop() else { return Ok(()) };
-        let is_current = knowledge.is_current && id <= last_known && self.doubt(id)?.is_none();
+        let Some(record) = records(self, &named(self, message_id.as_str(), None)?)?.pop() else {
+            return Ok(None);
+        };
+        let (id, is_new) = (record.id, record.id > last_known);
+        let is_ingested = !matches!(row.state, RowState::Open { is_ingested: false, .. });
+        let has_news = is_ingested && self.adopt_changes(&record, row, is_new)?;
+        let is_current = knowledge.is_current && !is_new && !has_news && record.doubt.is_none();
         match &row.state {
-            _ if is_current && matches!(row.state, RowState::Open { .. }) => Ok(()),
-            RowState::Open { is_ingested, holds } => {
-                let is_new = knowledge.complete_after_ms.is_some_and(|ms| row.message.created_at_ms > ms)
+            RowState::Open { .. } | RowState::Removed if is_current => {}
+            RowState::Open { holds, .. } => {
+                let is_unsent = knowledge.complete_after_ms.is_some_and(|ms| row.message.created_at_ms > ms)
                     && !is_ingested
+                    && !(key.starts_with(batches::PREFIX) && MissingPeriod::read(self)?.is_some())
                     && !Holds::parse(Some(holds)).iter().any(|hold| hold.code.implies_doubt());
-                self.add_holds(id, &Holds::parse(Some(holds)))?;
-                self.hold_for_restore(id, !is_new)?;
+                // The inbox's own reasons are at least as detailed.
+                self.add_holds(id, &Holds::parse(Some(holds)).only(|code| !record.holds().has(code)))?;
+                self.hold_for_restore(id, !is_unsent)?;
                 // The row may repeat an insert that the restore lost, and that was sent under another id.
-                let has_new_id = !(*is_ingested || row.is_from_backup)
-                    && trace::generated_at_ms(&row.message.message_id).is_some();
-                if has_new_id && id > last_known { self.lose_trace(id) } else { Ok(()) }
+                if is_new && !is_ingested && !row.is_from_backup && trace::may_differ_from_lost_id(row_id) {
+                    self.lose_trace(id)?;
+                }
             }
+            RowState::Removed => self.hold_for_restore(id, true)?,
             RowState::Ended(..) => {
                 if !is_current {
                     self.add_doubt(id, Cause::Restore)?;
                 }
-                self.adopt_erasure(id, &row.message, by)
+                self.adopt_erasure(id, &row.message, by)?;
             }
         }
+        let is_final = matches!(row.state, RowState::Ended(status, _) if status != Status::Error);
+        let is_found =
+            message_id == *row_id || known.is_some_and(|known| known.message.message_id == *row_id);
+        if !is_ingested || is_final || is_found {
+            return Ok(None);
+        }
+        if !is_retained(self, row_id.as_str())? {
+            self.link_ids(&message_id, row_id)?;
+        }
+        Ok(Some(message_id))
+    }
+
+    /// Takes the time, the content or the removal of a row that is newer than its message. Returns whether the row had anything new.
+    fn adopt_changes(&self, record: &Record, row: &AdoptedRow, is_new: bool) -> rusqlite::Result<bool> {
+        // A row in ERROR can have the revision of a copy that was settled and removed.
+        let is_removal =
+            matches!(row.state, RowState::Removed) || row.revision.as_ref().is_some_and(Revision::is_removal);
+        let is_removed = match row.state {
+            _ if is_removal && matches!(record.status, Status::Sending | Status::Error) => {
+                let is_known = row
+                    .revision
+                    .as_ref()
+                    .is_some_and(|of_row| self.revision(record.id).is_ok_and(|own| own >= *of_row));
+                return if is_known {
+                    Ok(false)
+                } else {
+                    self.keep_removal(&record.message.message_id).map(|()| false)
+                };
+            }
+            RowState::Ended(..) => return Ok(false),
+            _ if !record.status.is_waiting() && !record.may_return() => return Ok(false),
+            RowState::Removed => true,
+            RowState::Open { .. } => false,
+        };
+        let (id, ours, theirs, revision) =
+            (record.id, &record.message, &row.message, self.revision(record.id)?);
+        let has_time = row.revision.is_some() || theirs.not_before_ms > theirs.created_at_ms;
+        let has_other_time = has_time && theirs.not_before_ms != ours.not_before_ms;
+        let has_other_content = batches::is_same_row(&ours.dedup_key, &ours.message_id, &theirs.message_id)
+            && (&theirs.payload, theirs.class, theirs.expires_at_ms)
+                != (&ours.payload, ours.class, ours.expires_at_ms);
+        let order = match &row.revision {
+            Some(_) if is_new => Some(Ordering::Greater),
+            Some(of_row) => of_row.partial_cmp(&revision),
+            None if !has_other_time && !has_other_content && is_removed == record.may_return() => {
+                Some(Ordering::Equal)
+            }
+            None if !revision.has_changed_row() => Some(Ordering::Greater),
+            None if is_removed || revision.has(Edit::Earlier) => None,
+            // The change has not been written back.
+            None => Some(Ordering::Less),
+        };
+        if order.is_some_and(Ordering::is_le) {
+            return Ok(false);
+        }
+        if order.is_some() || record.may_return() && !is_removed {
+            self.undo_removal(record)?;
+            if has_other_content {
+                self.set_content(id, theirs.class.as_str(), &theirs.payload, theirs.expires_at_ms)?;
+            }
+            if has_other_time {
+                self.set_send_time(id, theirs.not_before_ms)?;
+            }
+        }
+        if order.is_none() {
+            let unknown = || Revision::default().after(Edit::Earlier);
+            return self
+                .settle_fork(id, &revision.merged(&row.revision.clone().unwrap_or_else(unknown)))
+                .map(|()| true);
+        }
+        if is_removed {
+            records(self, &[id])?.iter().try_for_each(|record| self.mark_removed(record).map(drop))?;
+            self.remove_restore_doubt(Some(id))?;
+        }
+        row.revision.iter().try_for_each(|revision| self.set_revision(id, revision)).map(|()| true)
     }
 
     /// Runs `ingest` for a row that a mirror has put in doubt, and records what `adopt` would have recorded for it.

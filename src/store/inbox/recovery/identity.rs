@@ -11,9 +11,10 @@ use std::path::{Path, PathBuf};
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
+use super::missing::{self, MissingPeriod};
 use crate::model::fingerprint::random;
 use crate::store::db::{self, DbError};
-use crate::store::inbox::{Inbox, Turn, doubt, meta, set_meta};
+use crate::store::inbox::{Fact, Inbox, Meta, Turn, doubt, meta, remove_meta, set_meta};
 
 /// The witness file: the last turn, the agent's id and the machine's id, one per line. A copy of the state directory omits it.
 #[derive(Debug)]
@@ -120,12 +121,12 @@ pub fn new_agent_id(state_dir: &Path) -> String {
 
 /// This agent's id. Its outboxes store the id, so that no other agent serves them.
 pub fn agent_id(inbox: &Connection) -> rusqlite::Result<String> {
-    inbox.prepare_cached("SELECT value FROM meta WHERE key = 'agent'")?.query_row([], |row| row.get(0))
+    meta(inbox, Meta::Agent)?.ok_or(rusqlite::Error::QueryReturnedNoRows)
 }
 
 /// Sets the agent's id. Outboxes bound to a previous id must be bound again.
 pub fn set_agent_id(inbox: &Connection, id: &str) -> rusqlite::Result<()> {
-    set_meta(inbox, "agent", id)
+    set_meta(inbox, Meta::Agent, id)
 }
 
 /// A string that identifies this boot and this inbox file. Because of the state directory's lock, no two running agents share it.
@@ -137,37 +138,41 @@ fn running_place(inbox: &Connection) -> String {
 
 /// Why ingest and sending are suspended until `adopt`, if they are.
 pub fn needs_adopt(inbox: &Connection) -> rusqlite::Result<Option<String>> {
-    meta(inbox, "held")
+    meta(inbox, Meta::NeedsAdopt)
 }
 
 /// Whether a message existed at the last `adopt` that followed a loss of history. If so, a failover or resend of it may be unrecorded.
 pub(crate) fn predates_adoption(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
-    inbox
-        .prepare_cached("SELECT 1 FROM meta WHERE key = 'adopted up to' AND ?1 <= CAST(value AS INTEGER)")?
-        .exists([id])
+    Ok(adopted_up_to(inbox)? >= Some(id))
+}
+
+/// Whether an `adopt` has ever followed a loss of history, and up to which message.
+pub(crate) fn adopted_up_to(inbox: &Connection) -> rusqlite::Result<Option<i64>> {
+    Ok(meta(inbox, Meta::AdoptedUpTo)?.and_then(|last| last.parse().ok()))
 }
 
 /// Puts open messages in doubt, and suspends ingest and sending until `adopt`. Returns false, changing nothing, if already suspended.
 pub fn mark_as_copy(inbox: &Connection, why: &str) -> rusqlite::Result<bool> {
+    missing::note_copy(inbox, None)?;
     if needs_adopt(inbox)?.is_some() {
         return Ok(false);
     }
     // Record the doubt first: the caller may have no transaction, and a crash must not leave the suspension without the doubt.
     doubt::doubt_all(inbox)?;
     crate::store::inbox::admin::inspection::mark_stopped(inbox)?;
-    set_meta(inbox, "held", why).map(|()| true)
+    set_meta(inbox, Meta::NeedsAdopt, why).map(|()| true)
 }
 
 /// Key of a random token that pairs the two files of one restore. It is in `meta` until `adopt`, and in `outbox_meta`.
-pub(crate) const RESTORE_TOKEN: &str = "restore";
+pub(crate) const RESTORE_TOKEN: &str = Meta::RestoreToken.as_str();
 
 pub(crate) fn restore_token(inbox: &Connection) -> rusqlite::Result<Option<String>> {
-    meta(inbox, RESTORE_TOKEN)
+    meta(inbox, Meta::RestoreToken)
 }
 
 pub(crate) fn set_restore_token(inbox: &Connection) -> rusqlite::Result<String> {
     let token = random::<8>();
-    set_meta(inbox, RESTORE_TOKEN, &token).map(|()| token)
+    set_meta(inbox, Meta::RestoreToken, &token).map(|()| token)
 }
 
 /// What the witness confirmed about the previous inbox, which a restore replaced and merged into this one. It is stored until `adopt`.
@@ -179,24 +184,25 @@ pub(crate) struct Witnessed {
     pub(crate) complete_after_ms: i64,
     /// The backup was an earlier state of the replaced inbox, so no history is missing.
     pub(crate) continues_backup: bool,
+    /// The replaced inbox has followed the backup's agent, directly or through other restores. Only its own missing period is missing.
+    #[serde(default)]
+    pub(crate) covers_backup: bool,
 }
 
 impl Witnessed {
-    const KEY: &str = "witnessed";
-
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
-        Ok(meta(inbox, Self::KEY)?.and_then(|json| serde_json::from_str(&json).ok()))
+        Ok(meta(inbox, Meta::Witnessed)?.and_then(|json| serde_json::from_str(&json).ok()))
     }
 
     pub(crate) fn store(&self, inbox: &Connection) -> rusqlite::Result<()> {
-        set_meta(inbox, Self::KEY, &serde_json::json!(self).to_string())
+        set_meta(inbox, Meta::Witnessed, &serde_json::json!(self).to_string())
     }
 
     /// Drops the confirmation and puts open messages in doubt. Needed when the restored inbox has itself been copied.
     pub(crate) fn revoke(inbox: &Connection) -> rusqlite::Result<()> {
-        if meta(inbox, Self::KEY)?.is_some() {
+        if meta(inbox, Meta::Witnessed)?.is_some() {
             doubt::doubt_all(inbox)?;
-            inbox.execute("DELETE FROM meta WHERE key = ?1", [Self::KEY])?;
+            remove_meta(inbox, Meta::Witnessed)?;
         }
         Ok(())
     }
@@ -229,13 +235,19 @@ impl Turn<'_> {
     /// saw. It can therefore detect a copy of the agent, whose list lacks that id.
     pub fn begin_run(&self) -> rusqlite::Result<Vec<String>> {
         const KEPT: usize = 100; // a database failover can revert to an older id
-        let before = meta(self, "runs")?;
+        let before = meta(self, Meta::Runs)?;
         let mut runs: Vec<String> =
             before.iter().flat_map(|runs| runs.split(' ')).map(str::to_owned).collect();
         runs.push(format!("{}/{}", running_place(self), random::<8>()));
         runs.drain(..runs.len().saturating_sub(KEPT));
-        set_meta(self, "runs", &runs.join(" "))?;
+        set_meta(self, Meta::Runs, &runs.join(" "))?;
         Ok(runs)
+    }
+
+    /// The first step of `adopt`. The original agent may still be running, and a new id forces each outbox to be taken over from it.
+    pub(crate) fn become_new_agent(&self, id: &str) -> rusqlite::Result<()> {
+        self.establish(Fact::FormerAgent, &agent_id(self)?, "")?;
+        set_agent_id(self, id)
     }
 
     /// Resumes sending after `adopt`. The witness is rewritten first, so a failed commit leaves the inbox suspended.
@@ -243,12 +255,15 @@ impl Turn<'_> {
         if !Witnessed::read(self)?.is_some_and(|witnessed| witnessed.continues_backup) {
             self.note_lost_history()?;
         }
+        if needs_adopt(self)?.is_some() {
+            self.set_missing_period(MissingPeriod::after_adopt(self, self.now_ms)?)?;
+        }
         self.resume_sending()
     }
 
     /// Makes [`predates_adoption`] true of every present message.
-    pub(super) fn note_lost_history(&self) -> rusqlite::Result<()> {
-        set_meta(self, "adopted up to", &self.last_row()?.to_string())
+    pub(crate) fn note_lost_history(&self) -> rusqlite::Result<()> {
+        set_meta(self, Meta::AdoptedUpTo, &self.last_row()?.to_string())
     }
 
     /// Like [`Turn::clear_copy_mark`], for an inbox with a complete history.
@@ -257,9 +272,10 @@ impl Turn<'_> {
             let begun = witness.begin(&agent_id(self)?, self.number());
             begun.map_err(|error| db::other(format!("cannot write the witness file: {error}")))?;
         }
-        self.remove_meta("held")?;
-        self.remove_meta(Witnessed::KEY)?;
-        self.remove_meta(RESTORE_TOKEN)?;
+        remove_meta(self, Meta::NeedsAdopt)?;
+        remove_meta(self, Meta::Witnessed)?;
+        remove_meta(self, Meta::RestoreToken)?;
+        remove_meta(self, Meta::CopiedAt)?;
         self.finish_tracing()?;
         super::moving::FinalMark::remove(self)
     }

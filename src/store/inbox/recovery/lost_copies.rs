@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::actions::event_group::{Lineage, copy_id};
+use crate::store::inbox::actions::event_group::Lineage;
+use crate::store::inbox::actions::relation::copy_id;
 use crate::store::inbox::actions::resend::possibly_repeated;
-use crate::store::inbox::{By, Turn, is_retained, meta, named, records, set_meta};
+use crate::store::inbox::{By, Did, Meta, Turn, is_retained, meta, named, records, remove_meta, set_meta};
 
-const KEY: &str = "copy search";
 const PAGE: usize = 64;
 
 #[derive(Default, Serialize, Deserialize)]
@@ -34,11 +34,11 @@ impl Turn<'_> {
     }
 
     fn copy_search(&self) -> rusqlite::Result<Option<Search>> {
-        Ok(meta(self, KEY)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
+        Ok(meta(self, Meta::CopySearch)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
     }
 
     fn store_copy_search(&self, search: &Search) -> rusqlite::Result<()> {
-        set_meta(self, KEY, &serde_json::json!(search).to_string())
+        set_meta(self, Meta::CopySearch, &serde_json::json!(search).to_string())
     }
 
     fn search_page(&self, mut search: Search) -> rusqlite::Result<()> {
@@ -49,7 +49,7 @@ impl Turn<'_> {
                     search.after = id;
                 }
                 None if search.repeats => search = Search::default(),
-                None => return self.execute("DELETE FROM meta WHERE key = ?1", [KEY]).map(drop),
+                None => return remove_meta(self, Meta::CopySearch).map(drop),
             }
         }
         self.store_copy_search(&search)
@@ -65,7 +65,7 @@ impl Turn<'_> {
                 self.move_on(parent.id, parent.status, Status::Failed, Some(&reason))?;
             }
             if !is_retained(self, copy.as_str())? {
-                let by = By { who: "report".into(), did: "RESEND", note: None };
+                let by = By::new("report", Did::Resend, None);
                 self.insert_copy(&parent, None, possibly_repeated(), &by)?;
             }
             let Some(next) = records(self, &named(self, copy.as_str(), None)?)?.pop() else { break };

@@ -4,5 +4,8 @@ pub(crate) mod adopt;
 pub(super) mod identity;
 pub(super) mod lost_copies;
 pub(crate) mod merge;
+pub(crate) mod missing;
 pub(crate) mod moving;
 pub(crate) mod progress;
+pub(crate) mod revisions;
+pub(crate) mod unadopted;

@@ -7,10 +7,7 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use crate::store::db::DbError;
-use crate::store::inbox::{Inbox, Turn, meta, set_meta};
-
-const RETIRED: &str = "retired";
-const FINAL: &str = "final";
+use crate::store::inbox::{Inbox, Meta, Turn, meta, remove_meta, set_meta};
 
 /// Marks an inbox that no longer sends.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,15 +21,15 @@ impl Retirement {
                                           here and run `onceward adopt --moved`";
 
     pub(crate) fn exists(inbox: &Connection) -> rusqlite::Result<bool> {
-        Ok(meta(inbox, RETIRED)?.is_some())
+        Ok(meta(inbox, Meta::Retired)?.is_some())
     }
 
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
-        Ok(meta(inbox, RETIRED)?.and_then(|json| serde_json::from_str(&json).ok()))
+        Ok(meta(inbox, Meta::Retired)?.and_then(|json| serde_json::from_str(&json).ok()))
     }
 
     pub(crate) fn remove(inbox: &Connection) -> rusqlite::Result<()> {
-        inbox.execute("DELETE FROM meta WHERE key = ?1", [RETIRED]).map(drop)
+        remove_meta(inbox, Meta::Retired).map(drop)
     }
 }
 
@@ -50,15 +47,15 @@ pub(crate) struct FinalMark {
 
 impl FinalMark {
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Option<Self>> {
-        Ok(meta(inbox, FINAL)?.and_then(|json| serde_json::from_str(&json).ok()))
+        Ok(meta(inbox, Meta::Final)?.and_then(|json| serde_json::from_str(&json).ok()))
     }
 
     pub(crate) fn store(&self, inbox: &Connection) -> rusqlite::Result<()> {
-        set_meta(inbox, FINAL, &serde_json::json!(self).to_string())
+        set_meta(inbox, Meta::Final, &serde_json::json!(self).to_string())
     }
 
     pub(crate) fn remove(inbox: &Connection) -> rusqlite::Result<()> {
-        inbox.execute("DELETE FROM meta WHERE key = ?1", [FINAL]).map(drop)
+        remove_meta(inbox, Meta::Final).map(drop)
     }
 }
 
@@ -71,7 +68,7 @@ impl Inbox {
 impl Turn<'_> {
     pub(crate) fn retire(&self) -> rusqlite::Result<Retirement> {
         let retirement = Retirement { agent: crate::store::inbox::agent_id(self)?, turn: self.number() };
-        set_meta(self, RETIRED, &serde_json::json!(retirement).to_string())?;
+        set_meta(self, Meta::Retired, &serde_json::json!(retirement).to_string())?;
         Ok(retirement)
     }
 

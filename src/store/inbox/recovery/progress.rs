@@ -2,7 +2,7 @@
 
 use rusqlite::{Connection, Result};
 
-use crate::store::inbox::Erasure;
+use crate::store::inbox::{Erasure, Meta};
 
 pub(crate) fn last_turn(inbox: &Connection) -> Result<i64> {
     inbox.query_row("SELECT number FROM turn", [], |row| row.get(0))
@@ -18,8 +18,8 @@ pub(crate) fn summary(inbox: &Connection) -> Result<String> {
     let counters: String = inbox.query_row(
         "SELECT json_array(change, (SELECT min(id) FROM inbox), (SELECT max(id) FROM inbox), (SELECT max(id) FROM audit),
                            (SELECT max(id) FROM report), (SELECT max(id) FROM request),
-                           (SELECT json_group_array(value) FROM meta WHERE key IN ('agent', 'schema'))) FROM turn",
-        [],
+                           (SELECT json_group_array(value) FROM meta WHERE key IN (?1, ?2))) FROM turn",
+        [Meta::Agent, Meta::Schema],
         |row| row.get(0),
     )?;
     Ok(format!("{counters} {}", Erasure::read(inbox)?.needs_rebuild()))

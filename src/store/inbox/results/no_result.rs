@@ -4,13 +4,13 @@ use rusqlite::{Connection, params};
 
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
-use crate::store::inbox::{Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 const OVERDUE_MS: i64 = 86_400_000;
 /// How long such a message counts as a problem.
 const SHOWN_MS: i64 = 7 * 86_400_000;
 /// The time and the id of the last message that was examined.
-const CURSOR: &str = "results examined";
+const CURSOR: Meta = Meta::ResultsExamined;
 const ROWS: u32 = 2_000;
 
 pub(crate) struct Overdue {

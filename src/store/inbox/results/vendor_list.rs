@@ -7,7 +7,7 @@ use crate::model::message::MessageId;
 use crate::model::reason::{ReasonCode, legacy};
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::queries::usage::requested_ms;
-use crate::store::inbox::{By, Move, Turn};
+use crate::store::inbox::{By, Fact, Move, Turn, formats};
 
 /// A message that may have been sent, and that could still be sent again.
 #[derive(Clone)]
@@ -26,18 +26,16 @@ pub(crate) struct Unsettled {
 /// Messages in ERROR or in doubt, and those requeued from either state but not yet sent.
 pub(crate) fn unsettled(inbox: &Connection) -> rusqlite::Result<Vec<Unsettled>> {
     let (requested, doubt) = (requested_ms(inbox)?, crate::store::inbox::doubt::cause_sql(inbox)?);
-    inbox
-        .prepare(&format!(
+    formats::prepare(inbox, &format!(
             "SELECT id, message_id, vendor_ref, recipient, payload, destination, coalesce({requested}, created_at_ms) AS earliest_ms,
                     coalesce({requested}, updated_at_ms) AS latest_ms
                FROM inbox WHERE id IN (
                  SELECT id FROM inbox WHERE status = 'ERROR'
                  UNION SELECT id FROM inbox WHERE status IN ('HELD', 'PARKED', 'CANCELLED') AND {doubt} IS NOT NULL
-                 UNION SELECT inbox.id FROM audit CROSS JOIN inbox ON message_id = target
-                        WHERE (did = 'OVERRULE' OR before = 'ERROR' AND after = 'PENDING') AND status IN ('PENDING', 'HELD', 'PARKED'))
+                 UNION SELECT id FROM inbox WHERE status IN ('PENDING', 'HELD', 'PARKED') AND message_id IN (SELECT subject FROM fact WHERE kind = ?1))
               ORDER BY id"
         ))?
-        .query_map([], |row| from_row!(row => Unsettled { id, message_id, vendor_ref, recipient, payload, destination, earliest_ms, latest_ms }))?
+        .query_map([Fact::Overruled.as_str()], |row| from_row!(row => Unsettled { id, message_id, vendor_ref, recipient, payload, destination, earliest_ms, latest_ms }))?
         .collect()
 }
 

@@ -9,14 +9,14 @@ use rusqlite::{Connection, params};
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
+use crate::store::inbox::actions::relation::{Relation, Role};
 use crate::store::inbox::admin::drift;
 use crate::store::inbox::doubt::{Grounds, Objection, objection};
 use crate::store::inbox::queue::behind::Behind::Requests;
-use crate::store::inbox::{Record, Turn, could_be_sent, needs_adopt, records};
+use crate::store::inbox::{Record, Turn, could_be_sent, formats, needs_adopt, records};
 
 /// A condition on `inbox` that leaves tombstones out.
-pub(in crate::store::inbox) const IS_NO_TOMBSTONE: &str =
-    "(status <> 'CANCELLED' OR dedup_key NOT GLOB '#handed-back:*')";
+pub(in crate::store::inbox) const IS_NO_TOMBSTONE: &str = "inbox.role IS NOT 'TOMBSTONE'";
 /// The prefix of a tombstone's key. The row id, a colon and the original key follow.
 const KEY_PREFIX: &str = "#handed-back:";
 /// The prefix of a tombstone's reason. The reason of a HELD or PARKED message follows. The prefix is stored, so it must not change.
@@ -26,12 +26,13 @@ const REASON_PREFIX: &str = "GIVEN_AWAY: handed back. ";
 fn give_up_sql() -> String {
     format!("
     UPDATE inbox SET status = 'CANCELLED', reason = ?3 || iif(status = 'PENDING', '', reason), change = ?5, updated_at_ms = ?6,
-                     dedup_key = ?2 || id || ':' || dedup_key, message_id = message_id || '#' || id, behind = behind & ~{Requests}
+                     dedup_key = ?2 || id || ':' || dedup_key, message_id = message_id || '#' || id, behind = behind & ~{Requests},
+                     role = 'TOMBSTONE', parent = dedup_key
      WHERE id = ?1
        AND (status = 'PENDING' OR ?4 AND (status = 'HELD' OR status = 'PARKED') AND reason <> ''
                                      AND reason NOT GLOB 'ADOPTED:*' AND reason NOT GLOB '*ROW_CHANGED:*')
        -- A copy or a conflict that was made here depends on its original.
-       AND dedup_key NOT GLOB '*#resend' AND substr(dedup_key, -35) NOT GLOB '#[1-9]:*'
+       AND (role IS NULL OR role = 'SHARED_CONFLICT')
        -- An earlier version has released it ahead of its time, and changed only its due time.
        AND NOT (status = 'PENDING' AND not_before_ms > max(created_at_ms, due_ms, ?6))
        ")
@@ -78,19 +79,20 @@ impl Turn<'_> {
 /// Counts the hand-backs that the outbox has not applied. `cursor` is the last change that it has applied.
 pub(crate) fn count_incomplete(inbox: &Connection, source: &str, cursor: i64) -> rusqlite::Result<u32> {
     let sql = format!(
-        "SELECT count(*) FROM inbox WHERE source = ?1 AND change > ?2 AND NOT {IS_NO_TOMBSTONE} AND recipient <> ''"
+        "SELECT count(*) FROM inbox WHERE source = ?1 AND change > ?2 AND NOT ({IS_NO_TOMBSTONE}) AND recipient <> ''"
     );
-    inbox.query_row(&sql, params![source, cursor], |row| row.get(0))
+    formats::prepare(inbox, &sql)?.query_row(params![source, cursor], |row| row.get(0))
 }
 
 /// Reconstructs the message that a tombstone replaced, as PENDING or as HELD with its reason. Returns `None` for any other record. A wiped
 /// tombstone gives `None` too, because its new change number would repeat the hand-back.
 pub(crate) fn original(tombstone: &Record) -> Option<Record> {
-    let (_, key) = tombstone.message.dedup_key.strip_prefix(KEY_PREFIX)?.split_once(':')?;
+    let key = &tombstone.relation.as_ref().filter(|relation| relation.role == Role::Tombstone)?.parent;
     let (id, _) = tombstone.message.message_id.as_str().rsplit_once('#')?;
     let hold = tombstone.reason.as_deref()?.strip_prefix(REASON_PREFIX).filter(|_| !tombstone.wiped)?;
     let mut record = tombstone.clone();
     (record.message.dedup_key, record.message.message_id) = (key.to_owned(), MessageId::new(id));
+    record.relation = Relation::of_arrival(&record.message);
     record.status = if hold.is_empty() { Status::Pending } else { Status::Held };
     record.reason = (!hold.is_empty()).then(|| hold.to_owned());
     Some(record)

@@ -112,7 +112,7 @@ impl Turn<'_> {
                 if self.move_on(*id, from, Status::Cancelled, Some(&reason))? {
                     self.remove_doubt(*id)?;
                     self.prepare_cached(
-                        "UPDATE inbox SET dedup_key = dedup_key || '#' || id, message_id = message_id || '#' || id WHERE id = ?1",
+                        "UPDATE inbox SET dedup_key = dedup_key || '#' || id, message_id = message_id || '#' || id, role = NULL, parent = NULL WHERE id = ?1",
                     )?
                     .execute([id])?;
                     break;

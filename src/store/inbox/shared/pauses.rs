@@ -5,7 +5,7 @@ use rusqlite::{Connection, params};
 use serde::{Deserialize, Serialize};
 
 use crate::store::inbox::admin::names::Names;
-use crate::store::inbox::{By, Turn, meta, set_meta};
+use crate::store::inbox::{By, Did, Meta, Turn, meta, set_meta};
 
 /// A `pause --all-servers` or `resume --all-servers`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -32,16 +32,10 @@ pub(in crate::store::inbox) enum LastPause {
     Shared(i64),
 }
 
-fn key(source: &str) -> String {
-    format!("pauses of {source}")
-}
-
-fn last_pause_key(destination: &str) -> String {
-    format!("last pause of {destination}")
-}
-
 pub(crate) fn applied(inbox: &Connection, source: &str) -> rusqlite::Result<Vec<PauseOrder>> {
-    Ok(meta(inbox, &key(source))?.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+    Ok(meta(inbox, Meta::SharedPauses.of(source))?
+        .and_then(|json| serde_json::from_str(&json).ok())
+        .unwrap_or_default())
 }
 
 impl Turn<'_> {
@@ -57,23 +51,20 @@ impl Turn<'_> {
             if !order.is_newer_than(&known) {
                 continue;
             }
-            let (name, by) = (names.current(&order.destination), |did| By {
-                who: order.who.clone(),
-                did,
-                note: order.note.clone(),
-            });
+            let (name, by) =
+                (names.current(&order.destination), |did| By::new(&order.who, did, order.note.clone()));
             let paused_since = match self.paused()?.iter().any(|paused| paused == name) {
                 true => Some(self.last_pause_ms(name, clock_offset_ms)?),
                 false => None,
             };
             let later_pause = paused_since.filter(|since| *since > order.revision);
             if order.is_paused {
-                self.pause(name, &by("PAUSE"))?;
+                self.pause(name, &by(Did::Pause))?;
                 let backdate = "UPDATE destination SET paused_at_ms = min(paused_at_ms, ?2) WHERE name = ?1";
                 self.execute(backdate, params![name, order.revision])?;
                 self.note_pause(name, LastPause::Shared(later_pause.unwrap_or(order.revision)))?;
             } else if later_pause.is_none() {
-                self.resume(name, &by("RESUME"))?;
+                self.resume(name, &by(Did::Resume))?;
             } else {
                 log::warn!(
                     "{name} stays paused here, because the pause is dated after `resume --all-servers`. Run `onceward resume {name}` to end it"
@@ -82,7 +73,7 @@ impl Turn<'_> {
             known.retain(|one| one.destination != order.destination);
             known.push(order.clone());
         }
-        set_meta(self, &key(source), &serde_json::json!(known).to_string())
+        set_meta(self, Meta::SharedPauses.of(source), &serde_json::json!(known).to_string())
     }
 
     pub(in crate::store::inbox) fn note_pause(
@@ -90,13 +81,13 @@ impl Turn<'_> {
         destination: &str,
         pause: LastPause,
     ) -> rusqlite::Result<()> {
-        set_meta(self, &last_pause_key(destination), &serde_json::json!(pause).to_string())
+        set_meta(self, Meta::LastPause.of(destination), &serde_json::json!(pause).to_string())
     }
 
     /// When the destination was last paused, by the shared database's clock. A resume order from before then must not end the pause.
     fn last_pause_ms(&self, destination: &str, clock_offset_ms: i64) -> rusqlite::Result<i64> {
         let noted =
-            meta(self, &last_pause_key(destination))?.and_then(|json| serde_json::from_str(&json).ok());
+            meta(self, Meta::LastPause.of(destination))?.and_then(|json| serde_json::from_str(&json).ok());
         let local_ms: i64 = match noted {
             Some(LastPause::Shared(at_ms)) => return Ok(at_ms),
             Some(LastPause::Local(at_ms)) => at_ms,
@@ -133,7 +124,7 @@ mod tests {
         }
 
         // A local pause, at 3,000 by the database's clock, precedes two missed orders.
-        turn.pause("sms", &By { who: "root".into(), did: "PAUSE", note: None }).expect("paused");
+        turn.pause("sms", &By::new("root", Did::Pause, None)).expect("paused");
         for (source, revision, is_paused) in [("shop", 1_000, true), ("clinic", 2_000, false)] {
             let order =
                 PauseOrder { destination: "sms".into(), revision, is_paused, who: "root".into(), note: None };

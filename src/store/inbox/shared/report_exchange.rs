@@ -9,7 +9,7 @@ use crate::model::reports::VendorReport;
 use crate::policy::consent::OptOut;
 use crate::store::db::{Lossy, from_row};
 use crate::store::inbox::results::reports::KEEP_REPORT;
-use crate::store::inbox::{Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 /// How long a shared outbox keeps a report.
 pub(crate) const RETENTION_MS: i64 = 30 * 86_400_000;
@@ -75,13 +75,9 @@ pub(crate) struct ReportCursor {
 }
 
 pub(crate) fn cursor(inbox: &Connection, source: &str) -> rusqlite::Result<ReportCursor> {
-    Ok(meta(inbox, &cursor_key(source))?
+    Ok(meta(inbox, Meta::SharedReports.of(source))?
         .and_then(|json| serde_json::from_str(&json).ok())
         .unwrap_or_default())
-}
-
-fn cursor_key(source: &str) -> String {
-    format!("reports of {source}")
 }
 
 /// Those of `reports` that another agent may need, in the form in which a shared outbox stores them.
@@ -141,7 +137,7 @@ impl Turn<'_> {
         source: &str,
         cursor: &ReportCursor,
     ) -> rusqlite::Result<()> {
-        set_meta(self, &cursor_key(source), &serde_json::json!(cursor).to_string())
+        set_meta(self, Meta::SharedReports.of(source), &serde_json::json!(cursor).to_string())
     }
 
     /// Makes this source's relay publish all recent reports again.

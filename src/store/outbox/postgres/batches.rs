@@ -83,6 +83,7 @@ impl Server {
                     reason: row.get("reason"),
                     is_in_doubt: false,
                     has_doubt: false,
+                    is_retrying: false,
                     is_delivered: false,
                 });
             }

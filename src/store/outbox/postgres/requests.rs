@@ -9,7 +9,7 @@ use crate::base::clock;
 use crate::store::db::DbError;
 use crate::store::inbox::Record;
 use crate::store::inbox::actions::requests::{
-    Answer, AnsweredCancel, Decision, OutboxRequest, RequestedAction, Revision,
+    Answer, AnsweredCancel, Decision, OutboxRequest, RequestedAction, Revised,
 };
 use crate::store::outbox::requests::{RequestTable, Selection};
 
@@ -33,7 +33,7 @@ impl RequestTable for PostgresOutbox {
         }
     }
 
-    fn write_back(&mut self, answers: &[Answer], revisions: &[Revision]) -> Result<usize, DbError> {
+    fn write_back(&mut self, answers: &[Answer], revisions: &[Revised]) -> Result<usize, DbError> {
         let keys = answers.iter().map(|answer| &answer.request.dedup_key);
         let keys: Vec<&String> = keys.chain(revisions.iter().map(|revision| &revision.dedup_key)).collect();
         let agent = &self.agent;
@@ -214,7 +214,7 @@ fn read(row: &Row) -> Result<OutboxRequest, Error> {
     })
 }
 
-async fn revise(client: &Client, revisions: &[&Revision]) -> Result<(), Error> {
+async fn revise(client: &Client, revisions: &[&Revised]) -> Result<(), Error> {
     let keys: Vec<_> = revisions.iter().map(|one| &one.dedup_key).collect();
     let times: Vec<_> = revisions.iter().map(|one| one.not_before_ms).collect();
     let reasons: Vec<_> = revisions.iter().map(|one| &one.cancel_reason).collect();

@@ -2,15 +2,16 @@
 
 use std::path::Path;
 
-use rusqlite::params;
+use rusqlite::{TransactionBehavior, params};
 
-use super::{BIND, MESSAGE, OutboxFile, meta, read};
+use super::{BIND, MESSAGE, OutboxFile, meta, notes, read};
 use crate::model::lifecycle::Status;
-use crate::model::reason::Holds;
+use crate::model::message::MessageId;
+use crate::model::reason::{self, Holds, ReasonCode};
 use crate::store::db::{DbError, Lossy, Use, from_row};
-use crate::store::inbox::actions::requests::{AnsweredCancel, Content, Revision};
+use crate::store::inbox::actions::requests::AnsweredCancel;
 pub use crate::store::inbox::recovery::adopt::MAY_BE_SENT;
-use crate::store::inbox::recovery::adopt::RowState;
+use crate::store::inbox::recovery::adopt::{AdoptedRow, RowState};
 use crate::store::inbox::{InitialStatus, RESTORE_TOKEN};
 use crate::store::outbox::{Place, Row, Source};
 
@@ -30,44 +31,102 @@ pub(crate) fn restore_token(path: &Path) -> Result<Option<String>, DbError> {
     meta(&OutboxFile::open(path, Use::Application)?, RESTORE_TOKEN).map_err(|error| DbError::new(path, error))
 }
 
-pub(crate) fn states_after(path: &Path, id: i64, limit: u32) -> Result<Vec<(Row, RowState)>, DbError> {
+/// The next rows. Those up to the id `backup_rows` are from the backup.
+pub(crate) fn states_after(
+    path: &Path,
+    id: i64,
+    limit: u32,
+    backup_rows: i64,
+) -> Result<Vec<(Row, AdoptedRow)>, DbError> {
     let outbox = OutboxFile::open(path, Use::Application)?;
-    let rows = || -> rusqlite::Result<_> {
-        outbox
-            .prepare(&format!("SELECT id, message_id, {MESSAGE}, status, reason FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2"))?
-            .query_map(params![id, limit], |row| {
-                let read = read(row, Place::Outbox(row.get("id")?))?;
-                let (status, reason): (String, Option<String>) = (row.lossy("status")?, row.lossy("reason")?);
-                let state = match Status::parse(&status) {
-                    Some(status) if status.is_finished() => RowState::Ended(status, reason),
-                    _ => {
-                        let problem = Holds::parse(read.initial.as_ref().and_then(InitialStatus::reason));
-                        let holds = Holds::parse(reason.as_deref()).with(&problem).to_string();
-                        RowState::Open { is_ingested: status != "PENDING" && status != "PUBLISHING", holds }
-                    }
-                };
-                Ok((read, state))
-            })?
-            .collect()
+    let with_state = |row: Row, state, revision| {
+        let adopted = AdoptedRow {
+            message: row.message.clone(),
+            state,
+            is_from_backup: row.place.id() <= backup_rows,
+            revision,
+        };
+        (row, adopted)
     };
+    let adopted = |row: &rusqlite::Row<'_>| {
+        let read = read(row, Place::Outbox(row.get("id")?))?;
+        let (status, reason): (String, Option<String>) = (row.lossy("status")?, row.lossy("reason")?);
+        let says_removed = status == "CANCELLED"
+            && reason::code(reason.as_deref()) == Some(ReasonCode::RowRemoved)
+            && !read.message.recipient.is_empty();
+        if let Some(status) = Status::parse(&status).filter(|status| status.is_finished() && !says_removed) {
+            let revision = (status == Status::Error)
+                .then(|| notes::revision(&outbox, &read.message.dedup_key))
+                .transpose()?
+                .flatten();
+            let state = RowState::Ended(status, reason);
+            return Ok(with_state(read, state, revision));
+        }
+        // The relay writes the revision before the status.
+        let revision = notes::revision(&outbox, &read.message.dedup_key)?;
+        let state = if revision.as_ref().map_or(says_removed, |revision| revision.is_removal()) {
+            RowState::Removed
+        } else {
+            let problem = Holds::parse(read.initial.as_ref().and_then(InitialStatus::reason));
+            let holds =
+                Holds::parse(reason.as_deref()).without(ReasonCode::RowRemoved).with(&problem).to_string();
+            RowState::Open {
+                is_ingested: revision.is_some() || status != "PENDING" && status != "PUBLISHING",
+                holds,
+            }
+        };
+        Ok(with_state(read, state, revision))
+    };
+    let sql = format!(
+        "SELECT id, message_id, {MESSAGE}, status, reason FROM outbox WHERE id > ?1 ORDER BY id LIMIT ?2"
+    );
+    let rows =
+        || outbox.prepare(&sql)?.query_map(params![id, limit], adopted)?.collect::<rusqlite::Result<_>>();
     rows().map_err(|error| DbError::new(path, error))
 }
 
-/// The send times of the ingested, unfinished rows in a range of ids. A row may have been rescheduled or updated after the inbox was backed up.
-pub(crate) fn send_times(path: &Path, after: i64, last: i64) -> Result<Vec<Revision>, DbError> {
-    let outbox = OutboxFile::open(path, Use::Application)?;
-    let times = || -> rusqlite::Result<_> {
-        outbox
-            .prepare(
-                "SELECT dedup_key, message_id, not_before_ms, updated_at_ms, class, payload, expires_at_ms, dedup_key GLOB 'batch:*' AS has_content
-                   FROM outbox WHERE id > ?1 AND id <= ?2 AND status = 'PUBLISHED'",
-            )?
-            .query_map([after, last], |row| {
-                from_row!(row => Revision { dedup_key, message_id, not_before_ms, cancel_reason: None, updated_at_ms, content: Content::read(row)? })
-            })?
-            .collect()
+/// The key conflicts that have been ingested, and have not ended.
+pub(crate) fn corrections(path: &Path) -> Result<Vec<AdoptedRow>, DbError> {
+    let adopted = |notes::Correction { message, problem }| {
+        let conflict = ReasonCode::OtherContent.with("its dedup_key was already used with different content");
+        let holds = Holds::parse(Some(&conflict)).with(&Holds::parse(problem.as_deref())).to_string();
+        AdoptedRow {
+            message,
+            state: RowState::Open { is_ingested: true, holds },
+            is_from_backup: false,
+            revision: None,
+        }
     };
-    times().map_err(|error| DbError::new(path, error))
+    let all = notes::corrections(&OutboxFile::open(path, Use::Application)?)
+        .map_err(|error| DbError::new(path, error))?;
+    Ok(all.into_iter().map(adopted).collect())
+}
+
+/// A row or correction that the inbox has under another id.
+pub(crate) struct NewId {
+    pub(crate) dedup_key: String,
+    pub(crate) from: MessageId,
+    pub(crate) to: MessageId,
+}
+
+pub(crate) fn change_ids(path: &Path, ids: &[NewId]) -> Result<(), DbError> {
+    if ids.is_empty() {
+        return Ok(());
+    }
+    let outbox = OutboxFile::open(path, Use::Application)?;
+    let change = |NewId { dedup_key, from, to }: &NewId| {
+        outbox.execute(
+            "UPDATE outbox SET message_id = ?3 WHERE dedup_key = ?1 AND message_id = ?2",
+            params![dedup_key, from, to],
+        )?;
+        notes::rename_correction(&outbox, from, to)
+    };
+    let change_all = || {
+        let tx = outbox.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        tx.as_agent(|| ids.iter().try_for_each(change))?;
+        tx.commit()
+    };
+    change_all().map_err(|error| DbError::new(path, error))
 }
 
 /// Up to `limit` cancel requests answered APPLIED or TOO_LATE, with `id > after`.

@@ -8,7 +8,7 @@ use crate::model::message::Message;
 use crate::model::recipient::Region;
 use crate::store::db::Lossy;
 use crate::store::inbox::Selection;
-use crate::store::inbox::admin::batches::{Member, MemberQuery};
+use crate::store::inbox::admin::batches::{Member, MemberQuery, row_id};
 use crate::store::outbox::batches::Definition;
 use crate::store::outbox::{Place, Row};
 
@@ -57,8 +57,8 @@ pub(crate) fn insert(outbox: &mut Connection, messages: &[Message]) -> rusqlite:
         transaction
             .prepare_cached(
                 "INSERT INTO outbox (dedup_key, kind, recipient, payload, class, destination, priority, not_before_ms, created_at_ms,
-                                     expires_at_ms)
-                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, nullif(?8, 0), ?9, ?10)",
+                                     expires_at_ms, message_id)
+                 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, nullif(?8, 0), ?9, ?10, ?11)",
             )?
             .execute(params![
                 message.dedup_key,
@@ -71,10 +71,16 @@ pub(crate) fn insert(outbox: &mut Connection, messages: &[Message]) -> rusqlite:
                 message.not_before_ms,
                 message.created_at_ms,
                 message.expires_at_ms,
+                row_id(&message.dedup_key),
             ])?;
         inserted += 1;
     }
     transaction.commit().map(|()| inserted)
+}
+
+/// Whether the agent has yet to ingest a row of some list.
+pub(crate) fn has_waiting_rows(outbox: &Connection) -> rusqlite::Result<bool> {
+    outbox.prepare("SELECT 1 FROM outbox WHERE (status = 'PENDING' OR status = 'PUBLISHING') AND +dedup_key GLOB 'batch:*'")?.exists([])
 }
 
 /// The ids of the matching rows that the agent may not have ingested yet.

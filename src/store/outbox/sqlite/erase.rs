@@ -2,7 +2,7 @@
 
 use rusqlite::{OptionalExtension, TransactionBehavior, params};
 
-use super::{MESSAGE, OutboxFile, check_owner, read};
+use super::{MESSAGE, OutboxFile, check_owner, notes, read};
 use crate::model::fingerprint;
 use crate::model::message::Message;
 use crate::model::recipient::RecipientSearch;
@@ -101,6 +101,15 @@ impl Eraser {
             now.message.dedup_key == found.message.dedup_key
                 && fingerprint::of(&now.message) == fingerprint::of(&found.message)
         }))
+    }
+
+    /// Deletes the customer's key conflicts that the file keeps for `adopt`. Erase their messages in the inbox first.
+    pub(crate) fn delete_corrections(&self, customer: &RecipientSearch) -> rusqlite::Result<()> {
+        let mut all = notes::corrections(&self.0)?.into_iter().map(|correction| correction.message);
+        all.try_for_each(|message| match customer.matches(&message.recipient, &message.payload) {
+            true => notes::delete_correction(&self.0, &message.message_id),
+            false => Ok(()),
+        })
     }
 
     pub(crate) fn truncate_wal(&self) -> rusqlite::Result<()> {

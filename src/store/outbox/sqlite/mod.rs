@@ -12,6 +12,7 @@ mod file;
 pub(crate) mod install;
 pub(super) mod key;
 pub(crate) mod migrate;
+mod notes;
 mod pace;
 pub(crate) mod progress;
 pub mod put;

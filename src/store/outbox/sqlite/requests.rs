@@ -3,10 +3,10 @@
 use rusqlite::{Row, TransactionBehavior, params};
 
 use super::put::force_sync_on_commit;
-use super::{OutboxFile, SqliteOutbox, key, meta};
+use super::{OutboxFile, SqliteOutbox, key, meta, notes};
 use crate::base::clock::wall_ms;
 use crate::store::db::{self, DbError, Lossy};
-use crate::store::inbox::actions::requests::{Answer, Content, OutboxRequest, RequestedAction, Revision};
+use crate::store::inbox::actions::requests::{Answer, Content, OutboxRequest, RequestedAction, Revised};
 use crate::store::outbox::requests::{RequestTable, Selection};
 
 const SELECT: &str = "
@@ -42,7 +42,7 @@ impl RequestTable for SqliteOutbox {
         Ok(requests)
     }
 
-    fn write_back(&mut self, answers: &[Answer], revisions: &[Revision]) -> Result<usize, DbError> {
+    fn write_back(&mut self, answers: &[Answer], revisions: &[Revised]) -> Result<usize, DbError> {
         self.in_synced_transaction(|tx| {
             tx.as_agent(|| revisions.iter().try_for_each(|revision| revise(tx, revision)))?;
             let write = |Answer { request, decision }: &Answer| {
@@ -129,8 +129,12 @@ fn read(row: &Row<'_>) -> rusqlite::Result<OutboxRequest> {
     })
 }
 
-fn revise(tx: &OutboxFile, revision: &Revision) -> rusqlite::Result<()> {
-    let Revision { dedup_key, message_id, not_before_ms, cancel_reason, updated_at_ms, content } = revision;
+fn revise(tx: &OutboxFile, revised: &Revised) -> rusqlite::Result<()> {
+    let Revised { dedup_key, message_id, revision, not_before_ms, cancel_reason, updated_at_ms, content } =
+        revised;
+    if revision.has_changed_row() {
+        notes::set_revision(tx, dedup_key, message_id, revision)?;
+    }
     let outdated: Vec<(i64, String)> = tx
         .prepare_cached(
             "SELECT id, status FROM outbox WHERE dedup_key = ?1 AND message_id = ?2 AND (coalesce(not_before_ms, 0) <> ?3 OR ?4)",

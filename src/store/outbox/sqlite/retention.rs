@@ -1,6 +1,6 @@
 //! Deletes old rows in small steps.
 
-use super::SqliteOutbox;
+use super::{SqliteOutbox, notes};
 use crate::store::db::{DbError, Lossy};
 
 impl SqliteOutbox {
@@ -12,6 +12,9 @@ impl SqliteOutbox {
         const PAGE: &str =
             "SELECT id, message_id, status, updated_at_ms FROM outbox WHERE id > ?1 ORDER BY id LIMIT 10000";
         let after = self.retention_cursor;
+        if after == 0 && self.with(notes::delete_old_revisions)? {
+            return Ok(true);
+        }
         let next = self.with(|connection| {
             let last: Option<i64> = connection.query_row(
                 &format!("SELECT CASE count(*) WHEN 10000 THEN max(id) END FROM ({PAGE})"),

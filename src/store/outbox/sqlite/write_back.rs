@@ -2,7 +2,7 @@
 
 use rusqlite::params;
 
-use super::{OutboxFile, key};
+use super::{OutboxFile, key, notes};
 use crate::base::clock::wall_ms;
 use crate::store::inbox::StatusChange;
 use crate::store::outbox::{Place, Taken};
@@ -20,15 +20,13 @@ pub(super) fn write_changes(tx: &OutboxFile, changes: &[StatusChange]) -> rusqli
           WHERE dedup_key = ?1 AND message_id = ?2 AND status <> 'PENDING' AND status <> 'PUBLISHING'",
     )?;
     for one in changes {
-        if one.fingerprint.is_none() && key::is_verbatim(&one.dedup_key) {
-            update_by_key.execute(params![
-                one.dedup_key,
-                one.message_id,
-                one.status.in_outbox(),
-                one.reason,
-                one.at_ms
-            ])?;
+        let is_plain = one.fingerprint.is_none() && key::is_verbatim(&one.dedup_key);
+        let values = params![one.dedup_key, one.message_id, one.status.in_outbox(), one.reason, one.at_ms];
+        if is_plain && update_by_key.execute(values)? > 0 {
             continue;
+        }
+        if one.status.is_finished() {
+            notes::delete_correction(tx, &one.message_id)?;
         }
         for id in key::rows_of(tx, &one.dedup_key, &one.message_id)? {
             update.execute(params![id, one.status.in_outbox(), one.reason, one.at_ms])?;
@@ -54,6 +52,10 @@ pub(super) fn mark_published(tx: &OutboxFile, taken: &[Taken]) -> rusqlite::Resu
                 )?
                 .execute(params![id, message_id, now_ms, tx.is_mirror()])?,
             Place::Conflict(id) => {
+                // A mirror's log still has the row.
+                if !tx.is_mirror() {
+                    notes::keep_correction(tx, *id, message_id)?;
+                }
                 tx.prepare_cached("DELETE FROM outbox_conflict WHERE id = ?1")?.execute([id])?
             }
         };

@@ -5,6 +5,7 @@ use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::store::inbox::actions::event_group;
+use crate::store::inbox::actions::relation::Role;
 use crate::store::inbox::doubt::Cause;
 use crate::store::inbox::{By, Record, Turn};
 
@@ -23,9 +24,8 @@ pub(crate) enum Cancellation {
 
 impl Cancellation {
     pub(crate) fn of(record: &Record) -> Self {
-        match (record.status.is_waiting(), record.doubt) {
+        match (record.status.is_waiting() || record.may_return(), record.doubt) {
             (true, None) => Self::Stops,
-            (false, None) if record.may_return() => Self::Stops,
             (true, Some(Cause::Retry)) => Self::StopsRetries,
             (true, Some(Cause::Restore | Cause::Unrecorded)) => Self::StopsInDoubt,
             (false, _) if why_too_late(record).is_some() => Self::TooLate,
@@ -35,12 +35,9 @@ impl Cancellation {
 }
 
 impl Turn<'_> {
-    /// The messages that a row of `outbox_request` covers. Omits the key conflicts that PostgreSQL created (their keys have the suffix
-    /// `#0:...`), because each of those gets a request of its own.
+    /// The messages that a row of `outbox_request` covers. A shared outbox gives each of its own key conflicts a request.
     pub(super) fn messages_of_key(&self, source: &str, key: &str) -> rusqlite::Result<Vec<Record>> {
-        let mut messages = event_group::members(self, source, key)?;
-        messages.retain(|record| !record.message.dedup_key[key.len()..].starts_with("#0:"));
-        Ok(messages)
+        event_group::members_where(self, source, key, |role| role != Role::SharedConflict)
     }
 
     /// Cancels a message as far as its status allows. `record` must have been read in this turn. Only an operator gives a `reason`.

@@ -1,25 +1,21 @@
-//! A cancellation that is too late to stop a send still prevents retries and resends. It is recorded in `audit`.
+//! A cancellation that is too late to stop a send still prevents retries and resends.
 
 use rusqlite::{Connection, OptionalExtension};
 
 use crate::model::lifecycle::Status;
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
-use crate::store::inbox::{By, Record, Turn};
-
-const LATE_CANCEL: &str = "LATE_CANCEL";
-/// How `audit.who` begins when an application asked for the action through `outbox_request`.
-pub(super) const APPLICATION: &str = "application (";
+use crate::store::inbox::history::facts::APPLICATION;
+use crate::store::inbox::{By, Did, Fact, Record, Turn, formats};
 
 /// Who cancelled the message, in time or too late.
 fn canceller(inbox: &Connection, id: i64) -> rusqlite::Result<Option<String>> {
-    inbox
-        .prepare_cached(
-            "SELECT who FROM inbox CROSS JOIN audit ON target = message_id
-              WHERE inbox.id = ?1 AND (did = ?2 OR did = 'CANCEL' AND after = 'CANCELLED')",
-        )?
-        .query_row((id, LATE_CANCEL), |row| row.lossy(0))
-        .optional()
+    formats::prepare(
+        inbox,
+        "SELECT value FROM fact WHERE subject = (SELECT message_id FROM inbox WHERE id = ?1) AND kind = ?2",
+    )?
+    .query_row((id, Fact::Cancelled.as_str()), |row| row.lossy(0))
+    .optional()
 }
 
 pub(crate) fn was_cancelled(inbox: &Connection, id: i64) -> rusqlite::Result<bool> {
@@ -31,7 +27,7 @@ impl Turn<'_> {
         if was_cancelled(self, record.id)? {
             return Ok(());
         }
-        self.audit(&By { did: LATE_CANCEL, ..by.clone() }, record.message.message_id.as_str(), None, None)
+        self.audit(&by.doing(Did::LateCancel), record.message.message_id.as_str(), None, None)
     }
 
     /// Cancels a PENDING message if someone tried to cancel it before it returned to the queue. Returns whether anyone had tried.

@@ -15,15 +15,14 @@ pub(crate) use self::actions::Cancellation;
 pub(crate) use self::blocked::{BlockedMessage, blocked_scheduled, is_blocked};
 pub(crate) use self::late_cancel::was_cancelled;
 pub(crate) use self::replay::{AnsweredCancel, needs_replay};
-pub(crate) use self::revision::Content;
-pub(crate) use self::revision::{Revision, revision};
+pub(crate) use self::revision::{Content, Revised, revised};
 use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
-use crate::store::inbox::{By, Record, Turn};
+use crate::store::inbox::history::facts::APPLICATION;
+use crate::store::inbox::{By, Did, Record, Turn};
 
 /// Valid send times: Unix milliseconds with 13 digits.
 pub(crate) const VALID_TIMES: Range<i64> = 1_000_000_000_000..10_000_000_000_000;
-pub(crate) const RESCHEDULE: &str = "RESCHEDULE";
 
 /// An unanswered row of `outbox_request`.
 #[derive(Clone, Debug)]
@@ -152,7 +151,7 @@ impl Turn<'_> {
             } else if request.action == Some(RequestedAction::Cancel) {
                 // The cancellation also covers key conflicts that are ingested after it was answered.
                 messages.retain(|record| record.id > last_old_row);
-                self.cancel_all(&messages, &by_application(source, "CANCEL"))?;
+                self.cancel_all(&messages, &by_application(source, Did::Cancel))?;
             }
         }
         Ok(ingested)
@@ -181,11 +180,11 @@ impl Turn<'_> {
             (_, None) if request.awaits_ingestion => return Ok(None),
             (_, None) => Decision::UnknownKey(ReasonCode::UnknownKey.with("no message had this dedup_key")),
             (Some(RequestedAction::Cancel), Some(_)) => {
-                self.cancel_all(messages, &by_application(source, "CANCEL"))?
+                self.cancel_all(messages, &by_application(source, Did::Cancel))?
             }
             (Some(RequestedAction::Reschedule { not_before_ms }), Some(_)) => {
                 let Some(decision) =
-                    self.reschedule(messages, not_before_ms, &by_application(source, RESCHEDULE))?
+                    self.reschedule(messages, not_before_ms, &by_application(source, Did::Reschedule))?
                 else {
                     return Ok(None);
                 };
@@ -201,6 +200,6 @@ impl Turn<'_> {
     }
 }
 
-fn by_application(source: &str, did: &'static str) -> By {
-    By { who: format!("{}{source})", late_cancel::APPLICATION), did, note: None }
+fn by_application(source: &str, did: Did) -> By {
+    By::new(format!("{APPLICATION}{source})"), did, None)
 }

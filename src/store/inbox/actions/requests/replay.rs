@@ -4,8 +4,8 @@
 use rusqlite::Connection;
 
 use super::by_application;
-use crate::store::inbox::actions::event_group::version_key;
-use crate::store::inbox::{Record, Turn, agent_id, meta, predates_adoption, set_meta};
+use crate::store::inbox::actions::event_group::Lineage;
+use crate::store::inbox::{Did, Meta, Record, Turn, agent_id, meta, predates_adoption, set_meta};
 
 /// A row of `outbox_request` that was answered with APPLIED or TOO_LATE.
 pub(crate) struct AnsweredCancel {
@@ -24,14 +24,11 @@ impl AnsweredCancel {
     }
 }
 
-fn replayed_key(source: &str) -> String {
-    format!("cancels replayed {source}")
-}
-
 /// Whether a shared outbox's cancellations still have to be replayed after `adopt`. A replay is recorded under the agent's id, which
 /// `adopt` changes.
 pub(crate) fn needs_replay(inbox: &Connection, source: &str) -> rusqlite::Result<bool> {
-    Ok(predates_adoption(inbox, 1)? && meta(inbox, &replayed_key(source))? != Some(agent_id(inbox)?))
+    Ok(predates_adoption(inbox, 1)?
+        && meta(inbox, Meta::CancelsReplayed.of(source))? != Some(agent_id(inbox)?))
 }
 
 impl Turn<'_> {
@@ -41,17 +38,24 @@ impl Turn<'_> {
             if self.stored_decision(source, &cancel.request_id)?.is_some() {
                 continue;
             }
-            let mut messages = self.messages_of_key(source, &cancel.dedup_key)?;
-            let origin = |record: &Record| version_key(&record.message.dedup_key).to_owned();
-            let covered: Vec<String> =
-                messages.iter().filter(|record| cancel.covers(record)).map(origin).collect();
-            messages.retain(|record| covered.contains(&origin(record)));
-            self.cancel_all(&messages, &by_application(source, "CANCEL"))?;
+            let all = self.messages_of_key(source, &cancel.dedup_key)?;
+            let version = |record| Ok(Lineage::of(self, record)?.version_key().to_owned());
+            let versions = all.iter().map(version).collect::<rusqlite::Result<Vec<_>>>()?;
+            let is_covered = |version: &String| {
+                all.iter().zip(&versions).any(|(record, its)| its == version && cancel.covers(record))
+            };
+            let messages = Vec::from_iter(
+                all.iter()
+                    .zip(&versions)
+                    .filter(|(_, version)| is_covered(version))
+                    .map(|(record, _)| record.clone()),
+            );
+            self.cancel_all(&messages, &by_application(source, Did::Cancel))?;
         }
         Ok(())
     }
 
     pub(crate) fn mark_replayed(&self, source: &str) -> rusqlite::Result<()> {
-        set_meta(self, &replayed_key(source), &agent_id(self)?)
+        set_meta(self, Meta::CancelsReplayed.of(source), &agent_id(self)?)
     }
 }

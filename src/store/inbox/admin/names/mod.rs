@@ -18,10 +18,10 @@ use crate::model::fingerprint;
 use crate::model::message::{DestinationName, Message};
 use crate::policy::consent::OptOut;
 use crate::store::db::{self, Lossy};
-use crate::store::inbox::meta;
 use crate::store::inbox::results::account;
+use crate::store::inbox::{Meta, meta};
 
-const KEY: &str = "destination names";
+const KEY: Meta = Meta::DestinationNames;
 
 /// The current and former names of destinations.
 #[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
@@ -69,7 +69,8 @@ impl Names {
     pub(crate) fn read(inbox: &Connection) -> rusqlite::Result<Self> {
         // Fail if the record is damaged. Treating it as empty would lift the opt-outs that are scoped to former names.
         meta(inbox, KEY)?.map_or(Ok(Self::default()), |json| {
-            serde_json::from_str(&json).map_err(|_| db::other(format!("the row {KEY:?} of meta is damaged")))
+            serde_json::from_str(&json)
+                .map_err(|_| db::other(format!("the row {:?} of meta is damaged", KEY.as_str())))
         })
     }
 

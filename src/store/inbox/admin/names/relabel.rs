@@ -5,7 +5,7 @@ use super::{Configured, KEY, Names, stored};
 use crate::config::Settings;
 use crate::policy::route;
 use crate::store::db::Lossy;
-use crate::store::inbox::{Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
 /// Moves rows from the name ?1 to ?2, which may have rows already. Every statement has to use both parameters.
 const RELABEL: &[&str] = &[
@@ -33,12 +33,7 @@ const RELABEL: &[&str] = &[
     "UPDATE OR IGNORE destination SET name = ?2 WHERE name = ?1",
     COPY_PAUSE,
     "DELETE FROM destination WHERE name = ?1 AND ?1 <> ?2",
-    "UPDATE OR REPLACE meta SET key = 'last pause of ' || ?2 WHERE key = 'last pause of ' || ?1",
-    "UPDATE OR REPLACE meta SET key = 'account since ' || ?2 WHERE key = 'account since ' || ?1",
-    // Messages that already have the name ?2 may have gone to another account. If ?2 has an account on record, store an empty value, so
-    // that `note_account` records a change of account.
-    "UPDATE OR REPLACE meta SET key = 'account of ' || ?2, value = iif(EXISTS (SELECT 1 FROM meta WHERE key = 'account of ' || ?2), '', value)
-      WHERE key = 'account of ' || ?1",
+    "UPDATE OR REPLACE fact SET value = ?2 WHERE kind = 'FAILED_OVER' AND value = ?1",
 ];
 
 const COPY_PAUSE: &str = "
@@ -108,7 +103,15 @@ impl Turn<'_> {
     }
 
     fn relabel(&self, from: &str, to: &str) -> rusqlite::Result<()> {
-        RELABEL.iter().try_for_each(|sql| self.execute(sql, [from, to]).map(drop))
+        RELABEL.iter().try_for_each(|sql| self.execute(sql, [from, to]).map(drop))?;
+        // Messages that already have the name `to` may have gone to another account. An empty value makes `note_account` record a change.
+        if meta(self, Meta::AccountOf.of(from))?.and(meta(self, Meta::AccountOf.of(to))?).is_some() {
+            set_meta(self, Meta::AccountOf.of(from), "")?;
+        }
+        [Meta::LastPause, Meta::AccountSince, Meta::AccountOf].into_iter().try_for_each(|key| {
+            self.execute("UPDATE OR REPLACE meta SET key = ?2 WHERE key = ?1", [key.of(from), key.of(to)])
+                .map(drop)
+        })
     }
 
     /// The unsent messages that a route still directs to `name`. They do not follow the renamed destination, because the operator has given

@@ -27,11 +27,12 @@ use crate::model::recipient::without_origin;
 use crate::policy::{consent, lateness};
 use crate::settings::limits::Quota;
 use crate::store::db::Lossy;
+use crate::store::inbox::actions::relation::is_copy_id;
 use crate::store::inbox::admin::outages;
-use crate::store::inbox::{Turn, meta, set_meta};
+use crate::store::inbox::{Meta, Turn, meta, set_meta};
 
-const CLOCK_KEY: &str = "limits clock";
-const HASH_KEY: &str = "limits key";
+const CLOCK_KEY: Meta = Meta::LimitsClock;
+const HASH_KEY: Meta = Meta::LimitsKey;
 /// A value of `inbox.limit_state`: `same_text` held the message. Once an operator releases it, the message bypasses all limits.
 const HELD: &str = "HELD";
 /// A quota held the message. `same_text` still applies after its release, because a quota can hold many messages with the same text.
@@ -131,7 +132,7 @@ impl<'a> Limiter<'a> {
 
     fn repeated_text(&self, admission: &Admission, message: &Message) -> rusqlite::Result<Option<String>> {
         if let Some(window) = self.limits.same_text
-            && !message.dedup_key.ends_with(crate::store::inbox::actions::event_group::COPY_SUFFIX)
+            && !is_copy_id(&message.message_id)
             && self.is_repeat(admission, window)?
         {
             return Ok(Some(

@@ -11,7 +11,7 @@ use crate::model::reason::ReasonCode;
 use crate::model::reports::{LookedUp, Progress, VendorReport};
 use crate::store::db::Lossy;
 use crate::store::inbox::doubt::{Grounds, objection};
-use crate::store::inbox::{By, Move, Signal, Turn, meta, set_meta};
+use crate::store::inbox::{By, Did, Meta, Move, Signal, Turn, meta, set_meta};
 
 /// Minimum and maximum delay between lookups. Within these bounds, the delay is half the time since the message became ERROR.
 const BACKOFF_MS: (i64, i64) = (10_000, 6 * 3_600_000);
@@ -70,7 +70,7 @@ impl Turn<'_> {
             at_once: true,
             destination: None,
         };
-        let by = By { who: "lookup".into(), did: "LOOKUP", note: Some(format!("code {code}")) };
+        let by = By::new("lookup", Did::Lookup, Some(format!("code {code}")));
         // Set the vendor's code and reference first, because the status change copies them into its result event.
         self.prepare_cached(
             "UPDATE inbox SET vendor_code = ?2, vendor_ref = coalesce(?3, vendor_ref) WHERE id = ?1 AND status = 'ERROR'",
@@ -123,10 +123,10 @@ impl Turn<'_> {
 
     /// At startup: if the destination's account has changed, records the change number at which it did.
     pub(crate) fn note_account(&self, destination: &DestinationName, account: u32) -> rusqlite::Result<()> {
-        let (key, account) = (format!("account of {destination}"), account.to_string());
-        if meta(self, &key)?.as_ref() != Some(&account) {
-            set_meta(self, &key, &account)?;
-            set_meta(self, &format!("account since {destination}"), &self.next.get().change.to_string())?;
+        let account = account.to_string();
+        if meta(self, Meta::AccountOf.of(destination))?.as_ref() != Some(&account) {
+            set_meta(self, Meta::AccountOf.of(destination), &account)?;
+            set_meta(self, Meta::AccountSince.of(destination), &self.next.get().change.to_string())?;
         }
         Ok(())
     }

@@ -9,8 +9,7 @@ use crate::model::reason::ReasonCode;
 use crate::model::reports::{Delivery, status_after_report};
 use crate::policy::{channel, consent};
 use crate::store::db::{Lossy, from_row};
-use crate::store::inbox::doubt::WAS_OVERRULED;
-use crate::store::inbox::{Signal, Turn};
+use crate::store::inbox::{Fact, Signal, Turn};
 
 /// How long to wait for the result of a vendor's fallback message. The message then counts as undelivered, but not as a proven failure.
 const FALLBACK_TIMEOUT_MS: i64 = 86_400_000;
@@ -162,7 +161,8 @@ impl Turn<'_> {
     /// Whether the message was sent again although a vendor may have had it. A reported failure may then concern only one request.
     fn was_retried_after_error(&self, id: i64) -> rusqlite::Result<bool> {
         self.prepare_cached(&format!(
-            "SELECT 1 FROM inbox WHERE id = ?1 AND attempts > 0 AND {WAS_OVERRULED}"
+            "SELECT 1 FROM inbox WHERE id = ?1 AND attempts > 0 AND {}",
+            Fact::Overruled.sql()
         ))?
         .exists([id])
     }

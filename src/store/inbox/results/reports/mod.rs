@@ -74,9 +74,8 @@ impl Turn<'_> {
                 Some(is_settled) => taken.settled += usize::from(is_settled),
                 None => {
                     taken.strange += 1;
-                    has_unknown_copy |= message_id
-                        .as_ref()
-                        .is_some_and(crate::store::inbox::actions::event_group::is_copy_id);
+                    has_unknown_copy |=
+                        message_id.as_ref().is_some_and(crate::store::inbox::actions::relation::is_copy_id);
                 }
             }
         }

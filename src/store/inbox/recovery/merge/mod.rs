@@ -1,8 +1,14 @@
-//! Merges the messages of a replaced inbox (`theirs`, attached as `replaced`) into a restored one (`ours`). Either can be stale,
-//! so the more advanced state wins: a result, a cancellation or an erasure beats waiting.
+//! Merges the messages of a replaced inbox (`theirs`, attached as `replaced`) into a restored one (`ours`). Either can be stale.
+//!
+//! A possible send, a cancellation and an erasure beat waiting. Between two copies that wait, or that a list has removed, the
+//! [`Revision`] decides. So the order of several merges makes no difference to what may be sent.
 //!
 //! The merge creates the table `replaced.merged`, which maps old row and message ids to new ones, for merging the other tables.
 
+#[cfg(test)]
+mod tests;
+
+use std::cmp::Ordering;
 use std::path::Path;
 
 use rusqlite::{OptionalExtension, params};
@@ -11,12 +17,14 @@ use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
 use crate::model::reason::{self, Holds, ReasonCode};
+use crate::model::revision::Revision;
 use crate::store::db::{Lossy, from_row};
+use crate::store::inbox::actions::relation::{Role, conflict_key};
+use crate::store::inbox::admin::batches;
 use crate::store::inbox::admin::sources::IS_SHARED;
 use crate::store::inbox::doubt::Cause;
-use crate::store::inbox::privacy::erase::early_mark;
 use crate::store::inbox::shared::hand_back::IS_NO_TOMBSTONE;
-use crate::store::inbox::{Inbox, Turn, known_key, new_message_id, set_meta};
+use crate::store::inbox::{Inbox, Meta, Turn, known_key, new_message_id, set_meta};
 
 #[derive(Clone, Copy)]
 pub(crate) struct Trust {
@@ -41,6 +49,11 @@ struct Stored {
     updated_at_ms: i64,
     is_wiped: bool,
     has_ordering_key: bool,
+    revision: Revision,
+    /// What a real change alters, apart from holds.
+    substance: String,
+    role: Option<String>,
+    parent: Option<String>,
     /// The other mutable columns, concatenated for comparison.
     rest: String,
     doubt: Option<String>,
@@ -50,7 +63,8 @@ impl Stored {
     fn select(schema: &str, condition: &str) -> String {
         format!(
             "SELECT id, message_id, source, dedup_key, status, reason, delivery, updated_at_ms, fingerprint IS NOT NULL AS is_wiped,
-                    ordering_key IS NOT NULL AS has_ordering_key,
+                    ordering_key IS NOT NULL AS has_ordering_key, revision, role, parent,
+                    concat_ws(' ', status = 'CANCELLED', iif(not_before_ms > created_at_ms, not_before_ms, 0), class, payload) AS substance,
                     concat_ws(' ', destination, not_before_ms, due_ms, attempts, vendor_ref, limit_state) AS rest,
                     (SELECT cause FROM {schema}.doubt WHERE message = inbox.id) AS doubt
                FROM {schema}.inbox WHERE {condition}"
@@ -59,32 +73,63 @@ impl Stored {
 
     fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<Self> {
         from_row!(row => Stored {
-            id, message_id, source, dedup_key, status, reason, delivery, updated_at_ms, is_wiped, has_ordering_key, rest, doubt
+            id, message_id, source, dedup_key, status, reason, delivery, updated_at_ms, is_wiped, has_ordering_key, rest, doubt,
+            revision: row.get("revision")?, substance, role, parent
         })
+    }
+
+    fn is_removed(&self) -> bool {
+        self.status == Status::Cancelled
+            && reason::code(self.reason.as_deref()) == Some(ReasonCode::RowRemoved)
+            && !self.is_wiped
     }
 
     fn progress(&self) -> impl Ord + use<> {
         let status = match self.status {
             Status::Pending | Status::Held | Status::Parked => 0,
-            // It may have returned since.
-            Status::Cancelled
-                if reason::code(self.reason.as_deref()) == Some(ReasonCode::RowRemoved) && !self.is_wiped =>
-            {
-                0
-            }
+            Status::Cancelled if self.is_removed() => 0,
             Status::Skipped | Status::Expired | Status::Cancelled => 1,
             Status::Sending => 2,
             Status::Error => 3,
             Status::Failed => 4,
             Status::Sent => 5,
         };
-        (status, self.delivery.as_deref() == Some("DELIVERED"), self.delivery.is_some(), self.updated_at_ms)
+        (status, self.delivery.as_deref() == Some("DELIVERED"), self.delivery.is_some())
+    }
+
+    /// The newer copy is greater. `None` for a fork.
+    fn compare(&self, other: &Self) -> Option<Ordering> {
+        let may_go = |copy: &Self| copy.status.is_waiting() || copy.is_removed();
+        if !may_go(self) || !may_go(other) {
+            return Some(self.progress().cmp(&other.progress()));
+        }
+        // An event that was inserted twice has two ids, and may have two times.
+        let is_one_row = self.message_id == other.message_id
+            || batches::is_same_row(&self.dedup_key, &self.message_id, &other.message_id);
+        self.revision
+            .partial_cmp(&other.revision)
+            .filter(|order| order.is_ne() || !is_one_row || self.substance == other.substance)
     }
 
     fn has_state_of(&self, other: &Self) -> bool {
-        (self.progress() == other.progress())
-            && (self.status, &self.reason, self.is_wiped, self.has_ordering_key, &self.rest)
-                == (other.status, &other.reason, other.is_wiped, other.has_ordering_key, &other.rest)
+        (self.progress(), self.updated_at_ms) == (other.progress(), other.updated_at_ms)
+            && (
+                self.status,
+                &self.reason,
+                self.is_wiped,
+                self.has_ordering_key,
+                &self.rest,
+                &self.revision,
+                &self.substance,
+            ) == (
+                other.status,
+                &other.reason,
+                other.is_wiped,
+                other.has_ordering_key,
+                &other.rest,
+                &other.revision,
+                &other.substance,
+            )
     }
 
     fn holds(&self) -> Holds<'_> {
@@ -103,7 +148,7 @@ impl Inbox {
     pub(crate) fn has_forked(&self) -> rusqlite::Result<bool> {
         self.connection.query_row(
             "SELECT EXISTS (SELECT 1 FROM main.inbox AS ours JOIN replaced.inbox AS theirs USING (id)
-                             WHERE ours.message_id <> theirs.message_id OR ours.change > theirs.change
+                             WHERE ours.message_id <> theirs.message_id OR ours.change > ifnull(theirs.change, 0)
                                 OR ours.fingerprint IS NOT NULL AND theirs.fingerprint IS NULL
                                 OR ours.status IN ('SENT', 'FAILED', 'CANCELLED', 'SKIPPED', 'EXPIRED')
                                    AND ifnull(ours.reason, '') NOT GLOB 'ROW_REMOVED:*' AND theirs.status IN ('PENDING', 'SENDING', 'HELD', 'PARKED'))
@@ -139,20 +184,27 @@ impl Turn<'_> {
         Ok(changed)
     }
 
-    /// SQL that copies row ?1 to row ?2, with message id ?3, key ?4 and change number ?5. SENDING is inserted as PENDING, because
-    /// a claim must not produce an event.
+    /// SQL that copies row ?1 to row ?2, with message id ?3, key ?4, change number ?5, role ?6 and parent ?7. SENDING is inserted as
+    /// PENDING, because a claim must not produce an event.
     fn copy_statement(&self) -> rusqlite::Result<String> {
         let columns: String = self.query_row(
             "SELECT group_concat(name) FROM pragma_table_info('inbox', 'main')
-              WHERE name NOT IN ('id', 'message_id', 'dedup_key', 'change', 'status')",
+              WHERE name NOT IN ('id', 'message_id', 'dedup_key', 'change', 'status', 'role', 'parent')",
             [],
             |row| row.get(0),
         )?;
         Ok(format!(
-            "INSERT OR REPLACE INTO main.inbox (id, message_id, dedup_key, change, status, {columns})
-             SELECT ?2, ?3, ?4, ?5, replace(status, 'SENDING', 'PENDING'), {columns} FROM replaced.inbox WHERE id = ?1"
+            "INSERT OR REPLACE INTO main.inbox (id, message_id, dedup_key, change, role, parent, status, {columns})
+             SELECT ?2, ?3, ?4, ?5, ?6, ?7, replace(status, 'SENDING', 'PENDING'), {columns} FROM replaced.inbox WHERE id = ?1"
         ))
     }
+}
+
+/// Where a message stands in the restored inbox.
+struct Place {
+    key: String,
+    role: Option<String>,
+    parent: Option<String>,
 }
 
 struct Merger<'a> {
@@ -165,11 +217,13 @@ struct Merger<'a> {
 
 impl Merger<'_> {
     fn merge(&self, theirs: &Stored) -> rusqlite::Result<bool> {
-        let mut key = theirs.dedup_key.clone();
-        let mut ours = self.find(&theirs.source, &key)?;
-        if let Some(content) = self.other_content(ours.as_ref(), theirs)? {
-            key = format!("{key}#{content}");
-            ours = self.find(&theirs.source, &key)?;
+        let mut place = self.place_of(theirs)?;
+        let mut ours = self.find(&theirs.source, &place.key)?;
+        let content = self.other_content(ours.as_ref(), theirs)?;
+        if let Some(content) = &content {
+            let role = Some(Role::Conflict.as_str().to_owned());
+            place = Place { key: conflict_key(&place.key, content), role, parent: Some(place.key) };
+            ours = self.find(&theirs.source, &place.key)?;
         }
         let (id, message_id, has_changed) = match ours {
             Some(ours) => {
@@ -180,7 +234,12 @@ impl Merger<'_> {
                 let row = self.row_in_backup(theirs)?;
                 let is_taken = crate::store::inbox::is_retained(self.turn, theirs.message_id.as_str())?;
                 let message_id = if is_taken { new_message_id() } else { theirs.message_id.clone() };
-                let id = self.add(theirs, &message_id, &key)?;
+                let id = self.add(theirs, &message_id, &place)?;
+                if content.is_some() {
+                    let reason =
+                        ReasonCode::OtherContent.with("its dedup_key has other content in the backup");
+                    self.turn.add_holds(id, &Holds::parse(Some(&reason)))?;
+                }
                 if let Some((former, has_same_content)) = row {
                     self.turn.add_doubt(id, Cause::Unrecorded)?;
                     if has_same_content {
@@ -197,6 +256,24 @@ impl Merger<'_> {
             self.keep_erasure(id, theirs)?;
         }
         Ok(has_changed)
+    }
+
+    /// A copy follows its parent, if the merge has made that a key conflict.
+    fn place_of(&self, theirs: &Stored) -> rusqlite::Result<Place> {
+        let (key, role, parent) = (theirs.dedup_key.clone(), theirs.role.clone(), theirs.parent.clone());
+        let Some(former) = parent.as_deref().filter(|_| role.as_deref() == Some(Role::Copy.as_str())) else {
+            return Ok(Place { key, role, parent });
+        };
+        let present: Option<String> = self
+            .turn
+            .prepare_cached(
+                "SELECT ours.dedup_key FROM replaced.inbox AS theirs JOIN replaced.merged ON old_id = theirs.id JOIN main.inbox AS ours ON ours.id = new_id
+                  WHERE theirs.source = ?1 AND theirs.dedup_key = ?2",
+            )?
+            .query_row([&theirs.source, former], |row| row.lossy(0))
+            .optional()?;
+        let present = present.unwrap_or_else(|| former.to_owned());
+        Ok(Place { key: key.replacen(former, &present, 1), role, parent: Some(present) })
     }
 
     fn find(&self, source: &str, key: &str) -> rusqlite::Result<Option<Stored>> {
@@ -221,9 +298,11 @@ impl Merger<'_> {
 
     /// The fingerprint of `theirs`, if the two files have different content under its key.
     fn other_content(&self, ours: Option<&Stored>, theirs: &Stored) -> rusqlite::Result<Option<String>> {
-        if ours.is_none_or(|ours| ours.message_id == theirs.message_id) {
-            return Ok(None);
-        }
+        let is_same = |ours: &&Stored| {
+            ours.message_id == theirs.message_id
+                || batches::is_same_row(&ours.dedup_key, &ours.message_id, &theirs.message_id)
+        };
+        let Some(ours) = ours.filter(|ours| !is_same(ours)) else { return Ok(None) };
         let content = self
             .turn
             .prepare_cached("SELECT kind, recipient, coalesce(fingerprint, payload) AS payload FROM replaced.inbox WHERE id = ?1")?
@@ -231,20 +310,16 @@ impl Merger<'_> {
                 let text = |column| row.lossy::<String>(column);
                 Ok(fingerprint::of_parts(&text("kind")?, &text("recipient")?, &text("payload")?))
             })?;
-        let known = known_key(self.turn, &theirs.source, &theirs.dedup_key)?;
+        let known = known_key(self.turn, &ours.source, &ours.dedup_key)?;
         Ok(known
             .is_some_and(|known| fingerprint::tells_apart(&known.fingerprint, &content))
             .then_some(content))
     }
 
-    fn add(&self, theirs: &Stored, message_id: &MessageId, key: &str) -> rusqlite::Result<i64> {
+    fn add(&self, theirs: &Stored, message_id: &MessageId, place: &Place) -> rusqlite::Result<i64> {
         let id = self.turn.last_row()? + 1;
-        self.copy(theirs, id, message_id, key)?;
+        self.copy(theirs, id, message_id, place)?;
         self.copy_doubt(theirs, id)?;
-        if key != theirs.dedup_key {
-            let reason = ReasonCode::OtherContent.with("its dedup_key has other content in the backup");
-            self.turn.hold(&[id], &reason)?;
-        }
         if !self.trust.is_confirmed {
             self.turn.add_doubt(id, Cause::Unrecorded)?;
         }
@@ -255,10 +330,30 @@ impl Merger<'_> {
     fn combine(&self, ours: &Stored, theirs: &Stored) -> rusqlite::Result<bool> {
         let is_current = self.trust.continues_backup && ours.message_id == theirs.message_id;
         let has_changed = !ours.has_state_of(theirs);
-        let takes_theirs = is_current || theirs.progress() > ours.progress();
+        let order = if is_current { Some(Ordering::Greater) } else { theirs.compare(ours) };
+        let takes_theirs = match order {
+            // They differ only in what the agent has noted, such as attempts or a failover.
+            Some(Ordering::Equal) => theirs.updated_at_ms > ours.updated_at_ms,
+            Some(order) => order.is_gt(),
+            None => {
+                ours.is_removed() != theirs.is_removed()
+                    && theirs.is_removed() == ours.revision.merged(&theirs.revision).is_removal()
+            }
+        };
         let (winner, loser) = if takes_theirs { (theirs, ours) } else { (ours, theirs) };
         if has_changed && takes_theirs {
-            self.copy(theirs, ours.id, &ours.message_id, &ours.dedup_key)?;
+            let place =
+                Place { key: ours.dedup_key.clone(), role: ours.role.clone(), parent: ours.parent.clone() };
+            self.copy(theirs, ours.id, &ours.message_id, &place)?;
+        }
+        if loser.is_removed()
+            && matches!(winner.status, Status::Sending | Status::Error)
+            && !winner.revision.ge(&loser.revision)
+        {
+            self.turn.keep_removal(&ours.message_id)?;
+        }
+        if order.is_none() {
+            self.turn.settle_fork(ours.id, &ours.revision.merged(&theirs.revision))?;
         }
         let has_result = matches!(winner.status, Status::Sent | Status::Failed);
         // A cancellation by another agent does not prove that this agent never sent the message.
@@ -270,8 +365,11 @@ impl Merger<'_> {
         if takes_theirs || winner.status.is_waiting() {
             self.copy_doubt(theirs, ours.id)?;
         }
-        if !is_current && (has_changed || !winner.status.is_finished()) {
+        // A newer copy knows the older one's holds.
+        if order.is_none_or(Ordering::is_eq) {
             self.turn.add_holds(ours.id, &loser.holds())?;
+        }
+        if !is_current && (has_changed || !winner.status.is_finished()) {
             self.turn.add_doubt(ours.id, Cause::Restore)?;
         }
         if has_changed && ours.is_wiped {
@@ -280,14 +378,16 @@ impl Merger<'_> {
         Ok(has_changed)
     }
 
-    fn copy(&self, theirs: &Stored, id: i64, message_id: &MessageId, key: &str) -> rusqlite::Result<()> {
+    fn copy(&self, theirs: &Stored, id: i64, message_id: &MessageId, place: &Place) -> rusqlite::Result<()> {
         let turn = self.turn;
         turn.prepare_cached(&self.copy_row)?.execute(params![
             theirs.id,
             id,
             message_id,
-            key,
-            turn.next_change()
+            place.key,
+            turn.next_change(),
+            place.role,
+            place.parent
         ])?;
         if theirs.status == Status::Sending {
             turn.prepare_cached("UPDATE main.inbox SET status = 'SENDING' WHERE id = ?1")?.execute([id])?;
@@ -317,9 +417,9 @@ impl Merger<'_> {
         if self
             .turn
             .prepare_cached("SELECT 1 FROM replaced.meta WHERE key = ?1")?
-            .exists([early_mark(theirs.id)])?
+            .exists([Meta::ErasedEarly.of(theirs.id)])?
         {
-            set_meta(self.turn, &early_mark(id), "")?;
+            set_meta(self.turn, Meta::ErasedEarly.of(id), "")?;
         }
         Ok(())
     }

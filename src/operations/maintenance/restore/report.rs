@@ -1,0 +1,87 @@
+//! What `restore` says about its work, and about the steps before `adopt`.
+
+use jiff::tz::TimeZone;
+
+use crate::operations::text::words;
+use crate::store::inbox::recovery::missing::MissingPeriod;
+
+/// What a restore has kept of the replaced files, and what it could not read.
+#[derive(Default)]
+pub(crate) struct Restored {
+    /// Added or changed in the inbox.
+    pub(super) messages: usize,
+    pub(super) outbox_rows: u32,
+    pub(super) sources: Vec<String>,
+    pub(crate) opt_outs: usize,
+    pub(crate) has_all_opt_outs: bool,
+    pub(super) unread: Vec<String>,
+    /// The replaced inbox is known to be the backup's own, latest state.
+    pub(super) is_confirmed: bool,
+    pub(super) is_final: bool,
+    pub(super) lacks_outbox: bool,
+    pub(super) missing: Option<MissingPeriod>,
+    /// There were no files to replace.
+    pub(super) is_new_server: bool,
+    /// The text for the operator if this restore cancels a move.
+    pub(super) called_off: Option<String>,
+}
+
+impl Restored {
+    pub(crate) fn in_words(&self, zone: &TimeZone) -> String {
+        let mut lines = vec![match self.is_new_server {
+            true => "Restored the databases.".to_owned(),
+            false => "Restored. The previous databases were kept, with .old- in their names.".to_owned(),
+        }];
+        lines.extend(self.kept());
+        if self.is_confirmed {
+            lines.push(
+                "The previous inbox.db was intact and up to date, so it is known which messages were sent."
+                    .into(),
+            );
+        }
+        let unread = self.unread.iter().filter(|_| !self.is_new_server);
+        lines.extend(unread.map(|what| format!("Could not read all of the previous files: {what}.")));
+        if self.lacks_outbox {
+            lines.push(
+                "The backup has no outbox.db, so it lacks the messages that had not been ingested.".into(),
+            );
+        }
+        let missing = self.missing.filter(|_| !self.is_final && !self.is_confirmed);
+        if missing.is_some() || !self.has_all_opt_outs {
+            lines.push("Opt-outs newer than the backup may be missing. Check `onceward suppress list` before you continue.".into());
+        }
+        lines.extend(self.called_off.clone());
+        lines.push(match missing {
+            Some(period) => format!(
+                "The period {} is missing: its opt-outs, cancellations and erasures must be repeated. Nothing is sent until step 3.\n  \
+                 1. Check `onceward source list`, and add the sources that are newer than the backup.\n  \
+                 2. Run any job now that would insert messages of that period again. They are then held. After step 3, they would be sent twice.\n  \
+                 3. Run `onceward adopt`, which prints the remaining steps.",
+                period.in_words(zone)
+            ),
+            None if self.called_off.is_some() => {
+                "If no other server has run from it, continue with `onceward adopt --moved`; otherwise run `onceward adopt`. Nothing is sent until then.".into()
+            }
+            None if self.is_final => {
+                "This is a final backup. If no server has run from it, run `onceward adopt --moved`; otherwise run `onceward adopt`. Nothing is sent until then.".into()
+            }
+            None => "Nothing is sent until you run `onceward adopt`.".into(),
+        });
+        lines.join("\n")
+    }
+
+    fn kept(&self) -> Option<String> {
+        let counts = [
+            (self.messages as u32, "message", "messages"),
+            (self.outbox_rows, "outbox row", "outbox rows"),
+            (self.opt_outs as u32, "opt-out", "opt-outs"),
+        ];
+        let counts = counts
+            .into_iter()
+            .filter(|(count, ..)| *count > 0)
+            .map(|(count, one, many)| words::count(count, one, many));
+        let kept = Vec::from_iter(counts.chain(self.sources.iter().map(|name| format!("the source {name}"))));
+        (!kept.is_empty())
+            .then(|| format!("Kept from them what is newer than the backup: {}.", kept.join(", ")))
+    }
+}

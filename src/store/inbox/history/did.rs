@@ -1,0 +1,41 @@
+//! The values of `audit.did`.
+
+crate::base::named::named_enum! {
+    /// An action of an operator, an application or the agent.
+    Did {
+        Hold = "HOLD",
+        Release = "RELEASE",
+        Cancel = "CANCEL",
+        LateCancel = "LATE_CANCEL",
+        Reschedule = "RESCHEDULE",
+        Settle = "SETTLE",
+        Lookup = "LOOKUP",
+        Overrule = "OVERRULE",
+        Resend = "RESEND",
+        Copy = "COPY",
+        Failover = "FAILOVER",
+        Merge = "MERGE",
+        Erase = "ERASE",
+        Show = "SHOW",
+        Export = "EXPORT",
+        SendOne = "SEND_ONE",
+        SendList = "SEND_LIST",
+        UpdateRow = "UPDATE_ROW",
+        RemoveRow = "REMOVE_ROW",
+        OptOut = "OPT_OUT",
+        OptIn = "OPT_IN",
+        Pause = "PAUSE",
+        Resume = "RESUME",
+        Reload = "RELOAD",
+        AddSource = "ADD_SOURCE",
+        RemoveSource = "REMOVE_SOURCE",
+        Reassign = "REASSIGN",
+        ImportKeys = "IMPORT_KEYS",
+        Migrate = "MIGRATE",
+        Adopt = "ADOPT",
+        Move = "MOVE",
+        AccountFor = "ACCOUNT_FOR",
+        Logout = "LOGOUT",
+        Revoke = "REVOKE",
+    }
+}

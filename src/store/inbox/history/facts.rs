@@ -1,0 +1,117 @@
+//! The table `fact`. A restore takes the union of both files' facts, and retention deletes them with their message.
+
+use rusqlite::{Connection, Result, params};
+
+use super::{By, Did};
+use crate::store::db::Lossy;
+use crate::store::inbox::{Turn, formats};
+
+/// How `By::who` begins when an application asked for the action through `outbox_request`.
+pub(in crate::store::inbox) const APPLICATION: &str = "application (";
+
+crate::base::named::named_enum! {
+    /// Its subject is a message id, unless it says otherwise.
+    Fact {
+        /// Somebody has cancelled it, in time or too late. The value is who.
+        Cancelled = "CANCELLED",
+        /// `resend` has made a copy.
+        Copied = "COPIED",
+        Released = "RELEASED",
+        /// Its outcome was unknown at some time.
+        WasUnknown = "WAS_UNKNOWN",
+        /// It was queued again although a vendor may have had it.
+        Overruled = "OVERRULED",
+        /// A lookup has requeued it once, or an operator has stopped its retries.
+        NeedsPerson = "NEEDS_PERSON",
+        /// It, or the message that it is a copy of, has failed over from the destination in the value.
+        FailedOver = "FAILED_OVER",
+        /// A vendor may know it by the id in the value.
+        FormerId = "FORMER_ID",
+        /// It had a hold other than a restore's when an update last removed it from its list.
+        RemovedOnHold = "REMOVED_ON_HOLD",
+        /// Of a source: it was added with the file in the value.
+        SourceFile = "SOURCE_FILE",
+        /// Of a source: it was added, or removed, at the time in the value.
+        SourceAdded = "SOURCE_ADDED",
+        SourceRemoved = "SOURCE_REMOVED",
+        /// Of an agent: it ran `adopt` at the time in the value.
+        Adopted = "ADOPTED",
+        /// Of an agent: this inbox has been adopted from it.
+        FormerAgent = "FORMER_AGENT",
+    }
+}
+
+impl Fact {
+    /// SQL: whether it is true of the current row of `inbox`.
+    pub(in crate::store::inbox) fn sql(self) -> String {
+        format!(
+            "EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = '{}')",
+            self.as_str()
+        )
+    }
+
+    /// The oldest comes first.
+    pub(crate) fn values(self, inbox: &Connection, subject: &str) -> Result<Vec<String>> {
+        formats::prepare(inbox, "SELECT value FROM fact WHERE subject = ?1 AND kind = ?2 ORDER BY id")?
+            .query_map([subject, self.as_str()], |row| row.lossy(0))?
+            .collect()
+    }
+
+    pub(crate) fn is_true_of(self, inbox: &Connection, subject: &str) -> Result<bool> {
+        Ok(!self.values(inbox, subject)?.is_empty())
+    }
+}
+
+impl Turn<'_> {
+    pub(in crate::store::inbox) fn establish(&self, fact: Fact, subject: &str, value: &str) -> Result<()> {
+        self.prepare_cached(
+            "INSERT OR IGNORE INTO fact (at_ms, subject, kind, value) VALUES (?1, ?2, ?3, ?4)",
+        )?
+        .execute(params![self.now_ms, subject, fact.as_str(), value])
+        .map(drop)
+    }
+
+    pub(in crate::store::inbox) fn retract(&self, fact: Fact, subject: &str) -> Result<()> {
+        self.prepare_cached("DELETE FROM fact WHERE subject = ?1 AND kind = ?2")?
+            .execute([subject, fact.as_str()])
+            .map(drop)
+    }
+
+    /// The migration to format 18 derives the same facts from the log of an earlier release.
+    pub(super) fn establish_facts(
+        &self,
+        by: &By,
+        subject: &str,
+        before: Option<&str>,
+        after: Option<&str>,
+    ) -> Result<()> {
+        let establish = |fact, value: &str| self.establish(fact, subject, value);
+        if before == Some("ERROR") {
+            establish(Fact::WasUnknown, "")?;
+            if after == Some("PENDING") {
+                establish(Fact::Overruled, "")?;
+            }
+        }
+        let Some(did) = Did::parse(by.did) else { return Ok(()) };
+        match (did, before, after) {
+            (Did::LateCancel, ..) | (Did::Cancel, _, Some("CANCELLED")) => {
+                establish(Fact::Cancelled, &by.who)
+            }
+            (Did::Lookup, _, Some("PENDING")) | (Did::Hold | Did::Cancel, _, Some("ERROR")) => {
+                establish(Fact::NeedsPerson, "")
+            }
+            (Did::Release, _, Some("PENDING")) => establish(Fact::Released, ""),
+            (Did::Overrule, ..) => establish(Fact::Overruled, ""),
+            (Did::Resend, ..) => establish(Fact::Copied, ""),
+            (Did::Failover, Some(destination), _) => establish(Fact::FailedOver, destination),
+            (Did::Merge, Some(id), _) => establish(Fact::FormerId, id),
+            (Did::AddSource, _, file) => {
+                file.iter().try_for_each(|file| establish(Fact::SourceFile, file))?;
+                establish(Fact::SourceAdded, &self.now_ms.to_string())
+            }
+            (Did::RemoveSource, ..) => establish(Fact::SourceRemoved, &self.now_ms.to_string()),
+            (Did::Adopt, ..) => establish(Fact::Adopted, &self.now_ms.to_string()),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,50 @@
+//! What has been done. Each action is a row of the log `audit`, for people, and establishes [`Fact`]s, from which the agent decides.
+
+mod did;
+pub(crate) mod facts;
+
+use rusqlite::params;
+
+pub(crate) use self::did::Did;
+pub(crate) use self::facts::Fact;
+use super::Turn;
+
+/// The actor and action of an audit entry.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct By {
+    /// The actor's name.
+    pub who: String,
+    /// The action: HOLD, RELEASE, CANCEL, SETTLE, ...
+    pub did: &'static str,
+    /// The actor's note.
+    pub note: Option<String>,
+}
+
+impl By {
+    pub(crate) fn new(who: impl Into<String>, did: Did, note: Option<String>) -> Self {
+        Self { who: who.into(), did: did.as_str(), note }
+    }
+
+    /// The same actor and note.
+    pub(crate) fn doing(&self, did: Did) -> Self {
+        Self { did: did.as_str(), ..self.clone() }
+    }
+}
+
+impl Turn<'_> {
+    /// Records an action: its entry in the audit log, and what later decisions must know about it.
+    pub fn audit(
+        &self,
+        by: &By,
+        target: &str,
+        before: Option<&str>,
+        after: Option<&str>,
+    ) -> rusqlite::Result<()> {
+        self.establish_facts(by, target, before, after)?;
+        self.prepare_cached(
+            "INSERT INTO audit (at_ms, who, did, target, before, after, note) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
+        )?
+        .execute(params![self.now_ms, by.who, by.did, target, before, after, by.note])
+        .map(drop)
+    }
+}

@@ -1,0 +1,178 @@
+//! The keys of the table `meta`, and what a restore does with each.
+
+use std::borrow::Cow;
+use std::fmt::Display;
+
+use rusqlite::types::ToSqlOutput;
+use rusqlite::{Connection, OptionalExtension, Result, ToSql};
+
+use crate::store::db::Lossy;
+
+/// Which value a key has after a restore.
+#[derive(Clone, Copy)]
+pub(crate) enum OnRestore {
+    /// The backup's. It describes that file, or the next agent finds it out again.
+    Backup,
+    /// The backup's, or else the replaced file's.
+    Union,
+    /// The replaced file's, if that is the newer one.
+    Newer,
+    /// The higher number.
+    Highest,
+    /// None.
+    Dropped,
+    /// The merge has code for it.
+    Merged,
+}
+
+macro_rules! keys {
+    ($($(#[$doc:meta])* $name:ident = $spelling:literal => $rule:ident,)*) => {
+        /// A spelling that ends in a blank or a colon is followed by a subject: see [`Meta::of`].
+        #[derive(Clone, Copy)]
+        pub(crate) enum Meta { $($(#[$doc])* $name,)* }
+
+        impl Meta {
+            pub(crate) const ALL: &[Self] = &[$(Self::$name),*];
+
+            pub(crate) const fn as_str(self) -> &'static str {
+                match self { $(Self::$name => $spelling,)* }
+            }
+
+            pub(crate) fn on_restore(self) -> OnRestore {
+                match self { $(Self::$name => OnRestore::$rule,)* }
+            }
+        }
+    };
+}
+
+keys! {
+    Schema = "schema" => Backup,
+    Agent = "agent" => Backup,
+    Runs = "runs" => Backup,
+    Running = "running" => Backup,
+    Seen = "seen" => Backup,
+    TimeZone = "time zone" => Backup,
+    ClockEpoch = "clock epoch" => Backup,
+    PhonesMissing = "phones missing" => Union,
+
+    // Restores and moves.
+    NeedsAdopt = "held" => Backup,
+    CopiedAt = "copied at" => Backup,
+    RestoreToken = "restore" => Backup,
+    BackupRows = "backup rows" => Backup,
+    Witnessed = "witnessed" => Merged,
+    MissingPeriod = "missing period" => Merged,
+    AdoptedUpTo = "adopted up to" => Merged,
+    Unadopted = "unadopted " => Union,
+    SettingsChanged = "settings changed" => Backup,
+    Routes = "routes" => Backup,
+    CurrentId = "id " => Union,
+    CopySearch = "copy search" => Backup,
+    Retired = "retired" => Backup,
+    Final = "final" => Backup,
+
+    // Sources and lists.
+    Drift = "drift " => Union,
+    Table = "table " => Union,
+    LostKeys = "lost keys " => Union,
+    CancelsReplayed = "cancels replayed " => Backup,
+    SharedReports = "reports of " => Backup,
+    SharedPauses = "pauses of " => Newer,
+    Batch = "batch:" => Merged,
+
+    // Destinations.
+    DestinationNames = "destination names" => Merged,
+    /// Without it, no lookup retries a message by itself whose request may have gone to another account.
+    AccountOf = "account of " => Dropped,
+    AccountSince = "account since " => Backup,
+    LastPause = "last pause of " => Newer,
+    Failovers = "failovers" => Backup,
+    ResultsExamined = "results examined" => Backup,
+    LimitsClock = "limits clock" => Merged,
+    LimitsKey = "limits key" => Merged,
+
+    // Opt-outs.
+    Region = "region " => Union,
+    LastDeletedOptOut = "last deleted opt-out entry" => Backup,
+    OptOutsPublished = "opt-outs published to " => Backup,
+    WipedRecipientsKey = "wiped recipients key" => Union,
+
+    // Retention and erasure.
+    WipedUpTo = "wiped " => Backup,
+    ForgottenUpTo = "forgotten " => Backup,
+    DeletedUntil = "deleted until" => Highest,
+    ErasedEarly = "erased early " => Merged,
+    EraseAtStart = "erase at start" => Backup,
+    EraseAfterWiping = "erase after wiping" => Backup,
+    EraseWiped = "erase wiped" => Backup,
+    EraseRebuilt = "erase rebuilt" => Backup,
+
+    // Alerts, events and metrics.
+    Alerts = "alerts " => Backup,
+    Outage = "outage" => Backup,
+    LastOutage = "last outage" => Backup,
+    EventWebhook = "event webhook" => Backup,
+    Enqueued = "counter enqueued" => Newer,
+    CounterLabels = "counter labels" => Newer,
+}
+
+/// A whole key.
+pub(crate) struct Key(Cow<'static, str>);
+
+impl Meta {
+    /// The key for one source, destination or message.
+    pub(crate) fn of(self, subject: impl Display) -> Key {
+        Key(format!("{}{subject}", self.as_str()).into())
+    }
+
+    /// SQL: whether `key` is this one, with any subject.
+    pub(crate) fn sql(self) -> String {
+        let spelling = self.as_str();
+        format!("key GLOB '{spelling}{}'", if spelling.ends_with([' ', ':']) { "*" } else { "" })
+    }
+
+    /// The subject and the value of each key of this kind.
+    pub(crate) fn all(self, inbox: &Connection) -> Result<Vec<(String, String)>> {
+        inbox
+            .prepare_cached("SELECT substr(key, length(?1) + 1), value FROM meta WHERE key >= ?1 AND key < ?1 || char(1114111)")?
+            .query_map([self.as_str()], |row| Ok((row.lossy(0)?, row.lossy(1)?)))?
+            .collect()
+    }
+}
+
+impl From<Meta> for Key {
+    fn from(meta: Meta) -> Self {
+        Self(meta.as_str().into())
+    }
+}
+
+impl ToSql for Key {
+    fn to_sql(&self) -> Result<ToSqlOutput<'_>> {
+        self.0.to_sql()
+    }
+}
+
+impl ToSql for Meta {
+    fn to_sql(&self) -> Result<ToSqlOutput<'_>> {
+        self.as_str().to_sql()
+    }
+}
+
+pub(super) fn meta(inbox: &Connection, key: impl Into<Key>) -> Result<Option<String>> {
+    inbox
+        .prepare_cached("SELECT value FROM meta WHERE key = ?1")?
+        .query_row([key.into()], |row| row.get(0))
+        .optional()
+}
+
+pub(super) fn set_meta(inbox: &Connection, key: impl Into<Key>, value: &str) -> Result<()> {
+    inbox
+        .prepare_cached("INSERT OR REPLACE INTO meta VALUES (?1, ?2)")?
+        .execute((key.into(), value))
+        .map(drop)
+}
+
+/// Returns whether it existed.
+pub(super) fn remove_meta(inbox: &Connection, key: impl Into<Key>) -> Result<bool> {
+    Ok(inbox.prepare_cached("DELETE FROM meta WHERE key = ?1")?.execute([key.into()])? == 1)
+}

@@ -1,0 +1,90 @@
+//! The period whose history a restore has lost. Until an operator has accounted for it, any row of a list may have been sent in it.
+
+use jiff::tz::TimeZone;
+use rusqlite::{Connection, Result};
+use serde::{Deserialize, Serialize};
+
+use crate::base::clock;
+use crate::model::reason::{Holds, ReasonCode};
+use crate::model::revision::Edit;
+use crate::store::inbox::doubt::Cause;
+use crate::store::inbox::{Meta, Turn, Witnessed, meta, needs_adopt, remove_meta, set_meta};
+
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+pub(crate) struct MissingPeriod {
+    /// `None` if that is unknown.
+    pub(crate) from_ms: Option<i64>,
+    pub(crate) until_ms: i64,
+}
+
+impl MissingPeriod {
+    pub(crate) fn read(inbox: &Connection) -> Result<Option<Self>> {
+        Ok(meta(inbox, Meta::MissingPeriod)?.map(|json| serde_json::from_str(&json).unwrap_or_default()))
+    }
+
+    /// What is missing once a restored or copied inbox is adopted.
+    pub(crate) fn after_adopt(inbox: &Connection, now_ms: i64) -> Result<Option<Self>> {
+        let earlier = Self::read(inbox)?;
+        if Witnessed::read(inbox)?.is_some_and(|witnessed| witnessed.covers_backup) {
+            return Ok(earlier);
+        }
+        let from_ms = meta(inbox, Meta::CopiedAt)?.and_then(|ms| ms.parse().ok());
+        Ok(Self::union(earlier, Some(Self { from_ms, until_ms: now_ms })))
+    }
+
+    pub(crate) fn union(one: Option<Self>, other: Option<Self>) -> Option<Self> {
+        one.into_iter().chain(other).reduce(|one, other| Self {
+            from_ms: one.from_ms.min(other.from_ms),
+            until_ms: one.until_ms.max(other.until_ms),
+        })
+    }
+
+    /// Such as `from 2026-12-26 03:30 until 2026-12-27 09:12`.
+    pub(crate) fn in_words(&self, zone: &TimeZone) -> String {
+        let time = |ms| clock::local(ms, zone).strftime("%Y-%m-%d %H:%M").to_string();
+        match self.from_ms {
+            Some(from_ms) => format!("from {} until {}", time(from_ms), time(self.until_ms)),
+            None => format!("before {}", time(self.until_ms)),
+        }
+    }
+}
+
+/// Stores up to when a copy has the history, unless an earlier copying has. Without `at_ms`, that is its last sign of life.
+pub(crate) fn note_copy(inbox: &Connection, at_ms: Option<i64>) -> Result<()> {
+    inbox
+        .execute(
+            "INSERT OR IGNORE INTO meta (key, value)
+             SELECT ?1, ifnull(?2, ifnull(max(ms), '')) FROM (SELECT CAST(value AS INTEGER) AS ms FROM meta WHERE key = ?3
+                                                              UNION ALL SELECT (SELECT taken_at_ms FROM inbox ORDER BY id DESC))",
+            (Meta::CopiedAt, at_ms, Meta::Seen),
+        )
+        .map(drop)
+}
+
+impl Turn<'_> {
+    pub(crate) fn set_missing_period(&self, period: Option<MissingPeriod>) -> Result<()> {
+        match period {
+            Some(period) => set_meta(self, Meta::MissingPeriod, &serde_json::json!(period).to_string()),
+            None => remove_meta(self, Meta::MissingPeriod).map(drop),
+        }
+    }
+
+    /// For a loss whose beginning is unknown. A period that is missing already stays as it is.
+    pub(crate) fn note_missing_history(&self) -> Result<()> {
+        let until_now = MissingPeriod { from_ms: None, until_ms: self.now_ms };
+        self.set_missing_period(MissingPeriod::read(self)?.or(Some(until_now)))
+    }
+
+    /// Holds a new or returning row of a list in doubt, if a period is missing. Returns whether one is.
+    pub(in crate::store::inbox) fn hold_if_period_is_missing(&self, id: i64) -> Result<bool> {
+        if MissingPeriod::read(self)?.is_none() || needs_adopt(self)?.is_some() {
+            return Ok(false);
+        }
+        let reason = ReasonCode::Adopted
+            .with("its row may have been uploaded and sent in a period that a restore has lost");
+        self.add_holds(id, &Holds::parse(Some(&reason)))?;
+        self.add_doubt(id, Cause::Unrecorded)?;
+        // Whatever the lost history did with that row is a fork.
+        self.revise(id, Edit::Holds).map(|()| true)
+    }
+}

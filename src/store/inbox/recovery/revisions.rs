@@ -1,0 +1,46 @@
+//! The column `inbox.revision`, and what becomes of a message whose histories have forked.
+
+use rusqlite::{Result, params};
+
+use crate::model::message::MessageId;
+use crate::model::reason::Holds;
+use crate::model::revision::{Edit, Revision};
+use crate::store::inbox::{Fact, Turn, records};
+
+pub(crate) const FORKED: &str =
+    "ROW_CHANGED: two copies of the data have changed it differently. Check its text and time";
+
+impl Turn<'_> {
+    pub(in crate::store::inbox) fn revision(&self, id: i64) -> Result<Revision> {
+        self.prepare_cached("SELECT (SELECT revision FROM main.inbox WHERE id = ?1)")?
+            .query_row([id], |row| row.get(0))
+    }
+
+    /// Call this with each real change of a waiting message.
+    pub(in crate::store::inbox) fn revise(&self, id: i64, edit: Edit) -> Result<()> {
+        self.set_revision(id, &self.revision(id)?.after(edit))
+    }
+
+    pub(super) fn set_revision(&self, id: i64, revision: &Revision) -> Result<()> {
+        self.prepare_cached("UPDATE main.inbox SET revision = ?2 WHERE id = ?1")?
+            .execute(params![id, revision])
+            .map(drop)
+    }
+
+    /// A possible send has won against a removal, which must still keep the message from being queued again.
+    pub(super) fn keep_removal(&self, id: &MessageId) -> Result<()> {
+        self.establish(Fact::Cancelled, id.as_str(), "an update of its list")
+    }
+
+    /// Holds a message that is waiting or removed, unless every history has removed it. `merged` is the revision of them all.
+    pub(super) fn settle_fork(&self, id: i64, merged: &Revision) -> Result<()> {
+        let Some(record) = records(self, &[id])?.pop() else { return Ok(()) };
+        if merged.is_removal() {
+            self.mark_removed(&record)?;
+        } else {
+            self.undo_removal(&record)?;
+            self.add_holds(id, &Holds::parse(Some(FORKED)))?;
+        }
+        self.set_revision(id, merged)
+    }
+}

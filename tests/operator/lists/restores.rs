@@ -1,0 +1,217 @@
+//! A list through restores: of two backups, of files that have forked, and after a period that is lost.
+
+use super::reminders::{begin, changes, sheet, update, upload, wait_for_write_back};
+use super::{clinic, codes, json, says};
+use crate::support::{World, wait};
+
+const ALL: [(u32, i64); 3] = [(1, 5), (2, 5), (3, 5)];
+const WITHOUT_2: [(u32, i64); 2] = [(1, 5), (3, 5)];
+const WITH_2_DUE: [(u32, i64); 3] = [(1, 5), (2, 0), (3, 5)];
+
+fn back_up(world: &World, name: &str) {
+    world.exits(0, &["backup", world.path(name).to_str().expect("UTF-8")]);
+}
+
+/// Returns what `restore` and `adopt` say.
+fn restore(world: &World, name: &str) -> String {
+    world.exits(0, &["restore", world.path(name).to_str().expect("UTF-8")]) + &world.exits(0, &["adopt"])
+}
+
+fn lose_inbox(world: &World) {
+    std::fs::remove_dir_all(world.path("state/inbox")).expect("deleted");
+    world.exits(0, &["init"]);
+}
+
+fn release(world: &World) {
+    world.exits(0, &["release", "--restored", "--yes"]);
+}
+
+/// The status of each patient's reminder.
+fn states(world: &World) -> String {
+    world.rows("inbox", "SELECT status FROM inbox ORDER BY recipient").replace('\n', " ")
+}
+
+#[test]
+fn a_row_that_returned_and_was_sent_in_lost_history_is_not_sent_again() {
+    for loses_disk in [false, true] {
+        let world = clinic("");
+        let agent = world.start();
+        begin(&world, &ALL);
+        update(&world, &WITHOUT_2);
+        wait_for_write_back(&world);
+        back_up(&world, "backup");
+        update(&world, &WITH_2_DUE);
+        wait("it is sent", || {
+            world.rows("outbox", "SELECT count(*) FROM outbox WHERE status = 'SENT'") == "1"
+        });
+        agent.stop();
+        if loses_disk {
+            world.lose_disk()
+        } else {
+            lose_inbox(&world)
+        }
+        restore(&world, "backup");
+        update(&world, &WITH_2_DUE);
+        assert_eq!(states(&world), if loses_disk { "HELD HELD HELD" } else { "HELD SENT HELD" });
+    }
+}
+
+#[test]
+fn a_removal_survives_in_whichever_file_has_it() {
+    for order in [&["daily"][..], &["daily", "newer"], &["newer", "daily"], &["daily", "newer", "daily"]] {
+        let world = clinic("");
+        let agent = world.start();
+        begin(&world, &ALL);
+        wait_for_write_back(&world);
+        back_up(&world, "daily");
+        update(&world, &WITHOUT_2);
+        wait_for_write_back(&world);
+        back_up(&world, "newer");
+        agent.stop();
+        if order.len() == 1 {
+            lose_inbox(&world)
+        } else {
+            world.lose_disk()
+        }
+        for name in order {
+            restore(&world, name);
+            release(&world);
+        }
+        assert_eq!(states(&world), "PENDING CANCELLED PENDING", "{order:?}");
+        assert_eq!(changes(&update(&world, &ALL)), ["return Patient2"], "{order:?}");
+    }
+}
+
+#[test]
+fn a_row_that_two_histories_have_changed_is_held() {
+    for only_outbox_survives in [false, true] {
+        let world = clinic("");
+        begin(&world, &ALL);
+        back_up(&world, "daily");
+        update(&world, &WITHOUT_2);
+        back_up(&world, "newer");
+        world.lose_disk();
+        restore(&world, "daily");
+        let agent = world.start();
+        update(&world, &[(1, 5), (2, 6), (3, 7)]);
+        wait_for_write_back(&world);
+        agent.stop();
+        if only_outbox_survives {
+            lose_inbox(&world);
+        }
+        restore(&world, "newer");
+        release(&world);
+        assert_eq!(states(&world), "PENDING HELD PENDING");
+        assert!(world.exits(0, &["queue", "--state", "HELD"]).contains("changed it differently"));
+        assert_eq!(changes(&update(&world, &[(1, 5), (2, 6), (3, 7)])), [""; 0]);
+    }
+}
+
+#[test]
+fn a_corrected_word_reaches_the_reminders_that_a_restore_has_held_or_released() {
+    for is_released in [false, true] {
+        let world = clinic("");
+        begin(&world, &ALL);
+        back_up(&world, "backup");
+        world.lose_disk();
+        restore(&world, "backup");
+        if is_released {
+            release(&world);
+        }
+        let before = states(&world);
+        let corrected = sheet(&world, &ALL).replace("Patient", "Dear");
+        says(
+            &upload(&world, &corrected, &["--update", "--yes"]),
+            0,
+            "Updated 3, brought back 0, cancelled 0",
+        );
+        assert_eq!(states(&world), before);
+        assert_eq!(world.rows("inbox", "SELECT count(*) FROM inbox WHERE payload GLOB '*Dear*'"), "3");
+        assert_eq!(world.rows("inbox", "SELECT count(*) FROM doubt"), if is_released { "0" } else { "3" });
+    }
+}
+
+#[test]
+fn new_rows_are_held_until_the_missing_period_is_accounted_for() {
+    let world = clinic("");
+    begin(&world, &ALL[..1]);
+    back_up(&world, "backup");
+    world.skip(std::time::Duration::from_secs(2 * 3_600));
+    world.lose_disk();
+    let said = restore(&world, "backup");
+    for part in ["10:0", "12:0", "is missing", "1. Repeat the opt-outs", "`onceward adopt --accounted`"] {
+        assert!(said.contains(part), "{part}: {said}");
+    }
+    let steps =
+        || world.command(&["status"]).out.split_once("Next steps:").map(|(_, steps)| steps.to_owned());
+    assert!(
+        steps().is_some_and(|steps| steps.contains("release --restored") && steps.contains("--accounted"))
+    );
+
+    assert!(
+        codes(&json(&upload(&world, &sheet(&world, &ALL[..2]), &["--yes", "--json"]))["warnings"])
+            .contains(&"RESTORED".into())
+    );
+    assert!(world.exits(64, &["adopt", "--accounted"]).contains("twice"));
+    let _agent = world.start();
+    wait("the new row is held", || states(&world) == "HELD HELD");
+    wait_for_write_back(&world);
+    world
+        .hurry("the period is accounted for", || world.command(&["adopt", "--accounted", "--yes"]).code == 0);
+    update(&world, &ALL);
+    wait("the last row is queued", || states(&world) == "HELD HELD PENDING");
+    assert!(steps().is_some_and(|steps| !steps.contains("--accounted")));
+    release(&world);
+    assert_eq!(steps(), None);
+}
+
+#[test]
+fn nothing_is_missing_after_two_restores_over_intact_files() {
+    let world = clinic("");
+    begin(&world, &ALL[..1]);
+    back_up(&world, "backup");
+    for _ in 0..2 {
+        let said = restore(&world, "backup");
+        assert!(!said.contains("missing"), "{said}");
+    }
+}
+
+#[test]
+fn a_list_that_two_histories_have_started_is_not_released_in_bulk() {
+    let world = clinic("");
+    back_up(&world, "daily");
+    begin(&world, &ALL[..1]);
+    back_up(&world, "newer");
+    world.lose_disk();
+    restore(&world, "daily");
+    begin(&world, &ALL[..1]);
+    restore(&world, "newer");
+    release(&world);
+    assert_eq!(states(&world), "HELD HELD");
+}
+
+#[test]
+fn a_removal_that_loses_to_an_unknown_outcome_still_keeps_the_row_from_going() {
+    for loses_inbox in [false, true] {
+        let world = clinic("");
+        world.faults(&["reset"]);
+        let agent = world.start();
+        begin(&world, &WITH_2_DUE);
+        wait("its outcome is unknown", || {
+            world.rows("outbox", "SELECT count(*) FROM outbox WHERE status = 'ERROR'") == "1"
+        });
+        world.exits(0, &["pause"]);
+        back_up(&world, "backup");
+        let id = world.rows("inbox", "SELECT message_id FROM inbox WHERE status = 'ERROR'");
+        let settle = ["settle", &id, "--not-sent", "--note", "asked"];
+        world.exits(0, &settle);
+        update(&world, &WITHOUT_2);
+        wait_for_write_back(&world);
+        agent.stop();
+        if loses_inbox {
+            lose_inbox(&world);
+        }
+        restore(&world, "backup");
+        world.exits(1, &settle);
+    }
+}
