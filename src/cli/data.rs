@@ -259,7 +259,7 @@ fn account_for_period(context: &Context, yes: bool) -> Result<(), Refusal> {
     input::confirm(&warning, yes)?;
     context.ask(&AccountForPeriod { dry_run: false })?;
     outln!(
-        "The period is accounted for. New rows of lists are sent again, and those that are on hold stay there."
+        "The period is accounted for. New rows of lists are no longer held. Rows that are on hold stay on hold."
     );
     Ok(())
 }

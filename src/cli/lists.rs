@@ -10,6 +10,7 @@ use super::input::{Input, unreadable};
 use super::print::{self, errln, outln};
 use super::reach::Context;
 use crate::base::text::limits;
+use crate::model::lifecycle::Status;
 use crate::operations::lists::{
     ListBatches, ListOptions, ListReport, PreviewList, RowAction, RowChange, RowRemark, SendList, ShowBatch,
     explain,
@@ -182,6 +183,9 @@ fn print_changes(title: &str, changes: &[&RowChange], zone: &TimeZone) {
         );
         let (from, to) = (when(*from_ms, zone), when(*to_ms, zone));
         let what = match action {
+            RowAction::Call if status.is_some_and(Status::is_waiting) => {
+                "the earlier text may have been sent before a restore. Call the customer".to_owned()
+            }
             RowAction::Call => {
                 let (change, status) = (
                     if number.is_some() { "changed" } else { "removed" },

@@ -301,20 +301,28 @@ fn release_restored(context: &Context, args: ReleaseArgs) -> Result<(), Refusal>
             } else {
                 ""
             };
-            input::confirm(&format!("{} {WARNING}{risk}", plan.text), args.yes)?;
+            // With --yes, the result follows at once.
+            let preview = if args.yes { String::new() } else { format!("{} ", plan.text) };
+            input::confirm(&format!("{preview}{WARNING}{risk}"), args.yes)?;
         }
     }
     let changed = context.ask(&request)?;
     ids::report(changed)
 }
 
-/// Asks on a terminal before a release that no vendor can check. Scripts only get the warning.
+/// Asks on a terminal before a release that no vendor can check. A script gets the warning first, and goes on.
 fn confirm_unverified(plan: impl FnOnce() -> Result<Changed, Refusal>) -> Result<(), Refusal> {
-    if !std::io::stdin().is_terminal() {
+    let is_terminal = std::io::stdin().is_terminal();
+    // For a script, the request itself reports what is wrong with it.
+    let plan = match plan() {
+        Err(_) if !is_terminal => return Ok(()),
+        plan => plan?,
+    };
+    if plan.unverified == 0 {
         return Ok(());
     }
-    let plan = plan()?;
-    if plan.unverified == 0 {
+    if !is_terminal {
+        errln!("{}", plan.text);
         return Ok(());
     }
     errln!("{}\nRelease anyway? [y/N]", plan.text);

@@ -99,7 +99,7 @@ fn print_summary(done: &Settlements) {
     );
     if proposed > 0 {
         errln!(
-            "A proposal matches by number, not by id. Check the row, then run `onceward settle ID --sent` or `--failed`."
+            "A proposal matches by number, not by id. Check the row, then run `onceward settle ID --sent` or `--failed`. A release would send it again."
         );
     }
     if done.mangled_ids > 0 {

@@ -284,7 +284,8 @@ impl Direction {
         }
         let is_returning = origin(planner.turn, &waiting.message.message_id)?.as_ref() == Some(to);
         planner.turn.fail_over(waiting, to, rendered)?;
-        if !(self.is_return && is_returning) && !std::mem::replace(&mut self.has_moved, true) {
+        let is_news = !self.is_return || !is_returning;
+        if is_news && !std::mem::replace(&mut self.has_moved, true) {
             let (from, kind) = (&waiting.message.destination, &self.fallback.route.kind);
             log::warn!("{from} is down: neutral messages of the route {kind:?} go to {to}");
         }

@@ -102,7 +102,7 @@ impl Survey<'_> {
         self.add(PeriodMissing, Warning, "", "New rows of lists are put on hold")
             .because(format!("the period {words} is missing"))
             .since(Some(period.until_ms))
-            .advise("Follow the steps in `onceward status`");
+            .advise("When its uploads have been repeated, run `onceward adopt --accounted`");
         Ok(())
     }
 

@@ -29,7 +29,7 @@ fn lifting_the_restores_hold_leaves_every_other_one() {
         back_up(&world);
         agent.stop();
 
-        has(&recover(&world), "2 due: `onceward release --restored`");
+        has(&recover(&world), "2 messages that are due: `onceward release --restored`");
         has(&state(&world, &price), "HOLD: wrong price");
         world.exits(0, &["hold", "later", "--note", "not this one"]);
         let released = world.exits(0, release);
@@ -189,7 +189,7 @@ fn scheduled_messages_are_a_group_of_their_own_and_need_a_trusted_clock() {
     let world = World::new();
     let (due, later) = (world.insert("due"), in_nine_days(&world, "later"));
     back_up(&world);
-    has(&recover(&world), "1 not yet due: `onceward release --restored --scheduled`");
+    has(&recover(&world), "1 message that is not yet due: `onceward release --restored --scheduled`");
     has(
         &world.exits(64, &["release", "--restored", "--scheduled"]),
         "cancellations and opt-outs since the backup are unknown",

@@ -100,6 +100,10 @@ fn an_inbox_is_restored_without_its_outbox() {
     std::fs::remove_file(world.path("backup/outbox.db")).expect("deleted");
     world.lose_disk();
     has(&restore(&world), "The backup has no outbox.db");
+    assert_eq!(
+        world.rows("outbox", "SELECT count(*) FROM outbox_meta WHERE key IN ('name', 'served_by')"),
+        "2"
+    );
     world.exits(0, &["adopt"]);
 
     let _agent = world.start();

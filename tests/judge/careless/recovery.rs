@@ -43,21 +43,25 @@ impl Branch {
     }
 
     pub fn restore(&mut self) {
-        self.recover(Loss::Nothing);
+        self.recover(Loss::Nothing, None);
     }
 
+    /// The first backup to be restored has rows as removed that have returned and were sent since.
     pub fn lose_inbox(&mut self) {
-        self.recover(Loss::Inbox);
+        let backup = self.back_up_between_removal_and_return();
+        self.send();
+        self.pause();
+        self.recover(Loss::Inbox, Some(backup));
     }
 
     pub fn lose_disk(&mut self) {
-        self.recover(Loss::Disk);
+        self.recover(Loss::Disk, None);
     }
 
     /// After some work on a list, restores one or two backups in any order. The first vendor may be down during the review.
-    fn recover(&mut self, loss: Loss) {
+    fn recover(&mut self, loss: Loss, first: Option<Backup>) {
         self.work_at_the_desk();
-        if self.dice.bool() {
+        if first.is_none() && self.dice.bool() {
             self.send();
             self.pause();
         }
@@ -65,7 +69,7 @@ impl Branch {
         self.suffer(loss);
         // Mostly recent ones, which know the list.
         let count = self.backups.len();
-        let chosen = Vec::from_iter((0..1 + self.dice.usize(..3).min(1)).map(|_| {
+        let mut chosen = Vec::from_iter((0..1 + self.dice.usize(..3).min(1)).map(|_| {
             let age = if self.dice.u8(..4) == 0 {
                 self.dice.usize(..count)
             } else {
@@ -73,6 +77,7 @@ impl Branch {
             };
             self.backups[count - 1 - age].clone()
         }));
+        chosen.splice(..usize::from(first.is_some()), first);
         if loss != Loss::Nothing {
             self.books.lose_all_after(chosen.iter().map(|backup| backup.scene).max().expect("one or two"));
         }
@@ -88,6 +93,15 @@ impl Branch {
         let newest = chosen.iter().map(|backup| backup.sheet_version).max().expect("one or two");
         self.check_surviving_removals(if loss == Loss::Disk { newest } else { u32::MAX });
         self.finish_recovery();
+    }
+
+    fn back_up_between_removal_and_return(&mut self) -> Backup {
+        self.edit_sheet();
+        self.upload();
+        self.toggle_newest_rows();
+        self.back_up();
+        self.toggle_newest_rows();
+        self.backups.last().expect("just made").clone()
     }
 
     fn suffer(&mut self, loss: Loss) {
@@ -144,6 +158,9 @@ impl Branch {
         std::fs::rename(&shop, &away).expect("renamed");
         self.put_back(&self.backups.last().expect("just made").clone());
         self.adopt();
+        self.world.exits(0, &["resume"]);
+        self.wait_until_sent();
+        self.pause();
         std::fs::rename(away, shop).expect("renamed");
         self.adopt();
         self.finish_recovery();

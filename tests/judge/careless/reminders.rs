@@ -48,14 +48,12 @@ impl Branch {
     }
 
     /// Everybody gets a new text, some patients leave or return, and some are new. Each reminder is due at once.
-    fn edit_sheet(&mut self) {
+    pub(super) fn edit_sheet(&mut self) {
         self.check_removals();
         self.sheet.version += 1;
         for at in 0..self.sheet.patients.len() {
             if self.dice.bool() {
-                let accepted = self.accepted(&self.sheet.patients[at]);
-                let patient = &mut self.sheet.patients[at];
-                patient.removed = patient.removed.is_none().then_some((self.sheet.version, accepted));
+                self.toggle(at);
             }
         }
         for _ in 0..3 {
@@ -64,6 +62,19 @@ impl Branch {
                 jiff::Timestamp::from_millisecond(self.world.now_ms() + 23 * 3_600_000).expect("valid");
             self.sheet.patients.push(Patient { number: self.sheet.numbers, visit, removed: None });
         }
+    }
+
+    /// Removes two of the three newest rows, or brings them back.
+    pub(super) fn toggle_newest_rows(&mut self) {
+        self.sheet.version += 1;
+        (0..self.sheet.patients.len()).rev().take(2).for_each(|at| self.toggle(at));
+        self.upload();
+    }
+
+    fn toggle(&mut self, at: usize) {
+        let accepted = self.accepted(&self.sheet.patients[at]);
+        let patient = &mut self.sheet.patients[at];
+        patient.removed = patient.removed.is_none().then_some((self.sheet.version, accepted));
     }
 
     fn accepted(&self, patient: &Patient) -> u32 {

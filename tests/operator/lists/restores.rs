@@ -215,3 +215,41 @@ fn a_removal_that_loses_to_an_unknown_outcome_still_keeps_the_row_from_going() {
         world.exits(1, &settle);
     }
 }
+
+#[test]
+fn a_surviving_result_brings_the_text_that_was_sent() {
+    let world = clinic("");
+    let agent = world.start();
+    begin(&world, &ALL);
+    back_up(&world, "backup");
+    update(&world, &WITH_2_DUE);
+    wait("it is sent", || world.rows("outbox", "SELECT count(*) FROM outbox WHERE status = 'SENT'") == "1");
+    agent.stop();
+    let sent = || world.rows("inbox", "SELECT payload FROM inbox WHERE status = 'SENT'");
+    let before = sent();
+    lose_inbox(&world);
+    restore(&world, "backup");
+    assert_eq!(sent(), before);
+}
+
+#[test]
+fn an_erasure_reaches_a_copy_that_a_later_restore_brings() {
+    let world = clinic("");
+    world.faults(&["status=400"]);
+    let agent = world.start();
+    begin(&world, &WITH_2_DUE);
+    wait("it has failed", || {
+        world.rows("outbox", "SELECT count(*) FROM outbox WHERE status = 'FAILED'") == "1"
+    });
+    world.exits(0, &["pause"]);
+    back_up(&world, "daily");
+    world.exits(0, &["resend", &world.rows("inbox", "SELECT message_id FROM inbox WHERE status = 'FAILED'")]);
+    back_up(&world, "newer");
+    world.exits(0, &["erase", "--to", "010-2000-0002", "--yes"]);
+    agent.stop();
+    lose_inbox(&world);
+    restore(&world, "daily");
+    restore(&world, "newer");
+    assert_eq!(world.rows("inbox", "SELECT status FROM inbox WHERE role IS NOT NULL"), "CANCELLED");
+    assert_eq!(world.rows("inbox", "SELECT count(*) FROM inbox WHERE recipient LIKE '%0002'"), "0");
+}

@@ -25,7 +25,7 @@ use crate::store::inbox::doubt::trace;
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::recovery::moving::{FinalMark, Retirement};
 use crate::store::lock::Lock;
-use crate::store::outbox::suppress;
+use crate::store::outbox::{sqlite, suppress};
 
 pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> {
     let _lock = Lock::take(state_dir)?;
@@ -125,6 +125,7 @@ fn make_outbox(path: &Path, inbox: &Path) -> Result<(), Refusal> {
         db::OUTBOX_PAGE_BYTES,
     )?;
     let inbox = db::open(inbox, Use::Application)?;
+    sqlite::bind(&outbox, inbox::OWN, &inbox::agent_id(&inbox)?)?;
     suppress::rows::merge_index(&outbox, &inbox)?;
     // A planned move takes every message along.
     Ok(FinalMark::remove(&inbox)?)

@@ -47,16 +47,17 @@ impl Restored {
             );
         }
         let missing = self.missing.filter(|_| !self.is_final && !self.is_confirmed);
-        if missing.is_some() || !self.has_all_opt_outs {
+        if missing.is_none() && !self.has_all_opt_outs {
             lines.push("Opt-outs newer than the backup may be missing. Check `onceward suppress list` before you continue.".into());
         }
         lines.extend(self.called_off.clone());
         lines.push(match missing {
             Some(period) => format!(
-                "The period {} is missing: its opt-outs, cancellations and erasures must be repeated. Nothing is sent until step 3.\n  \
-                 1. Check `onceward source list`, and add the sources that are newer than the backup.\n  \
-                 2. Run any job now that would insert messages of that period again. They are then held. After step 3, they would be sent twice.\n  \
-                 3. Run `onceward adopt`, which prints the remaining steps.",
+                "The period {} is missing: its opt-outs, cancellations and erasures must be repeated. Nothing is sent until step 4.\n  \
+                 1. Opt-outs newer than the backup may be missing. Add them from your own records, with `onceward suppress add`.\n  \
+                 2. Check `onceward source list`, and add the sources that are newer than the backup.\n  \
+                 3. Rerun any job that would insert that period's messages again. They are held now, but would be sent twice after step 4.\n  \
+                 4. Run `onceward adopt`. It prints the remaining steps, also for lists.",
                 period.in_words(zone)
             ),
             None if self.called_off.is_some() => {

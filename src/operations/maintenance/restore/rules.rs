@@ -282,7 +282,10 @@ pub(super) const OUTBOX: &[Table] = &[
          SELECT r.dedup_key, r.kind, r.recipient, r.payload, r.class, r.destination, r.ordering_key, r.priority, r.not_before_ms,
                 r.expires_at_ms, r.traceparent, r.created_at_ms
            FROM replaced.outbox AS r JOIN main.outbox USING (dedup_key) WHERE ", progress!("r"), " < 2 AND NOT (", same_message!(), ");",
-        // A row that has come further.
+        // A row that has come further, with the text that it had by then.
+        "UPDATE main.outbox SET (class, payload, expires_at_ms) = (r.class, r.payload, r.expires_at_ms)
+           FROM replaced.outbox AS r WHERE ", same_message!(), " AND (r.kind, r.recipient) = (outbox.kind, outbox.recipient) AND r.recipient <> ''
+            AND ", progress!("r"), " >= 2 AND ", progress!("outbox"), " < 2;",
         "UPDATE main.outbox SET status = r.status, reason = r.reason, not_before_ms = r.not_before_ms, updated_at_ms = r.updated_at_ms,
                                 message_id = iif(outbox.status = 'PENDING', r.message_id, outbox.message_id)
            FROM replaced.outbox AS r WHERE ", same_message!(), "

@@ -94,6 +94,10 @@ impl Review {
 
     /// A heading and the steps, or nothing.
     fn steps(&self) -> Vec<String> {
+        let messages = |count: u32| {
+            let count = words::count(count, "message that is", "messages that are");
+            if self.is_cut { format!("at least {count}") } else { count }
+        };
         let many = |count: u32| if self.is_cut { format!("at least {count}") } else { count.to_string() };
         let mut steps = Vec::from_iter(self.unadopted.iter().map(|name| {
             format!("Make the outbox {name} available, and run `onceward adopt` again. Its messages cannot be released before.")
@@ -103,7 +107,7 @@ impl Review {
         }));
         if self.unverifiable > 0 {
             steps.push(format!(
-                "A lookup cannot rule out a send for {}: compare with the vendor's history, using `onceward settle --from FILE`.",
+                "A lookup cannot rule out a send for {}: compare with the vendor's history, using `onceward settle --from FILE`, and settle what that proposes.",
                 many(self.unverifiable)
             ));
         }
@@ -113,12 +117,12 @@ impl Review {
                 self.scheduled,
                 format!(
                     "Release {} not yet due: `onceward release --restored --scheduled`",
-                    many(self.scheduled)
+                    messages(self.scheduled)
                 ),
             ),
             (
                 self.due + u32::from(self.is_cut),
-                format!("Release {} {due}: `onceward release --restored`", many(self.due)),
+                format!("Release {} {due}: `onceward release --restored`", messages(self.due)),
             ),
             (
                 self.other_holds * u32::from(!self.is_cut),
@@ -135,7 +139,7 @@ impl Review {
             steps.extend((count > 0).then_some(text));
         }
         if self.period.is_some() {
-            steps.push("When nothing of that period is left to repeat, let lists send again: `onceward adopt --accounted`".into());
+            steps.push("When nothing of that period is left to repeat, stop holding new rows of lists: `onceward adopt --accounted`".into());
         }
         let heading = (!steps.is_empty()).then(|| "Next steps:".to_owned());
         heading

@@ -72,6 +72,13 @@ pub(crate) fn last_adoption_ms(inbox: &Connection) -> rusqlite::Result<Option<i6
     Ok(Fact::Adopted.values(inbox, &agent_id(inbox)?)?.last().and_then(|ms| ms.parse().ok()))
 }
 
+/// Whether both are one row of a list, which an update has changed.
+fn has_other_content(ours: &Message, theirs: &Message) -> bool {
+    batches::is_same_row(&ours.dedup_key, &ours.message_id, &theirs.message_id)
+        && (&theirs.payload, theirs.class, theirs.expires_at_ms)
+            != (&ours.payload, ours.class, ours.expires_at_ms)
+}
+
 impl Turn<'_> {
     /// Imports an outbox row's key, result, changes, holds and erasure. Returns the id that the row must get, so that the relay finds it.
     pub(crate) fn adopt_row(
@@ -93,6 +100,14 @@ impl Turn<'_> {
                     }
                     self.undo_removal(removed)?;
                 }
+                // The result belongs to the row's text.
+                if let Some(record) =
+                    known.as_ref().filter(|record| record.status.is_waiting() || record.may_return())
+                    && fingerprint::of_wiped(&row.message.recipient, &row.message.payload).is_none()
+                    && has_other_content(&record.message, &row.message)
+                {
+                    self.take_content(record.id, &row.message)?;
+                }
                 InitialStatus::Ended(*status, reason.clone())
             }
             RowState::Removed | RowState::Open { .. } => InitialStatus::Wait,
@@ -109,13 +124,13 @@ impl Turn<'_> {
         match &row.state {
             RowState::Open { .. } | RowState::Removed if is_current => {}
             RowState::Open { holds, .. } => {
-                let is_unsent = knowledge.complete_after_ms.is_some_and(|ms| row.message.created_at_ms > ms)
-                    && !is_ingested
-                    && !(key.starts_with(batches::PREFIX) && MissingPeriod::read(self)?.is_some())
-                    && !Holds::parse(Some(holds)).iter().any(|hold| hold.code.implies_doubt());
+                let may_be_sent = is_ingested
+                    || knowledge.complete_after_ms.is_none_or(|ms| row.message.created_at_ms <= ms)
+                    || Holds::parse(Some(holds)).iter().any(|hold| hold.code.implies_doubt())
+                    || key.starts_with(batches::PREFIX) && MissingPeriod::read(self)?.is_some();
                 // The inbox's own reasons are at least as detailed.
                 self.add_holds(id, &Holds::parse(Some(holds)).only(|code| !record.holds().has(code)))?;
-                self.hold_for_restore(id, !is_unsent)?;
+                self.hold_for_restore(id, may_be_sent)?;
                 // The row may repeat an insert that the restore lost, and that was sent under another id.
                 if is_new && !is_ingested && !row.is_from_backup && trace::may_differ_from_lost_id(row_id) {
                     self.lose_trace(id)?;
@@ -167,9 +182,7 @@ impl Turn<'_> {
             (record.id, &record.message, &row.message, self.revision(record.id)?);
         let has_time = row.revision.is_some() || theirs.not_before_ms > theirs.created_at_ms;
         let has_other_time = has_time && theirs.not_before_ms != ours.not_before_ms;
-        let has_other_content = batches::is_same_row(&ours.dedup_key, &ours.message_id, &theirs.message_id)
-            && (&theirs.payload, theirs.class, theirs.expires_at_ms)
-                != (&ours.payload, ours.class, ours.expires_at_ms);
+        let has_other_content = has_other_content(ours, theirs);
         let order = match &row.revision {
             Some(_) if is_new => Some(Ordering::Greater),
             Some(of_row) => of_row.partial_cmp(&revision),
@@ -184,10 +197,11 @@ impl Turn<'_> {
         if order.is_some_and(Ordering::is_le) {
             return Ok(false);
         }
-        if order.is_some() || record.may_return() && !is_removed {
+        // In a fork, a row that has survived is the likelier to be newer. The message is held either way.
+        if order.is_some() || !is_removed && (record.may_return() || !row.is_from_backup) {
             self.undo_removal(record)?;
             if has_other_content {
-                self.set_content(id, theirs.class.as_str(), &theirs.payload, theirs.expires_at_ms)?;
+                self.take_content(id, theirs)?;
             }
             if has_other_time {
                 self.set_send_time(id, theirs.not_before_ms)?;
@@ -204,6 +218,10 @@ impl Turn<'_> {
             self.remove_restore_doubt(Some(id))?;
         }
         row.revision.iter().try_for_each(|revision| self.set_revision(id, revision)).map(|()| true)
+    }
+
+    fn take_content(&self, id: i64, row: &Message) -> rusqlite::Result<()> {
+        self.set_content(id, row.class.as_str(), &row.payload, row.expires_at_ms)
     }
 
     /// Runs `ingest` for a row that a mirror has put in doubt, and records what `adopt` would have recorded for it.

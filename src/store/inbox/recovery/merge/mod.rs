@@ -5,6 +5,7 @@
 //!
 //! The merge creates the table `replaced.merged`, which maps old row and message ids to new ones, for merging the other tables.
 
+mod erasures;
 #[cfg(test)]
 mod tests;
 
@@ -164,15 +165,18 @@ impl Turn<'_> {
     /// Merges all messages of the replaced inbox. Returns how many were added or changed.
     pub(crate) fn merge_messages(&self, trust: Trust, own_source: &str) -> rusqlite::Result<usize> {
         self.execute_batch(
-            "CREATE TABLE replaced.merged (old_id INTEGER PRIMARY KEY, old_message_id TEXT UNIQUE, new_id INTEGER, new_message_id TEXT)",
+            "CREATE TABLE replaced.merged (old_id INTEGER PRIMARY KEY, old_message_id TEXT UNIQUE, new_id INTEGER, new_message_id TEXT);
+             CREATE INDEX replaced.merged_new_id ON merged (new_id)",
         )?;
         let merger = Merger { turn: self, trust, own_source, copy_row: self.copy_statement()? };
+        let erasures = self.one_sided_erasures()?;
         let (mut changed, mut after) = (0, i64::MIN);
         let next = Stored::select("replaced", &format!("id > ?1 AND {IS_NO_TOMBSTONE} ORDER BY id LIMIT 1"));
         while let Some(theirs) = self.prepare_cached(&next)?.query_row([after], Stored::read).optional()? {
             after = theirs.id;
             changed += usize::from(merger.merge(&theirs)?);
         }
+        erasures.iter().try_for_each(|erasure| self.extend_erasure(erasure))?;
         // Recompute which message of each ordering key goes first, because the files may disagree. A shared outbox does its own ordering.
         self.execute_batch(&format!(
             "UPDATE main.inbox SET behind = id > (
@@ -335,10 +339,9 @@ impl Merger<'_> {
             // They differ only in what the agent has noted, such as attempts or a failover.
             Some(Ordering::Equal) => theirs.updated_at_ms > ours.updated_at_ms,
             Some(order) => order.is_gt(),
-            None => {
-                ours.is_removed() != theirs.is_removed()
-                    && theirs.is_removed() == ours.revision.merged(&theirs.revision).is_removal()
-            }
+            // The last file written here is the likelier to be newer. The message is held either way.
+            None if ours.is_removed() == theirs.is_removed() => self.trust.is_confirmed,
+            None => theirs.is_removed() == ours.revision.merged(&theirs.revision).is_removal(),
         };
         let (winner, loser) = if takes_theirs { (theirs, ours) } else { (ours, theirs) };
         if has_changed && takes_theirs {

@@ -11,6 +11,8 @@ use crate::store::inbox::{Record, Signal, Turn, records};
 
 /// The longest that a request can take, which is the upper limit of the setting `timeout`.
 const REQUEST_MAX_MS: i64 = 300_000;
+/// A message may have been created under a clock that was ahead, such as by a time zone, and have been sent after its correction.
+const CLOCK_AHEAD_MAX_MS: i64 = 24 * 3_600_000;
 const RESEMBLANCES_MAX: usize = 10;
 
 #[derive(Default)]
@@ -56,7 +58,7 @@ impl Turn<'_> {
             && let Some(record) = records(self, &[id])?.pop()
         {
             let lineage = Lineage::of(self, &record)?;
-            let earliest_ms = lineage.created_at_ms().min(self.now_ms);
+            let earliest_ms = lineage.created_at_ms().min(self.now_ms).saturating_sub(CLOCK_AHEAD_MAX_MS);
             return Ok(LookupQuery {
                 message,
                 related_ids: lineage.related_ids(),
@@ -74,7 +76,7 @@ impl Turn<'_> {
         // If no request is recorded, it was made before a restore or by another agent.
         let (earliest_ms, latest_ms) = match started_ms {
             Some(ms) => (ms, self.now_ms.clamp(ms, ms + REQUEST_MAX_MS)),
-            None => (message.created_at_ms.min(self.now_ms), self.now_ms),
+            None => (message.created_at_ms.min(self.now_ms).saturating_sub(CLOCK_AHEAD_MAX_MS), self.now_ms),
         };
         Ok(LookupQuery { message, related_ids: Vec::new(), earliest_ms, latest_ms })
     }

@@ -48,7 +48,7 @@ impl ReportsTaken {
         }
         if *strange > 0 {
             log::warn!(
-                "{destination}: {strange} delivery reports match no message of this agent. Check whether another system uses this account"
+                "{destination}: {strange} delivery reports match no message of this agent. A restore may have lost them, or another system may use this account"
             );
         }
     }

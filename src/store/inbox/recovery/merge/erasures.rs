@@ -1,0 +1,58 @@
+//! An erasure that one file lacks must also reach the copies and key conflicts that only that file has.
+
+use rusqlite::Result;
+
+use crate::store::db::Lossy;
+use crate::store::inbox::actions::event_group;
+use crate::store::inbox::{By, Did, Meta, Turn};
+
+pub(super) struct Erasure {
+    source: String,
+    dedup_key: String,
+    /// From the file that lacks the erasure.
+    recipient: String,
+    is_in_replaced: bool,
+    /// The restored inbox's last row before the merge.
+    last_row: i64,
+}
+
+impl Turn<'_> {
+    /// Call this before the merge, which wipes the recipients.
+    pub(super) fn one_sided_erasures(&self) -> Result<Vec<Erasure>> {
+        let mut found = Vec::new();
+        for (erased, other) in [("main", "replaced"), ("replaced", "main")] {
+            let mut statement = self.prepare(&format!(
+                "SELECT other.source, other.dedup_key, other.recipient
+                   FROM {erased}.inbox AS erased JOIN {erased}.meta ON meta.key = ?1 || erased.id JOIN {other}.inbox AS other USING (source, dedup_key)
+                  WHERE erased.fingerprint IS NOT NULL AND other.fingerprint IS NULL"
+            ))?;
+            let (is_in_replaced, last_row) = (erased == "replaced", self.last_row()?);
+            let rows = statement.query_map([Meta::ErasedEarly.of("")], |row| {
+                Ok(Erasure {
+                    source: row.lossy(0)?,
+                    dedup_key: row.lossy(1)?,
+                    recipient: row.lossy(2)?,
+                    is_in_replaced,
+                    last_row,
+                })
+            })?;
+            found.extend(rows.collect::<Result<Vec<_>>>()?);
+        }
+        Ok(found)
+    }
+
+    /// A message that the erasing file has, and has not erased, is newer than the erasure.
+    pub(super) fn extend_erasure(&self, erasure: &Erasure) -> Result<()> {
+        for member in event_group::members(self, &erasure.source, &erasure.dedup_key)? {
+            let was_known = if erasure.is_in_replaced {
+                self.prepare_cached("SELECT 1 FROM replaced.merged WHERE new_id = ?1")?.exists([member.id])?
+            } else {
+                member.id <= erasure.last_row
+            };
+            if !was_known && member.message.recipient == erasure.recipient {
+                self.erase(member.id, &By::new("restore", Did::Erase, None))?;
+            }
+        }
+        Ok(())
+    }
+}
