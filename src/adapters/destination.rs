@@ -193,6 +193,12 @@ impl DestinationSettings {
         format!("{} {} {}", self.type_name, self.url.trim_end_matches('/'), self.adapter().account())
     }
 
+    /// Whether the request depends on `[agent] region` at the time of sending.
+    pub(crate) fn reads_numbers_late(&self) -> bool {
+        matches!(&self.vendor, VendorSettings::Http(http)
+            if http.neutral.is_none() && http.body.as_ref().is_some_and(|body| body.reads_numbers))
+    }
+
     pub(crate) fn adapter(&self) -> &dyn Adapter {
         match (&self.other_vendor, &self.vendor) {
             (Some(settings), _) => settings.as_ref(),

@@ -51,7 +51,7 @@ pub struct HttpSettings {
     pub(super) auth: Vec<Scheme>,
     pub(super) secrets: BTreeMap<String, Secret>,
     /// Set if the destination takes neutral payloads.
-    pub(super) neutral: Option<Limits>,
+    pub(crate) neutral: Option<Limits>,
     pub(super) reports: Option<Webhook>,
 }
 

@@ -15,7 +15,7 @@ use crate::store::inbox::recovery::adopt;
 use crate::store::inbox::{Waiting, opt_outs};
 
 /// The checks run in this order until one does not pass. `within_limits` counts the message against the limits, so it must stay last.
-const GATES: [Gate; 11] = [
+const GATES: [Gate; 12] = [
     source_not_suspended,
     lease_is_valid,
     not_cancelled_in_flight,
@@ -23,6 +23,7 @@ const GATES: [Gate; 11] = [
     not_in_doubt,
     copy_is_still_needed,
     can_be_rendered,
+    keeps_its_number,
     not_opted_out,
     policy_allows_it_now,
     age_is_known,
@@ -211,6 +212,18 @@ fn can_be_rendered(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusq
             Ok(Decision::End(Status::Parked, unfit.reason))
         }
     }
+}
+
+/// After a change of `[agent] region`, a template's filters would take the recipient for a number of another country.
+fn keeps_its_number(planner: &Planner<'_>, candidate: &mut Candidate<'_>) -> rusqlite::Result<Decision> {
+    let Waiting { id, message, .. } = &mut candidate.waiting;
+    let destination = planner.rules.policy.settings().destination(message.destination.as_str());
+    if destination.is_some_and(|destination| destination.reads_numbers_late())
+        && let Some(number) = planner.turn.former_number(*id)?
+    {
+        message.recipient = number;
+    }
+    Ok(Decision::Pass)
 }
 
 /// Skips the message if its recipient has opted out. If the opt-out covers only the fallback, moves the message back instead.

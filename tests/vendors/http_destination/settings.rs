@@ -72,3 +72,21 @@ fn phone_filters_use_the_agents_region() {
     agent.stop();
     assert_eq!(receiver.bodies(), [r#"["+14155552671", "4155552671"]"#]);
 }
+
+#[test]
+fn a_queued_recipient_keeps_its_country_after_a_change_of_region() {
+    let receiver = Receiver::start(|_, _| Answer::json(200, "{}"));
+    let world = world_for(&receiver.url, "body = '[{{ recipient | e164 }}]'");
+    edit_settings(&world, "[agent]", "[agent]\nregion = 'US'");
+    let agent = world.start();
+    world.exits(0, &["pause"]);
+    // Both the US and Germany have this number.
+    let id = world.insert_with("1", &[("recipient", "'3022345678'")]);
+    wait_for_status(&world, &id, "PENDING");
+    agent.stop();
+    edit_settings(&world, "'US'", "'DE'");
+    let _agent = world.start();
+    world.exits(0, &["resume"]);
+    wait_for_status(&world, &id, "SENT");
+    assert_eq!(receiver.bodies(), [r#"["+13022345678"]"#]);
+}

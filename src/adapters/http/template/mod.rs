@@ -15,6 +15,7 @@ use self::escaping::{MARKS, insert, walk};
 use self::filters::BadInput;
 pub(crate) use self::variables::{Scope, Variables};
 use crate::base::json::place;
+use crate::base::text::pattern::is_match;
 use crate::model::reason::ReasonCode;
 
 pub(crate) struct RenderError {
@@ -33,6 +34,8 @@ impl RenderError {
 pub struct Template {
     environment: Environment<'static>,
     escaping: Escaping,
+    /// Whether it may have a filter that reads a phone number.
+    pub(crate) reads_numbers: bool,
 }
 
 impl PartialEq for Template {
@@ -63,7 +66,9 @@ impl Template {
         environment
             .add_template_owned("body", source.to_owned())
             .map_err(|error| format!("is not a valid template: {}", without_values(&error, source)))?;
-        let template = Self { environment, escaping };
+        let reads_numbers =
+            is_match!(r"(\||filter)\s*(e164|national|country_code|without_country)\b", source);
+        let template = Self { environment, escaping, reads_numbers };
         template.try_out(source, scope)?;
         Ok(template)
     }

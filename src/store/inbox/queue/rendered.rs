@@ -49,9 +49,13 @@ impl Record {
             return Some(region)
                 .filter(|_| read_in(region).is_some_and(|number| Some(number) != read_in(current)));
         }
+        self.region_of_phone(current).filter(|_| content::is_neutral(&self.message.payload))
+    }
+
+    fn region_of_phone(&self, current: Region) -> Option<Region> {
         // `phone` is only the most likely reading, so it may prevent a send to another number, but not make an invalid one valid.
-        let phone = self.phone.as_ref().filter(|_| content::is_neutral(&self.message.payload))?;
-        read_in(current).filter(|number| number != phone)?;
+        let phone = self.phone.as_ref()?;
+        for_sending(&self.message.recipient, current).filter(|number| number != phone)?;
         region_that_reads(&self.message.recipient, phone)
     }
 
@@ -75,6 +79,14 @@ impl Turn<'_> {
         Ok(records(self, &[id])?
             .pop()
             .map_or(Cow::Borrowed(settings), |record| record.settings_to_render(settings)))
+    }
+
+    /// The recipient's number as it was read at ingest, if the current region would read another one.
+    pub(crate) fn former_number(&self, id: i64) -> rusqlite::Result<Option<String>> {
+        let record = records(self, &[id])?.pop();
+        Ok(record
+            .filter(|record| record.region_of_phone(self.region).is_some())
+            .and_then(|record| record.phone))
     }
 
     /// The unrendered message, with its current destination.
