@@ -187,7 +187,19 @@ impl Books {
             }
         }
         let ledger = world.command(&["check", "--ledger"]);
-        found.extend((!ledger.out.contains("Inbox and outboxes agree")).then(|| ledger.text()));
+        // A merge can bring both requests of a duplicate that the operator has confirmed, and the ledger then counts it.
+        let confirmed = texts
+            .iter()
+            .filter(|(text, count)| count.accepted > 1 && self.excused.contains_key(*text))
+            .count();
+        let findings = Vec::from_iter(ledger.out.lines().filter_map(|line| {
+            let (count, text) = line.split_once(": ")?;
+            Some((count.parse::<usize>().ok()?, text))
+        }));
+        let is_explained = matches!(findings[..], [(count, text)] if count <= confirmed && text.contains("accepted a message more than once"));
+        found.extend(
+            (!ledger.out.contains("Inbox and outboxes agree") && !is_explained).then(|| ledger.text()),
+        );
         let delivered = texts.values().filter(|count| count.delivered > 0).count();
         println!(
             "{} events, {delivered} texts delivered, {} decisions, {} violations",
