@@ -68,7 +68,8 @@ pub(crate) fn run(state_dir: &Path, folder: &Path) -> Result<Restored, Refusal> 
         }
     }
 
-    report.missing = MissingPeriod::after_adopt(&db::open(new_inbox, Use::Reading)?, clock::wall_ms())?;
+    // A read-only connection would leave its `-wal` and `-shm` behind.
+    report.missing = MissingPeriod::after_adopt(&db::open(new_inbox, Use::Application)?, clock::wall_ms())?;
 
     // Inbox first: once it is replaced nothing is sent, even after a crash. `outbox.db` last, because it shows `adopt` that all are.
     let mirrors = mirrors.iter().map(|(mirror, new)| (mirror, new));
