@@ -92,3 +92,19 @@ fn result_codes_are_those_of_the_messages_own_vendor() {
     settle(&world, "refkey,result\now-a,4100\now-b,4410\now-c,4100", &[]);
     assert_eq!(keys.map(|key| world.status(&format!("ow-{key}"))), ["SENT", "FAILED", "ERROR"]);
 }
+
+#[test]
+fn a_result_that_its_counts_contradict_settles_nothing() {
+    let world = World::new();
+    unknown(&world, "a", "01055550000");
+    for (headings, cells, status) in [
+        ("성공,실패", "완료,0,1", "ERROR"),
+        ("성공 건수,실패 건수", "발송완료,0건,1건", "ERROR"),
+        ("성공/실패", "완료,0/1", "ERROR"),
+        ("Delivered,Failures", "failed,1,0", "ERROR"),
+        ("성공,실패", "완료,1,0", "SENT"),
+    ] {
+        settle(&world, &format!("메시지 ID,상태,{headings}\now-a,{cells}"), &[]);
+        assert_eq!(world.status("ow-a"), status, "{cells}");
+    }
+}

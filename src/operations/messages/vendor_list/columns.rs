@@ -114,6 +114,8 @@ pub(super) struct Columns {
     /// Zero if the sheet has no headings.
     pub heading_row: u32,
     roles: Vec<(u32, Role)>,
+    /// Columns that count the successes or the failures of a request.
+    counts: Vec<(u32, Verdict)>,
 }
 
 impl Columns {
@@ -130,11 +132,27 @@ impl Columns {
         let candidates = top.map(|row| Self {
             heading_row: row.number,
             roles: row.cells.iter().filter_map(|cell| Some((cell.column, role(cell.text)?))).collect(),
+            counts: row
+                .cells
+                .iter()
+                .flat_map(|cell| counted(cell.text).map(|verdict| (cell.column, verdict)))
+                .collect(),
         });
         candidates
             .filter(|columns| !columns.roles.is_empty())
             .max_by_key(|columns| columns.roles.len())
             .unwrap_or_default()
+    }
+
+    /// Whether the row counts a request with this result. A column such as `success/failure` has a number for each.
+    pub(super) fn counts(&self, row: &Row<'_>, verdict: Verdict) -> bool {
+        self.counts.chunk_by(|one, other| one.0 == other.0).any(|column| {
+            let numbers = row.text_in(column[0].0).unwrap_or_default().split('/');
+            column
+                .iter()
+                .zip(numbers)
+                .any(|((_, counted), number)| *counted == verdict && is_match!("^ *0*[1-9]", number))
+        })
     }
 
     pub(super) fn has(&self, role: Role) -> bool {
@@ -170,6 +188,25 @@ impl Columns {
             .map(|cell| cell.text.trim_start_matches(['=', '"', '\'']).trim_end_matches(['"', '\0']))
             .collect()
     }
+}
+
+/// What the numbers in a column count.
+fn counted(heading: &str) -> impl Iterator<Item = Verdict> {
+    let parts = heading.split(['(', '[']).next().unwrap_or_default().split('/');
+    parts.map(|part| {
+        let text = comparable(part);
+        let word = ["건수", "수량", "건", "수", "count", "cnt", "s"]
+            .iter()
+            .filter_map(|unit| text.strip_suffix(unit));
+        word.chain([text.as_str()])
+            .map(Verdict::of_plain_word)
+            .find(|verdict| *verdict != Verdict::Unclear)
+            .unwrap_or(Verdict::Unclear)
+    })
+}
+
+pub(super) fn is_count(heading: &str) -> bool {
+    counted(heading).any(|verdict| verdict != Verdict::Unclear)
 }
 
 /// Whether a cell of a fallback column says that there was none.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use rusqlite::Connection;
 
 use super::SettleFromList;
-use super::columns::{Columns, Role, Verdict, is_mangled, is_no_fallback, times_ms};
+use super::columns::{Columns, Role, Verdict, is_count, is_mangled, is_no_fallback, times_ms};
 use crate::base::clock;
 use crate::config::Settings;
 use crate::ingest::table::{Row, Sheet};
@@ -146,6 +146,14 @@ impl<'a> Matcher<'a> {
     }
 
     fn verdict(&self, row: &Row<'_>, columns: &Columns, message: &Unsettled) -> Verdict {
+        let verdict = self.stated_verdict(row, columns, message);
+        let opposite = if verdict == Verdict::Failed { Verdict::Succeeded } else { Verdict::Failed };
+        // The user may have named such a column as the result.
+        let is_named = self.request.result_column.as_deref().is_some_and(is_count);
+        if !is_named && columns.counts(row, opposite) { Verdict::Unclear } else { verdict }
+    }
+
+    fn stated_verdict(&self, row: &Row<'_>, columns: &Columns, message: &Unsettled) -> Verdict {
         if columns.has(Role::Result) {
             let of_cell = |text| {
                 self.as_named(text)
