@@ -97,7 +97,7 @@ pub(super) fn is_name(title: &str) -> bool {
 pub(super) fn is_void(text: &str) -> bool {
     text.len() < 40
         && is_match!(
-            "^(당일|예약|접수|진료|주문|환자)*(취소($|[0-9]|[됨함완]|.*요청)|(삭제|탈퇴|무효|사망|해지)(됨|함|완료)?$)|^cancell?ed|^(발송|문자)?(제외|금지)$|^(cancell?ed|cancel|void(ed)?|deleted|deceased|donotsend)$",
+            "취소(됨|함|완료)?$|cancell?ed$|^(당일|예약|접수|진료|주문|환자)*(취소([0-9]|[됨함완]|.*요청)|(삭제|탈퇴|무효|사망|해지)(됨|함|완료)?$)|^cancell?ed|^(발송|문자)?(제외|금지)$|^(cancell?ed|cancel|void(ed)?|deleted|deceased|donotsend)$",
             &comparable(text)
         )
 }

@@ -9,7 +9,7 @@ use super::filter::{Condition, RowFilter};
 use super::heading::{self, Heading, comparable, is_annotation};
 use super::layout::Layout;
 use super::phone_column;
-pub(crate) use super::value::{check_readable, value};
+pub(crate) use super::value::{check_readable, value, without_text_mark};
 use crate::base::text::remark::{Remark, remark};
 use crate::ingest::table::{Row, Sheet, column_name};
 use crate::model::content::Number;

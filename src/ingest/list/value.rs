@@ -42,6 +42,12 @@ pub(crate) fn value<'a>(row: &Row<'a>, column: u32) -> Result<&'a str, Remark> {
     check_not_debris(cell.text).map(|()| cell.text)
 }
 
+/// Without the apostrophe that keeps a spreadsheet from reading the cell as a number. A key keeps it, because stored keys depend on it.
+pub(crate) fn without_text_mark(text: &str) -> &str {
+    // `'24` is a year.
+    text.strip_prefix('\'').filter(|rest| is_match!(r"^(0|[-+]?\d[-\d.,:/ ]{2,})$", rest)).unwrap_or(text)
+}
+
 pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
     let text = cell.text;
     if let Some(character) = text.chars().find(|c| c.is_control() && !c.is_whitespace()) {
@@ -82,6 +88,11 @@ pub(crate) fn check_readable(cell: &Cell<'_>) -> Result<(), Remark> {
             "COVERED_CELL",
             "a merged cell covers this one, which has other content. Unmerge the cells",
             "병합된 칸 아래에 다른 내용이 숨어 있습니다. 병합을 풀어 주세요"
+        ),
+        Some(Flaw::EmptyDate) => remark!(
+            "EMPTY_CELL",
+            "the cell has the format of a date, but no date",
+            "날짜 형식이지만 날짜가 비어 있습니다. 날짜를 적어 주세요"
         ),
         None if text.starts_with(['#', 'E'])
             && is_match!(r"^(#(##+|N/A( .*)?|GETTING_DATA|[A-Z/0_]+[!?])|Err:\d{3})$", text) =>

@@ -44,6 +44,8 @@ pub(crate) enum Flaw {
     PartlyStruck,
     /// It has content, but a merged cell hides it.
     Covered,
+    /// Day zero, which Excel shows as 0 January 1900.
+    EmptyDate,
 }
 
 /// A cell as a reader finds it.

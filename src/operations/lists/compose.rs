@@ -176,7 +176,9 @@ impl<'a> Composer<'a> {
         let values = self
             .variables
             .iter()
-            .map(|(name, column)| (name.clone(), normalize::for_unicode(cell(*column))))
+            .map(|(name, column)| {
+                (name.clone(), normalize::for_unicode(mailing::without_text_mark(cell(*column))))
+            })
             .collect();
         let key_cell = self.key_column.map(cell);
         let timing = self

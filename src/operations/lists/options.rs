@@ -1,12 +1,14 @@
 //! The options of an upload, and what a batch remembers of them.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::compose::Composer;
 use super::schedule;
 use crate::base::text::time;
 use crate::ingest::list::filter::Condition;
-use crate::ingest::list::mailing::Choices;
+use crate::ingest::list::mailing::{Choices, Mailing};
 use crate::store::outbox::batches::{Definition, Written};
 
 #[derive(Clone, Default, Serialize, Deserialize, clap::Args)]
@@ -82,6 +84,7 @@ impl ListOptions {
             conditions,
             ignored,
             filtered: _,
+            has_varied: _,
         } = batch.written;
         Self {
             batch: batch.name,
@@ -112,9 +115,16 @@ impl ListOptions {
         }
     }
 
-    /// With the batch's time column. A forgotten option must not send next week's reminders today.
-    pub(super) fn continuing(&self, batch: &Definition) -> Self {
+    /// With the batch's time column. A forgotten option must not send next week's reminders today. An update also has the batch's
+    /// conditions, if the file has their columns.
+    pub(super) fn continuing(&self, batch: &Definition, mailing: &Mailing<'_>) -> Self {
         let mut options = self.clone();
+        let has_column = |text: &String| {
+            Condition::parse(text).and_then(|condition| mailing.column(condition.column)).is_ok()
+        };
+        if self.update && self.conditions.is_empty() && batch.own_conditions().iter().all(has_column) {
+            options.conditions = batch.own_conditions().to_vec();
+        }
         if !batch.written.at_columns.is_empty() {
             if options.at_columns.is_empty() {
                 options.at_columns.clone_from(&batch.written.at_columns);
@@ -133,6 +143,11 @@ impl ListOptions {
             }
         }
         options
+    }
+
+    pub(super) fn has_conditions_of(&self, batch: &Definition) -> bool {
+        !self.conditions.is_empty()
+            && BTreeSet::from_iter(&self.conditions) == BTreeSet::from_iter(batch.own_conditions())
     }
 
     pub(super) fn to_remember(&self, composer: &Composer<'_>) -> Written {
@@ -159,6 +174,7 @@ impl ListOptions {
                 .filter_map(|text| Some(Condition::parse(text).ok()?.column.to_owned()))
                 .collect(),
             ignored: self.ignored.clone(),
+            has_varied: None,
         }
     }
 }

@@ -54,7 +54,7 @@ pub(super) struct Plan<'a> {
     pub(super) in_file: BTreeMap<RowKey, Checked>,
     /// The rows to queue, in the order of the file.
     pub(super) additions: Vec<Checked>,
-    /// The numbers of the rows that are hidden or excluded by a condition. Their earlier messages stay as they are.
+    /// The numbers of the rows that are hidden, or excluded by another condition than the batch's. Their earlier messages stay as they are.
     pub(super) kept: BTreeMap<RowKey, u32>,
     pub(super) update: Option<Update>,
     pub(super) doubts: Doubts,
@@ -146,14 +146,16 @@ impl<'a> Plan<'a> {
             self.report.skip(row.number, not_a_customer());
         } else if let Some(column) = mailing.filter.excludes(row).filter(is_certain) {
             let name = mailing.describe(column);
-            self.keep(
-                row,
-                remark!(
-                    "EXCLUDED",
-                    "column {name} does not meet the condition",
-                    "{name} 열이 조건에 맞지 않습니다"
-                ),
+            let remark = remark!(
+                "EXCLUDED",
+                "column {name} does not meet the condition",
+                "{name} 열이 조건에 맞지 않습니다"
             );
+            if self.update.as_ref().is_some_and(|update| update.removes_excluded_rows) {
+                self.report.skip(row.number, remark);
+            } else {
+                self.keep(row, remark);
+            }
         } else {
             return false;
         }
@@ -458,8 +460,14 @@ impl<'a> Plan<'a> {
                 (!self.is_too_late(row)).then_some(row.timing)
             }
         });
+        let kept = self
+            .kept
+            .keys()
+            .filter(|key| !self.in_file.contains_key(key))
+            .filter_map(|key| self.members.get(key));
+        let kept = kept.filter(|known| known.is_changeable()).map(|known| known.timing);
         let mut days = BTreeMap::new();
-        for timing in waiting.chain(self.to_send().map(|row| row.timing)) {
+        for timing in waiting.chain(kept).chain(self.to_send().map(|row| row.timing)) {
             let day =
                 clock::local(timing.not_before_ms.max(self.now_ms), &self.settings.agent.timezone).date();
             *days.entry(day.to_string()).or_default() += 1;

@@ -8,7 +8,7 @@ use super::identity::Batch;
 use super::{ListOptions, members};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
-use crate::base::text::time::{self, Towards};
+use crate::base::text::time::{self, DateOrder, Towards};
 use crate::ingest::list::mailing::{self, Mailing};
 use crate::ingest::table::Row;
 
@@ -112,6 +112,7 @@ pub(super) struct RowTimes {
     /// With it the cell is an appointment, and without it the send time.
     before: Option<Span>,
     time_of_day: Option<Time>,
+    order: Option<DateOrder>,
     now: ZonedDateTime,
 }
 
@@ -161,15 +162,21 @@ impl RowTimes {
                 "발송 시각을 적을 때는 ‘1일 전’처럼 날짜 단위로 적어 주세요"
             ));
         }
-        let columns = names.into_iter().map(|name| mailing.column(name)).collect::<Result<_, _>>()?;
-        Ok(Some(Self { columns, before, time_of_day, now: clock::local(clock::wall_ms(), zone) }))
+        let columns: Vec<u32> =
+            names.into_iter().map(|name| mailing.column(name)).collect::<Result<_, _>>()?;
+        // A workbook's dates have their own formats, and say nothing about a date that is typed as text.
+        let typed = mailing.rows().filter_map(|row| {
+            row.cell_in(columns[0]).filter(|cell| cell.time.is_none()).map(|cell| cell.text)
+        });
+        let order = DateOrder::of_column(typed.map(mailing::without_text_mark));
+        Ok(Some(Self { columns, before, time_of_day, order, now: clock::local(clock::wall_ms(), zone) }))
     }
 
     /// The row's times, or the column that is wrong.
     pub(super) fn of(&self, row: &Row<'_>) -> Result<Timing, (u32, Remark)> {
         let cell = |column: &u32| {
             let text = mailing::value(row, *column).map_err(|remark| (*column, remark))?;
-            Ok(row.cell_in(*column).and_then(|cell| cell.time).unwrap_or(text))
+            Ok(row.cell_in(*column).and_then(|cell| cell.time).unwrap_or(mailing::without_text_mark(text)))
         };
         let texts: Vec<&str> = self.columns.iter().map(cell).collect::<Result<_, _>>()?;
         let invalid = |column: u32, error: &dyn std::fmt::Display| {
@@ -180,9 +187,10 @@ impl RowTimes {
             );
             (column, remark)
         };
-        time::in_cell(texts[0], None, &self.now).map_err(|error| invalid(self.columns[0], &error))?;
+        time::in_cell(texts[0], None, self.order, &self.now)
+            .map_err(|error| invalid(self.columns[0], &error))?;
         let last = self.columns[texts.len() - 1];
-        let (day, time) = time::in_cell(texts[0], texts.get(1).copied(), &self.now)
+        let (day, time) = time::in_cell(texts[0], texts.get(1).copied(), self.order, &self.now)
             .map_err(|error| invalid(last, &error))?;
         self.timing(day.to_datetime(time.unwrap_or(Time::MIN)), time.is_some())
             .map_err(|_| invalid(last, &"is out of range"))

@@ -12,7 +12,7 @@ use super::report::ColumnRoles;
 use super::schedule::Common;
 use super::update::Update;
 use super::witness::Stage;
-use super::{ListError, ListOptions, ListReport, confirmation};
+use super::{ListError, ListOptions, ListReport, confirmation, warnings};
 use crate::base::text::remark::remark;
 use crate::base::{disk, kill};
 use crate::ingest::list::mailing::Mailing;
@@ -86,9 +86,12 @@ impl ListOptions {
                 "파일을 읽을 수 없거나 너무 큽니다. 필요한 열만 남기고 암호 없이 xlsx나 CSV로 저장해 주세요"
             )
         })?;
-        let mailing = Mailing::new(&sheets, &self.choices(), agent.region)?;
+        let mut mailing = Mailing::new(&sheets, &self.choices(), agent.region)?;
         let batch = Batch::open(operator, self)?;
-        let options = &self.continuing(&batch.definition);
+        let options = &self.continuing(&batch.definition, &mailing);
+        if options.conditions != self.conditions {
+            mailing = Mailing::new(&sheets, &options.choices(), agent.region)?;
+        }
         let times = match confirmation {
             Some(code) => confirmation::times(code),
             None => Common::resolve(options, &batch, &agent.timezone)?,
@@ -97,7 +100,9 @@ impl ListOptions {
         let composer = Composer::new(mailing, options, &batch.definition, times, &names, &operator.settings)?;
         let becomes_advertising =
             composer.blank.class == Class::Advertising && !batch.definition.is_advertising;
-        let update = self.update.then(|| Update::new(becomes_advertising));
+        let update = self
+            .update
+            .then(|| Update::new(becomes_advertising, options.has_conditions_of(&batch.definition)));
         let mut plan = Plan::new(operator, &composer, &batch.members, options, update)?;
         plan.report_update(operator)?;
         describe(&mut plan, &batch.definition, times, confirmation);
@@ -130,6 +135,9 @@ impl ListOptions {
             plan.warnings(&*operator.read()?, batch.may_lack_rows).map_err(Refusal::from)?;
         let dropped = plan.dropped_condition(&batch.definition.written);
         plan.report.warnings.extend(dropped);
+        if self.update && batch.is_new {
+            plan.report.warnings.push(warnings::nothing_to_update(&batch.definition.name));
+        }
         if confirmation.is_some() {
             plan.report.queued = Some(queue(operator, &mut plan, &batch, who)?);
         }
@@ -179,6 +187,7 @@ fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
             (definition.at, definition.not_before_ms) = (options.at.clone(), plan.report.not_before_ms);
         }
     }
+    definition.written.has_varied = Some(!batch.is_new && !options.has_conditions_of(&batch.definition));
     definition
 }
 

@@ -28,6 +28,8 @@ const ROWS_PER_TURN: usize = 100;
 pub(super) struct Update {
     /// The batch was not advertising until now, so every waiting text needs its marks.
     becomes_advertising: bool,
+    /// The conditions are those of every earlier upload, so a row that fails them has changed.
+    pub(super) removes_excluded_rows: bool,
     pub(super) changed: Vec<Checked>,
     pub(super) returning: Vec<Checked>,
     removed: Vec<RowKey>,
@@ -38,8 +40,8 @@ pub(super) struct Update {
 }
 
 impl Update {
-    pub(super) fn new(becomes_advertising: bool) -> Self {
-        Self { becomes_advertising, ..Self::default() }
+    pub(super) fn new(becomes_advertising: bool, removes_excluded_rows: bool) -> Self {
+        Self { becomes_advertising, removes_excluded_rows, ..Self::default() }
     }
 }
 

@@ -1,6 +1,6 @@
 //! What the sender should know before confirming. None of it stops an upload.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use rusqlite::Connection;
 
@@ -15,11 +15,12 @@ use crate::policy::{Policy, Stage, Verdict};
 use crate::store::inbox;
 use crate::store::outbox::batches::Written;
 
+const HALF_A_YEAR_MS: i64 = 183 * 86_400_000;
 const RESTORE_WARNING_MS: i64 = 30 * 86_400_000;
 
 impl Plan<'_> {
     pub(super) fn warnings(&self, inbox: &Connection, may_lack_rows: bool) -> rusqlite::Result<Vec<Remark>> {
-        let mut all = vec![self.hidden_rows()];
+        let mut all = vec![self.hidden_rows(), self.earlier_year()];
         if self.update.is_none() {
             all.extend([self.missing_rows(), self.other_time()]);
         }
@@ -93,6 +94,25 @@ impl Plan<'_> {
                 "숨겨졌거나 필터로 가려진 {count}행은 보내지 않습니다"
             )
         })
+    }
+
+    /// Excel adds the current year to `1/5`, even in December, and may not show it.
+    fn earlier_year(&self) -> Option<Remark> {
+        let is_old = |row: &&Checked| {
+            self.is_too_late(row)
+                && row.timing.not_before_ms < self.now_ms - HALF_A_YEAR_MS
+                && !self.members.contains_key(&row.key)
+        };
+        let old = || self.in_file.values().filter(is_old);
+        let Checked { row, timing, .. } = old().min_by_key(|row| row.row)?;
+        let time_ms =
+            timing.expires_at_ms.filter(|_| self.options.before.is_some()).unwrap_or(timing.not_before_ms);
+        let (count, time) = (old().count(), schedule::describe(time_ms, &self.settings.agent.timezone));
+        Some(remark!(
+            "LONG_AGO",
+            "rows with a date long ago are left out: {count}. Row {row} has {time}. Check the year, which the sheet may not show",
+            "오래전 날짜인 {count}행은 보내지 않습니다. {row}행은 {time}입니다. 화면에 보이지 않는 연도가 맞는지 확인해 주세요"
+        ))
     }
 
     fn missing_rows(&self) -> Option<Remark> {
@@ -174,11 +194,17 @@ impl Plan<'_> {
     }
 
     fn same_text_limit(&self) -> Option<Remark> {
-        self.settings.limits.same_text?;
-        let mut seen = BTreeSet::new();
-        let repeats = self
-            .to_send()
-            .filter(|row| row.repeats_sent_text || !seen.insert((row.key.recipient, row.content)));
+        let window_ms = clock::ms(self.settings.limits.same_text?);
+        let (mut rows, mut last_sent) = (Vec::from_iter(self.to_send()), BTreeMap::new());
+        rows.sort_by_key(|row| row.timing.not_before_ms);
+        let repeats = rows.into_iter().filter(|row| {
+            let (text, time_ms) =
+                ((row.key.recipient, row.content), row.timing.not_before_ms.max(self.now_ms));
+            let is_held = row.repeats_sent_text
+                || last_sent.get(&text).is_some_and(|last_ms| time_ms - last_ms < window_ms);
+            last_sent.extend((!is_held).then_some((text, time_ms)));
+            is_held
+        });
         let count = std::num::NonZero::new(repeats.count())?;
         Some(remark!(
             "LIMIT_SAME_TEXT",
@@ -219,6 +245,15 @@ impl Plan<'_> {
             Verdict::Go(_) | Verdict::Expire(_) => None,
         }
     }
+}
+
+/// The name may be mistyped.
+pub(super) fn nothing_to_update(name: &str) -> Remark {
+    remark!(
+        "NO_SUCH_BATCH",
+        "there is no batch {name} to update, so this starts one, and every row is new. Check the name",
+        "‘{name}’ 발송이 없어 새로 시작하며 모든 행에 발송합니다. 이름이 맞는지 확인해 주세요"
+    )
 }
 
 /// Finds a placeholder in another tool's notation, such as `{Name}`, `%Name%` or `[*Name*]`. Ordinary brackets count only around a heading.

@@ -62,11 +62,21 @@ pub(crate) struct Written {
     /// The columns of all conditions.
     pub(crate) filtered: Vec<String>,
     pub(crate) ignored: Vec<String>,
+    /// Whether its uploads have had different conditions. Releases before 0.4.0 do not record it.
+    pub(crate) has_varied: Option<bool>,
 }
 
 impl Definition {
     pub(crate) fn key(&self) -> String {
         format!("{PREFIX}{}", self.name)
+    }
+
+    /// The conditions that every upload has had, if they are all stored. Otherwise empty.
+    pub(crate) fn own_conditions(&self) -> &[String] {
+        let Written { conditions, filtered, has_varied, .. } = &self.written;
+        // An upload makes two revisions.
+        let has_varied = has_varied.unwrap_or(self.revision > 2);
+        if has_varied || conditions.len() != filtered.len() { &[] } else { conditions }
     }
 
     pub(crate) fn to_json(&self) -> String {

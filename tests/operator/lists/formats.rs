@@ -83,6 +83,8 @@ const TIMES: &[&str] = &[
     "h:mm AM/PM",
     "yyyy-mm-dd hh:mm",
     "m/d h:mm",
+    "hh:mm dd/mm/yyyy",
+    "h:mm:ss m/d",
     "yyyy.mm.dd h.mm",
     r#"m"월" d"일""#,
     r#"yyyy"년"\ m"월"\ d"일";@"#,

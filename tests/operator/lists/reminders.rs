@@ -401,10 +401,42 @@ fn a_forgotten_condition_gets_a_warning() {
     let world = clinic("");
     let csv = sheet(&world, &[(1, 3), (2, 3)]).replacen(",ok", ",no", 1);
     says(&upload(&world, &csv, &[&OPTIONS[..], &["--where", "Status=ok", "--yes"]].concat()), 0, "1 new");
-    assert_eq!(
-        codes(&json(&upload(&world, &csv, &["--update", "--json"]))["warnings"]),
-        ["CONDITION_MISSING"]
-    );
+    assert_eq!(codes(&json(&upload(&world, &csv, &["--json"]))["warnings"]), ["CONDITION_MISSING"]);
+}
+
+#[test]
+fn an_update_removes_the_rows_that_fail_the_batchs_own_condition() {
+    let world = clinic("");
+    let csv = sheet(&world, &[(1, 3), (2, 3), (3, 3), (4, 3)]).replace("ok\nB2", "no\nB2");
+    says(&upload(&world, &csv, &[&OPTIONS[..], &["--where", "Status=ok", "--yes"]].concat()), 0, "3 new");
+    let update = |csv: &str, flags: &[&str]| {
+        json(&upload(&world, csv, &[&["--update", "--yes", "--json"], flags].concat()))
+    };
+    let without_2 = csv.replace("ok\nB3", "no\nB3");
+    assert_eq!(changes(&update(&without_2, &[])), ["remove Patient2"]);
+    assert_eq!(changes(&update(&csv, &["--where", "Status=ok"])), ["return Patient2"]);
+
+    // After another condition, a row may fail one of them without having changed.
+    assert_eq!(changes(&update(&csv, &["--where", "Status=no"])), ["add Patient1"]);
+    let report = update(&csv, &["--where", "Status=no"]);
+    assert_eq!((changes(&report), &report["days"]), (vec![], &json!({day(&world, 2): 4})));
+}
+
+#[test]
+fn the_preview_warns_of_what_is_wrong_and_of_nothing_else() {
+    let world = clinic("[limits]\nsame_text = '10m'");
+    let warnings = |csv: &str, flags: &[&str]| {
+        world.write("week.csv", csv);
+        let file = world.path("week.csv").display().to_string();
+        let command =
+            [&["send", &file, "--batch", "week", "--text", "Hello", "--json"][..], &OPTIONS, flags].concat();
+        codes(&json(&world.command(&command))["warnings"])
+    };
+    let twice = |second| sheet(&world, &[(1, 3), (2, second)]).replace("0002", "0001");
+    assert_eq!(warnings(&twice(3), &[]), ["LIMIT_SAME_TEXT"]);
+    assert_eq!(warnings(&twice(5), &[]), [""; 0]);
+    assert_eq!(warnings(&twice(5), &["--update"]), ["NO_SUCH_BATCH"]);
+    assert_eq!(warnings(&twice(5).replacen(",ok", ",고객 취소", 1), &[]), ["MARKED_VOID"]);
 }
 
 #[test]

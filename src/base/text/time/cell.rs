@@ -4,6 +4,7 @@ use jiff::civil::{Date, DateTime, Time};
 use jiff::{Span, Timestamp, ToSpan, ZonedDateTime};
 
 use super::error::TimeError;
+use super::numeric::{DateOrder, Numeric};
 use super::{date, has_local_offset, looks_like_a_range, of_day, relative};
 use crate::base::text::normalize;
 use crate::base::text::pattern::is_match;
@@ -15,9 +16,10 @@ const HALF_A_YEAR_DAYS: i32 = 183;
 pub(crate) fn in_cell(
     text: &str,
     time: Option<&str>,
+    order: Option<DateOrder>,
     now: &ZonedDateTime,
 ) -> Result<(Date, Option<Time>), TimeError> {
-    let written = date_and_time(&normalize::for_parsing(text), now)?;
+    let written = date_and_time(&normalize::for_parsing(text), order, now)?;
     // Exports write a date as its midnight.
     let own_time = Some(written.time()).filter(|time| *time != Time::MIN);
     let Some(time) = time.map(fold) else { return Ok((written.date(), own_time)) };
@@ -28,7 +30,7 @@ pub(crate) fn in_cell(
     Ok((written.date(), Some(time)))
 }
 
-fn date_and_time(text: &str, now: &ZonedDateTime) -> Result<DateTime, TimeError> {
+fn date_and_time(text: &str, order: Option<DateOrder>, now: &ZonedDateTime) -> Result<DateTime, TimeError> {
     if looks_like_a_range(text) && !has_local_offset(text, now) {
         return Err(TimeError::Range);
     }
@@ -39,14 +41,25 @@ fn date_and_time(text: &str, now: &ZonedDateTime) -> Result<DateTime, TimeError>
     if date::names_a_day(&text) {
         return Err(TimeError::Unrecognized);
     }
-    let (mut day, rest) = date::split(&text, now.date(), false)?.ok_or(TimeError::Unrecognized)?;
-    if !is_match!(r"\d{4}|년", &text) && day > now.date().checked_add(HALF_A_YEAR_DAYS.days())? {
+    let Some(numeric) = Numeric::find(&text) else { return with_one_meaning(&text, now) };
+    let readings = Vec::from_iter(numeric.readings(order).iter().map(|text| with_one_meaning(text, now)));
+    // A weekday can rule one out.
+    match Vec::from_iter(readings.iter().flatten().copied())[..] {
+        [one, other] if one != other => Err(TimeError::AmbiguousDate),
+        [one, ..] => Ok(one),
+        [] => readings.into_iter().next().unwrap_or(Err(TimeError::Unrecognized)),
+    }
+}
+
+fn with_one_meaning(text: &str, now: &ZonedDateTime) -> Result<DateTime, TimeError> {
+    let (mut day, rest) = date::split(text, now.date(), false)?.ok_or(TimeError::Unrecognized)?;
+    if !is_match!(r"\d{4}|년", text) && day > now.date().checked_add(HALF_A_YEAR_DAYS.days())? {
         day = day.checked_sub(1.year())?;
     }
     Ok(DateTime::from(day).checked_add(of_day::after_date(rest)?)?)
 }
 
-fn fold(text: &str) -> String {
+pub(super) fn fold(text: &str) -> String {
     normalize::for_parsing(text).to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ")
 }
 

@@ -3,6 +3,7 @@
 mod cell;
 mod date;
 mod error;
+mod numeric;
 mod of_day;
 mod relative;
 
@@ -12,6 +13,7 @@ use jiff::{SignedDuration, Timestamp, ToSpan, ZonedDateTime};
 
 pub(crate) use self::cell::{in_cell, lead_time, names_its_hour};
 use self::error::TimeError;
+pub(crate) use self::numeric::DateOrder;
 pub(crate) use self::of_day::time_of_day;
 use super::normalize;
 use super::pattern::{captures, number};

@@ -3,6 +3,7 @@
 use calamine::Data;
 use jiff::SignedDuration;
 use jiff::civil::{DateTime, date};
+use ssfmt::ast::{DatePart, FormatPart};
 use ssfmt::{DateSystem, FormatOptions, Locale, NumberFormat};
 
 use super::supported::{self, Supported};
@@ -18,6 +19,9 @@ const EXACT_MAX: f64 = 1e15;
 /// A tenth of a millisecond in days. A computed 10:00 is often stored as 09:59:59.99999.
 const ROUNDING_MARGIN: f64 = 1e-4 / 86_400.0;
 
+/// What the libraries report for a built-in format that the workbook does not define.
+const STANDARD_CODES: [&str; 4] = ["General", "mm-dd-yy", "m/d/yy", "m/d/yy h:mm"];
+
 pub(super) struct CellFormat {
     /// `None` if the format code is invalid.
     parsed: Option<NumberFormat>,
@@ -32,12 +36,13 @@ pub(super) struct CellFormat {
 impl CellFormat {
     pub(super) fn new(id: u32, code: Option<&str>, region: Region, is_1904: bool) -> Self {
         let stored = code.or(ssfmt::format_code_from_id(id));
+        let id = Some(id).filter(|_| code.is_none_or(|code| STANDARD_CODES.contains(&code)));
         let known = regional(id, stored.unwrap_or_default(), region).or(stored);
         let (code, supported) = (known.unwrap_or("General"), known.and_then(supported::check));
         let quoted = supported.as_ref().map_or(code, |supported| &supported.code);
         let date_system = if is_1904 { DateSystem::Date1904 } else { DateSystem::Date1900 };
         Self {
-            parsed: NumberFormat::parse(&with_standard_weekdays(quoted)).ok(),
+            parsed: NumberFormat::parse(&with_standard_weekdays(quoted)).ok().map(with_months_after_hours),
             supported,
             is_general: code.eq_ignore_ascii_case("General") || code == "@",
             hides_text: code.ends_with(';') && code.matches(';').count() == 3,
@@ -62,9 +67,14 @@ impl CellFormat {
             other => return plain(other.to_string()),
         };
         let is_inexact = !self.is_general && number.is_some_and(|number| number.abs() >= EXACT_MAX);
+        // A formula that refers to an empty cell has the value 0.
+        let is_empty_date = self.supported.as_ref().is_some_and(|format| format.shows_date)
+            && number.is_some_and(|number| (0.0..1.0).contains(&number));
         Shown {
             time: number.and_then(|number| self.shown_time(number)),
-            flaw: (self.supported.is_none() || is_inexact).then_some(Flaw::UnsupportedFormat),
+            flaw: (self.supported.is_none() || is_inexact)
+                .then_some(Flaw::UnsupportedFormat)
+                .or(is_empty_date.then_some(Flaw::EmptyDate)),
             ..plain(
                 number.and_then(|number| self.show_number(number)).unwrap_or_else(|| UNPRINTABLE.to_owned()),
             )
@@ -129,10 +139,10 @@ impl CellFormat {
     }
 }
 
-/// The formats that a file names without defining them (ECMA-376, 18.8.30).
-fn regional(id: u32, code: &str, region: Region) -> Option<&'static str> {
+/// The formats that a file names without defining them (ECMA-376, 18.8.30). `id` is `None` if it defines one.
+fn regional(id: Option<u32>, code: &str, region: Region) -> Option<&'static str> {
     let starts_with = |tags: [&str; 2]| tags.iter().any(|tag| code.starts_with(tag));
-    Some(match (id, region.as_str()) {
+    Some(match (id.unwrap_or(0), region.as_str()) {
         (14, "US") => "m/d/yyyy",
         (22, "US") => "m/d/yyyy h:mm",
         (22, _) => "yyyy-mm-dd h:mm",
@@ -149,6 +159,28 @@ fn regional(id: u32, code: &str, region: Region) -> Option<&'static str> {
         (_, "KR") if starts_with(["[$-F400]", "[$-x-systime]"]) => "[$-412]AM/PM h:mm:ss",
         _ => return None,
     })
+}
+
+/// The library takes every `m` after an hour for minutes. In Excel they are minutes only next to the hour or the seconds.
+fn with_months_after_hours(format: NumberFormat) -> NumberFormat {
+    use DatePart::{Hour, Hour2, Minute, Minute2, Month, Month2, Second, Second2};
+    let mut sections = format.sections().to_vec();
+    for section in &mut sections {
+        let mut parts = Vec::from_iter(section.parts.iter_mut().filter_map(|part| match part {
+            FormatPart::DatePart(part) => Some(part),
+            _ => None,
+        }));
+        for at in 0..parts.len() {
+            let is_in_time = matches!(parts[..at].last(), Some(Hour | Hour2))
+                || matches!(parts.get(at + 1), Some(Second | Second2));
+            match *parts[at] {
+                Minute if !is_in_time => *parts[at] = Month,
+                Minute2 if !is_in_time => *parts[at] = Month2,
+                _ => {}
+            }
+        }
+    }
+    NumberFormat::from_sections(sections)
 }
 
 /// Korean Excel writes the weekday as `aaa` or `aaaa`.
@@ -181,6 +213,21 @@ fn locale(code: &str) -> Locale {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_workbook_may_define_a_built_in_format() {
+        for (id, code, expected) in [
+            (14, None, "2027-01-05"),
+            (14, Some("mm-dd-yy"), "2027-01-05"),
+            (14, Some("dd/mm/yyyy"), "05/01/2027"),
+            (57, Some(r#"m"월" d"일""#), "1월 5일"),
+        ] {
+            assert_eq!(
+                CellFormat::new(id, code, Region::KOREA, false).show(&Data::Float(46_392.0)).text,
+                expected
+            );
+        }
+    }
 
     #[test]
     fn decimal_halves_are_rounded_away_from_zero() {

@@ -107,6 +107,8 @@ fn is_date_or_time(shape: &str) -> bool {
         && !is_match!("y{5}|m{5}|d{5}|a{5}|hhh|sss", shape)
         // Without an hour before them, the library takes minutes for months.
         && (shape.contains('h') || !shape.contains('s'))
+        // After an hour, it loses the names of months.
+        && !is_match!("h.*mmm", shape)
 }
 
 fn is_known_tag(tag: &str, is_time: bool) -> bool {
