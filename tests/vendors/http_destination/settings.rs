@@ -90,3 +90,19 @@ fn a_queued_recipient_keeps_its_country_after_a_change_of_region() {
     wait_for_status(&world, &id, "SENT");
     assert_eq!(receiver.bodies(), [r#"["+13022345678"]"#]);
 }
+
+#[test]
+fn a_copy_keeps_its_originals_country_after_a_change_of_region() {
+    let receiver = Receiver::start(|_, _| Answer::json(400, "{}"));
+    let world = world_for(&receiver.url, "body = '[{{ recipient | e164 }}]'");
+    edit_settings(&world, "[agent]", "[agent]\nregion = 'US'");
+    let agent = world.start();
+    let id = world.insert_with("1", &[("recipient", "'3022345678'")]);
+    wait_for_status(&world, &id, "FAILED");
+    agent.stop();
+    edit_settings(&world, "'US'", "'DE'");
+    let _agent = world.start();
+    world.exits(0, &["resend", &id]);
+    crate::support::wait("the copy has failed too", || world.count("FAILED") == 2);
+    assert_eq!(receiver.bodies(), [r#"["+13022345678"]"#; 2]);
+}

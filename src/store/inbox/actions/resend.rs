@@ -109,6 +109,10 @@ impl Turn<'_> {
         }
         let relation = Relation { role: Role::Copy, parent: parent.message.dedup_key.clone() };
         let copy = self.take_over_as(&parent.source, &Arrival { message, initial }, None, Some(&relation))?;
+        // A payload that is not neutral keeps its recipient's spelling, so only `phone` knows the country.
+        if let Some(number) = self.former_number(parent.id)? {
+            self.execute("UPDATE inbox SET phone = ?2 WHERE message_id = ?1", [copy.as_str(), &number])?;
+        }
         // The opt-outs of a former destination apply to the copy too.
         for destination in Fact::FailedOver.values(self, original.as_str())? {
             self.establish(Fact::FailedOver, copy.as_str(), &destination)?;
