@@ -58,7 +58,11 @@ impl<'a> Numeric<'a> {
         // Korean never has the day first.
         let is_korean =
             self.year.is_none() && [self.before, self.rest].iter().any(|text| is_match!("[가-힣]", text));
-        let order = self.only_order().or(of_column).or(is_korean.then_some(DateOrder::MonthFirst));
+        let order = self.only_order().or(match (is_korean, of_column) {
+            (true, Some(DateOrder::DayFirst)) => None,
+            (true, _) => Some(DateOrder::MonthFirst),
+            (false, _) => of_column,
+        });
         let year = self.year.map(|year| format!("{year}년 ")).unwrap_or_default();
         let both = [
             (DateOrder::MonthFirst, self.first, self.second),
