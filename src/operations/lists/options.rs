@@ -116,11 +116,12 @@ impl ListOptions {
     }
 
     /// With the batch's time column. A forgotten option must not send next week's reminders today. An update also has the batch's
-    /// conditions, if the file has their columns.
+    /// conditions, if the file has their columns and they are not ignored.
     pub(super) fn continuing(&self, batch: &Definition, mailing: &Mailing<'_>) -> Self {
         let mut options = self.clone();
         let has_column = |text: &String| {
-            Condition::parse(text).and_then(|condition| mailing.column(condition.column)).is_ok()
+            let column = Condition::parse(text).and_then(|condition| mailing.column(condition.column)).ok();
+            column.is_some() && self.ignored.iter().all(|name| mailing.column(name).ok() != column)
         };
         if self.update && self.conditions.is_empty() && batch.own_conditions().iter().all(has_column) {
             options.conditions = batch.own_conditions().to_vec();

@@ -423,6 +423,16 @@ fn an_update_removes_the_rows_that_fail_the_batchs_own_condition() {
 }
 
 #[test]
+fn an_update_that_ignores_the_column_of_the_batchs_condition_drops_it() {
+    let world = clinic("");
+    let csv = sheet(&world, &[(1, 3), (2, 3)]).replacen(",ok", ",no", 1);
+    says(&upload(&world, &csv, &[&OPTIONS[..], &["--where", "Status=ok", "--yes"]].concat()), 0, "1 new");
+    let report = json(&upload(&world, &csv, &["--update", "--ignore-column", "Status", "--json"]));
+    assert_eq!(changes(&report), ["add Patient1"]);
+    assert_eq!(codes(&report["warnings"]), ["CONDITION_MISSING"]);
+}
+
+#[test]
 fn the_preview_warns_of_what_is_wrong_and_of_nothing_else() {
     let world = clinic("[limits]\nsame_text = '10m'");
     let warnings = |csv: &str, flags: &[&str]| {
