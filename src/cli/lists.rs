@@ -184,7 +184,7 @@ fn print_changes(title: &str, changes: &[&RowChange], zone: &TimeZone) {
         let (from, to) = (when(*from_ms, zone), when(*to_ms, zone));
         let what = match action {
             RowAction::Call if status.is_some_and(Status::is_waiting) => {
-                "the earlier text may have been sent before a restore. Call the customer".to_owned()
+                "the earlier text may have been sent already. Call the customer".to_owned()
             }
             RowAction::Call => {
                 let (change, status) = (
