@@ -549,7 +549,8 @@ CREATE TABLE sheet_row (
   number    INTEGER,                          -- as the spreadsheet numbers it; NULL if the latest update no longer had the row
   key_cell  TEXT,
   name      TEXT,
-  due_ms    INTEGER NOT NULL                  -- retention counts from here if the message never reaches this inbox
+  due_ms    INTEGER NOT NULL,                 -- retention counts from here if the message never reaches this inbox
+  appointment TEXT                            -- the local time that the message reminds of, such as 2027-01-05T14:30:00; NULL if unknown
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX sheet_row_due ON sheet_row (due_ms);
 

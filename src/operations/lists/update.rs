@@ -287,7 +287,10 @@ impl Plan<'_> {
                     in_outbox.iter().try_for_each(|message| turn.ingest_ahead(message))?;
                     let is_done = match step {
                         Step::Remove => turn.remove_row(dedup_key, &by)?,
-                        Step::Stop => turn.stop_row(dedup_key, &by).map(|()| true)?,
+                        Step::Stop => {
+                            turn.stop_row(dedup_key, &by)?;
+                            turn.set_to_call(dedup_key, true).map(|()| true)?
+                        }
                         Step::Change(new) => turn.update_row(&new.0, &new.1, &by)?,
                     };
                     Ok((!is_done).then_some(*key))

@@ -32,6 +32,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0016_conditions_without_lists.sql"),
         include_str!("migrations/inbox/0017_followed_sources.sql"),
         DECLARED_STATE,
+        include_str!("migrations/inbox/0019_appointments.sql"),
     ]),
 };
 

@@ -161,9 +161,12 @@ pub(super) const INBOX: &[Table] = &[
         "INSERT OR IGNORE INTO main.wiped_recipient (message_id, digest, at_ms)
          SELECT new_message_id, digest, at_ms FROM replaced.wiped_recipient JOIN merged ON old_message_id = message_id",
     )),
-    // Never for a message that is wiped. A row without a message may have been erased since the backup.
+    // Never for a message that is wiped. A row without a message may have been erased since the backup. If the files disagree about an
+    // appointment, the message may have the text of either.
     table("sheet_row", Rule::UnionAndNewer(
         "INSERT OR IGNORE INTO main.sheet_row SELECT * FROM replaced.sheet_row;
+         UPDATE main.sheet_row SET appointment = NULL FROM replaced.sheet_row AS r
+          WHERE r.dedup_key = sheet_row.dedup_key AND r.appointment IS NOT sheet_row.appointment;
          DELETE FROM main.sheet_row WHERE dedup_key IN (SELECT dedup_key FROM main.inbox WHERE fingerprint IS NOT NULL AND dedup_key GLOB 'batch:*')",
         "UPDATE main.sheet_row SET (number, key_cell, name) = (r.number, r.key_cell, r.name)
            FROM replaced.sheet_row AS r WHERE r.dedup_key = sheet_row.dedup_key;

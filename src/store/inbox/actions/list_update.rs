@@ -101,6 +101,13 @@ impl Turn<'_> {
         Ok(())
     }
 
+    /// Puts the customer of an outdated message on the list of those to call, or takes them off because it is right again.
+    pub(crate) fn set_to_call(&self, key: &str, is_to_call: bool) -> rusqlite::Result<()> {
+        let Some(record) = event_group::members(self, OWN, key)?.into_iter().next() else { return Ok(()) };
+        let id = record.message.message_id.as_str();
+        if is_to_call { self.establish(Fact::ToCall, id, "") } else { self.retract(Fact::ToCall, id) }
+    }
+
     /// Lets a removed row wait again, on hold if it was on hold or is in doubt. Any other message stays as it is.
     pub(in crate::store::inbox) fn undo_removal(&self, record: &Record) -> rusqlite::Result<()> {
         if !record.may_return() {

@@ -29,6 +29,10 @@ crate::base::named::named_enum! {
         FormerId = "FORMER_ID",
         /// It had a hold other than a restore's when an update last removed it from its list.
         RemovedOnHold = "REMOVED_ON_HOLD",
+        /// It was cancelled with the rest of its list, and not for the sake of its customer.
+        CancelledInBulk = "CANCELLED_IN_BULK",
+        /// Its customer may have it, and an update of its list has shown it to be out of date.
+        ToCall = "TO_CALL",
         /// Of a source: it was added with the file in the value.
         SourceFile = "SOURCE_FILE",
         /// Of a source: it was added, or removed, at the time in the value.

@@ -1,0 +1,1 @@
+ALTER TABLE sheet_row ADD COLUMN appointment TEXT;
