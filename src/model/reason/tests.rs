@@ -18,7 +18,10 @@ fn a_code_survives_storage_and_json_whatever_the_detail() {
 fn every_code_is_documented() {
     let page = include_str!("../../../docs/reference/reason-codes.md");
     for code in ReasonCode::ALL {
-        assert!(page.contains(&format!("`{}`", code.as_str())), "add {code:?} to docs/reference/reason-codes.md");
+        assert!(
+            page.contains(&format!("`{}`", code.as_str())),
+            "add {code:?} to docs/reference/reason-codes.md"
+        );
     }
 }
 
