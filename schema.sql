@@ -652,7 +652,7 @@ INSERT INTO opt_out_cursor VALUES (0, 0);
 
 -- src/store/inbox/meta_keys.rs lists the keys. They include schema (format version), agent (its id) and held (why it waits for `adopt`).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '18');
+INSERT INTO meta (key, value) VALUES ('schema', '19');
 
 -- The stable SQL interface, described in docs/operators/sql.md. These views must work in a stock sqlite3 3.37.
 
