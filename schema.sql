@@ -517,6 +517,7 @@ CREATE TABLE fact (
   value   TEXT NOT NULL,
   UNIQUE (subject, kind, value)
 ) STRICT;
+CREATE INDEX fact_to_call ON fact (kind) WHERE kind = 'TO_CALL';
 
 -- Messages that count against [limits]. Times are by a clock that never jumps: see src/store/inbox/queue/limits/steady.rs.
 CREATE TABLE admission (
@@ -710,19 +711,27 @@ SELECT inbox.id, CASE
 
 -- Not part of the interface. The only definition of the messages that are a problem: the agent runs this text too. One that has ended
 -- counts for seven days, unless `resend` has made a copy that was not cancelled or skipped.
--- If that copy fails too, it counts instead.
+-- If that copy fails too, it counts instead. A customer to call counts for as long as the number is kept.
+-- The fact HANDLED ends the one problem that it names.
 CREATE VIEW troubled_message AS
 SELECT id, 'UNKNOWN_OUTCOME' AS problem, updated_at_ms FROM inbox WHERE status = 'ERROR'
 UNION ALL SELECT id, 'HELD', updated_at_ms FROM inbox WHERE status = 'HELD'
 UNION ALL SELECT id, 'PARKED', updated_at_ms FROM inbox WHERE status = 'PARKED'
 UNION ALL
+SELECT inbox.id, 'TO_CALL', at_ms FROM fact CROSS JOIN inbox ON message_id = subject
+ WHERE fact.kind = 'TO_CALL' AND fingerprint IS NULL
+   AND NOT EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = 'HANDLED' AND value = 'TO_CALL')
+UNION ALL
 SELECT id, problem, updated_at_ms
-  FROM (SELECT id, source, dedup_key, 'REJECTED' AS problem, updated_at_ms FROM ended_message
+  FROM (SELECT id, message_id, source, dedup_key, 'REJECTED' AS problem, updated_at_ms FROM ended_message
          WHERE status = 'FAILED' AND coalesce(reason, '') NOT GLOB 'SETTLE:*'  -- an operator has already dealt with those
-        UNION ALL SELECT id, source, dedup_key, 'EXPIRED', updated_at_ms FROM ended_message WHERE status = 'EXPIRED'
-        UNION ALL SELECT id, source, dedup_key, 'UNDELIVERED', updated_at_ms FROM inbox INDEXED BY inbox_undelivered
-                   WHERE delivery = 'UNDELIVERED' AND status = 'SENT') AS ended
+        UNION ALL SELECT id, message_id, source, dedup_key, 'EXPIRED', updated_at_ms FROM ended_message WHERE status = 'EXPIRED'
+        UNION ALL SELECT id, message_id, source, dedup_key, 'UNDELIVERED', updated_at_ms FROM inbox INDEXED BY inbox_undelivered
+                   WHERE delivery = 'UNDELIVERED' AND status = 'SENT'
+        UNION ALL SELECT id, message_id, source, dedup_key, 'NO_RESULT', updated_at_ms FROM inbox
+                   WHERE reason GLOB 'NO_RESULT:*' AND destination IN (SELECT name FROM destination)) AS ended  -- for the index
  WHERE updated_at_ms > (SELECT (now_ms / 86400000 - 7) * 86400000 FROM v_agent)
+   AND NOT EXISTS (SELECT 1 FROM fact WHERE subject = ended.message_id AND fact.kind = 'HANDLED' AND value = problem)
    AND NOT EXISTS (SELECT 1 FROM inbox AS copy WHERE copy.source = ended.source AND copy.parent = ended.dedup_key AND copy.role = 'COPY'
                       AND copy.dedup_key > ended.dedup_key || '#' AND copy.dedup_key < ended.dedup_key || '$'  -- for the index
                       AND copy.status NOT IN ('CANCELLED', 'SKIPPED'));
@@ -876,7 +885,7 @@ SELECT 'message', message_id, iif(status = 'SENT', delivery, status), since, (SE
                    WHEN 'SENT' THEN 'It was sent and did not arrive: onceward show ' || message_id
                    ELSE 'It was not sent' END
   FROM v_message
- WHERE id IN (SELECT id FROM troubled_message
+ WHERE id IN (SELECT id FROM troubled_message WHERE problem NOT IN ('TO_CALL', 'NO_RESULT')
               UNION ALL SELECT id FROM ended_message
                          WHERE status IN ('SKIPPED', 'FAILED') AND (status = 'SKIPPED' OR reason GLOB 'SETTLE:*')
                            AND updated_at_ms > (SELECT (now_ms / 86400000 - 7) * 86400000 FROM v_agent));

@@ -37,7 +37,7 @@ pub struct Filters {
     /// Only messages that the vendor reported as undelivered
     #[arg(long)]
     undelivered: bool,
-    /// Only messages that are ERROR, HELD or PARKED, or were undelivered in the last 7 days
+    /// Only messages that are ERROR, HELD or PARKED, were undelivered in the last 7 days, or need a call
     #[arg(long)]
     trouble: bool,
 }

@@ -64,6 +64,8 @@ named_enum! {
         Undelivered = "UNDELIVERED",
         /// Messages EXPIRED in the last seven days, and were not resent.
         Expired = "EXPIRED",
+        /// An update of a list has outdated messages that their customers may have.
+        ToCall = "TO_CALL",
         /// An account's balance is below `low_balance`.
         BalanceLow = "BALANCE_LOW",
         /// An account's balance cannot be fetched.
@@ -106,6 +108,10 @@ named_enum! {
 }
 
 impl ProblemKind {
+    /// The problems of messages that a person can mark as handled. The others need a decision.
+    pub(crate) const TO_HANDLE: [Self; 5] =
+        [Self::ToCall, Self::Rejected, Self::Undelivered, Self::Expired, Self::NoResult];
+
     /// Whether it stops all sending. A pause is not a fault, and does not count.
     pub(crate) fn suspends(self) -> bool {
         use ProblemKind::*;

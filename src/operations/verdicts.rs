@@ -89,7 +89,7 @@ impl Verdicts {
             SourceUnusable | SourceWarning | RowsMissed => {
                 (Grade::Warning, format!("source {subject}"), explanation)
             }
-            UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired => {
+            UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired | ToCall => {
                 (Grade::Warning, "messages".into(), whole)
             }
             AlertHookFailing => (Grade::Warning, format!("alert {subject}"), explanation),

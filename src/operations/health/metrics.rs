@@ -142,7 +142,11 @@ impl Figures {
         let help = "Time for which the oldest due message has been waiting; 0 if none is due.";
         gauge("oldest_due_age_seconds", help, each(&|one| age(one.load.oldest_ms)));
         let undelivered = each(&|one| one.load.undelivered.into());
-        gauge("messages_undelivered", "Messages that were not delivered in the last 7 days.", undelivered);
+        gauge(
+            "messages_undelivered",
+            "Messages that were not delivered in the last 7 days, nor handled.",
+            undelivered,
+        );
         gauge(
             "destination_open",
             "1 if the agent can send to this destination.",

@@ -11,11 +11,13 @@ pub use crate::model::content::FinalText;
 use crate::model::content::Rendered;
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
+use crate::model::problem::ProblemKind;
 use crate::model::reports::Resemblance;
 use crate::operations::destinations::obstacle::Obstacles;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal, Request};
 use crate::policy::fitness;
+use crate::store::inbox::queries::attention;
 use crate::store::inbox::{self, Attempt, AuditEntry, By, Did, KeptReport};
 
 /// One message.
@@ -120,6 +122,10 @@ impl Request for Show {
                 }
                 let findings = telling.lookup_findings()?;
                 next += &telling.explain_findings(&findings);
+                let problems = attention::of_message(&reader, message.message_id.as_str(), clock::wall_ms())?;
+                if problems.contains(&ProblemKind::ToCall) {
+                    next += " An update of its list has outdated it: call the customer, then use `onceward handled`.";
+                }
                 let destination = message.destination.as_str();
                 if matches!(record.status, Status::Pending | Status::Sent)
                     && obstacles.is_practice(destination)

@@ -45,7 +45,9 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
             CATCH_UP
         }
         // Each new message is counted by its cause instead. Those that need a decision are recalled after a day.
-        UnknownOutcome | Held | Parked if clock::wall_ms() - problem.since_ms >= clock::ms(REPEAT_EVERY) => {
+        UnknownOutcome | Held | Parked | ToCall
+            if clock::wall_ms() - problem.since_ms >= clock::ms(REPEAT_EVERY) =>
+        {
             let what = format!("Messages have needed attention for over a day ({})", problem.kind.as_str());
             return Some(Lasting {
                 what,
@@ -53,7 +55,7 @@ pub(super) fn alert(problem: &Problem, state_dir: &Path) -> Option<Lasting> {
                 after: Duration::ZERO,
             });
         }
-        UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired => return None,
+        UnknownOutcome | Held | Parked | Rejected | Undelivered | Expired | ToCall => return None,
         // Reported once, as a summary.
         OutageEnded => return None,
         // An operator has caused these, or they end without one.

@@ -2,10 +2,12 @@
 
 use super::Survey;
 use crate::base::text::format;
-use crate::model::problem::ProblemKind::*;
+use crate::model::problem::ProblemKind::{self, *};
 use crate::model::problem::Severity::{Critical, Warning};
 use crate::model::reason::ReasonCode;
 use crate::policy::opt_out_validity::Defect;
+use crate::store::inbox::actions::resend::eligibility;
+use crate::store::inbox::queries::attention;
 use crate::store::inbox::queries::views::{self, COUNT_MAX};
 use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{self, SourceState};
@@ -71,19 +73,25 @@ impl Survey<'_> {
                 Rejected,
                 "was rejected in the last 7 days, and not resent",
                 "were rejected in the last 7 days, and not resent",
-                "Fix the cause, then use `onceward resend`. See `onceward queue --state FAILED`",
+                "Tell the customers in another way, then use `onceward handled`. See `onceward queue --state FAILED`",
             ),
             (
                 Undelivered,
                 "was not delivered in the last 7 days, nor resent",
                 "were not delivered in the last 7 days, nor resent",
-                "If the cause was temporary, use `onceward resend`. See `onceward queue --undelivered`",
+                "Tell the customers in another way, then use `onceward handled`. See `onceward queue --undelivered`",
             ),
             (
                 Expired,
                 "expired in the last 7 days",
                 "expired in the last 7 days",
-                "Tell the customers in another way. See `onceward queue --state EXPIRED`",
+                "Tell the customers in another way, then use `onceward handled`. See `onceward queue --state EXPIRED`",
+            ),
+            (
+                ToCall,
+                "is out of date after an update of its list, and the customer may have it",
+                "are out of date after an update of their list, and the customers may have them",
+                "Call the customers, then use `onceward handled`. See `onceward queue --trouble`",
             ),
         ] {
             let Some((count, since_ms)) = views::troubled(self.inbox, kind, self.now_ms)? else { continue };
@@ -91,9 +99,26 @@ impl Survey<'_> {
                 COUNT_MAX => format!("At least {count} messages {many}"),
                 _ => format::count(count, &format!("message {one}"), &format!("messages {many}")),
             };
+            let action = match kind {
+                Rejected if self.can_resend_some(kind)? => {
+                    "Fix the cause, then use `onceward resend`; or tell the customers and use `onceward handled`. See `onceward queue --state FAILED`"
+                }
+                Undelivered if self.can_resend_some(kind)? => {
+                    "If the cause was temporary, use `onceward resend`; or tell the customers and use `onceward handled`. See `onceward queue --undelivered`"
+                }
+                _ => action,
+            };
             self.add(kind, Warning, "", headline).since(Some(since_ms)).advise(action).count = Some(count);
         }
         Ok(())
+    }
+
+    /// Judges by a sample, because every `status` asks.
+    fn can_resend_some(&self, kind: ProblemKind) -> rusqlite::Result<bool> {
+        let sample =
+            inbox::records(self.inbox, &attention::still_current(self.inbox, kind, self.now_ms, 20)?)?;
+        // A file that has not been migrated has no proof to read.
+        Ok(sample.iter().any(|record| eligibility(self.inbox, record).is_ok_and(|found| found.allows_copy())))
     }
 
     pub(super) fn missing_period(&mut self) -> rusqlite::Result<()> {

@@ -155,7 +155,7 @@ impl Survey<'_> {
                 .because(format!("{count} had no result for more than a day"))
                 .since(Some(overdue.sent_ms))
                 .advise(format!(
-                    "Ask the vendor whether they were sent. The oldest is {}; all have the reason NO_RESULT",
+                    "Ask the vendor whether they were sent, then use `onceward handled`. The oldest is {}; all have the reason NO_RESULT",
                     overdue.message_id
                 ))
                 .count = Some(overdue.count);

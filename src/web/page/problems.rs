@@ -20,6 +20,17 @@ pub(super) struct Card {
 }
 
 impl Words {
+    /// Names one of [`ProblemKind::TO_HANDLE`].
+    pub(super) fn problem_heading(&self, kind: ProblemKind) -> &'static str {
+        match kind {
+            ProblemKind::ToCall => self.say("Customer to call", "전화로 알릴 고객"),
+            ProblemKind::Rejected => self.say("Refused", "거절"),
+            ProblemKind::Undelivered => self.say("Not delivered", "미도착"),
+            ProblemKind::Expired => self.say("Expired", "기한 지남"),
+            _ => self.say("No delivery result", "도착 결과 없음"),
+        }
+    }
+
     pub(super) fn problem(&self, problem: &Problem) -> Card {
         use ProblemKind::*;
         let (name, count) = (&problem.subject, problem.count.unwrap_or(0));
@@ -181,10 +192,10 @@ impl Words {
                 ),
                 say!(
                     self,
-                    "The customer got nothing. Check the reason, and resend if it is fixed.",
-                    "고객이 받지 못했습니다. 사유를 확인하고, 해결되었으면 재발송해 주세요."
+                    "The customer got nothing. Open it for the reason, tell the customer, then mark it as handled.",
+                    "고객이 받지 못했습니다. 사유를 확인하고 고객에게 알린 뒤 ‘처리 완료’를 눌러 주세요."
                 ),
-                Some("/list?show=FAILED"),
+                None,
             ),
             Undelivered => (
                 say!(
@@ -194,19 +205,28 @@ impl Words {
                 ),
                 say!(
                     self,
-                    "The customer got nothing. Check the reason, and resend if it was temporary.",
-                    "고객이 받지 못했습니다. 사유를 확인하고, 일시적인 문제였다면 재발송해 주세요."
+                    "The customer got nothing. Open it for the reason, tell the customer, then mark it as handled.",
+                    "고객이 받지 못했습니다. 사유를 확인하고 고객에게 알린 뒤 ‘처리 완료’를 눌러 주세요."
                 ),
-                Some("/list?show=undelivered"),
+                None,
             ),
             Expired => (
                 say!(self, "{count} expired in the last 7 days", "최근 7일 기한 지남 {count}건"),
                 say!(
                     self,
-                    "It was too late to send. Tell the customer in another way.",
-                    "기한이 지나 보내지 못했습니다. 고객에게 따로 알려 주세요."
+                    "It was too late to send. Tell the customer in another way, then mark it as handled.",
+                    "기한이 지나 보내지 못했습니다. 고객에게 따로 알린 뒤 ‘처리 완료’를 눌러 주세요."
                 ),
-                Some("/list?show=EXPIRED"),
+                None,
+            ),
+            ToCall => (
+                say!(self, "{count} to call", "전화로 알릴 고객 {count}건"),
+                say!(
+                    self,
+                    "The list has changed, and they may have the earlier message. Call them, then mark it as handled.",
+                    "명단이 바뀌었는데 이전 안내를 받았을 수 있습니다. 전화로 알린 뒤 ‘처리 완료’를 눌러 주세요."
+                ),
+                None,
             ),
             BalanceLow => (
                 say!(self, "The balance of {name} is low", "{name} 잔액이 얼마 남지 않았습니다"),
@@ -221,11 +241,19 @@ impl Words {
                 "Delivery reports from {name} are missing",
                 "{name} 채널의 도착 결과를 받지 못하고 있습니다"
             )),
-            NoResult => ask_admin(say!(
-                self,
-                "{name} has not said whether some messages arrived",
-                "{name} 채널에서 하루 넘게 도착 결과가 오지 않은 메시지가 있습니다"
-            )),
+            NoResult => (
+                say!(
+                    self,
+                    "{count} without a delivery result from {name} for over a day",
+                    "하루 넘게 {name} 도착 결과 없음 {count}건"
+                ),
+                say!(
+                    self,
+                    "The customer may have it. Ask the vendor or the customer, then mark it as handled.",
+                    "고객이 받았을 수도 있습니다. 업체나 고객에게 확인한 뒤 ‘처리 완료’를 눌러 주세요."
+                ),
+                None,
+            ),
             VendorOptOutsFailing => ask_admin(say!(
                 self,
                 "The opt-outs at {name} cannot be fetched",

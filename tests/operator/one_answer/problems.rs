@@ -197,6 +197,19 @@ fn cause(kind: ProblemKind) -> (Scene, String) {
             scene
         }
         Expired => with_message("", &[("expires_at_ms", "1000000000000")]),
+        ToCall => {
+            let world = World::with(SOLAPI);
+            let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("read");
+            world.write("onceward.toml", &settings.replace("destination = 'gateway'", "destination = 'sol'"));
+            let scene = Scene::start(world);
+            let file = scene.world.path("list.csv").display().to_string();
+            let send = ["send", &file, "--batch", "flu", "--text", "Flu shots", "--yes"];
+            scene.world.write("list.csv", "phone\n010-2000-0001\n010-2000-0002\n010-2000-0003\n");
+            scene.world.exits(0, &send);
+            slowly("it is sent", || scene.world.count("SENT") == 3);
+            scene.world.write("list.csv", "phone\n010-2000-0001\n010-2000-0002\n");
+            scene.after(&[&send[..], &["--update"]].concat())
+        }
         BalanceLow => start(&format!("{SOLAPI}\nlow_balance = 1000000000")),
         BalanceUnknown => solapi_with("path=/cash,status=500"),
         VendorOptOutsFailing => solapi_with("path=/iam,status=500"),
@@ -346,7 +359,7 @@ fn alert(kind: ProblemKind, headline: &str) -> Option<(&str, u64)> {
     Some(match kind {
         Stopping | NotRunning | Paused | Throttled | SandboxVendor | FallbackIncomplete => return None,
         ErasureIncomplete | PeriodMissing => (headline, 24 * 3_600),
-        Held => return None, // by an operator
+        Held | ToCall => return None, // by an operator
         UnknownOutcome => ("ERROR at gateway", 0),
         Parked => ("PARKED", 0),
         Rejected => ("FAILED at gateway", 0),

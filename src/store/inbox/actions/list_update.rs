@@ -105,7 +105,7 @@ impl Turn<'_> {
     pub(crate) fn set_to_call(&self, key: &str, is_to_call: bool) -> rusqlite::Result<()> {
         let Some(record) = event_group::members(self, OWN, key)?.into_iter().next() else { return Ok(()) };
         let id = record.message.message_id.as_str();
-        if is_to_call { self.establish(Fact::ToCall, id, "") } else { self.retract(Fact::ToCall, id) }
+        if is_to_call { self.establish(Fact::ToCall, id, "") } else { self.withdraw_call(id) }
     }
 
     /// Lets a removed row wait again, on hold if it was on hold or is in doubt. Any other message stays as it is.

@@ -1,6 +1,7 @@
-//! Changes that an operator or an application asks for: hold, release, cancel, reschedule, settle and resend.
+//! Changes that an operator or an application asks for: hold, release, cancel, reschedule, settle, resend and handled.
 
 pub(crate) mod event_group;
+pub(crate) mod handled;
 pub(crate) mod list_update;
 pub(super) mod manual;
 pub(crate) mod relation;

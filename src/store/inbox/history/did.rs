@@ -13,6 +13,7 @@ crate::base::named::named_enum! {
         Overrule = "OVERRULE",
         Resend = "RESEND",
         Copy = "COPY",
+        Handled = "HANDLED",
         Failover = "FAILOVER",
         Merge = "MERGE",
         Erase = "ERASE",

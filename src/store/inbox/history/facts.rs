@@ -33,6 +33,8 @@ crate::base::named::named_enum! {
         CancelledInBulk = "CANCELLED_IN_BULK",
         /// Its customer may have it, and an update of its list has shown it to be out of date.
         ToCall = "TO_CALL",
+        /// Somebody has dealt with the problem in the value, such as REJECTED or TO_CALL.
+        Handled = "HANDLED",
         /// Of a source: it was added with the file in the value.
         SourceFile = "SOURCE_FILE",
         /// Of a source: it was added, or removed, at the time in the value.
@@ -107,6 +109,7 @@ impl Turn<'_> {
             (Did::Release, _, Some("PENDING")) => establish(Fact::Released, ""),
             (Did::Overrule, ..) => establish(Fact::Overruled, ""),
             (Did::Resend, ..) => establish(Fact::Copied, ""),
+            (Did::Handled, _, Some(problem)) => establish(Fact::Handled, problem),
             (Did::Failover, Some(destination), _) => establish(Fact::FailedOver, destination),
             (Did::Merge, Some(id), _) => establish(Fact::FormerId, id),
             (Did::AddSource, _, file) => {

@@ -143,6 +143,11 @@ impl Turn<'_> {
             "DELETE FROM sheet_row WHERE dedup_key = (SELECT dedup_key FROM inbox WHERE id = ?1)",
         )?
         .execute([id])?;
+        // Nobody can be called without a number, and `status` reads every such fact.
+        self.prepare_cached(
+            "DELETE FROM fact WHERE subject = (SELECT message_id FROM inbox WHERE id = ?1) AND kind = 'TO_CALL'",
+        )?
+        .execute([id])?;
         self.prepare_cached(
             "UPDATE inbox SET recipient = '', phone = NULL, payload = '', rendered_payload = NULL, fingerprint = ?2, change = ?3,
                               message_type = coalesce(message_type, ?4) WHERE id = ?1",

@@ -49,7 +49,8 @@ pub struct Filter {
     /// Only messages reported as undelivered.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub undelivered: bool,
-    /// Only ERROR, HELD and PARKED messages. If `states` is empty, also the last week's undelivered ones and failed copies.
+    /// Only ERROR, HELD and PARKED messages. If `states` is empty, also those of customers to call, and the last week's
+    /// undelivered ones and failed copies, unless they were handled.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub trouble: bool,
 }
@@ -233,13 +234,31 @@ impl Selection {
         Ok(found)
     }
 
-    /// Returns SQL that selects at most ?3 matching ids in the range ?1..?2, and the number of ids to scan per query.
-    fn build_query(
+    /// Those of `ids` that match, newest first.
+    pub(crate) fn among(
         &self,
-        inbox: &Connection,
         region: Region,
-        values: &mut Vec<Value>,
-    ) -> rusqlite::Result<(String, i64)> {
+        inbox: &Connection,
+        ids: &[i64],
+    ) -> rusqlite::Result<Vec<i64>> {
+        self.prepare(inbox, region)?;
+        let mut values =
+            vec![serde_json::json!(ids).to_string().into(), self.since_ms.unwrap_or(i64::MIN).into()];
+        let conditions = self.inbox_conditions(&mut values);
+        let any: String =
+            self.groups(inbox)?.iter().map(|(_, condition)| format!("{condition} OR ")).collect();
+        let sql = format!(
+            "SELECT id FROM inbox {BY_ID} WHERE id IN (SELECT value FROM json_each(?1)) AND taken_at_ms >= ?2
+                AND ({any} FALSE) {conditions} ORDER BY id DESC"
+        );
+        inbox
+            .prepare(&formats::adapt(inbox, &sql)?)?
+            .query_map(params_from_iter(&values), |row| row.get(0))?
+            .collect()
+    }
+
+    /// Like [`Self::conditions`], for the inbox.
+    fn inbox_conditions(&self, values: &mut Vec<Value>) -> String {
         let mut conditions = format!(
             "{} AND {}",
             self.conditions_with(OF_EVENT, values),
@@ -253,6 +272,17 @@ impl Selection {
             values.push(change.into());
             conditions.push_str(&format!(" AND coalesce(change, 0) <= ?{}", values.len()));
         }
+        conditions
+    }
+
+    /// Returns SQL that selects at most ?3 matching ids in the range ?1..?2, and the number of ids to scan per query.
+    fn build_query(
+        &self,
+        inbox: &Connection,
+        region: Region,
+        values: &mut Vec<Value>,
+    ) -> rusqlite::Result<(String, i64)> {
+        let conditions = self.inbox_conditions(values);
         let walk = |index: &str, condition: &str| {
             format!(
                 "SELECT id FROM (SELECT id FROM inbox {index} WHERE id >= ?1 AND id < ?2 AND ({condition}) {conditions}
@@ -300,8 +330,8 @@ impl Selection {
         if self.trouble && self.states.is_empty() {
             // As in `v_attention`, a copy that has failed stands for its original.
             let ids = format!(
-                "SELECT id FROM ({}) AS troubled WHERE problem IN ('UNDELIVERED', 'REJECTED', 'EXPIRED')
-                    AND (problem = 'UNDELIVERED' OR (SELECT copy.role FROM inbox AS copy WHERE copy.id = troubled.id) = 'COPY')",
+                "SELECT id FROM ({}) AS troubled WHERE problem IN ('UNDELIVERED', 'TO_CALL', 'REJECTED', 'EXPIRED')
+                    AND (problem IN ('UNDELIVERED', 'TO_CALL') OR (SELECT copy.role FROM inbox AS copy WHERE copy.id = troubled.id) = 'COPY')",
                 views::troubled_messages(inbox, wall_ms())?
             );
             groups.push(("", format!("id IN ({ids})")));

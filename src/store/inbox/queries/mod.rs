@@ -1,9 +1,10 @@
 //! Queries for commands, the API, the page and metrics.
 
+pub(crate) mod attention;
 pub(crate) mod counters;
 pub(super) mod filter;
 pub mod ledger;
 pub(crate) mod overview;
-pub(super) mod record;
+pub(crate) mod record;
 pub(crate) mod usage;
 pub(crate) mod views;

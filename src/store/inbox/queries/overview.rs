@@ -27,7 +27,7 @@ pub struct Load {
     pub sending: u32,
     /// Messages in ERROR, HELD or PARKED.
     pub needs_you: u32,
-    /// SENT messages of the last week that were reported as undelivered.
+    /// SENT messages of the last week that were reported as undelivered, and not handled.
     pub undelivered: u32,
 }
 
@@ -128,12 +128,13 @@ pub fn loads(inbox: &Connection, now_ms: i64) -> rusqlite::Result<Vec<(String, L
 /// SQL: whether a SENT message was reported as undelivered. It must match the condition of the index `inbox_undelivered`.
 pub(super) const NOT_ARRIVED: &str = "delivery = 'UNDELIVERED' AND status = 'SENT'";
 
-/// SQL for the last week's undelivered messages, except those with a copy that has not failed or ended unsent.
-/// The time limit exists because no action dismisses them.
+/// SQL for the last week's undelivered messages, except handled ones and those with a copy that has not failed or ended unsent.
 pub(super) fn undelivered_since(now_ms: i64) -> String {
     let since_ms = (now_ms / 86_400_000 - 7) * 86_400_000; // rounded, so the cached statement lasts a day
     format!(
-        "{NOT_ARRIVED} AND updated_at_ms > {since_ms} AND NOT EXISTS (
+        "{NOT_ARRIVED} AND updated_at_ms > {since_ms}
+         AND NOT EXISTS (SELECT 1 FROM fact WHERE subject = inbox.message_id AND fact.kind = 'HANDLED' AND value = 'UNDELIVERED')
+         AND NOT EXISTS (
            SELECT 1 FROM inbox AS copy WHERE {IS_CHILD} AND copy.role = 'COPY' AND copy.status NOT IN ('CANCELLED', 'SKIPPED', 'EXPIRED', 'FAILED'))"
     )
 }

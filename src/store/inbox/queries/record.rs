@@ -120,6 +120,14 @@ fn record(row: &Row<'_>) -> rusqlite::Result<Record> {
     })
 }
 
+/// The later of a message's insertion and its send time.
+pub(crate) fn meant_ms(inbox: &Connection, message_id: &str) -> rusqlite::Result<Option<i64>> {
+    inbox
+        .prepare_cached("SELECT max(created_at_ms, not_before_ms) FROM inbox WHERE message_id = ?1")?
+        .query_row([message_id], |row| row.lossy(0))
+        .optional()
+}
+
 /// A request to the vendor.
 #[derive(Clone, Debug, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Attempt {

@@ -5,12 +5,12 @@
 
 use std::sync::LazyLock;
 
-use rusqlite::{Connection, params};
+use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::model::wait::WaitReason;
-use crate::store::db::{self, Lossy};
+use crate::store::db::{self, Lossy, from_row};
 use crate::store::inbox::formats;
 
 /// Larger counts would make the list of problems as slow as the backlog is long.
@@ -100,8 +100,31 @@ pub(crate) fn troubled_at(inbox: &Connection, destination: &str, now_ms: i64) ->
     formats::prepare(inbox, &sql)?.query_row([destination], |row| row.get(0))
 }
 
+/// Some columns of the view `v_day`.
+#[derive(Clone, Copy, Debug, Default, serde::Serialize)]
+pub(crate) struct DayCounts {
+    pub(crate) sent: u32,
+    pub(crate) delivered: u32,
+    pub(crate) failed: u32,
+    pub(crate) skipped: u32,
+}
+
+/// Reads each message that was sent on the local date `day`, which must have begun.
+pub(crate) fn day_counts(inbox: &Connection, day: &str) -> rusqlite::Result<DayCounts> {
+    let sql = format!(
+        "WITH v_agent (now_ms) AS (VALUES ({})) SELECT sent, delivered, failed, skipped FROM ({}) WHERE day = ?1",
+        i64::MAX,
+        select_of("v_day")
+    );
+    let read = |row: &rusqlite::Row<'_>| from_row!(row => DayCounts { sent, delivered, failed, skipped });
+    Ok(inbox.prepare_cached(&sql)?.query_row([day], read).optional()?.unwrap_or_default())
+}
+
 /// A query for the rows of the view `troubled_message`.
-pub(super) fn troubled_messages(inbox: &Connection, now_ms: i64) -> rusqlite::Result<String> {
+pub(in crate::store::inbox) fn troubled_messages(
+    inbox: &Connection,
+    now_ms: i64,
+) -> rusqlite::Result<String> {
     // An earlier format has neither the view nor its index.
     let has_view =
         inbox.prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'ended_message'")?.exists([])?;

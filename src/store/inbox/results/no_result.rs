@@ -4,10 +4,11 @@ use rusqlite::{Connection, params};
 
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
-use crate::store::inbox::{Meta, Turn, meta, set_meta};
+use crate::store::inbox::queries::views;
+use crate::store::inbox::{Meta, Turn, formats, meta, set_meta};
 
 const OVERDUE_MS: i64 = 86_400_000;
-/// How long such a message counts as a problem.
+/// Older messages would no longer count as a problem.
 const SHOWN_MS: i64 = 7 * 86_400_000;
 /// The time and the id of the last message that was examined.
 const CURSOR: Meta = Meta::ResultsExamined;
@@ -30,16 +31,16 @@ pub(crate) fn overdue(
     if !inbox.prepare_cached("SELECT 1 FROM sqlite_schema WHERE name = 'inbox_no_result'")?.exists([])? {
         return Ok(None);
     }
-    inbox
-        .prepare_cached(
-            "SELECT count(*), min(updated_at_ms), message_id FROM (
-               SELECT updated_at_ms, message_id FROM inbox INDEXED BY inbox_no_result
-                WHERE reason GLOB 'NO_RESULT:*' AND destination = ?1 AND updated_at_ms > ?2 ORDER BY updated_at_ms LIMIT ?3)",
-        )?
-        .query_row(params![destination, now_ms - SHOWN_MS, limit], |row| match row.get(0)? {
-            0 => Ok(None),
-            count => Ok(Some(Overdue { count, sent_ms: row.lossy(1)?, message_id: row.lossy(2)? })),
-        })
+    let sql = format!(
+        "SELECT count(*), min(updated_at_ms), message_id FROM (
+           SELECT inbox.updated_at_ms, message_id FROM ({}) CROSS JOIN inbox USING (id)
+            WHERE problem = 'NO_RESULT' AND destination = ?1 LIMIT ?2)",
+        views::troubled_messages(inbox, now_ms)?
+    );
+    formats::prepare(inbox, &sql)?.query_row(params![destination, limit], |row| match row.get(0)? {
+        0 => Ok(None),
+        count => Ok(Some(Overdue { count, sent_ms: row.lossy(1)?, message_id: row.lossy(2)? })),
+    })
 }
 
 impl Turn<'_> {

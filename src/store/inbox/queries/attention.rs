@@ -1,0 +1,69 @@
+//! The rows of the view `troubled_message` that a person can mark as handled.
+
+use rusqlite::{Connection, Result};
+
+use super::views::troubled_messages;
+use crate::model::problem::ProblemKind;
+use crate::store::db::Lossy;
+use crate::store::inbox::formats;
+
+/// One problem of one message.
+#[derive(Clone, Copy)]
+pub(crate) struct OpenProblem {
+    /// `inbox.id`.
+    pub(crate) id: i64,
+    pub(crate) kind: ProblemKind,
+    pub(crate) since_ms: i64,
+}
+
+/// Up to `limit` messages for each of the problems, newest first.
+pub(crate) fn open(
+    inbox: &Connection,
+    kinds: &[ProblemKind],
+    now_ms: i64,
+    limit: u32,
+) -> Result<Vec<OpenProblem>> {
+    let (view, mut found) = (troubled_messages(inbox, now_ms)?, Vec::new());
+    for &kind in kinds {
+        let sql =
+            format!("SELECT id, updated_at_ms FROM ({view}) WHERE problem = '{}' LIMIT ?1", kind.as_str());
+        let read =
+            |row: &rusqlite::Row<'_>| Ok(OpenProblem { id: row.get(0)?, kind, since_ms: row.lossy(1)? });
+        for problem in formats::prepare(inbox, &sql)?.query_map([limit], read)? {
+            found.push(problem?);
+        }
+    }
+    found.sort_by_key(|problem| std::cmp::Reverse(problem.id));
+    Ok(found)
+}
+
+/// The problems of one message.
+pub(crate) fn of_message(inbox: &Connection, message_id: &str, now_ms: i64) -> Result<Vec<ProblemKind>> {
+    let sql = format!(
+        "SELECT problem FROM ({}) WHERE id = (SELECT id FROM inbox WHERE message_id = ?1)",
+        troubled_messages(inbox, now_ms)?
+    );
+    let names: Vec<String> =
+        formats::prepare(inbox, &sql)?.query_map([message_id], |row| row.get(0))?.collect::<Result<_>>()?;
+    Ok(ProblemKind::TO_HANDLE
+        .into_iter()
+        .filter(|kind| names.iter().any(|name| name == kind.as_str()))
+        .collect())
+}
+
+/// Up to `limit` messages with this problem that still have their text, and whose deadline has not passed.
+pub(crate) fn still_current(
+    inbox: &Connection,
+    kind: ProblemKind,
+    now_ms: i64,
+    limit: u32,
+) -> Result<Vec<i64>> {
+    let sql = format!(
+        "SELECT id FROM (SELECT id FROM ({}) WHERE problem = '{}' LIMIT {}) CROSS JOIN inbox USING (id)
+          WHERE fingerprint IS NULL AND (expires_at_ms IS NULL OR expires_at_ms > ?1) LIMIT ?2",
+        troubled_messages(inbox, now_ms)?,
+        kind.as_str(),
+        super::views::COUNT_MAX
+    );
+    formats::prepare(inbox, &sql)?.query_map((now_ms, limit), |row| row.get(0))?.collect()
+}
