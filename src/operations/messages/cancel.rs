@@ -5,7 +5,8 @@ use std::collections::HashSet;
 use rusqlite::Connection;
 
 use super::batch::{BATCH, Changed, RETRIES_STOPPED, for_each_match};
-use super::change::{Action, unfitting};
+use super::change::Action;
+use super::denial::unfitting;
 use crate::model::lifecycle::Status;
 use crate::model::reason::{ReasonCode, legacy};
 use crate::operations::text::words;
@@ -178,7 +179,7 @@ impl<'a> Canceller<'a> {
                     self.started += u32::from(matches!(record.status, Status::Sending | Status::Error));
                 }
                 Some(_) if stopped.is_empty() => {
-                    done.refuse(&target.name, false, unfitting(Action::Cancel, record))
+                    done.refuse(&target.name, false, unfitting(Action::Cancel, record).text)
                 }
                 Some(_) => {
                     let verb = if self.dry_run { "would stop" } else { "has stopped" };

@@ -4,12 +4,14 @@ use serde::{Deserialize, Serialize};
 
 use super::batch::{Changed, Changes};
 use super::cancel::Canceller;
+use super::denial::{Denial, Reasons, objected, unfitting};
 use super::edit_check::EditCheck;
 use super::queue::nothing_selected;
 use super::stop_batch::{is_batch, stop_in_outbox};
 use super::vendor_check::VendorCheck;
 use crate::adapters::Unfit;
 use crate::base::clock;
+use crate::base::text::remark::{Remark, remark};
 use crate::config::Settings;
 use crate::ingest::{render, route};
 use crate::model::content::Template;
@@ -19,7 +21,7 @@ use crate::model::reason::{Holds, Reason, ReasonCode, damage, legacy};
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, QueueSelection, Refusal, Request, Selection};
 use crate::policy::{Policy, fitness, number};
-use crate::store::inbox::doubt::{CANCELLED_IN_DOUBT, Objection, awaits_its_outbox};
+use crate::store::inbox::doubt::{Objection, awaits_its_outbox};
 use crate::store::inbox::{self, By, Did, Move, Record};
 
 /// Holds, releases or cancels messages.
@@ -122,6 +124,7 @@ pub(super) struct Run<'a> {
     lift: Lift,
     vendors: VendorCheck<'a>,
     edits: EditCheck,
+    reasons: Reasons,
     canceller: Canceller<'a>,
     /// What [`Run::matching`] was asked for.
     selection: Option<Selection>,
@@ -140,6 +143,7 @@ impl<'a> Run<'a> {
             lift,
             vendors,
             edits,
+            reasons: Reasons::default(),
             canceller,
             selection: None,
             changed: Changed::default(),
@@ -220,11 +224,14 @@ impl<'a> Run<'a> {
         &mut self,
         work: impl FnOnce(&Changes<'_>, &mut Changed) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
-        let Self { change, operator, by, lift, vendors, edits, changed, .. } = self;
+        let Self { change, operator, by, lift, vendors, edits, reasons, changed, .. } = self;
         let policy = Policy::new(&operator.settings);
-        let plan = &|record: &Record| match change.action {
-            Action::Hold => change.plan_hold(record),
-            _ => change.plan_release(record, *lift, operator, &policy, vendors, edits),
+        let plan = &|record: &Record| {
+            let planned = match change.action {
+                Action::Hold => change.plan_hold(record),
+                _ => change.plan_release(record, *lift, operator, &policy, vendors, edits),
+            };
+            planned.map_err(|remark| reasons.note(remark))
         };
         work(&Changes { operator, by: by.clone(), dry_run: change.dry_run, plan }, changed)
     }
@@ -254,6 +261,18 @@ fn count_in_outboxes(filter: &Selection, operator: &Operator, who: &str) -> Resu
 
 impl Change {
     pub(crate) fn run(&self, operator: &Operator, who: &str, lift: Lift) -> Result<Changed, Refusal> {
+        self.apply(operator, who, lift).map(Run::finish)
+    }
+
+    /// For the page, which names one message.
+    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
+        let run = self.apply(operator, who, Lift::All)?;
+        let fits = |record: &Record| self.action.states().contains(&record.status);
+        run.reasons
+            .explain(&run.changed, operator, |record| (!fits(record)).then(|| unfitting(self.action, record)))
+    }
+
+    fn apply<'a>(&'a self, operator: &'a Operator, who: &str, lift: Lift) -> Result<Run<'a>, Refusal> {
         let mut run = Run::new(self, operator, who, lift);
         match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => run.matching(&filter.clone().into())?,
@@ -271,7 +290,7 @@ impl Change {
                 ));
             }
         }
-        Ok(run.finish())
+        Ok(run)
     }
 
     fn summarize(&self, changed: &mut Changed) {
@@ -312,7 +331,7 @@ impl Change {
     }
 
     /// A message that is HELD for another reason gets the operator's hold too.
-    fn plan_hold(&self, record: &Record) -> Result<Move, String> {
+    fn plan_hold(&self, record: &Record) -> Result<Move, Remark> {
         let fits = match record.status {
             Status::Pending => true,
             Status::Held => {
@@ -335,16 +354,16 @@ impl Change {
         policy: &Policy,
         vendors: &VendorCheck<'_>,
         edits: &EditCheck,
-    ) -> Result<Move, String> {
+    ) -> Result<Move, Remark> {
         if !self.action.states().contains(&record.status) {
             return Err(unfitting(self.action, record));
         }
         let is_late = || policy.is_late(&record.outgoing(), clock::wall_ms());
         if record.status == Status::Pending && record.due_ms <= clock::wall_ms() && !is_late() {
-            return Err("it is already due".into());
+            return Err(remark!("ALREADY_DUE", "it is already due", "이미 발송할 차례를 기다리고 있습니다"));
         }
         if !operator.read().is_ok_and(|reader| matches!(awaits_its_outbox(&reader, record), Ok(false))) {
-            return Err(Objection::Unadopted.to_string());
+            return Err(objected(Objection::Unadopted));
         }
         let change = with_holds(record, &lift.remaining(record.holds()));
         if change.to != Status::Pending {
@@ -354,22 +373,40 @@ impl Change {
         if record.has_incomplete_history() && !self.dry_run {
             vendors.allows_sending(record)?;
         }
-        let (at_once, destination) = (self.action == Action::ReleaseNow, can_go(record, operator)?);
+        let (at_once, destination) = (self.action == Action::ReleaseNow, check_sendable(record, operator)?);
         check_expiry(record, at_once, policy)?;
         Ok(Move { at_once, destination, ..change })
     }
 }
 
 /// Fails if the message would expire as soon as it is queued. With `at_once`, its age counts from now.
-pub(super) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> Result<(), String> {
+pub(super) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> Result<(), Remark> {
     let (message, now) = (record.outgoing(), clock::now());
     let fresh = Message { not_before_ms: now.ms, ..message.clone() };
     let Some(reason) = policy.expiry(if at_once { &fresh } else { &message }, now) else { return Ok(()) };
-    let advice = match policy.expiry(&fresh, now) {
-        None => "Send it with `onceward release --now`, or cancel it",
-        Some(_) => "Cancel it, and insert a new message with a new dedup_key",
-    };
-    Err(format!("it would expire at once, because {}. {advice}", Reason::parse(&reason).detail))
+    let why = Reason::parse(&reason).detail;
+    Err(match policy.expiry(&fresh, now) {
+        None => remark!(
+            "OVERDUE",
+            "it would expire at once, because {why}. Send it with `onceward release --now`, or cancel it",
+            "너무 오래 기다린 메시지입니다. 그래도 보내려면 메시지를 열어 ‘지금 보내기’를 눌러 주세요"
+        ),
+        Some(_) => remark!(
+            "PAST_DEADLINE",
+            "it would expire at once, because {why}. Cancel it, and insert a new message with a new dedup_key",
+            "발송 기한이 지나 보낼 수 없습니다. ‘보내지 않기’를 누르고, 필요하면 고객에게 따로 알려 주세요"
+        ),
+    })
+}
+
+/// The release to offer for a waiting message, judging by what is stored. `None` if either would be refused.
+pub(crate) fn way_to_send(record: &Record, operator: &Operator) -> Option<Action> {
+    check_sendable(record, operator).ok()?;
+    let policy = Policy::new(&operator.settings);
+    [Action::Release, Action::ReleaseNow].into_iter().find(|action| {
+        action.states().contains(&record.status)
+            && check_expiry(record, *action == Action::ReleaseNow, &policy).is_ok()
+    })
 }
 
 /// The change that leaves a waiting message with exactly these holds.
@@ -387,11 +424,24 @@ fn with_holds(record: &Record, holds: &Holds<'_>) -> Move {
 
 /// Checks that a message can be sent under the current settings. Returns its new destination if it has to be rerouted.
 pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
+    check_sendable(record, operator).map_err(|remark| remark.text)
+}
+
+/// [`can_go`], with the reason in both languages.
+pub(super) fn check_sendable(record: &Record, operator: &Operator) -> Result<Option<String>, Remark> {
     if record.wiped {
-        return Err("its number and text were deleted, so it cannot be sent".into());
+        return Err(remark!(
+            "WIPED",
+            "its number and text were deleted, so it cannot be sent",
+            "번호와 내용이 삭제되어 보낼 수 없습니다"
+        ));
     }
     if let Some(problem) = record.reason.as_deref().and_then(damage::invalid_column) {
-        return Err(format!("its {problem}. Cancel it and insert a corrected one under a new key"));
+        return Err(remark!(
+            "DAMAGED",
+            "its {problem}. Cancel it and insert a corrected one under a new key",
+            "읽을 수 없는 값이 들어 있어 보낼 수 없습니다. 취소하고 새로 보내 주세요"
+        ));
     }
     let (settings, mut message) = (&operator.settings, record.message.clone());
     let is_known = |name: &str| settings.destination(name).is_some();
@@ -399,13 +449,19 @@ pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, St
     if !is_known(message.destination.as_str()) {
         route::reassign(&mut message, &settings.routes);
         if !is_known(message.destination.as_str()) {
-            return Err(format!("no route in the settings matches its kind {}", message.kind));
+            let kind = &message.kind;
+            return Err(remark!(
+                "NO_ROUTE",
+                "no route in the settings matches its kind {kind}",
+                "이 메시지를 보낼 채널이 설정에 없습니다. 서버 담당자에게 알려 주세요"
+            ));
         }
         new = Some(message.destination.to_string());
     }
-    check_content(record, &message, &record.settings_to_render(settings))
-        .map(|()| new)
-        .map_err(|unfit| advice(record, &unfit))
+    check_content(record, &message, &record.settings_to_render(settings)).map(|()| new).map_err(|unfit| {
+        let Reason { code, .. } = Reason::parse(&unfit.reason);
+        Remark { code: code.as_str().into(), text: advice(record, &unfit), korean: String::new() }
+    })
 }
 
 /// Checks what would be sent. `input` has the destination that the message would go to.
@@ -453,29 +509,4 @@ impl Action {
             Self::ReleaseNow | Self::Cancel => &[Status::Pending, Status::Held, Status::Parked],
         }
     }
-}
-
-/// Why an action does not apply to the message's state, and what to do instead.
-pub(super) fn unfitting(action: Action, record: &Record) -> String {
-    match record.status {
-        Status::Cancelled if record.doubt.is_some() => CANCELLED_IN_DOUBT,
-        Status::Sending if action == Action::Cancel => "its request is in flight, so it is too late to cancel. It will not be retried",
-        Status::Sent if action == Action::Cancel => "the vendor has already accepted it. It will not be resent",
-        Status::Failed if action == Action::Cancel => "the vendor has rejected it. It will not be resent",
-        Status::Error if action == Action::Cancel => {
-            "it may have been sent already, and will not be sent again. Ask the vendor, then use `onceward settle` with --sent or --failed"
-        }
-        Status::Pending => "it is already queued. Use `--now` to send it as soon as possible",
-        Status::Sending => "its request is in flight",
-        Status::Sent => "the vendor has already accepted it",
-        Status::Error => "it may have been sent already. Ask the vendor, then use `onceward settle`",
-        Status::Failed => "the vendor has rejected it. Insert a corrected message with a new dedup_key",
-        Status::Held => "it is already on hold",
-        Status::Parked => "it is already PARKED. Use `onceward release` or `onceward cancel`",
-        Status::Cancelled if action == Action::Cancel => "it is already cancelled",
-        Status::Skipped | Status::Expired | Status::Cancelled => {
-            "it ended without being sent. To send it, insert it again with a new dedup_key"
-        }
-    }
-    .into()
 }

@@ -3,6 +3,7 @@
 pub(crate) mod batch;
 mod cancel;
 pub(crate) mod change;
+pub(crate) mod denial;
 mod edit_check;
 pub(crate) mod enqueue;
 pub(crate) mod events;

@@ -4,11 +4,14 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::batch::{BATCH, Changed};
-use super::change::can_go;
+use super::change::check_sendable;
+use super::denial::{Denial, Reasons, objected, unverified};
 use super::edit_check::EditCheck;
 use super::vendor_check::VendorCheck;
 use crate::base::clock;
+use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
+use crate::model::problem::ProblemKind;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
 use crate::policy::consent;
@@ -16,13 +19,13 @@ use crate::store::inbox::actions::event_group::is_superseded;
 use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::actions::resend::{Eligibility, eligibility};
 use crate::store::inbox::doubt::Objection;
-use crate::store::inbox::{self, By, Did, Record};
+use crate::store::inbox::{self, By, Did, Fact, Record};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Resend {
     pub(crate) messages: Vec<String>,
-    /// Instead of `messages`: the failed and undelivered messages that match, except copies.
+    /// Instead of `messages`: the failed and undelivered messages that match, except copies and those that were handled.
     pub(crate) all: Option<Filter>,
     /// Narrows `all`, as in a [`Selection`].
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -38,6 +41,18 @@ impl Request for Resend {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        self.run(operator, who).map(Run::summary)
+    }
+}
+
+impl Resend {
+    /// For the page, which names one message.
+    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
+        let run = self.run(operator, who)?;
+        run.reasons.explain(&run.changed, operator, |_| None)
+    }
+
+    fn run<'a>(&self, operator: &'a Operator, who: &str) -> Result<Run<'a>, Refusal> {
         let mut run = Run {
             operator,
             reports: VendorCheck::new(operator),
@@ -47,6 +62,8 @@ impl Request for Resend {
             changed: Changed::default(),
             already_copied: 0,
             outdated: 0,
+            handled: 0,
+            reasons: Reasons::default(),
         };
         match (&self.all, self.messages.as_slice()) {
             (Some(filter), []) => {
@@ -60,7 +77,7 @@ impl Request for Resend {
                 ));
             }
         }
-        Ok(run.summary())
+        Ok(run)
     }
 }
 
@@ -70,18 +87,39 @@ pub(super) fn is_possible(record: &Record, operator: &Operator, inbox: &Connecti
     eligibility(inbox, record).is_ok_and(|found| found.allows_copy()) && copy_can_go(record, operator).is_ok()
 }
 
-fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
+/// Like [`is_possible`], for a resend of all messages that match a filter.
+pub(crate) fn is_possible_in_bulk(record: &Record, operator: &Operator, inbox: &Connection) -> bool {
+    !record.is_copy()
+        && matches!(is_handled(inbox, record), Ok(false))
+        && is_possible(record, operator, inbox)
+}
+
+/// Whether somebody has dealt with its failure, and so may have told the customer.
+fn is_handled(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
+    let failure =
+        if record.status == Status::Failed { ProblemKind::Rejected } else { ProblemKind::Undelivered };
+    let handled = Fact::Handled.values(inbox, record.message.message_id.as_str())?;
+    Ok(handled.iter().any(|problem| problem == failure.as_str()))
+}
+
+fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, Remark> {
     if record.message.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= clock::wall_ms()) {
-        return Err("its deadline has passed".into());
+        return Err(remark!(
+            "PAST_DEADLINE",
+            "its deadline has passed",
+            "발송 기한이 지나 다시 보낼 수 없습니다. 필요하면 고객에게 따로 알려 주세요"
+        ));
     }
     // Release 0.2.0 recorded such a refusal as FAILED even if the fallback had left. The destination may be gone by now.
     let falls_back = record.vendor_code.as_deref().is_some_and(crate::adapters::falls_back_after);
     if record.status == Status::Failed && falls_back && consent::channels(&record.outgoing()).len() > 1 {
-        return Err(
-            "the customer may have it: after this refusal, the vendor can send the fallback text".into()
-        );
+        return Err(remark!(
+            "FAILURE_UNPROVEN",
+            "the customer may have it: after this refusal, the vendor can send the fallback text",
+            "업체가 대체 문자를 보냈을 수 있어 다시 보내지 않습니다"
+        ));
     }
-    can_go(record, operator)
+    check_sendable(record, operator)
 }
 
 struct Run<'a> {
@@ -94,6 +132,8 @@ struct Run<'a> {
     already_copied: u32,
     /// Matches of a filter that were superseded or withdrawn.
     outdated: u32,
+    handled: u32,
+    reasons: Reasons,
 }
 
 impl Run<'_> {
@@ -143,6 +183,8 @@ impl Run<'_> {
                 let reader = self.operator.read()?;
                 if was_cancelled(&reader, record.id)? || is_superseded(&reader, &record)? {
                     self.outdated += 1;
+                } else if is_handled(&reader, &record)? {
+                    self.handled += 1;
                 } else {
                     current.push(record);
                 }
@@ -159,7 +201,7 @@ impl Run<'_> {
             let before = eligibility(&*operator.read()?, &record)?;
             match before.allows_copy().then(|| self.prepare(&record)) {
                 None => self.count(id, &before),
-                Some(Err(why)) => self.changed.refuse(id, false, why),
+                Some(Err(why)) => self.changed.refuse(id, false, self.reasons.note(why)),
                 Some(Ok(_)) if self.dry_run => self.count(id, &eligibility(&*operator.read()?, &record)?),
                 Some(Ok(destination)) => planned.push((record, destination)),
             }
@@ -179,12 +221,12 @@ impl Run<'_> {
     }
 
     /// Checks that a copy could be sent. Returns its destination if the original's is no longer in the settings.
-    fn prepare(&self, record: &Record) -> Result<Option<String>, String> {
+    fn prepare(&self, record: &Record) -> Result<Option<String>, Remark> {
         let destination = copy_can_go(record, self.operator)?;
         self.edits.allows(record, &self.operator.settings)?;
         if record.delivery.is_some() {
             // A late "delivered" may be waiting. A dry run asks too, so that it predicts the real run.
-            self.reports.fetch_reports(record.message.destination.as_str(), record)?;
+            self.reports.fetch_reports(record.message.destination.as_str(), record).map_err(unverified)?;
         }
         Ok(destination)
     }
@@ -197,12 +239,18 @@ impl Run<'_> {
                 self.changed.may_repeat += 1;
             }
             Eligibility::Refused(Objection::Copied) => self.already_copied += 1,
-            Eligibility::Refused(objection) => self.changed.refuse(id, false, objection.to_string()),
+            Eligibility::Refused(objection) => {
+                self.changed.refuse(id, false, self.reasons.note(objected(*objection)))
+            }
         }
     }
 
     fn summary(self) -> Changed {
-        let Self { mut changed, already_copied, outdated, dry_run, .. } = self;
+        let Self { mut changed, already_copied, outdated, handled, dry_run, .. } = self;
+        if handled > 0 {
+            let skipped = words::count(handled, "handled message was", "handled messages were");
+            changed.text += &format!(" {skipped} skipped. To resend one, name it.");
+        }
         if outdated > 0 {
             let skipped = words::count(outdated, "message was", "messages were");
             changed.text +=
@@ -211,7 +259,7 @@ impl Run<'_> {
         if already_copied > 0 {
             changed.text +=
                 &format!(" {} already resent.", words::count(already_copied, "message was", "messages were"));
-        } else if changed.changed + changed.left + outdated == 0 {
+        } else if changed.changed + changed.left + outdated + handled == 0 {
             changed.text += " No failed or undelivered message matches.";
         }
         if changed.may_repeat > 0 {

@@ -5,9 +5,11 @@ use std::cell::Cell;
 use serde::{Deserialize, Serialize};
 
 use super::batch::{Changed, Changes};
-use super::change::{can_go, check_expiry};
+use super::change::{check_expiry, check_sendable};
+use super::denial::{Denial, Reasons};
 use super::edit_check::EditCheck;
 use super::vendor_check::VendorCheck;
+use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
 use crate::model::reason::{ReasonCode, legacy};
 use crate::operations::text::words;
@@ -49,6 +51,19 @@ impl Request for Settle {
     type Answer = Changed;
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        self.run(operator, who, &Reasons::default())
+    }
+}
+
+impl Settle {
+    /// For the page, which names one message.
+    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
+        let reasons = Reasons::default();
+        let changed = self.run(operator, who, &reasons)?;
+        reasons.explain(&changed, operator, |_| None)
+    }
+
+    fn run(&self, operator: &Operator, who: &str, reasons: &Reasons) -> Result<Changed, Refusal> {
         if self.fate == Fate::NotSent && self.note.as_ref().is_none_or(|note| note.trim().is_empty()) {
             let text = "use --note TEXT to record how you know that the vendor never received the message. It will be sent again, so \
              a mistake causes a duplicate";
@@ -62,7 +77,8 @@ impl Request for Settle {
             by: By::new(who, Did::Settle, self.note.clone()),
             dry_run: false,
             plan: &|record| {
-                let change = self.plan(record, operator, &reports, &edits)?;
+                let change =
+                    self.plan(record, operator, &reports, &edits).map_err(|remark| reasons.note(remark))?;
                 // Not refused as in `release`, because the outcome is worth recording.
                 if change.to == Status::Pending && check_expiry(record, true, &policy).is_err() {
                     expiring.set(expiring.get() + 1);
@@ -89,25 +105,29 @@ impl Request for Settle {
         }
         Ok(changed)
     }
-}
 
-impl Settle {
     fn plan(
         &self,
         record: &Record,
         operator: &Operator,
         reports: &VendorCheck<'_>,
         edits: &EditCheck,
-    ) -> Result<Move, String> {
+    ) -> Result<Move, Remark> {
+        let status = record.status;
         let can_get_result = record.has_incomplete_history()
             && matches!(record.status, Status::Held | Status::Parked | Status::Cancelled);
         if can_get_result && record.status.is_waiting() && self.fate == Fate::NotSent {
-            return Err(format!("it is {}. To send it, use `onceward release`", record.status));
+            return Err(remark!(
+                "UNDECIDED",
+                "it is {status}. To send it, use `onceward release`",
+                "결정을 기다리는 메시지입니다. 보내려면 메시지를 열어 ‘보내기’를 눌러 주세요"
+            ));
         }
         if record.status != Status::Error && !can_get_result {
-            return Err(format!(
-                "only messages in ERROR or in doubt can be settled, and this one is {}",
-                record.status
+            return Err(remark!(
+                "OUTCOME_KNOWN",
+                "only messages in ERROR or in doubt can be settled, and this one is {status}",
+                "결과 미확인 메시지가 아니어서 답변을 기록하지 않았습니다. 그사이 결과가 확인되었을 수 있습니다"
             ));
         }
         let (to, fate) = match self.fate {
@@ -128,7 +148,7 @@ impl Settle {
             to,
             reason: Some(ReasonCode::Settle.with(format_args!("{fate}{how}"))),
             at_once: true,
-            destination: if goes { can_go(record, operator)? } else { None },
+            destination: if goes { check_sendable(record, operator)? } else { None },
         })
     }
 }

@@ -3,7 +3,7 @@
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::change::can_go;
+use super::change::{Action, can_go, way_to_send};
 use super::queue::Summary;
 use crate::base::clock;
 use crate::model::lifecycle::Status;
@@ -154,14 +154,15 @@ impl Telling<'_> {
         match self.record.status {
             Status::Pending => {
                 let mut all = Choice::to_stop(id);
-                if self.record.due_ms > clock::wall_ms() {
+                if self.record.due_ms > clock::wall_ms() && way_to_send(self.record, self.operator).is_some()
+                {
                     all.insert(0, choice("To send it ahead of schedule:", "release", " --now"));
                 }
                 all
             }
             Status::Held | Status::Parked => {
                 let mut all = vec![choice("To cancel it:", "cancel", "")];
-                if self.can_go().is_ok() {
+                if let Some(action) = way_to_send(self.record, self.operator) {
                     let send = if self.record.doubt.is_some() {
                         "To send it (a duplicate, if it was already sent):"
                     } else if self.record.is_held_conflict() {
@@ -169,7 +170,10 @@ impl Telling<'_> {
                     } else {
                         "To send it:"
                     };
-                    all.insert(0, choice(send, "release", ""));
+                    all.insert(
+                        0,
+                        choice(send, "release", if action == Action::ReleaseNow { " --now" } else { "" }),
+                    );
                 }
                 all
             }
@@ -229,6 +233,8 @@ impl Telling<'_> {
         let mut text = String::from("It needs attention.");
         if let Err(why) = self.can_go() {
             text.push_str(&format!(" {}", words::sentence(&why)));
+        } else if way_to_send(self.record, self.operator).is_none() {
+            text.push_str(" It is too late to send it.");
         }
         format!("{text} {}", self.keeps_others()).trim_end().to_owned()
     }

@@ -6,8 +6,10 @@ use std::sync::Arc;
 
 use rusqlite::Connection;
 
+use super::denial::{objected, unverified};
 use crate::adapters;
 use crate::adapters::contract::Queries;
+use crate::base::text::remark::{Remark, remark};
 use crate::config::{DestinationSettings, Settings};
 use crate::engine::worker::Fetcher;
 use crate::model::reason;
@@ -58,11 +60,11 @@ impl<'a> VendorCheck<'a> {
     }
 
     /// Asks every vendor that may have the message, and fails if it must not go. A vendor that fails to answer has not said "no".
-    pub(super) fn allows_sending(&self, record: &Record) -> Result<(), String> {
+    pub(super) fn allows_sending(&self, record: &Record) -> Result<(), Remark> {
         self.has_no_objection(record)?;
-        self.ask_for_corrections(record)?;
-        let known = self.resemblances(record).map_err(|refusal| refusal.text)?;
-        let destinations = self.possible_destinations(record).map_err(|refusal| refusal.text)?;
+        self.ask_for_corrections(record).map_err(unverified)?;
+        let known = self.resemblances(record).map_err(|refusal| unverified(refusal.text))?;
+        let destinations = self.possible_destinations(record).map_err(|refusal| unverified(refusal.text))?;
         destinations.iter().try_for_each(|name| self.check_at(name, record, known))?;
         // The routes may have been different in the history that is lost. These vendors are not known to have been involved, so their
         // outages do not block the release.
@@ -165,13 +167,17 @@ impl<'a> VendorCheck<'a> {
     }
 
     /// `known` is the number of similar messages that the person has seen already.
-    fn check_at(&self, name: &str, record: &Record, known: usize) -> Result<(), String> {
-        self.fetch_reports(name, record)?;
+    fn check_at(&self, name: &str, record: &Record, known: usize) -> Result<(), Remark> {
+        self.fetch_reports(name, record).map_err(unverified)?;
         self.has_no_objection(record)?;
-        self.look_up_at(name, record)?;
+        self.look_up_at(name, record).map_err(unverified)?;
         self.has_no_objection(record)?;
-        if self.resemblances(record).map_err(|refusal| refusal.text)? > known {
-            return Err("the vendor has a similar message. Check it with `onceward show`, and repeat this command if it is a different one".into());
+        if self.resemblances(record).map_err(|refusal| unverified(refusal.text))? > known {
+            return Err(remark!(
+                "RESEMBLANCE",
+                "the vendor has a similar message. Check it with `onceward show`, and repeat this command if it is a different one",
+                "업체에 비슷한 메시지가 있습니다. 메시지를 다시 열어 확인하고, 다른 메시지라면 다시 시도해 주세요"
+            ));
         }
         Ok(())
     }
@@ -183,10 +189,11 @@ impl<'a> VendorCheck<'a> {
             .map_err(|why| format!("{name} may have it, and the lookup failed: {why}. Try again later"))
     }
 
-    fn has_no_objection(&self, record: &Record) -> Result<(), String> {
-        let reader = self.operator.read().map_err(|refusal| refusal.text)?;
-        let found = objection(&reader, record.id, Grounds::Person).map_err(|error| error.to_string())?;
-        found.map_or(Ok(()), |objection| Err(objection.to_string()))
+    fn has_no_objection(&self, record: &Record) -> Result<(), Remark> {
+        let reader = self.operator.read().map_err(|refusal| unverified(refusal.text))?;
+        let found =
+            objection(&reader, record.id, Grounds::Person).map_err(|error| unverified(error.to_string()))?;
+        found.map_or(Ok(()), |objection| Err(objected(objection)))
     }
 
     fn resemblances(&self, record: &Record) -> Result<usize, Refusal> {
