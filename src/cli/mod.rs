@@ -12,6 +12,7 @@ mod events;
 mod export;
 mod filter;
 mod flow;
+mod handled;
 mod ids;
 mod import;
 mod init;
@@ -67,6 +68,7 @@ const GROUPS: [(&str, &[&str]); 4] = [
             "reschedule",
             "settle",
             "resend",
+            "handled",
         ],
     ),
     ("Flow", &["status", "pause", "resume", "drain", "events", "page", "logins"]),
@@ -124,6 +126,8 @@ enum Command {
     Settle(messages::SettleArgs),
     /// Send a copy of messages that provably never reached the customer
     Resend(resend::Args),
+    /// Take failures and calls off the list of what needs attention
+    Handled(handled::Args),
     /// Show the sending status, the backlog and what needs attention
     Status(flow::StatusArgs),
     /// Pause sending to one destination or to all
@@ -230,6 +234,7 @@ impl Command {
             Self::Reschedule(args) => reschedule::run(&context()?, args),
             Self::Settle(args) => messages::settle(path, args),
             Self::Resend(args) => resend::run(&context()?, args),
+            Self::Handled(args) => handled::run(&context()?, args),
             Self::Status(args) => flow::status(&context()?, &args),
             Self::Pause(request) => flow::pause(&context()?, request),
             Self::Resume(request) => flow::resume(&context()?, request),

@@ -47,6 +47,7 @@ pub use self::messages::enqueue::Enqueue;
 use self::messages::enqueue::PreviewEnqueue;
 pub(crate) use self::messages::events::ReadEvents;
 pub(crate) use self::messages::export::{ExportMessages, ExportNumbers};
+pub(crate) use self::messages::handled::MarkHandled;
 pub(crate) use self::messages::held::{ChangeOverLimit, Limit, ReleaseRestored};
 pub use self::messages::queue::Queue;
 pub(crate) use self::messages::queue::QueueSelection;
@@ -138,6 +139,7 @@ requests! {
     Reassign ImportKeys SwitchAllServers FollowSource
     AccountForPeriod ListLogins RevokeLogins Reload QueueSelection ChangeSelection
     PreviewList SendList ListBatches ShowBatch
+    MarkHandled
 }
 
 impl Operator {

@@ -9,6 +9,7 @@ pub(crate) mod enqueue;
 pub(crate) mod events;
 pub(crate) mod export;
 mod fetch;
+pub(crate) mod handled;
 pub(crate) mod held;
 pub(crate) mod known;
 pub(crate) mod lines;

@@ -35,6 +35,7 @@ const SCENES: &[Scene] = &[
     ("correction", Branch::correct),
     ("resend", Branch::resend),
     ("resend, then cancel", Branch::resend_and_cancel),
+    ("handled, then resend", Branch::handle_and_resend),
     ("erase", Branch::erase),
     ("rename", Branch::rename),
     ("backup", Branch::back_up),
@@ -324,6 +325,12 @@ impl Branch {
     fn resend(&mut self) {
         self.run(&["resend", "--all", "--yes"]);
         self.send();
+    }
+
+    /// An earlier release has no such command, which changes nothing either.
+    fn handle_and_resend(&mut self) {
+        self.run(&["handled", "--all", "--yes"]);
+        self.resend();
     }
 
     fn resend_and_cancel(&mut self) {

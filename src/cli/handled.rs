@@ -1,0 +1,58 @@
+//! `handled`.
+
+use super::filter::Filters;
+use super::ids;
+use super::reach::Context;
+use crate::operations::{Filter, Kind, MarkHandled, Refusal};
+
+#[derive(clap::Args)]
+#[command(after_help = "\
+This applies to messages that failed, expired, were not delivered or have no result, and to customers who must be
+called after an update of a list. It changes no status. An unknown outcome needs `onceward settle` instead.
+
+Examples:
+  onceward handled ORDER_READY:7 --note 'told by phone'
+  onceward handled --state EXPIRED --dry-run")]
+pub(super) struct Args {
+    /// Message ids or keys; - reads them from standard input, one per line
+    #[arg(conflicts_with = "all")]
+    messages: Vec<String>,
+    /// Apply to all such messages that match the filters; implied by any filter
+    #[arg(long)]
+    all: bool,
+    #[command(flatten)]
+    filters: Filters,
+    /// Filter by source (the name of an outbox)
+    #[arg(long, value_name = "NAME")]
+    source: Option<String>,
+    /// Count the messages without marking them
+    #[arg(long)]
+    dry_run: bool,
+    /// Confirm --all when it has no filter
+    #[arg(long)]
+    yes: bool,
+    /// What was done, recorded in the audit log
+    #[arg(long, value_name = "TEXT")]
+    note: Option<String>,
+}
+
+pub(super) fn run(context: &Context, args: Args) -> Result<(), Refusal> {
+    let filter = args.filters.build(args.source.clone(), &context.settings.agent.timezone)?;
+    let has_filter = filter != Filter { source: args.source.clone(), ..Filter::default() }.into();
+    let request = MarkHandled {
+        all: (args.all || has_filter).then_some(filter),
+        source: args.source,
+        dry_run: args.dry_run,
+        note: args.note,
+        ..MarkHandled::default()
+    };
+    if args.all && !has_filter && !args.dry_run && !args.yes {
+        let plan = context.ask(&MarkHandled { dry_run: true, ..request })?;
+        if plan.changed > 0 {
+            let text = format!("{} Add a filter such as --state, or confirm with --yes", plan.text);
+            return Err(Refusal::new(Kind::Usage, text));
+        }
+        return ids::report(plan);
+    }
+    ids::apply(args.messages, |messages| context.ask(&MarkHandled { messages, ..request.clone() }))
+}

@@ -1,0 +1,175 @@
+//! `handled`: takes messages off the list of what needs attention, without changing their status.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::batch::{BATCH, Changed};
+use super::denial::{Denial, Reasons};
+use crate::base::clock;
+use crate::base::text::remark::{Remark, remark};
+use crate::model::lifecycle::Status;
+use crate::model::problem::ProblemKind;
+use crate::operations::text::words;
+use crate::operations::{Kind, Operator, Refusal, Request, Selection};
+use crate::store::inbox::actions::event_group;
+use crate::store::inbox::queries::attention;
+use crate::store::inbox::{self, By, Did, Fact, Record};
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct MarkHandled {
+    /// Ids or keys. Each stands for its copies too.
+    pub(crate) messages: Vec<String>,
+    /// Instead of `messages`: all matches that have a problem.
+    pub(crate) all: Option<Selection>,
+    /// Only these problems. Empty means all of [`ProblemKind::TO_HANDLE`].
+    pub(crate) problems: Vec<ProblemKind>,
+    /// Only problems that had begun by then. A call has no change number for `Filter::as_of`.
+    pub(crate) until_ms: Option<i64>,
+    pub(crate) source: Option<String>,
+    pub(crate) dry_run: bool,
+    pub(crate) note: Option<String>,
+}
+
+/// By `inbox.id`.
+type Problems = BTreeMap<i64, Vec<ProblemKind>>;
+
+impl Request for MarkHandled {
+    const NAME: &'static str = "handled";
+    const ACTS: bool = true;
+    type Answer = Changed;
+
+    fn answer(&self, operator: &Operator, who: &str) -> Result<Changed, Refusal> {
+        self.run(operator, who, &Reasons::default())
+    }
+}
+
+impl MarkHandled {
+    /// For the page, which names one message.
+    pub(crate) fn apply_to_one(&self, operator: &Operator, who: &str) -> Result<(), Denial> {
+        let reasons = Reasons::default();
+        let changed = self.run(operator, who, &reasons)?;
+        reasons.explain(&changed, operator, |_| None)
+    }
+
+    fn run(&self, operator: &Operator, who: &str, reasons: &Reasons) -> Result<Changed, Refusal> {
+        let (open, mut changed) = (self.open_problems(operator)?, Changed::default());
+        let mut ids = match (&self.all, self.messages.as_slice()) {
+            (Some(filter), []) => {
+                let ids = Vec::from_iter(open.keys().copied());
+                filter.among(operator.settings.agent.region, &*operator.read()?, &ids)?
+            }
+            (None, [_, ..]) => self.named(operator, &open, reasons, &mut changed)?,
+            _ => {
+                return Err(Refusal::new(
+                    Kind::Usage,
+                    "specify either message IDs or keys, or a filter, but not both",
+                ));
+            }
+        };
+        ids.sort_unstable();
+        ids.dedup();
+        let (by, mut unknown) = (By::new(who, Did::Handled, self.note.clone()), 0);
+        for ids in ids.chunks(BATCH) {
+            let records = inbox::records(&*operator.read()?, ids)?;
+            unknown += records.iter().filter(|record| record.status == Status::Error).count() as u32;
+            changed.changed += match self.dry_run {
+                true => records.len() as u32,
+                false => write(operator, records, &open, by.clone())?,
+            };
+        }
+        changed.text = match (changed.changed, self.dry_run) {
+            (0, _) => "Nothing more is marked as handled.".into(),
+            (count, true) => {
+                format!("{} would be marked as handled.", words::count(count, "message", "messages"))
+            }
+            (count, false) => {
+                format!("{} marked as handled.", words::count(count, "message is", "messages are"))
+            }
+        };
+        if unknown > 0 {
+            let outcomes = words::count(unknown, "outcome stays", "outcomes stay");
+            changed.text +=
+                &format!(" That covers only the calls: {outcomes} unknown until `onceward settle`.");
+        }
+        Ok(changed)
+    }
+
+    fn open_problems(&self, operator: &Operator) -> Result<Problems, Refusal> {
+        let mut kinds = ProblemKind::TO_HANDLE.to_vec();
+        kinds.retain(|kind| self.problems.is_empty() || self.problems.contains(kind));
+        let mut open = Problems::new();
+        for problem in attention::open(&*operator.read()?, &kinds, clock::wall_ms(), u32::MAX)? {
+            if self.until_ms.is_none_or(|until_ms| problem.since_ms <= until_ms) {
+                open.entry(problem.id).or_default().push(problem.kind);
+            }
+        }
+        Ok(open)
+    }
+
+    fn named(
+        &self,
+        operator: &Operator,
+        open: &Problems,
+        reasons: &Reasons,
+        changed: &mut Changed,
+    ) -> Result<Vec<i64>, Refusal> {
+        let (reader, mut ids) = (operator.read()?, Vec::new());
+        for name in &self.messages {
+            let record = match operator.find_event(&reader, name, self.source.as_deref()) {
+                Ok(record) => record,
+                Err(refusal) => {
+                    changed.refuse(name, refusal.kind == Kind::NotFound, refusal.text);
+                    continue;
+                }
+            };
+            let mut event = event_group::named_by(&reader, &record, record.is_named_by_key(name))?;
+            event.push(record); // a damaged key does not find its own message
+            let (before, mut was_handled) = (ids.len(), false);
+            for member in &event {
+                ids.extend(open.contains_key(&member.id).then_some(member.id));
+                was_handled |= Fact::Handled.is_true_of(&reader, member.message.message_id.as_str())?;
+            }
+            // Repeating the command is no error.
+            let undecided = event.iter().map(|member| member.status).find(|status| status.needs_a_person());
+            if ids.len() == before && (undecided.is_some() || !was_handled) {
+                changed.refuse(name, false, reasons.note(nothing_to_handle(undecided)));
+            }
+        }
+        Ok(ids)
+    }
+}
+
+/// Returns the number of messages that nobody else has just handled.
+fn write(operator: &Operator, records: Vec<Record>, open: &Problems, by: By) -> Result<u32, Refusal> {
+    let with_problems = |record: Record| Some((record.message.message_id, open.get(&record.id)?.clone()));
+    let messages = Vec::from_iter(records.into_iter().filter_map(with_problems));
+    operator.write(move |turn| {
+        let mut count = 0;
+        for (message_id, problems) in &messages {
+            let mut is_new = false;
+            for problem in problems {
+                is_new |= turn.handle(message_id.as_str(), *problem, &by)?;
+            }
+            count += u32::from(is_new);
+        }
+        Ok(count)
+    })
+}
+
+fn nothing_to_handle(undecided: Option<Status>) -> Remark {
+    match undecided {
+        Some(Status::Error) => remark!(
+            "OUTCOME_UNKNOWN",
+            "its outcome is unknown, which cannot be marked as handled. Ask the vendor, then use `onceward settle`",
+            "결과 미확인 메시지는 처리 완료로 표시할 수 없습니다. 업체에 확인하고 답변을 기록해 주세요"
+        ),
+        Some(status) => remark!(
+            "UNDECIDED",
+            "it is {status}, and needs a decision. Use `onceward release` or `onceward cancel`",
+            "아직 결정을 기다리는 메시지입니다. 보낼지, 보내지 않을지 정해 주세요"
+        ),
+        None => remark!("NOTHING_TO_HANDLE", "it does not need attention", "확인할 일이 없는 메시지입니다"),
+    }
+}
