@@ -31,7 +31,7 @@ pub(crate) use self::destinations::all_servers::SwitchAllServers;
 pub use self::destinations::flow::{Pause, Probe, Resume};
 pub use self::health::alerts::TryAlerts;
 pub use self::health::check::Check;
-use self::health::count::LastCount;
+use self::health::count::{LastCount, LastDay};
 use self::health::first_contact::{BeginContact, FollowContact};
 pub use self::health::ledger::Ledger;
 pub use self::health::metrics::Metrics;
@@ -107,6 +107,7 @@ pub struct Operator {
     names_version: NamesVersion,
     inbox: Arc<Pool>,
     last_count: LastCount,
+    last_day: LastDay,
     /// For reports that arrive by webhook.
     report_exchange: ReportExchange,
     /// Shared outboxes that timed out, each with the time until which it is skipped, and its error.
@@ -150,7 +151,7 @@ impl Operator {
             dispatcher.as_ref().map(|dispatcher| dispatcher.reloads.names_version()).unwrap_or_default();
         // An agent does not start if this fails, so no webhook arrives.
         let report_exchange = ReportExchange::new(&settings).unwrap_or_default();
-        let (last_count, backoffs) = Default::default();
+        let (last_count, last_day, backoffs) = Default::default();
         Self {
             settings,
             dispatcher,
@@ -159,6 +160,7 @@ impl Operator {
             names_version,
             inbox,
             last_count,
+            last_day,
             report_exchange,
             backoffs,
         }

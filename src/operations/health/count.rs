@@ -10,6 +10,8 @@ use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::message::DestinationName;
 use crate::operations::Operator;
+use crate::policy::Policy;
+use crate::store::inbox::queries::views::{self, DayCounts};
 use crate::store::inbox::{self, Load};
 
 const CACHE_THRESHOLD: u32 = 50_000;
@@ -27,7 +29,25 @@ pub struct Count {
 #[derive(Debug, Default)]
 pub struct LastCount(Mutex<Option<(Instant, Count)>>);
 
+/// The cached counts of a busy day, and their expiry.
+#[derive(Debug, Default)]
+pub(crate) struct LastDay(Mutex<Option<(Instant, DayCounts)>>);
+
 impl Operator {
+    /// Today's row of `v_day`.
+    pub(crate) fn count_today(&self, reader: &Connection, now_ms: i64) -> rusqlite::Result<DayCounts> {
+        let mut last = self.last_day.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let begun = clock::mono();
+        if let Some((_, counts)) = last.filter(|(until, _)| begun < *until) {
+            return Ok(counts);
+        }
+        let counts = views::day_counts(reader, &Policy::new(&self.settings).day(now_ms))?;
+        let end = clock::mono();
+        *last = (counts.sent > CACHE_THRESHOLD)
+            .then(|| (end + 10 * end.saturating_duration_since(begun), counts));
+        Ok(counts)
+    }
+
     /// Counts the backlog. Concurrent callers share a cached count.
     pub fn count(&self, reader: &Connection, now_ms: i64) -> rusqlite::Result<Count> {
         let mut last = self.last_count.0.lock().unwrap_or_else(PoisonError::into_inner);

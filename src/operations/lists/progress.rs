@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::identity::{local_definitions, shared_definitions};
 use super::key::RowKey;
+use super::members::Known;
 use super::report::Counts;
 use super::{BatchName, ListOptions, members};
 use crate::base::clock;
@@ -89,6 +90,12 @@ pub(crate) struct Progress {
     /// Why messages have not arrived and will not go by themselves, as `CODE: detail`. The 20 most frequent reasons.
     #[serde(default)]
     pub(crate) reasons: BTreeMap<String, u32>,
+    /// Messages that were rejected or reported as undelivered.
+    #[serde(skip)]
+    pub(crate) failed: u32,
+    /// Like `reasons`, without unknown outcomes, holds and cancellations.
+    #[serde(skip)]
+    pub(crate) failures: BTreeMap<String, u32>,
 }
 
 /// A row of the sheet, with the state of its message.
@@ -146,19 +153,13 @@ impl ShowBatch {
         let batch_key = &format!("{PREFIX}{}", batch.name);
         let members =
             members::load(operator, &batch.source, MemberQuery { batch_key, with_payloads: false })?;
-        let (mut counts, mut states, mut reasons) =
-            (Counts::default(), BTreeMap::new(), BTreeMap::<&str, u32>::new());
+        let (mut counts, mut states) = (Counts::default(), BTreeMap::new());
         for known in members.values() {
             counts.add(known);
-            if let Some(reason) = &known.reason {
-                *reasons.entry(reason).or_default() += 1;
-            }
             if let Some(status) = known.status {
                 *states.entry(status.to_string()).or_default() += 1;
             }
         }
-        let mut reasons = Vec::from_iter(reasons);
-        reasons.sort_by_key(|(_, count)| Reverse(*count));
         let due_times =
             || members.values().filter(|known| known.may_still_go()).map(|known| known.timing.not_before_ms);
         let with_state = |(dedup_key, row): (String, SheetRow)| {
@@ -179,11 +180,11 @@ impl ShowBatch {
                 .min()
                 .zip(due_times().max())
                 .filter(|(_, last_ms)| *last_ms > clock::wall_ms()),
-            reasons: reasons
-                .into_iter()
-                .take(REASONS_MAX)
-                .map(|(reason, count)| (reason.to_owned(), count))
-                .collect(),
+            reasons: frequent_reasons(members.values()),
+            failed: members.values().filter(|known| has_failed(known)).count() as u32,
+            failures: frequent_reasons(
+                members.values().filter(|known| has_failed(known) || has_ended_unsent(known)),
+            ),
             batch,
             total: members.len() as u32,
             counts,
@@ -193,4 +194,22 @@ impl ShowBatch {
         };
         Ok((progress, rows.into_iter().filter_map(with_state).collect()))
     }
+}
+
+fn has_failed(known: &Known) -> bool {
+    known.status == Some(Status::Failed) || known.status == Some(Status::Sent) && known.is_undelivered
+}
+
+fn has_ended_unsent(known: &Known) -> bool {
+    matches!(known.status, Some(Status::Expired | Status::Skipped)) && !known.was_requested
+}
+
+fn frequent_reasons<'a>(members: impl Iterator<Item = &'a Known>) -> BTreeMap<String, u32> {
+    let mut counts = BTreeMap::<&str, u32>::new();
+    for reason in members.filter_map(|known| known.reason.as_deref()) {
+        *counts.entry(reason).or_default() += 1;
+    }
+    let mut counts = Vec::from_iter(counts);
+    counts.sort_by_key(|(_, count)| Reverse(*count));
+    counts.into_iter().take(REASONS_MAX).map(|(reason, count)| (reason.to_owned(), count)).collect()
 }

@@ -188,6 +188,37 @@ impl Request for QueueSelection {
     }
 }
 
+impl Page {
+    /// The messages with these values of `inbox.id`, which are in descending order, from `after` on.
+    pub(crate) fn of_ids(
+        operator: &Operator,
+        ids: &[i64],
+        after: Option<i64>,
+        limit: u32,
+    ) -> Result<Self, Refusal> {
+        let (obstacles, reader) = (Obstacles::now(operator)?, operator.read()?);
+        let rest = &ids[ids.partition_point(|id| after.is_some_and(|after| *id >= after))..];
+        let (shown, later) = rest.split_at(rest.len().min(limit as usize));
+        let records = inbox::records(&reader, shown)?;
+        let recipients: HashSet<_> =
+            records.iter().map(|record| recipient_key(operator, &record.message)).collect();
+        let outgoing: Vec<Message> = records.iter().map(Record::outgoing).collect();
+        let mut messages = with_opt_outs(operator, records.iter().map(Summary::from).zip(&outgoing));
+        for message in &mut messages {
+            message.explain_wait(&reader, &obstacles)?;
+            message.add_sheet_row(&reader)?;
+        }
+        let next = shown.last().copied().filter(|_| !later.is_empty());
+        Ok(Self {
+            remarks: Vec::new(),
+            messages,
+            recipients: recipients.len() as u32,
+            unread: Vec::new(),
+            next,
+        })
+    }
+}
+
 impl Queue {
     pub(crate) const OMITS_OTHER_SERVERS: &str = "Messages that other servers have queued, held or sent are not listed. Run this command there, or search with --to or --key.";
 }

@@ -4,13 +4,12 @@ use minijinja::context;
 use minijinja::value::Serde;
 use onceward_wire::Answer;
 
-use super::words::{full_stop, label};
+use super::words::full_stop;
 use super::{Visit, redirect};
 use crate::model::condition::Scope;
 use crate::model::reason::legacy;
 use crate::operations::destinations::obstacle::Obstacles;
-use crate::operations::messages::batch::Changed;
-use crate::operations::{Action, Change, Fate, Kind, Pause, Refusal, Request, Resume, Settle, Show};
+use crate::operations::{Action, Change, Fate, Kind, Pause, Refusal, Request, Resend, Resume, Settle, Show};
 use crate::store::inbox::Load;
 
 impl Visit<'_> {
@@ -19,11 +18,28 @@ impl Visit<'_> {
         let show = Show { message: id.to_owned(), source: None, reveal: false };
         let story = show.answer(self.operator, &self.login.who)?;
         let (words, path, one) = (self.words, self.head.path(), &story.message);
+        // A stale page can still have the button. A dry run finds the reason.
+        let (messages, who) = (vec![one.message_id.clone()], &self.login.who);
+        let is_offered = |action| story.you_can.iter().any(|choice| choice.action == action);
+        let plan = match path {
+            "/release" | "/now" if !is_offered("release") => {
+                let action = if path == "/now" { Action::ReleaseNow } else { Action::Release };
+                Change { action, messages, dry_run: true, ..Change::default() }
+                    .apply_to_one(self.operator, who)
+            }
+            "/resend" if !is_offered("resend") => {
+                Resend { messages, dry_run: true, ..Resend::default() }.apply_to_one(self.operator, who)
+            }
+            _ => Ok(()),
+        };
+        if let Err(denial) = plan {
+            return self.denied(denial);
+        }
         let not_before_ms = if path == "/now" { 0 } else { story.details.not_before_ms };
         let free =
             one.if_released(not_before_ms, &*self.operator.read()?, &Obstacles::now(self.operator)?)?;
         let reason = one.reason.as_ref().map(|reason| full_stop(&words.reason(Some(reason))));
-        let what = format!("{} · {}", label(one), words.day_at(one.created_at_ms));
+        let what = format!("{} · {}", words.label(one), words.day_at(self.send_time(one)?));
         let (then, back) =
             (full_stop(&words.waits(&free, &self.overview)), self.message_url(&one.message_id));
         let (to, fate) = (one.recipient.as_str(), self.field("fate"));
@@ -76,7 +92,7 @@ impl Visit<'_> {
     pub(super) fn change(&self, action: Action) -> Result<Answer, Refusal> {
         let Some(id) = self.field("id") else { return self.change_all(action) };
         let change = Change { action, messages: vec![id.to_owned()], ..Change::default() };
-        self.after(id, change.answer(self.operator, &self.login.who)?)
+        self.go_to(change.apply_to_one(self.operator, &self.login.who), &self.message_url(id))
     }
 
     pub(super) fn settle(&self) -> Result<Answer, Refusal> {
@@ -94,15 +110,8 @@ impl Visit<'_> {
         };
         let id = self.field("id").unwrap_or_default();
         let (messages, note) = (vec![id.to_owned()], Some(legacy::ASKED.to_owned()));
-        let changed = Settle { messages, source: None, fate, note }.answer(self.operator, &self.login.who)?;
-        self.after(id, changed)
-    }
-
-    fn after(&self, id: &str, changed: Changed) -> Result<Answer, Refusal> {
-        match changed.refused.first() {
-            Some(refused) => Err(Refusal::new(Kind::Conflict, refused.why.clone())),
-            None => Ok(redirect(&self.message_url(id))),
-        }
+        let settle = Settle { messages, source: None, fate, note };
+        self.go_to(settle.apply_to_one(self.operator, &self.login.who), &self.message_url(id))
     }
 }
 

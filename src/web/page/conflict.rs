@@ -25,7 +25,9 @@ impl Visit<'_> {
         }
         let original = self.original(message, reveal)?;
         let warning = self.conflict_warning(original.as_ref().map(|story| &story.message));
-        Ok(Some(context! { warning, original => original.map(|story| self.describe_original(&story)) }))
+        Ok(Some(
+            context! { warning, original => original.map(|story| self.describe_original(&story)).transpose()? },
+        ))
     }
 
     fn original(&self, message: &Summary, reveal: bool) -> Result<Option<Story>, Refusal> {
@@ -37,16 +39,16 @@ impl Visit<'_> {
         }
     }
 
-    fn describe_original(&self, Story { message, details, .. }: &Story) -> Value {
+    fn describe_original(&self, Story { message, details, .. }: &Story) -> Result<Value, Refusal> {
         let (icon, state) = self.words.state(message.status, message.delivery.as_deref());
         let payload = details.payload.as_deref().filter(|_| !details.wiped);
         let json = payload.and_then(|payload| serde_json::from_str(payload).ok());
         let final_text = details.texts.first().map(|first| first.text.as_str());
-        context! {
+        Ok(context! {
             icon, state, url => self.message_url(&message.message_id), to => message.recipient.as_str(),
-            kind => message.kind.as_str(), time => self.words.day_at(message.created_at_ms),
+            kind => self.words.kind(message), time => self.words.day_at(self.send_time(message)?),
             text => final_text.or_else(|| json.as_ref().and_then(text_in)).or(payload),
-        }
+        })
     }
 
     fn conflict_warning(&self, original: Option<&Summary>) -> &'static str {

@@ -1,7 +1,7 @@
 //! The home page: the sending state, the messages that need attention, and the destinations.
 
 use minijinja::context;
-use minijinja::value::Serde;
+use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 use serde::Serialize;
 
@@ -12,9 +12,7 @@ use super::words::{full_stop, say};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
 use crate::model::problem::{Problem, Severity};
-use crate::operations::messages::change::can_go;
-use crate::operations::messages::named::Found;
-use crate::operations::{Filter, Queue, Refusal, Request};
+use crate::operations::{Action, Filter, Queue, Refusal, Request};
 use crate::store::inbox::Load;
 
 /// Messages read per state, and rows shown per cause.
@@ -40,9 +38,12 @@ struct Cause {
 struct Row {
     time: String,
     id: String,
+    name: Option<String>,
     to: String,
     kind: String,
     is_conflict: bool,
+    /// It would expire at once, unless it is sent with "Send now".
+    is_overdue: bool,
     can_go: bool,
 }
 
@@ -55,10 +56,7 @@ impl Visit<'_> {
             context! { name => one.name.as_str(), icon, state, oldest, sends => one.sends(), waiting => one.load.waiting,
                        is_stopped => one.is_stopped_alone(), balance => one.balance.as_ref().map(ToString::to_string) }
         });
-        let ended = |status| {
-            let all = all.destinations.iter().flat_map(|one| &one.today);
-            all.filter(|(known, _)| *known == status).map(|(_, count)| count).sum::<u32>()
-        };
+        let today = self.operator.count_today(&*self.operator.read()?, words.now_ms)?;
         let shut = all.destinations.iter().filter(|one| {
             matches!(one.condition(), Some(DestinationCondition::Closed | DestinationCondition::Paused))
         });
@@ -66,7 +64,11 @@ impl Visit<'_> {
         let broken = all.sources.iter().filter(|source| !source.is_ok());
         let names = shut.clone().map(|one| &one.name).chain(broken.clone().map(|source| &source.name));
         let names: Vec<&str> = names.map(String::as_str).collect();
-        let cards: Vec<_> = all.problems.iter().map(|problem| words.problem(problem)).collect();
+        let mut cards = Vec::new();
+        for problem in &all.problems {
+            let (card, rows) = (Value::from(Serde(words.problem(problem))), self.card_rows(problem)?);
+            cards.push(context! { messages => rows, ..card });
+        }
         let is_other_warning =
             |problem: &&Problem| problem.count.is_none() && problem.severity != Severity::Notice;
         Ok(self.render(
@@ -74,12 +76,12 @@ impl Visit<'_> {
             context! {
                 destinations => destinations.collect::<Vec<_>>(),
                 is_idle => all.destinations.iter().all(|one| one.sends() && one.load.waiting == 0),
-                sent => ended(Status::Sent), failed => ended(Status::Failed), skipped => ended(Status::Skipped),
+                today => Serde(today),
                 shut => names.join(", "), by_hand => shut.filter(|one| one.condition() == Some(DestinationCondition::Paused)).count() == names.len(),
                 busy => all.destinations.iter().any(|one| one.sends() && is_busy(&one.load)),
                 oldest => all.total.oldest_ms.map(|ms| words.long_span(words.now_ms - ms)).unwrap_or_default(),
                 why => self.why_nothing_goes(), chart => self.chart()?,
-                problems => Serde(cards), causes => Serde(self.causes()?), broken => broken.count() > 0,
+                problems => cards, causes => Serde(self.causes()?), broken => broken.count() > 0,
                 to_check => all.problems.iter().filter_map(|problem| problem.count).sum::<u32>(),
                 has_warnings => all.problems.iter().filter(is_other_warning).count() > 0,
             },
@@ -130,12 +132,15 @@ impl Visit<'_> {
                 cause.count += 1;
                 cause.shown = format!("{}{}", cause.count, if page.next.is_some() { "+" } else { "" });
                 if cause.rows.len() < ROWS_PER_CAUSE {
-                    let can_go = status != Status::Error && self.can_go(&message.message_id)?;
+                    let way = self.way_to_send(&message.message_id)?;
+                    let (can_go, is_overdue) = (way.is_some(), way == Some(Action::ReleaseNow));
                     cause.can_go |= can_go;
                     cause.rows.push(Row {
-                        time: words.at(message.created_at_ms),
+                        time: words.at(self.send_time(&message)?),
                         is_conflict: is_conflict(&message),
-                        kind: super::words::kind(&message).to_owned(),
+                        kind: words.kind(&message).to_owned(),
+                        name: message.sheet_row.and_then(|row| row.name),
+                        is_overdue,
                         id: message.message_id,
                         to: message.recipient,
                         can_go,
@@ -147,10 +152,5 @@ impl Visit<'_> {
             causes.extend(same);
         }
         Ok(causes)
-    }
-
-    fn can_go(&self, id: &str) -> Result<bool, Refusal> {
-        let found = self.operator.find(&*self.operator.read()?, id, None)?;
-        Ok(matches!(found, Found::Taken(record) if can_go(&record, self.operator).is_ok()))
     }
 }

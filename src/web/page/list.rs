@@ -1,21 +1,24 @@
-//! The message list: a search by number or key, headed by whether the customer was notified, or all messages in some state.
+//! The message list: a search by number, name or key, headed by whether the customer was notified, or all messages in some state.
 
 use minijinja::{Value, context};
 use onceward_wire::Answer;
 
-use super::words::{self, full_stop, say};
+use super::search::last_two;
+use super::words::{full_stop, say};
 use super::{Visit, redirect, url_encode};
 use crate::model::condition::DestinationCondition;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;
+use crate::model::problem::ProblemKind;
 use crate::model::reason::Reason;
 use crate::model::recipient;
 use crate::operations::lists::BatchName;
-use crate::operations::messages::queue::Summary;
+use crate::operations::messages::queue::{Page, Summary};
 use crate::operations::{Filter, Queue, Refusal, Request};
 use crate::policy::number;
-use crate::store::inbox;
 use crate::store::inbox::actions::event_group::is_resent;
+use crate::store::inbox::queries::record::meant_ms;
+use crate::store::inbox::{self, Fact};
 
 const PAGE_SIZE: u32 = 100;
 
@@ -28,7 +31,16 @@ impl Visit<'_> {
         let is_number = filter.to.is_some();
         // A customer has few messages, so fetch all states and count them for the tabs.
         let states = if q.is_empty() { Vec::new() } else { std::mem::take(&mut filter.states) };
-        let page = Queue { filter, after, limit: PAGE_SIZE }.answer(self.operator, who)?;
+        let problem = self.listed_problem().filter(|_| q.is_empty());
+        let customers = if q.is_empty() || is_number { None } else { self.customers(q)? };
+        let page = match (problem, &customers) {
+            (Some(kind), _) => {
+                Page::of_ids(self.operator, &self.with_problem(kind, filter)?, after, PAGE_SIZE)?
+            }
+            (_, Some(found)) => Page::of_ids(self.operator, &found.ids, after, PAGE_SIZE)?,
+            _ => Queue { filter, after, limit: PAGE_SIZE }.answer(self.operator, who)?,
+        };
+        let is_partial = customers.as_ref().is_some_and(|found| found.is_partial);
         // A key can look like a number.
         if !q.is_empty() && (!is_number || page.messages.is_empty()) {
             let found = self.operator.find(&*self.operator.read()?, q, None);
@@ -56,17 +68,25 @@ impl Visit<'_> {
             context! { name, is_open => tab == open, count => (!q.is_empty()).then(|| count(tab)),
             url => format!("/list?{}", self.meant("", tab)) }
         });
-        let tabs: Vec<_> = tabs.collect();
+        let tabs: Vec<_> = tabs.filter(|_| problem.is_none()).collect();
         let rows = page.messages.iter().filter(|one| states.is_empty() || states.contains(&one.status));
         let rows = rows.filter(|one| show != "delivered" || one.delivery.as_deref() == Some("DELIVERED"));
         let rows: Vec<_> = rows.map(|one| self.list_row(one)).collect::<Result<_, _>>()?;
-        let may_resend =
-            matches!(show.to_ascii_uppercase().as_str(), "UNDELIVERED" | "FAILED") && rows.len() > 1;
-        let many_go = matches!(show.to_ascii_uppercase().as_str(), "HELD" | "PARKED") && rows.len() > 1;
-        let is_one = page.recipients == 1 && !q.is_empty();
+        // No filter selects by name, so neither bulk actions nor the download can follow such a search.
+        let has_bulk = rows.len() > 1 && customers.is_none();
+        let failures = self.filter();
+        let may_resend = has_bulk
+            && (failures.undelivered || failures.states == [Status::Failed])
+            && self.can_resend_some(&failures)?;
+        let many_go = has_bulk && matches!(show.to_ascii_uppercase().as_str(), "HELD" | "PARKED");
+        let may_release = many_go && self.can_release_some(self.filter())?;
+        let is_one = page.recipients == 1 && !q.is_empty() && customers.is_none();
         let number = page.messages.first().filter(|_| is_one).map(|one| one.recipient.as_str());
-        let destination =
-            self.overview.destinations.iter().find(|one| Some(one.name.as_str()) == self.field("to"));
+        let destination = self
+            .overview
+            .destinations
+            .iter()
+            .find(|one| problem.is_none() && Some(one.name.as_str()) == self.field("to"));
         let days = self.operator.settings.retention.bodies.as_secs() / 86_400;
         let unread = (!page.unread.is_empty()).then(|| words.unread(&page.unread));
         let missing = (!q.is_empty() && page.messages.is_empty()).then(|| match &unread {
@@ -75,6 +95,7 @@ impl Visit<'_> {
         });
         let (first, second) = match q {
             _ if let Some((first, _)) = &missing => ((*first).to_owned(), None),
+            _ if let Some(kind) = problem => (words.problem_heading(kind).to_owned(), None),
             "" if destination.is_some() => (self.field("to").unwrap_or_default().to_owned(), None),
             "" if show == "delivered" => (words.state(Status::Sent, Some("DELIVERED")).1.to_owned(), None),
             "" if show == "undelivered" => (
@@ -88,6 +109,11 @@ impl Visit<'_> {
                     names.iter().find(|(tab, _)| !tab.is_empty() && *tab == show).map(|(_, name)| *name);
                 let name = state.or(tab).unwrap_or_else(|| words.say("Messages", "메시지"));
                 (name.to_owned(), None)
+            }
+            // Two digits or a part of a name may be another customer's, so the heading answers nothing.
+            _ if let Some(found) = &customers => {
+                let many = format!("{}{}", found.ids.len(), if is_partial { "+" } else { "" });
+                (say!(words, "{many} found for “{q}”.", "‘{q}’ 검색 결과 {many}건."), None)
             }
             _ if is_number && page.recipients > 1 => {
                 let many = page.recipients;
@@ -114,7 +140,8 @@ impl Visit<'_> {
         Ok(self.render(
             "list.html",
             context! { title => first, batch => self.field("batch"), second, tabs, rows, number, next, days, hint => missing.map(|(_, hint)| hint), remarks,
-            may_resend, has_download => show != "delivered",
+            may_resend, may_release, is_partial, may_handle => problem.is_some() && !page.messages.is_empty(),
+            has_download => show != "delivered" && problem.is_none() && customers.is_none(),
             query => self.meant("", show), many => many_go.then(|| self.meant("", show)), is_shared => is_number && page.recipients > 1,
             destination => destination.map(|one| {
                 context! { name => one.name.as_str(), state => full_stop(&words.destination(one).1),
@@ -139,19 +166,42 @@ impl Visit<'_> {
         if (is_undelivered || one.status == Status::Failed) && is_resent(&reader, &one.message_id)? {
             happened = say!(words, "Sent again since. {happened}", "재발송함. {happened}");
         }
+        if self.listed_problem().is_none() && !one.status.needs_a_person() && is_handled(&reader, one)? {
+            happened = say!(words, "Handled. {happened}", "처리 완료. {happened}");
+        }
+        drop(reader);
         Ok(context! {
-            url => self.message_url(&one.message_id), time => words.day_at(one.created_at_ms), icon, state, kind => words::kind(one),
+            url => self.message_url(&one.message_id), time => words.day_at(self.send_time(one)?), icon, state, kind => words.kind(one),
             to => one.recipient.as_str(), name => one.sheet_row.as_ref().and_then(|row| row.name.as_deref()),
             calls => one.status.needs_a_person(), happened
         })
     }
 
+    /// When a message was sent, or else when it is or was meant to go.
+    pub(super) fn send_time(&self, one: &Summary) -> Result<i64, Refusal> {
+        Ok(match (one.due_ms, one.asked_at_ms) {
+            (Some(due_ms), _) => due_ms.max(one.created_at_ms),
+            _ if one.status == Status::Sending => one.updated_at_ms,
+            (_, Some(asked_at_ms)) => asked_at_ms,
+            _ => meant_ms(&*self.operator.read()?, &one.message_id)?.unwrap_or(one.updated_at_ms),
+        })
+    }
+
+    /// An invalid name matches no key.
+    pub(super) fn batch_pattern(&self) -> Option<String> {
+        self.field("batch").map(|name| BatchName::pattern(name).unwrap_or_default())
+    }
+
     pub(super) fn filter(&self) -> Filter {
-        let states = states_of(self.shown());
-        let undelivered = self.shown() == "undelivered";
+        let problem = self.listed_problem();
+        let states = if problem == Some(ProblemKind::Rejected) {
+            vec![Status::Failed]
+        } else {
+            states_of(self.shown())
+        };
+        let undelivered = self.shown() == "undelivered" || problem == Some(ProblemKind::Undelivered);
         let destination = self.field("to").map(str::to_owned);
-        // An invalid name matches no key.
-        let batch = self.field("batch").map(|name| BatchName::pattern(name).unwrap_or_default());
+        let batch = self.batch_pattern();
         let Some(q) = self.field("q") else {
             return Filter { states, undelivered, destination, key: batch, ..Filter::default() };
         };
@@ -165,18 +215,26 @@ impl Visit<'_> {
     /// The heading and hint for an empty search. A typo must not read as "this customer was not notified".
     fn missing(&self, q: &str, is_number: bool, days: u64) -> (&str, String) {
         let words = &self.words;
-        if !is_number || (q.len() != 4 && number::check(q).is_err()) {
+        let is_valid = last_two(q).is_some() || is_number && (q.len() == 4 || number::check(q).is_ok());
+        if !is_valid {
             let hint = words.say(
-                "Enter the full number or its last four digits.",
-                "전체 번호나 뒤 4자리를 입력해 주세요.",
+                "Only messages from a list with names can be found by name. Enter the full number, or its last two or four digits.",
+                "이름은 이름이 있는 명단에서만 찾을 수 있습니다. 전체 번호나 뒤 2자리 또는 4자리를 입력해 주세요.",
             );
-            let first = words
-                .say("This is not a phone number, key or reference.", "전화번호나 키, 참조 번호가 아닙니다.");
+            let first = words.say(
+                "This is not a known name, number, key or reference.",
+                "일치하는 이름이나 번호가 없습니다.",
+            );
             return (first, hint.to_owned());
         }
         if let Some(batch) = self.field("batch") {
             let hint = say!(words, "Only the list {batch} was searched.", "{batch} 명단에서만 찾았습니다.");
             return (words.say("No message found.", "메시지가 없습니다."), hint);
+        }
+        if !is_number {
+            let hint = words
+                .say("Enter the full number to be sure.", "정확히 확인하려면 전체 번호를 입력해 주세요.");
+            return (words.say("No message found.", "메시지가 없습니다."), hint.to_owned());
         }
         let hint = say!(
             words,
@@ -228,6 +286,18 @@ impl Visit<'_> {
         };
         (first, second)
     }
+}
+
+/// Whether somebody has dealt with the failure that the message now has.
+fn is_handled(inbox: &rusqlite::Connection, one: &Summary) -> rusqlite::Result<bool> {
+    let failure = match (one.status, one.delivery.as_deref()) {
+        (Status::Failed, _) => ProblemKind::Rejected,
+        (Status::Expired, _) => ProblemKind::Expired,
+        (Status::Sent, Some("UNDELIVERED")) => ProblemKind::Undelivered,
+        (Status::Sent, None) => ProblemKind::NoResult,
+        _ => return Ok(false),
+    };
+    Ok(Fact::Handled.values(inbox, &one.message_id)?.iter().any(|problem| problem == failure.as_str()))
 }
 
 /// The states for a tab or a state name. Empty means all.

@@ -83,8 +83,8 @@ fn invalid_link(words: &Words) -> Answer {
 pub(super) fn required(words: &Words) -> Answer {
     let title = words.say("You need a sign-in link.", "접속 링크가 필요합니다.");
     let text = words.say(
-        "Run `onceward page` on the server, and open the link that it prints. Each link works once.",
-        "서버에서 `onceward page`를 실행하고 표시되는 링크를 열어 주세요. 링크는 한 번만 쓸 수 있습니다.",
+        "Your sign-in may have ended. Ask your administrator for a new link: `onceward page` on the server prints one, and `onceward page --send-lists` one that can also send. Each link works once.",
+        "로그인이 만료되었을 수 있습니다. 서버 담당자에게 새 링크를 요청해 주세요. 서버에서 `onceward page`로 만들며, 메시지도 보내려면 `onceward page --send-lists`로 만들어야 합니다. 링크는 한 번만 쓸 수 있습니다.",
     );
     // A browser that followed a link from another site has withheld its cookie, and sends it on the next click.
     html(401, render("said.html", words, context! { title, text, offers_home => true }))
@@ -103,7 +103,7 @@ fn describe(login: &StoredLogin, words: &Words) -> Value {
         let at = words.time(login.expires_at_ms, words.say("%-d %b %Y %H:%M", "%Y년 %-m월 %-d일 %H:%M"));
         say!(words, "Signed in until {at}", "{at}까지 로그인 유지")
     };
-    context! { id => login.id.as_str(), who => login.who.as_str(), rights, state }
+    context! { id => login.id.as_str(), who => words.person(&login.who), rights, state }
 }
 
 impl Visit<'_> {

@@ -10,7 +10,7 @@ use super::words::full_stop;
 use crate::model::lifecycle::Status;
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::change::Lift;
-use crate::operations::{Action, Change, Filter, Kind, Queue, Refusal, Request};
+use crate::operations::{Action, Change, Filter, Queue, Refusal, Request};
 
 /// Messages per step. The script submits the next step; without JavaScript, the user does.
 const STEP: u32 = 1_000;
@@ -28,7 +28,7 @@ impl Visit<'_> {
         let Changed { changed: count, left, may_repeat, conflicts, as_of, still_held, .. } = counted;
         let first = Queue { filter: self.held_filter(action)?, after: None, limit: STEP }
             .answer(self.operator, who)?;
-        let kinds: BTreeSet<&str> = first.messages.iter().map(super::words::kind).collect();
+        let kinds: BTreeSet<&str> = first.messages.iter().map(|one| self.words.kind(one)).collect();
         let more = if kinds.len() > 3 { ", ..." } else { "" };
         let kinds = kinds.into_iter().take(3).collect::<Vec<_>>().join(", ") + more;
         let then = self.words.all_stopped(&self.overview).map(full_stop);
@@ -43,10 +43,7 @@ impl Visit<'_> {
     /// Applies one step, and shows the progress.
     pub(super) fn change_all(&self, action: Action) -> Result<Answer, Refusal> {
         let number = |name: &str| self.field(name).and_then(|value| value.parse::<i64>().ok());
-        let Some(as_of) = number("as_of") else {
-            let text = self.words.say("Go back to the list and try again.", "목록에서 다시 시도해 주세요.");
-            return Err(Refusal::new(Kind::Usage, text));
-        };
+        let Some(as_of) = number("as_of") else { return Err(self.unconfirmed()) };
         let who = &self.login.who;
         let filter = Filter { as_of: Some(as_of), ..self.held_filter(action)? };
         let page = Queue { filter, after: number("after"), limit: STEP }.answer(self.operator, who)?;
@@ -73,7 +70,7 @@ impl Visit<'_> {
         let mut filter = self.filter();
         filter.states.retain(|status| matches!(status, Status::Held | Status::Parked));
         match filter.states.is_empty() || !matches!(action, Action::Release | Action::Cancel) {
-            true => Err(Refusal::new(Kind::Usage, "name a message, or the state HELD or PARKED")),
+            true => Err(self.unconfirmed()),
             false => Ok(filter),
         }
     }

@@ -6,17 +6,21 @@ mod act;
 mod all_servers;
 mod conflict;
 mod download;
+mod handled;
 mod home;
 mod icons;
 mod list;
 mod lists;
 mod login;
 mod many;
+mod offers;
 mod office;
 mod problems;
 mod reasons;
+mod refusals;
 mod reschedule;
 mod resend;
+mod search;
 mod spreadsheets;
 mod story;
 mod upload;
@@ -78,6 +82,7 @@ const PAGES: &[(&str, Handler, Handler)] = &[
     ("/hold", |visit| visit.ask(), |visit| visit.change(Action::Hold)),
     ("/release", |visit| visit.ask(), |visit| visit.change(Action::Release)),
     ("/resend", |visit| visit.ask_to_resend(), |visit| visit.resend()),
+    ("/handled", |visit| visit.ask_if_handled(), |visit| visit.mark_handled()),
     ("/now", |visit| visit.ask(), |visit| visit.change(Action::ReleaseNow)),
     ("/cancel", |visit| visit.ask(), |visit| visit.change(Action::Cancel)),
     ("/reschedule", |visit| visit.reschedule_form(None), |visit| visit.reschedule()),
@@ -115,8 +120,13 @@ fn page(operator: &Operator, head: &Head, body: &[u8]) -> Answer {
         _ => Ok(login::required(&words)),
     };
     let answer = answer.unwrap_or_else(|refusal| {
-        let title = words.say("That could not be done.", "처리하지 못했습니다.");
-        alone(&words, refusal.kind.codes().1, title, &words.refusal(&refusal), came_from(operator, head))
+        alone(
+            &words,
+            refusal.kind.codes().1,
+            words.not_done(),
+            &words.refusal(&refusal),
+            came_from(operator, head),
+        )
     });
     match head.parameter("lang") {
         Some(lang) if lang == "ko" || lang == "en" => {
@@ -226,7 +236,7 @@ impl<'a> Visit<'a> {
     }
 
     fn nothing(&self) -> Result<Answer, Refusal> {
-        Err(Refusal::not_found(self.words.say("There is no such page.", "없는 페이지입니다.")))
+        Ok(self.refused(Kind::NotFound, self.words.say("There is no such page.", "없는 페이지입니다.")))
     }
 
     /// Checks the origin, the CSRF token and the login's rights.
@@ -296,8 +306,14 @@ impl<'a> Visit<'a> {
     /// The query for a message, or for a list if `id` is empty. It keeps the list's filters for the back link.
     fn meant(&self, id: &str, show: &str) -> String {
         let given = |name| self.field(name).unwrap_or_default();
-        let parts =
-            [("id", id), ("batch", given("batch")), ("q", given("q")), ("to", given("to")), ("show", show)];
+        let parts = [
+            ("id", id),
+            ("batch", given("batch")),
+            ("q", given("q")),
+            ("to", given("to")),
+            ("problem", given("problem")),
+            ("show", show),
+        ];
         let parts = parts.into_iter().filter(|(_, value)| !value.is_empty());
         let parts: Vec<_> = parts.map(|(name, value)| format!("{name}={}", url_encode(value))).collect();
         parts.join("&")
@@ -332,6 +348,7 @@ fn render(template: &str, words: &Words, values: Value) -> String {
             ("original.html", include_str!("original.html")),
             ("said.html", include_str!("said.html")),
             ("search.html", include_str!("search.html")),
+            ("handled.html", include_str!("handled.html")),
             ("home.html", include_str!("home.html")),
             ("list.html", include_str!("list.html")),
             ("office.html", include_str!("office/office.html")),

@@ -3,7 +3,7 @@
 use minijinja::context;
 use onceward_wire::Answer;
 
-use super::words::{full_stop, label};
+use super::words::full_stop;
 use super::{Visit, redirect};
 use crate::operations::text::moment::future;
 use crate::operations::{Kind, Refusal, Request, Reschedule, Show};
@@ -20,7 +20,7 @@ impl Visit<'_> {
         Ok(self.render(
             "reschedule.html",
             context! {
-                to => one.recipient.as_str(), what => label(one), problem, back => self.message_url(&one.message_id),
+                to => one.recipient.as_str(), what => words.label(one), problem, back => self.message_url(&one.message_id),
                 planned => words.day_at(details.not_before_ms), deadline => details.expires_at_ms.map(|ms| words.day_at(ms)),
                 chosen => self.field("at").unwrap_or(&current), earliest => words.time(words.now_ms, INPUT_FORMAT),
             },

@@ -7,7 +7,7 @@ use super::words::full_stop;
 use super::{Visit, redirect, url_encode};
 use crate::operations::messages::batch::Changed;
 use crate::operations::messages::show::Story;
-use crate::operations::{Filter, Kind, Refusal, Request, Resend, Show};
+use crate::operations::{Filter, Refusal, Request, Resend, Show};
 use crate::store::inbox::{self, Did};
 
 pub(super) fn copy_id(story: &Story) -> Option<&str> {
@@ -57,10 +57,9 @@ impl Visit<'_> {
             );
         }
         let (id, who) = (self.field("id").unwrap_or_default(), &self.login.who);
-        let changed =
-            Resend { messages: vec![id.to_owned()], ..Resend::default() }.answer(self.operator, who)?;
-        if let Some(refused) = changed.refused.first() {
-            return Err(Refusal::new(Kind::Conflict, refused.why.clone()));
+        let resend = Resend { messages: vec![id.to_owned()], ..Resend::default() };
+        if let Err(denial) = resend.apply_to_one(self.operator, who) {
+            return self.denied(denial);
         }
         let story = Show { message: id.to_owned(), ..Show::default() }.answer(self.operator, who)?;
         Ok(redirect(&self.message_url(copy_id(&story).unwrap_or(id))))

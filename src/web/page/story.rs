@@ -4,12 +4,13 @@ use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use super::words::{full_stop, say};
+use super::words::{full_stop, has_generated_key, say};
 use super::{Visit, resend};
 use crate::model::lifecycle::Status;
+use crate::model::problem::ProblemKind;
 use crate::model::reason::{self, Reason, ReasonCode, legacy};
 use crate::operations::messages::show::Story;
-use crate::operations::{Refusal, Request, Show};
+use crate::operations::{Action, Refusal, Request, Show};
 use crate::store::inbox::{Attempt, AuditEntry, Did};
 use crate::store::outbox::OWN;
 
@@ -28,6 +29,8 @@ impl Visit<'_> {
         let asked = one.asked_at_ms.unwrap_or(one.updated_at_ms);
         let payload = story.details.payload.as_deref().and_then(|payload| serde_json::from_str(payload).ok());
         let delivered = story.reports.iter().find(|report| report.delivery.as_deref() == Some("DELIVERED"));
+        let problems = self.problems_of(&one.message_id)?;
+        let is_overdue = can("release") && self.way_to_send(&one.message_id)? == Some(Action::ReleaseNow);
         Ok(self.render(
             "story.html",
             context! {
@@ -45,6 +48,10 @@ impl Visit<'_> {
                 can_reschedule => can("reschedule"),
                 can_resend => can("resend"), copy => resend::copy_id(&story), copy_of => resend::original_id(&story),
                 conflict => self.conflict(one, reveal)?,
+                can_handle => !problems.is_empty(), to_call => problems.contains(&ProblemKind::ToCall), is_overdue,
+                is_too_late => story.details.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= words.now_ms),
+                kind => words.kind_name(&one.kind), has_generated_key => has_generated_key(one),
+                send_time => words.day_at(self.send_time(one)?),
                 steps => self.steps(&story),
             },
         ))
@@ -104,6 +111,10 @@ impl Visit<'_> {
     fn begin(&self, story: &Story) -> Step<'static> {
         let source = &story.message.source;
         let text = match source.as_str() {
+            _ if story.message.batch().is_some() => say!(self.words, "Uploaded in a list", "명단으로 등록"),
+            _ if has_generated_key(&story.message) => {
+                say!(self.words, "Written on this page", "이 페이지에서 등록")
+            }
             OWN => say!(self.words, "Requested by an application", "발송 요청"),
             _ => say!(self.words, "Requested by {source}", "{source}에서 발송 요청"),
         };
@@ -169,6 +180,11 @@ impl Visit<'_> {
             Some(Did::Erase) => say!(words, "erased the number and text", "번호와 내용 삭제"),
             Some(Did::Resend) => say!(words, "decided to send it again", "재발송하기로 결정"),
             Some(Did::Copy) => say!(words, "created this copy to send it again", "재발송 메시지로 등록"),
+            Some(Did::Handled) => {
+                let problem = action.after.as_deref().and_then(ProblemKind::parse);
+                let problem = problem.map(|kind| words.problem_heading(kind)).unwrap_or_default();
+                say!(words, "marked it as handled ({problem})", "처리 완료({problem})")
+            }
             Some(Did::Show) => say!(words, "viewed the number and text", "번호와 내용 확인"),
             _ => action.did.clone(),
         };
@@ -176,7 +192,7 @@ impl Visit<'_> {
         if words.ko && known == Some(Did::Lookup) {
             return (action.at_ms, "person", format!("업체 자동 조회 결과: {answer}"), Vec::new());
         }
-        let who = &action.who;
+        let who = words.person(&action.who);
         let note = action.note.as_deref().map(|note| match note {
             legacy::ASKED => words.say("asked the vendor", "업체에 직접 확인").to_owned(),
             note => note.to_owned(),

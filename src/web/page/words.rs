@@ -12,9 +12,9 @@ use crate::model::reason::ReasonCode;
 use crate::model::wait::WaitReason;
 use crate::operations::destinations::status::DestinationStatus;
 use crate::operations::health::status::Overview;
+use crate::operations::lists::{DEFAULT_KIND, SingleMessage};
 use crate::operations::messages::queue::Summary;
 use crate::operations::text::words;
-use crate::operations::{Kind, Refusal};
 
 /// Formats the English or the Korean text.
 macro_rules! say {
@@ -30,20 +30,13 @@ pub fn full_stop(text: &str) -> String {
     format!("{text}{}", if text.ends_with(['?', '!']) { "" } else { "." })
 }
 
-/// Distinguishes a message from others to the same customer. Most keys begin with the kind.
-pub fn label(message: &Summary) -> String {
-    if let Some(batch) = message.batch() {
-        let row = message.sheet_row.iter().flat_map(|row| [&row.name, &row.key_cell]).flatten();
-        return Vec::from_iter(row.map(String::as_str).chain([batch])).join(" · ");
-    }
-    let Summary { kind, dedup_key, .. } = message;
-    let dedup_key = original_key(dedup_key).unwrap_or(dedup_key);
-    if dedup_key.starts_with(kind.as_str()) { dedup_key.to_owned() } else { format!("{kind} {dedup_key}") }
-}
-
-/// What a message is about: its list, or else its kind.
-pub fn kind(message: &Summary) -> &str {
-    message.batch().unwrap_or(&message.kind)
+/// Whether its key is a hash that means nothing to a person.
+pub fn has_generated_key(message: &Summary) -> bool {
+    let hash = message
+        .dedup_key
+        .strip_prefix(SingleMessage::KIND)
+        .and_then(|rest| rest.strip_prefix(':')?.get(..24));
+    message.batch().is_some() || hash.is_some_and(|hash| hash.chars().all(|c| c.is_ascii_hexdigit()))
 }
 
 /// The language, time zone and current time of a request.
@@ -107,19 +100,40 @@ impl Words {
         say!(self, "Times in {city}", "{city} 시간")
     }
 
-    /// Translates an error. The page's own errors are already in the reader's language.
-    pub fn refusal(&self, refusal: &Refusal) -> String {
-        match refusal.kind {
-            _ if !self.ko => words::sentence(refusal.text.trim_end_matches('.')),
-            Kind::Usage | Kind::NotPermitted if !refusal.text.is_ascii() => refusal.text.clone(),
-            Kind::NotFound => "찾는 메시지나 페이지가 없습니다.".into(),
-            Kind::Conflict | Kind::No => {
-                "지금 상태에서는 할 수 없습니다. 메시지를 다시 확인해 주세요.".into()
-            }
-            Kind::Unavailable | Kind::TryAgain => {
-                "지금은 처리할 수 없습니다. 잠시 후 다시 시도해 주세요.".into()
-            }
-            _ => "서버 담당자에게 알려 주세요.".into(),
+    /// Distinguishes a message from others to the same customer. Most keys begin with the kind.
+    pub fn label(&self, message: &Summary) -> String {
+        if has_generated_key(message) {
+            let row = message.sheet_row.iter().flat_map(|row| [&row.name, &row.key_cell]).flatten();
+            return Vec::from_iter(row.map(String::as_str).chain([self.kind(message)])).join(" · ");
+        }
+        let Summary { kind, dedup_key, .. } = message;
+        let dedup_key = original_key(dedup_key).unwrap_or(dedup_key);
+        if dedup_key.starts_with(kind.as_str()) {
+            dedup_key.to_owned()
+        } else {
+            format!("{kind} {dedup_key}")
+        }
+    }
+
+    /// What a message is about: its list, or else its kind.
+    pub fn kind<'a>(&self, message: &'a Summary) -> &'a str {
+        message.batch().unwrap_or_else(|| self.kind_name(&message.kind))
+    }
+
+    /// Translates the kinds that Onceward itself gives.
+    pub fn kind_name<'a>(&self, kind: &'a str) -> &'a str {
+        match kind {
+            DEFAULT_KIND => self.say("List", "명단 발송"),
+            SingleMessage::KIND => self.say("Single message", "한 건 보내기"),
+            kind => kind,
+        }
+    }
+
+    /// A name from the audit log. The creator of a login follows its name so that nobody can pose as another, but root always could.
+    pub fn person<'a>(&self, who: &'a str) -> &'a str {
+        match who {
+            "root" => self.say("Administrator", "서버 담당자"),
+            who => who.strip_suffix(" (root)").unwrap_or(who),
         }
     }
 

@@ -41,7 +41,7 @@ fn choose(browser: &Browser, world: &World, name: &str, rows: &[String]) {
 
 /// Clicks, and checks the next screen.
 #[track_caller]
-fn go(browser: &Browser, selector: &str, expected: &[&str]) {
+pub(super) fn go(browser: &Browser, selector: &str, expected: &[&str]) {
     browser.ask("window.isOld = true");
     browser.click(selector);
     wait("the next page loads", || browser.is("!window.isOld && document.readyState == 'complete'"));

@@ -2,6 +2,8 @@
 
 mod browser;
 mod conflicts;
+mod desk;
+mod handled;
 mod html;
 mod layout;
 mod lists;

@@ -6,5 +6,6 @@ pub(super) mod filter;
 pub mod ledger;
 pub(crate) mod overview;
 pub(crate) mod record;
+pub(crate) mod search;
 pub(crate) mod usage;
 pub(crate) mod views;

@@ -40,7 +40,7 @@ impl Visit<'_> {
             let plan = Change { dry_run: true, ..change }.answer(self.operator, &self.login.who)?;
             // A release must not cover a message that is held after the question, for example by a limit.
             let fields = vec![("as_of", plan.as_of.unwrap_or(0))];
-            context! { fields, count => plan.changed, may_repeat => plan.may_repeat }
+            context! { fields, count => plan.changed, is_futile => plan.changed + plan.still_held == 0, may_repeat => plan.may_repeat }
         } else {
             context! { count => self.stoppable(batch, change.action)? }
         };
@@ -60,9 +60,18 @@ impl Visit<'_> {
     fn progress(&self, batch: &str) -> Result<Answer, Refusal> {
         let first: u32 = self.field("after").and_then(|after| after.parse().ok()).unwrap_or(0);
         let end = first.saturating_add(ROWS_PER_PAGE);
-        let (progress, rows) = ShowBatch { name: batch.to_owned() }.with_rows(self.operator, first..end)?;
+        let (progress, rows) = match (ShowBatch { name: batch.to_owned() })
+            .with_rows(self.operator, first..end)
+        {
+            Err(refusal) if refusal.kind == Kind::NotFound => {
+                let text = self.words.say("There is no list with this name.", "이 이름의 명단이 없습니다.");
+                return Ok(self.refused(refusal.kind, text));
+            }
+            found => found?,
+        };
+        let filter = Filter { key: Some(BatchName::pattern(batch)?), ..Filter::default() };
         let mut reasons = BTreeMap::<String, u32>::new();
-        for (reason, count) in &progress.reasons {
+        for (reason, count) in &progress.failures {
             *reasons.entry(self.words.reason(Some(reason))).or_default() += count;
         }
         let states = Status::ALL.into_iter().filter_map(|status| {
@@ -78,6 +87,9 @@ impl Visit<'_> {
             rows => Vec::from_iter(rows.iter().map(|row| self.batch_row(row))),
             query => format!("batch={}", url_encode(&progress.batch.name)),
             stopped => self.words.all_stopped(&self.overview),
+            failed => progress.failed,
+            can_resend => progress.failed > 0 && self.can_resend_some(&filter)?,
+            can_release => progress.counts.held > 0 && self.can_release_some(filter)?,
             partly => self.field("partly").is_some(),
         };
         Ok(self.render("lists/batch.html", values))
@@ -96,7 +108,7 @@ impl Visit<'_> {
             Some("hold") => Action::Hold,
             Some("release") => Action::Release,
             Some("cancel") => Action::Cancel,
-            _ => return Err(Refusal::new(Kind::Usage, "the action must be hold, release or cancel")),
+            _ => return Err(self.unconfirmed()),
         };
         let as_of = self.field("as_of").and_then(|as_of| as_of.parse().ok());
         let filter = Filter { key: Some(BatchName::pattern(batch)?), as_of, ..Filter::default() };

@@ -24,7 +24,7 @@ impl Visit<'_> {
         if self.field("format") == Some("csv") {
             return Ok(attachment(&usage.month, sheet.usage(&usage)));
         }
-        let table = |heading: &str, label: fn(&Group) -> String| {
+        let table = |heading: &str, label: &dyn Fn(&Group) -> String| {
             let rows = usage
                 .totals_by(label)
                 .into_iter()
@@ -32,11 +32,11 @@ impl Visit<'_> {
             context! { heading, rows => Vec::from_iter(rows) }
         };
         let tables = vec![
-            table(words.say("By destination and type", "채널·유형별"), |group| {
+            table(words.say("By destination and type", "채널·유형별"), &|group| {
                 format!("{} · {}", group.destination, group.message_type)
             }),
-            table(words.say("By kind", "종류별"), |group| group.kind.clone()),
-            table(words.say("By day", "일별"), |group| group.day.clone()),
+            table(words.say("By kind", "종류별"), &|group| words.kind_name(&group.kind).to_owned()),
+            table(words.say("By day", "일별"), &|group| group.day.clone()),
         ];
         let first = request.first_day(&words.zone)?;
         let month = |offset: i32| first.saturating_add(offset.months()).strftime("%Y-%m").to_string();

@@ -1,0 +1,115 @@
+//! "Handled": the messages that it applies to, the question, and the action.
+
+use minijinja::{Value, context};
+use onceward_wire::Answer;
+
+use super::{Visit, redirect};
+use crate::model::lifecycle::Status;
+use crate::model::problem::{Problem, ProblemKind};
+use crate::operations::messages::queue::Page;
+use crate::operations::{Filter, MarkHandled, Refusal, Request, Selection, Show};
+use crate::store::inbox;
+use crate::store::inbox::queries::attention;
+use crate::store::inbox::queries::views::COUNT_MAX;
+
+const ROWS_PER_CARD: u32 = 5;
+
+impl Visit<'_> {
+    /// The problem to which the list is limited.
+    pub(super) fn listed_problem(&self) -> Option<ProblemKind> {
+        self.field("problem")
+            .and_then(ProblemKind::parse)
+            .filter(|kind| ProblemKind::TO_HANDLE.contains(kind))
+    }
+
+    /// The values of `inbox.id` of the matching messages that have this problem, newest first.
+    pub(super) fn with_problem(&self, kind: ProblemKind, filter: Filter) -> Result<Vec<i64>, Refusal> {
+        let reader = self.operator.read()?;
+        let open = attention::open(&reader, &[kind], self.words.now_ms, COUNT_MAX)?;
+        let ids = Vec::from_iter(open.iter().map(|problem| problem.id));
+        Ok(Selection::from(filter).among(self.operator.settings.agent.region, &reader, &ids)?)
+    }
+
+    /// The first messages of a problem on the home page, and the query that selects all of them.
+    pub(super) fn card_rows(&self, problem: &Problem) -> Result<Value, Refusal> {
+        if !ProblemKind::TO_HANDLE.contains(&problem.kind) {
+            return Ok(context! {});
+        }
+        let filter = Filter { destination: problem.destination().map(Into::into), ..Filter::default() };
+        let page =
+            Page::of_ids(self.operator, &self.with_problem(problem.kind, filter)?, None, ROWS_PER_CARD)?;
+        let mut rows = Vec::new();
+        for one in &page.messages {
+            rows.push(context! {
+                id => one.message_id.as_str(), to => one.recipient.as_str(), time => self.words.at(self.send_time(one)?),
+                name => one.sheet_row.as_ref().and_then(|row| row.name.as_deref()), kind => self.words.kind(one),
+            });
+        }
+        let to =
+            problem.destination().map(|name| format!("&to={}", super::url_encode(name))).unwrap_or_default();
+        Ok(
+            context! { rows, count => problem.count, query => format!("problem={}{to}", problem.kind.as_str()) },
+        )
+    }
+
+    pub(super) fn problems_of(&self, message_id: &str) -> Result<Vec<ProblemKind>, Refusal> {
+        Ok(attention::of_message(&*self.operator.read()?, message_id, self.words.now_ms)?)
+    }
+
+    pub(super) fn ask_if_handled(&self) -> Result<Answer, Refusal> {
+        let (words, who) = (self.words, &self.login.who);
+        // The action covers only what was wrong when the question was asked.
+        let Some(id) = self.field("id") else {
+            let Some(kind) = self.listed_problem() else { return self.nothing() };
+            let as_of = inbox::last_change(&*self.operator.read()?)?;
+            let plan = MarkHandled { dry_run: true, ..self.all_handled(kind, as_of, words.now_ms) };
+            let values = context! {
+                count => plan.answer(self.operator, who)?.changed, heading => words.problem_heading(kind),
+                is_call => kind == ProblemKind::ToCall, fields => vec![("as_of", as_of), ("until_ms", words.now_ms)],
+            };
+            return Ok(self.render("handled.html", values));
+        };
+        let one = Show { message: id.to_owned(), ..Show::default() }.answer(self.operator, who)?.message;
+        let mut problems = self.problems_of(&one.message_id)?;
+        problems.retain(|kind| self.listed_problem().is_none_or(|listed| listed == *kind));
+        let Some(first) = problems.first() else {
+            let plan =
+                MarkHandled { messages: vec![one.message_id], dry_run: true, ..MarkHandled::default() };
+            return self.go_to(plan.apply_to_one(self.operator, who), &self.message_url(id));
+        };
+        let values = context! {
+            count => 1, heading => words.problem_heading(*first), is_call => *first == ProblemKind::ToCall,
+            is_unknown => one.status == Status::Error, to => one.recipient.as_str(), back => self.after_handling(id),
+            what => format!("{} · {}", words.label(&one), words.day_at(self.send_time(&one)?)),
+            fields => Vec::from_iter(problems.iter().map(|kind| ("only", kind.as_str()))),
+        };
+        Ok(self.render("handled.html", values))
+    }
+
+    pub(super) fn mark_handled(&self) -> Result<Answer, Refusal> {
+        let (who, note) = (&self.login.who, self.field("note").map(Into::into));
+        if let Some(id) = self.field("id") {
+            let problems = self.lines("only").iter().filter_map(|name| ProblemKind::parse(name)).collect();
+            let request =
+                MarkHandled { messages: vec![id.to_owned()], problems, note, ..MarkHandled::default() };
+            return self.go_to(request.apply_to_one(self.operator, who), &self.after_handling(id));
+        }
+        let number = |name| self.field(name).and_then(|value| value.parse().ok());
+        let (Some(kind), Some(as_of), Some(until_ms)) =
+            (self.listed_problem(), number("as_of"), number("until_ms"))
+        else {
+            return Err(self.unconfirmed());
+        };
+        MarkHandled { note, ..self.all_handled(kind, as_of, until_ms) }.answer(self.operator, who)?;
+        Ok(redirect("/"))
+    }
+
+    fn all_handled(&self, kind: ProblemKind, as_of: i64, until_ms: i64) -> MarkHandled {
+        let all = Some(Filter { as_of: Some(as_of), ..self.filter() }.into());
+        MarkHandled { all, problems: vec![kind], until_ms: Some(until_ms), ..MarkHandled::default() }
+    }
+
+    fn after_handling(&self, id: &str) -> String {
+        if self.field("home").is_some() { "/".into() } else { self.message_url(id) }
+    }
+}

@@ -1,0 +1,45 @@
+//! Whether to offer "Send" and "Send again". The page shows no button that the action would refuse.
+
+use super::Visit;
+use crate::model::lifecycle::Status;
+use crate::operations::messages::change::way_to_send;
+use crate::operations::messages::named::Found;
+use crate::operations::messages::resend::is_possible_in_bulk;
+use crate::operations::{Action, Filter, Refusal, Selection};
+use crate::store::inbox::{self, Record};
+
+/// A button for more messages than this is offered without examining them all. Its question then has the exact count.
+const EXAMINED_MAX: u32 = 200;
+
+impl Visit<'_> {
+    pub(super) fn way_to_send(&self, id: &str) -> Result<Option<Action>, Refusal> {
+        let found = self.operator.find(&*self.operator.read()?, id, None)?;
+        Ok(if let Found::Taken(record) = found { way_to_send(&record, self.operator) } else { None })
+    }
+
+    pub(super) fn can_release_some(&self, mut filter: Filter) -> Result<bool, Refusal> {
+        if filter.states.is_empty() {
+            filter.states = Action::Release.states().to_vec();
+        }
+        self.any(filter, |record| way_to_send(record, self.operator) == Some(Action::Release))
+    }
+
+    pub(super) fn can_resend_some(&self, filter: &Filter) -> Result<bool, Refusal> {
+        let can = |record: &Record| {
+            self.operator.read().is_ok_and(|reader| is_possible_in_bulk(record, self.operator, &reader))
+        };
+        let failed = Filter { states: vec![Status::Failed], ..filter.clone() };
+        let undelivered = Filter { undelivered: true, ..filter.clone() };
+        let has_failed =
+            !filter.undelivered && filter.states().is_none_or(|states| states.contains(&Status::Failed));
+        Ok(has_failed && self.any(failed, can)? || self.any(undelivered, can)?)
+    }
+
+    fn any(&self, filter: Filter, can: impl Fn(&Record) -> bool) -> Result<bool, Refusal> {
+        let (region, reader) = (self.operator.settings.agent.region, self.operator.read()?);
+        let found = Selection::from(filter).find_in(region, &reader, i64::MAX, EXAMINED_MAX)?;
+        let records = inbox::records(&reader, &found.ids)?;
+        drop(reader);
+        Ok(found.next.is_some() || records.iter().any(can))
+    }
+}
