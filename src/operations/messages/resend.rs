@@ -11,15 +11,15 @@ use super::vendor_check::VendorCheck;
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;
-use crate::model::problem::ProblemKind;
 use crate::operations::text::words;
 use crate::operations::{Filter, Kind, Operator, Refusal, Request, Selection};
 use crate::policy::consent;
 use crate::store::inbox::actions::event_group::is_superseded;
+use crate::store::inbox::actions::handled::is_result_handled;
 use crate::store::inbox::actions::requests::was_cancelled;
 use crate::store::inbox::actions::resend::{Eligibility, eligibility};
 use crate::store::inbox::doubt::Objection;
-use crate::store::inbox::{self, By, Did, Fact, Record};
+use crate::store::inbox::{self, By, Did, Record};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -94,12 +94,8 @@ pub(crate) fn is_possible_in_bulk(record: &Record, operator: &Operator, inbox: &
         && is_possible(record, operator, inbox)
 }
 
-/// Whether somebody has dealt with its failure, and so may have told the customer.
 fn is_handled(inbox: &Connection, record: &Record) -> rusqlite::Result<bool> {
-    let failure =
-        if record.status == Status::Failed { ProblemKind::Rejected } else { ProblemKind::Undelivered };
-    let handled = Fact::Handled.values(inbox, record.message.message_id.as_str())?;
-    Ok(handled.iter().any(|problem| problem == failure.as_str()))
+    is_result_handled(inbox, record.message.message_id.as_str(), record.status, record.delivery.as_deref())
 }
 
 fn copy_can_go(record: &Record, operator: &Operator) -> Result<Option<String>, Remark> {

@@ -71,7 +71,9 @@ impl Visit<'_> {
         };
         let one = Show { message: id.to_owned(), ..Show::default() }.answer(self.operator, who)?.message;
         let mut problems = self.problems_of(&one.message_id)?;
-        problems.retain(|kind| self.listed_problem().is_none_or(|listed| listed == *kind));
+        if let Some(listed) = self.listed_problem().filter(|listed| problems.contains(listed)) {
+            problems = vec![listed];
+        }
         let Some(first) = problems.first() else {
             let plan =
                 MarkHandled { messages: vec![one.message_id], dry_run: true, ..MarkHandled::default() };

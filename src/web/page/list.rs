@@ -16,9 +16,10 @@ use crate::operations::lists::BatchName;
 use crate::operations::messages::queue::{Page, Summary};
 use crate::operations::{Filter, Queue, Refusal, Request};
 use crate::policy::number;
+use crate::store::inbox;
 use crate::store::inbox::actions::event_group::is_resent;
+use crate::store::inbox::actions::handled::is_result_handled;
 use crate::store::inbox::queries::record::meant_ms;
-use crate::store::inbox::{self, Fact};
 
 const PAGE_SIZE: u32 = 100;
 
@@ -166,7 +167,7 @@ impl Visit<'_> {
         if (is_undelivered || one.status == Status::Failed) && is_resent(&reader, &one.message_id)? {
             happened = say!(words, "Sent again since. {happened}", "재발송함. {happened}");
         }
-        if self.listed_problem().is_none() && !one.status.needs_a_person() && is_handled(&reader, one)? {
+        if is_result_handled(&reader, &one.message_id, one.status, one.delivery.as_deref())? {
             happened = say!(words, "Handled. {happened}", "처리 완료. {happened}");
         }
         drop(reader);
@@ -286,18 +287,6 @@ impl Visit<'_> {
         };
         (first, second)
     }
-}
-
-/// Whether somebody has dealt with the failure that the message now has.
-fn is_handled(inbox: &rusqlite::Connection, one: &Summary) -> rusqlite::Result<bool> {
-    let failure = match (one.status, one.delivery.as_deref()) {
-        (Status::Failed, _) => ProblemKind::Rejected,
-        (Status::Expired, _) => ProblemKind::Expired,
-        (Status::Sent, Some("UNDELIVERED")) => ProblemKind::Undelivered,
-        (Status::Sent, None) => ProblemKind::NoResult,
-        _ => return Ok(false),
-    };
-    Ok(Fact::Handled.values(inbox, &one.message_id)?.iter().any(|problem| problem == failure.as_str()))
 }
 
 /// The states for a tab or a state name. Empty means all.

@@ -8,7 +8,9 @@ use crate::operations::messages::resend::is_possible_in_bulk;
 use crate::operations::{Action, Filter, Refusal, Selection};
 use crate::store::inbox::{self, Record};
 
-/// A button for more messages than this is offered without examining them all. Its question then has the exact count.
+/// Beyond either limit, a button is offered anyway. Its question then has the exact count.
+const READ_MAX: u32 = 5_000;
+/// Of the messages whose deadline has not passed.
 const EXAMINED_MAX: u32 = 200;
 
 impl Visit<'_> {
@@ -37,9 +39,20 @@ impl Visit<'_> {
 
     fn any(&self, filter: Filter, can: impl Fn(&Record) -> bool) -> Result<bool, Refusal> {
         let (region, reader) = (self.operator.settings.agent.region, self.operator.read()?);
-        let found = Selection::from(filter).find_in(region, &reader, i64::MAX, EXAMINED_MAX)?;
-        let records = inbox::records(&reader, &found.ids)?;
+        let found = Selection::from(filter).find_in(region, &reader, i64::MAX, READ_MAX)?;
         drop(reader);
-        Ok(found.next.is_some() || records.iter().any(can))
+        let is_current =
+            |record: &&Record| record.message.expires_at_ms.is_none_or(|ms| ms > self.words.now_ms);
+        let mut examined = 0;
+        for ids in found.ids.chunks(100) {
+            let records = inbox::records(&*self.operator.read()?, ids)?;
+            for record in records.iter().filter(is_current) {
+                examined += 1;
+                if examined > EXAMINED_MAX || can(record) {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(found.next.is_some())
     }
 }

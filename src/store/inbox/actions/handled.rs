@@ -1,14 +1,36 @@
 //! "Handled": a person has dealt with one problem of a message. It changes no status, and only the view `troubled_message` ends the problem.
 
-use rusqlite::Result;
+use rusqlite::{Connection, Result};
 
+use crate::model::lifecycle::Status;
 use crate::model::problem::ProblemKind;
 use crate::store::inbox::{By, Fact, Turn};
+
+fn is_handled(inbox: &Connection, message_id: &str, problem: ProblemKind) -> Result<bool> {
+    Ok(Fact::Handled.values(inbox, message_id)?.iter().any(|handled| handled == problem.as_str()))
+}
+
+/// Whether somebody has dealt with the result that the message now has, and so may have told the customer.
+pub(crate) fn is_result_handled(
+    inbox: &Connection,
+    message_id: &str,
+    status: Status,
+    delivery: Option<&str>,
+) -> Result<bool> {
+    let problem = match (status, delivery) {
+        (Status::Failed, _) => ProblemKind::Rejected,
+        (Status::Expired, _) => ProblemKind::Expired,
+        (Status::Sent, Some("UNDELIVERED")) => ProblemKind::Undelivered,
+        (Status::Sent, None) => ProblemKind::NoResult,
+        _ => return Ok(false),
+    };
+    is_handled(inbox, message_id, problem)
+}
 
 impl Turn<'_> {
     /// Returns false if the problem was handled already, or if the call has been withdrawn.
     pub(crate) fn handle(&self, message_id: &str, problem: ProblemKind, by: &By) -> Result<bool> {
-        let is_open = !Fact::Handled.values(self, message_id)?.iter().any(|done| done == problem.as_str())
+        let is_open = !is_handled(self, message_id, problem)?
             && (problem != ProblemKind::ToCall || Fact::ToCall.is_true_of(self, message_id)?);
         if is_open {
             self.audit(by, message_id, None, Some(problem.as_str()))?;
