@@ -6,7 +6,7 @@ use super::desk::{HOUR, LOSES_0500, REFUSES_0400, clinic, id, korean, upload};
 use super::html::Browser;
 use crate::support::{World, wait};
 
-/// The problems of messages, once `status` agrees with SQL. Without `v_attention`'s clock, which tests cannot move.
+/// The problems of messages, if `status` agrees with SQL.
 #[track_caller]
 fn problems(world: &World) -> String {
     let status: Value = serde_json::from_str(&world.command(&["status", "--json"]).out).expect("JSON");
