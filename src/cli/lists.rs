@@ -9,11 +9,12 @@ use super::input;
 use super::input::{Input, unreadable};
 use super::print::{self, errln, outln};
 use super::reach::Context;
+use crate::base::clock;
 use crate::base::text::limits;
 use crate::model::lifecycle::Status;
 use crate::operations::lists::{
-    ListBatches, ListOptions, ListReport, PreviewList, RowAction, RowChange, RowRemark, SendList, ShowBatch,
-    explain,
+    ListBatches, ListOptions, ListReport, PreviewList, RelatedReminder, RowAction, RowChange, RowRemark,
+    SendList, ShowBatch, explain,
 };
 use crate::operations::text::file::FileBytes;
 use crate::operations::text::words;
@@ -23,8 +24,8 @@ use crate::operations::{Kind, Refusal};
 #[command(after_help = "\
 Examples:
   onceward send patients.xlsx --batch flu-2027 --template reminder --at 'tomorrow 09:00'
-  onceward send next-week.xlsx --batch week-2 --template reminder --key-column Booking \\
-      --at-column Visit --before 1d --at 10:00 --update
+  onceward send next-week.xlsx --batch week-2 --template reminder \\
+      --at-column Visit --before 1d --at 10:00 --expires sending-day
   onceward send members.csv --batch closed-may-5 --text '#{name}, we are closed on 5 May.' --yes
 
 To queue a single message, use `onceward enqueue`.")]
@@ -69,6 +70,15 @@ pub(super) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> {
         print_changes("Call these customers", &to_call, zone);
         outln!("Updated {}, brought back {}, cancelled {}.", update.updated, update.returned, update.removed);
     }
+    if report.cancels_related {
+        outln!("Cancelled in other batches: {}.", report.related.iter().filter(|one| one.can_cancel).count());
+    }
+    if report.invalid > 0 {
+        if args.confirm.is_some() {
+            print_rows("Problems", &report.problems);
+        }
+        outln!("Went on without {}.", words::count(report.invalid, "invalid row", "invalid rows"));
+    }
     let queued = words::count(report.queued.unwrap_or(0), "row", "rows");
     outln!("Added {queued} to the batch. Follow it with `onceward batch {}`.", report.batch);
     Ok(())
@@ -90,7 +100,7 @@ fn review(
         let rows = words::count(report.invalid, "row", "rows");
         return Err(Refusal::new(
             Kind::BadData,
-            format!("nothing was queued. Fix {rows} and run the command again"),
+            format!("nothing was queued. Fix {rows} and run the command again, or add --skip-invalid"),
         ));
     };
     let has_additions = report.has_work();
@@ -137,15 +147,37 @@ fn print_preview(report: &ListReport, zone: &TimeZone) {
         ("Phone column", Some(report.phone_column.clone())),
         ("Key column", report.key_column.clone()),
         ("Destination", Some(report.destination.clone())),
-        ("Send time", (!has_row_times).then(|| when(report.not_before_ms, zone))),
+        (
+            "Send time",
+            (!has_row_times && (report.new == 0 || report.held < report.new))
+                .then(|| when(report.not_before_ms, zone)),
+        ),
         ("Deadline", report.expires_at_ms.map(|ms| print::time(ms, zone))),
         ("To send", (report.new > 0).then(|| types.join(", "))),
+        ("Billed as", (report.billed_parts > report.new).then(|| format!("{} parts", report.billed_parts))),
+        ("To be held", (report.held > 0).then(|| report.held.to_string())),
     ]);
     outln!("\nColumns:");
-    report.columns.iter().for_each(|one| outln!("  {}: {}", one.column, one.roles.join(", ")));
+    for one in &report.columns {
+        let values =
+            Vec::from_iter(one.values.iter().map(|one| format!("{:?} ({})", one.value, one.rows))).join(", ");
+        outln!(
+            "  {}: {}{}{values}",
+            one.column,
+            one.roles.join(", "),
+            if values.is_empty() { "" } else { ". It has " }
+        );
+    }
     if !report.days.is_empty() {
         outln!("\nMessages per day:");
-        report.days.iter().for_each(|(day, count)| outln!("  {day}: {count}"));
+        for (day, count) in &report.days {
+            let hour = |time_ms: i64| clock::local(time_ms, zone).strftime("%H:%M").to_string();
+            match report.hours.get(day).map(|(first_ms, last_ms)| (hour(*first_ms), hour(*last_ms))) {
+                Some((first, last)) if first == last => outln!("  {day}: {count}, at {first}"),
+                Some((first, last)) => outln!("  {day}: {count}, from {first} to {last}"),
+                None => outln!("  {day}: {count}"),
+            }
+        }
     }
     for sample in &report.samples {
         sample.texts.iter().for_each(|text| outln!("\nRow {}, to {}: {text}", sample.row, sample.recipient));
@@ -153,6 +185,7 @@ fn print_preview(report: &ListReport, zone: &TimeZone) {
     if let Some(update) = &report.update {
         print_changes("Changes", &Vec::from_iter(&update.changes), zone);
     }
+    print_related(report, zone);
     print_rows("Left out", &report.left_out);
     print_rows("Problems", &report.problems);
     outln!();
@@ -195,17 +228,36 @@ fn print_changes(title: &str, changes: &[&RowChange], zone: &TimeZone) {
                     "{change}, but the earlier message is {status} and is not sent again. Call the customer"
                 )
             }
+            RowAction::Hold => "put on hold, because its row may be an invalid one".to_owned(),
             RowAction::Remove => "cancelled".to_owned(),
             RowAction::Update if from_ms != to_ms => {
                 format!("moves from {from} to {to}{}", if *has_new_text { ", with a new text" } else { "" })
             }
-            RowAction::Update => {
-                (if *has_new_text { "new text" } else { "new deadline or class" }).to_owned()
-            }
+            RowAction::Update => (if *has_new_text {
+                "new text"
+            } else {
+                "new deadline or class, or no longer held for its row"
+            })
+            .to_owned(),
             RowAction::Return => format!("returns, to be sent {to}"),
             RowAction::Add => format!("new, to be sent {to}"),
         };
         outln!("  {}: {what}", who.join(", "));
+    }
+}
+
+fn print_related(report: &ListReport, zone: &TimeZone) {
+    if !report.related.is_empty() {
+        outln!("\nReminders in other batches whose appointments are gone or have moved:");
+    }
+    for RelatedReminder { batch, row, recipient, not_before_ms, can_cancel, .. } in &report.related {
+        let who = Vec::from_iter([batch].into_iter().chain(&row.name).chain([recipient]).map(String::as_str))
+            .join(", ");
+        match (can_cancel, report.cancels_related) {
+            (true, true) => outln!("  {who}: cancelled"),
+            (true, false) => outln!("  {who}: still goes {}", when(*not_before_ms, zone)),
+            (false, _) => outln!("  {who}: in a shared outbox, so cancel it with `onceward cancel`"),
+        }
     }
 }
 
@@ -230,6 +282,7 @@ fn summary(report: &ListReport) -> String {
         (report.update.as_ref().map_or(0, |update| update.returned), "returning"),
         (report.changed, "changed"),
         (report.repeated, "repeated"),
+        (report.duplicates, "in another batch"),
         (report.opted_out, "opted out"),
         (report.too_late, "too late"),
         (report.file_rows() - report.rows, "left out"),

@@ -56,19 +56,37 @@ pub fn measure(text: &str) -> Measured {
 /// Bytes of an international SMS: one per character if all are in the GSM 7-bit alphabet (two for its extension), and otherwise two per
 /// UTF-16 unit (vendor's guide, 2026-07).
 pub fn measure_abroad(text: &str) -> usize {
+    text.chars().map(gsm_size).sum::<Option<usize>>().unwrap_or_else(|| text.encode_utf16().count() * 2)
+}
+
+/// The parts into which a network splits an SMS. Each part of a long one has a header, and no character is split (3GPP TS 23.040).
+pub(crate) fn segments_abroad(text: &str) -> u32 {
+    let (sizes, alone, in_part) = match text.chars().map(gsm_size).collect::<Option<Vec<_>>>() {
+        Some(sizes) => (sizes, 160, 153),
+        None => (text.chars().map(char::len_utf16).collect(), 70, 67),
+    };
+    if sizes.iter().sum::<usize>() <= alone {
+        return 1;
+    }
+    sizes
+        .iter()
+        .fold(
+            (1, 0),
+            |(parts, used), size| {
+                if used + size > in_part { (parts + 1, *size) } else { (parts, used + size) }
+            },
+        )
+        .0
+}
+
+fn gsm_size(character: char) -> Option<usize> {
     const BASIC: &str = "@£$¥èéùìòÇ\nØø\rÅåΔ_ΦΓΛΩΠΨΣΘΞÆæßÉ !\"#¤%&'()*+,-./:;<=>?¡ÄÖÑÜ§¿äöñüà";
     const EXTENDED: &str = "^{}\\[~]|€";
-    let mut bytes = 0;
-    for character in text.chars() {
-        if character.is_ascii_alphanumeric() || BASIC.contains(character) {
-            bytes += 1;
-        } else if EXTENDED.contains(character) {
-            bytes += 2;
-        } else {
-            return text.encode_utf16().count() * 2;
-        }
+    if character.is_ascii_alphanumeric() || BASIC.contains(character) {
+        Some(1)
+    } else {
+        EXTENDED.contains(character).then_some(2)
     }
-    bytes
 }
 
 #[cfg(test)]

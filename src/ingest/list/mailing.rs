@@ -55,6 +55,36 @@ impl<'a> Mailing<'a> {
         Ok(Self { layout, phone_column, filter, region, customers: OnceCell::new() })
     }
 
+    /// For a person who has yet to choose, so that a choice which does not fit the file is no error. Also returns the sheets with phone
+    /// numbers, and whether the phone column is chosen or certain.
+    pub(crate) fn to_survey(
+        sheets: &'a [Sheet],
+        choices: &Choices<'_>,
+        region: Region,
+    ) -> Result<(Self, Vec<String>, bool), Remark> {
+        let mut layouts = phone_column::sheets_with_recipients(sheets, region)?;
+        let names = Vec::from_iter(layouts.iter().map(|layout| layout.sheet.name.clone()));
+        let chosen = names.iter().position(|name| choices.sheet.map(comparable) == Some(comparable(name)));
+        let layout = layouts.swap_remove(chosen.unwrap_or(0));
+        let named = choices.column.and_then(|name| layout.only_column(name, &layout.resolve(name)).ok());
+        let certain = named.or_else(|| phone_column::detect(&layout).ok());
+        let phone_column = certain.or_else(|| layout.candidates(false).first().copied()).unwrap_or(0);
+        Ok((
+            Self { layout, phone_column, filter: RowFilter::default(), region, customers: OnceCell::new() },
+            names,
+            certain.is_some(),
+        ))
+    }
+
+    /// Those that look like consent, and that are neither in a condition nor dismissed.
+    pub(crate) fn consent_columns(&self) -> Vec<u32> {
+        self.filter.unused_consent(&self.layout)
+    }
+
+    pub(crate) fn ignored_columns(&self) -> impl Iterator<Item = u32> {
+        self.layout.ignored.iter().copied()
+    }
+
     /// Refuses a column that is both used and dismissed, and a column of consent that is neither.
     pub(crate) fn check_columns(&self, used: &[u32]) -> Result<(), Remark> {
         if let Some(column) = used.iter().find(|column| self.layout.ignored.contains(column)) {
@@ -65,16 +95,14 @@ impl<'a> Mailing<'a> {
                 "{name} 열은 발송에 쓰이므로 무시할 수 없습니다"
             ));
         }
-        let Some(column) =
-            self.filter.unused_consent(&self.layout).into_iter().find(|column| !used.contains(column))
-        else {
+        let Some(column) = self.consent_columns().into_iter().find(|column| !used.contains(column)) else {
             return Ok(());
         };
         let (name, title) = (self.describe(column), self.name_of(column));
         Err(remark!(
             "CONSENT_COLUMN",
             "column {name} seems to say who wants messages. Select the rows to send with a condition such as {title}=VALUE, or ignore the column",
-            "{name} 열은 수신 동의 여부로 보입니다. ‘보낼 행의 조건’에 ‘{title}=값’을 적거나, ‘무시할 열’에 이 열을 적어 주세요"
+            "{name} 열은 수신 동의 여부로 보입니다. ‘{title}’에서 보내지 않을 값을 고르거나, 이 열과 상관없이 보내기를 선택해 주세요"
         ))
     }
 
@@ -181,6 +209,12 @@ impl<'a> Mailing<'a> {
     /// A name that finds the column again in a later version of the file.
     pub(crate) fn name_of(&self, column: u32) -> String {
         self.title(column).map_or_else(|| column_name(column), str::to_owned)
+    }
+
+    /// Its letter, if its heading would also find another column or none.
+    pub(crate) fn unique_name(&self, column: u32) -> String {
+        let name = self.name_of(column).replace(['\r', '\n'], " ");
+        if self.column(&name).is_ok_and(|found| found == column) { name } else { column_name(column) }
     }
 
     pub(crate) fn describe(&self, column: u32) -> String {

@@ -7,6 +7,7 @@ mod layout;
 pub(crate) mod mailing;
 mod phone_column;
 mod select;
+pub(crate) mod statuses;
 mod value;
 
 use self::cell::{Content, has_words};

@@ -10,11 +10,8 @@ use crate::model::recipient::Region;
 /// The phone column is detected from this many rows.
 const SAMPLE_ROWS: usize = 200;
 
-pub(super) fn choose_sheet<'a>(
-    sheets: &'a [Sheet],
-    name: Option<&str>,
-    region: Region,
-) -> Result<Layout<'a>, Remark> {
+/// At least one.
+pub(super) fn sheets_with_recipients(sheets: &[Sheet], region: Region) -> Result<Vec<Layout<'_>>, Remark> {
     let has_recipients = |layout: &Layout<'_>| {
         let columns = || layout.columns.values();
         !layout.candidates(false).is_empty()
@@ -22,10 +19,17 @@ pub(super) fn choose_sheet<'a>(
                 && columns().any(|column| column.cells > 0)
     };
     let layouts = sheets.iter().map(|sheet| Layout::of_first_rows(sheet, region, SAMPLE_ROWS));
-    let mut layouts: Vec<_> = layouts.filter(has_recipients).collect();
-    if layouts.is_empty() {
-        return Err(no_numbers());
-    }
+    Some(Vec::from_iter(layouts.filter(has_recipients)))
+        .filter(|layouts| !layouts.is_empty())
+        .ok_or_else(no_numbers)
+}
+
+pub(super) fn choose_sheet<'a>(
+    sheets: &'a [Sheet],
+    name: Option<&str>,
+    region: Region,
+) -> Result<Layout<'a>, Remark> {
+    let mut layouts = sheets_with_recipients(sheets, region)?;
     let names = layouts.iter().map(|layout| layout.sheet.name.as_str()).collect::<Vec<_>>().join(", ");
     // A CSV file has one sheet without a name.
     layouts.retain(|layout| {

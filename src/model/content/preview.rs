@@ -27,6 +27,13 @@ pub struct FinalText {
     /// The title, header and items of a neutral Alimtalk.
     #[serde(default)]
     pub parts: Vec<String>,
+    /// How many messages the vendor bills for it. More than one if it splits a long SMS.
+    #[serde(default = "one")]
+    pub segments: u32,
+}
+
+fn one() -> u32 {
+    1
 }
 
 impl FinalText {
@@ -34,6 +41,11 @@ impl FinalText {
         let text = normalize::for_unicode(text);
         let bytes = if is_euc_kr { euckr::measure(&text).bytes } else { euckr::measure_abroad(&text) };
         Self {
+            segments: if message_type == MessageType::Sms && !is_euc_kr {
+                euckr::segments_abroad(&text)
+            } else {
+                1
+            },
             message_type: message_type.as_str().into(),
             fallback: false,
             subject: None,
@@ -58,6 +70,9 @@ impl fmt::Display for FinalText {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let role = if self.fallback { "Fallback " } else { "" };
         write!(formatter, "{role}{}, {} bytes", self.message_type, self.bytes)?;
+        if self.segments > 1 {
+            write!(formatter, ", billed as {} parts", self.segments)?;
+        }
         self.subject.iter().try_for_each(|subject| write!(formatter, ", subject {subject:?}"))?;
         // Indented, so that no text can pass for the program's own output.
         self.text.lines().try_for_each(|line| write!(formatter, "\n  {line}"))?;

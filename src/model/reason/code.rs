@@ -227,6 +227,8 @@ OriginalDelivered = "ORIGINAL_DELIVERED",
     SourceDrift = "SOURCE_DRIFT",
     /// The message's row was changed or deleted while the schema had drifted, or was edited in a followed table.
     RowChanged = "ROW_CHANGED",
+    /// An update of its list went on without an invalid row, which may be this message's.
+    RowInvalid = "ROW_INVALID",
     /// Rows of a followed table were deleted before they were read, or are older than the retained keys.
     RowsMissed = "ROWS_MISSED",
     /// The application inserts into a table that the agent does not read.

@@ -20,7 +20,12 @@ impl ReasonCode {
         self.implies_doubt()
             || matches!(
                 self,
-                Hold | RowChanged | OtherContent | LimitSameText | LimitPerRecipient | LimitTotal
+                Hold | RowChanged
+                    | RowInvalid
+                    | OtherContent
+                    | LimitSameText
+                    | LimitPerRecipient
+                    | LimitTotal
             )
     }
 

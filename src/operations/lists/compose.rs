@@ -1,10 +1,14 @@
 //! Turns a row into a message. The payload has the finished text instead of a template's name, so neither an edited template nor
 //! another server's settings can change what was previewed.
 
+use std::collections::BTreeSet;
+
+use jiff::civil::DateTime;
 use ring::hmac;
 
 use super::key::RowKey;
-use super::schedule::{Common, RowTimes};
+use super::members::{Person, spelling_hash};
+use super::schedule::{Appointment, Common, RowTimes, Timing};
 use super::{ListError, ListOptions, RowRemark};
 use crate::base::text::normalize;
 use crate::base::text::pattern::captures;
@@ -30,7 +34,7 @@ const KEPT_CHARS_MAX: usize = 100;
 
 pub(super) struct Composer<'a> {
     pub(super) mailing: Mailing<'a>,
-    pub(super) key_column: Option<u32>,
+    pub(super) key_columns: Vec<u32>,
     pub(super) row_times: Option<RowTimes>,
     /// Every column that decides whether, when or what a row is sent.
     pub(super) used: Vec<u32>,
@@ -87,17 +91,21 @@ impl<'a> Composer<'a> {
         };
         let variables: Vec<_> =
             template.variable_names().into_iter().map(with_column).collect::<Result<_, _>>()?;
-        let key_column = key_column(&mailing, options, batch)?;
+        let key_columns = key_columns(&mailing, options, batch)?;
         let row_times = RowTimes::new(options, &mailing, &settings.agent.timezone)?;
         let mut used = Vec::from_iter(
-            variables.iter().map(|(_, column)| *column).chain(key_column).chain(mailing.filter.columns()),
+            variables
+                .iter()
+                .map(|(_, column)| *column)
+                .chain(key_columns.iter().copied())
+                .chain(mailing.filter.columns()),
         );
         used.extend(row_times.iter().flat_map(|times| &times.columns).chain([&mailing.phone_column]));
         mailing.check_columns(&used)?;
         Ok(Self {
             name_columns: mailing.name_columns(),
             variables,
-            key_column,
+            key_columns,
             row_times,
             used,
             secret: hmac::Key::new(hmac::HMAC_SHA256, batch.secret.as_bytes()),
@@ -114,8 +122,8 @@ impl<'a> Composer<'a> {
         let roles = [
             ("recipient", column == self.mailing.phone_column),
             ("variable", self.variables.iter().any(|(_, used)| *used == column)),
-            ("time", self.row_times.as_ref().is_some_and(|times| times.columns.contains(&column))),
-            ("key", self.key_column == Some(column)),
+            ("time", self.is_time(column)),
+            ("key", self.key_columns.contains(&column)),
             ("filter", self.mailing.filter.columns().any(|used| used == column)),
             ("name", self.name_columns.contains(&column)),
         ];
@@ -128,9 +136,10 @@ impl<'a> Composer<'a> {
         let name =
             Vec::from_iter(self.name_columns.iter().filter_map(|column| mailing::value(row, *column).ok()))
                 .join(" ");
+        let key_cell = self.key_cells(row).join(" ");
         SheetRow {
             number: Some(row.number),
-            key_cell: self.key_column.and_then(|column| row.text_in(column)).map(kept),
+            key_cell: (!key_cell.trim().is_empty()).then(|| kept(&key_cell)),
             name: (!name.is_empty()).then(|| kept(&name)),
         }
     }
@@ -141,8 +150,57 @@ impl<'a> Composer<'a> {
 
     /// The key of a row that is not sent, whatever its other cells have.
     pub(super) fn key_of(&self, row: &Row<'_>) -> Option<RowKey> {
-        let key_cell = self.key_column.map(|column| row.text_in(column).unwrap_or_default());
-        Some(RowKey::new(&self.secret, self.number(row).ok()?.e164(), key_cell))
+        Some(RowKey::new(&self.secret, self.number(row).ok()?.e164(), &self.key_cells(row)))
+    }
+
+    /// A key for a row's appointment. The first choice is that of its key cells, which stays the same if the appointment moves.
+    pub(super) fn appointment_key(&self, row: &Row<'_>, at: DateTime, choice: u32) -> RowKey {
+        let number = self.number(row).expect("the row was checked before");
+        match choice.checked_sub(u32::from(!self.key_columns.is_empty())) {
+            None => RowKey::new(&self.secret, number.e164(), &self.key_cells(row)),
+            Some(choice) => RowKey::of_appointment(&self.secret, number.e164(), at, choice),
+        }
+    }
+
+    pub(super) fn key_cells<'r>(&self, row: &Row<'r>) -> Vec<&'r str> {
+        self.key_columns.iter().map(|column| row.text_in(*column).unwrap_or_default()).collect()
+    }
+
+    pub(super) fn person(&self, row: &Row<'_>) -> Person {
+        Person::of(&self.sheet_row(row))
+    }
+
+    pub(super) fn has_appointments(&self) -> bool {
+        self.row_times.as_ref().is_some_and(RowTimes::catches_up)
+    }
+
+    /// Also of a row that is not sent.
+    pub(super) fn appointment(&self, row: &Row<'_>) -> Option<(Timing, Appointment)> {
+        let (timing, appointment) = self.row_times.as_ref()?.of(row).ok()?;
+        Some((timing, appointment?))
+    }
+
+    fn is_time(&self, column: u32) -> bool {
+        self.row_times.as_ref().is_some_and(|times| times.columns.contains(&column))
+    }
+
+    /// Whether the text quotes every cell of the row's time.
+    pub(super) fn shows_time(&self) -> bool {
+        let is_quoted = |column: &u32| self.variables.iter().any(|(_, quoted)| quoted == column);
+        self.row_times.as_ref().is_some_and(|times| times.columns.iter().all(is_quoted))
+    }
+
+    /// A hash of what the text says other than the number and the time, which can be spelled in many ways.
+    pub(super) fn other_values(&self, row: &Row<'_>) -> u64 {
+        let columns = self.variables.iter().map(|(_, column)| *column);
+        let columns = columns.filter(|column| *column != self.mailing.phone_column && !self.is_time(*column));
+        spelling_hash(
+            &Vec::from_iter(columns.map(|column| row.text_in(column).unwrap_or_default())).join("|"),
+        )
+    }
+
+    pub(super) fn has_cells_in_place(&self, row: &Row<'_>) -> bool {
+        self.mailing.check_width(row, &self.used).is_ok() && self.mailing.check_structure(row).is_ok()
     }
 
     /// Says which cell and character make a text unfit, if the reason is a character.
@@ -161,8 +219,11 @@ impl<'a> Composer<'a> {
         }
     }
 
-    /// The row's key and message, or all problems in its cells.
-    pub(super) fn compose(&self, row: &Row<'_>) -> Result<(RowKey, Message), Vec<RowRemark>> {
+    /// The key from the row's cells, its message and its appointment, or all problems in its cells.
+    pub(super) fn compose(
+        &self,
+        row: &Row<'_>,
+    ) -> Result<(RowKey, Message, Option<Appointment>), Vec<RowRemark>> {
         self.mailing.check_structure(row).map_err(|remark| vec![RowRemark::new(row.number, remark)])?;
         self.mailing
             .check_width(row, &self.used)
@@ -180,11 +241,12 @@ impl<'a> Composer<'a> {
                 (name.clone(), normalize::for_unicode(mailing::without_text_mark(cell(*column))))
             })
             .collect();
-        let key_cell = self.key_column.map(cell);
-        let timing = self
+        let key_cells = Vec::from_iter(self.key_columns.iter().copied().map(cell));
+        let (timing, appointment) = self
             .row_times
             .as_ref()
-            .and_then(|times| times.of(row).map_err(|problem| problems.extend([problem])).ok());
+            .and_then(|times| times.of(row).map_err(|problem| problems.extend([problem])).ok())
+            .unzip();
         for cell in self.mailing.filter.columns().filter_map(|column| row.cell_in(column)) {
             problems.extend(mailing::check_readable(cell).err().map(|remark| (cell.column, remark)));
         }
@@ -202,7 +264,7 @@ impl<'a> Composer<'a> {
             .map_err(|error| vec![RowRemark::from_reason(row.number, &error.reason)])?;
         // The region keeps the meaning of a national number on every server.
         content.region = number.is_korean().then(|| Region::KOREA.to_string());
-        let key = RowKey::new(&self.secret, number.e164(), key_cell);
+        let key = RowKey::new(&self.secret, number.e164(), &key_cells);
         let message = Message {
             dedup_key: self.dedup_key(key),
             not_before_ms: timing.map_or(self.blank.not_before_ms, |timing| timing.not_before_ms),
@@ -215,10 +277,10 @@ impl<'a> Composer<'a> {
             payload: serde_json::to_string(&content).expect("the content consists of strings"),
             ..self.blank.clone()
         };
-        Ok((key, message))
+        Ok((key, message, appointment.flatten()))
     }
 
-    fn number(&self, row: &Row<'_>) -> Result<Number, Remark> {
+    pub(super) fn number(&self, row: &Row<'_>) -> Result<Number, Remark> {
         let (number, first) = (self.mailing.number(row, self.region), self.first_region);
         if first != self.region && self.mailing.number(row, first).ok().as_ref() != number.as_ref().ok() {
             return Err(remark!(
@@ -304,26 +366,28 @@ pub(super) fn destination(
     }
 }
 
-/// The batch's key column. A later upload may omit it, but not name another.
-fn key_column(
+/// The batch's key columns. A later upload may omit them, but not name others.
+fn key_columns(
     mailing: &Mailing<'_>,
     options: &ListOptions,
     batch: &Definition,
-) -> Result<Option<u32>, ListError> {
-    let given = options.key_column.as_deref().map(|name| mailing.column(name)).transpose()?;
-    match (&batch.key_column, given) {
-        (None, None) => Ok(None),
-        (Some(name), None) => Ok(Some(mailing.column(name)?)),
-        (Some(name), Some(_)) if mailing.column(name).ok() == given => Ok(given),
-        (Some(name), Some(_)) => Err(ListError::Conflict(remark!(
-            "OTHER_KEY_COLUMN",
-            "this batch has the key column {name:?}. With another one, customers could get a second message",
-            "이 발송의 구분 열은 {name:?}입니다. 같은 고객에게 다시 발송될 수 있어 바꿀 수 없습니다"
-        ))),
-        (None, Some(_)) => Err(ListError::Conflict(remark!(
+) -> Result<Vec<u32>, ListError> {
+    let find =
+        |names: &[String]| names.iter().map(|name| mailing.column(name)).collect::<Result<Vec<_>, _>>();
+    let (names, given) = (batch.key_columns(), BTreeSet::from_iter(find(&options.key_columns)?));
+    if given.is_empty() || find(&names).is_ok_and(|own| BTreeSet::from_iter(own) == given) {
+        return Ok(find(&names)?);
+    }
+    match names.join(", ").as_str() {
+        "" => Err(ListError::Conflict(remark!(
             "OTHER_KEY_COLUMN",
             "this batch was started without a key column. With one, customers could get a second message",
             "구분 열 없이 시작한 발송입니다. 같은 고객에게 다시 발송될 수 있어 구분 열을 추가할 수 없습니다"
+        ))),
+        name => Err(ListError::Conflict(remark!(
+            "OTHER_KEY_COLUMN",
+            "this batch has the key column {name:?}. With another one, customers could get a second message",
+            "이 발송의 구분 열은 {name:?}입니다. 같은 고객에게 다시 발송될 수 있어 바꿀 수 없습니다"
         ))),
     }
 }

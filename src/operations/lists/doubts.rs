@@ -1,10 +1,17 @@
 //! Rows that need a second look before the list is confirmed, collected into one warning for each kind.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::plan::{Checked, Plan};
+use super::schedule;
 use crate::base::text::remark::{Remark, remark};
+use crate::base::text::time;
+use crate::ingest::table::{Flaw, Row};
+use crate::model::message::Class;
 
 const ROWS_NAMED: usize = 10;
+/// More rows than these after an empty one are a further part of the table.
+const FOOTER_ROWS_MAX: usize = 3;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Doubt {
@@ -38,16 +45,86 @@ impl Doubts {
     pub(super) fn warnings(&self) -> impl Iterator<Item = Remark> {
         self.0.iter().map(|(doubt, (count, rows))| {
             let (code, english, korean) = doubt.words();
-            let list = Vec::from_iter(rows.iter().map(u32::to_string)).join(", ");
-            let Remark { text, korean, .. } = match (*count, count - rows.len()) {
-                (1, _) => remark!("", "{english}: row {list}", "{korean}: {list}행"),
-                (_, 0) => remark!("", "{english}: rows {list}", "{korean}: {list}행"),
-                (_, more) => {
-                    remark!("", "{english}: rows {list} and {more} more", "{korean}: {list}행 외 {more}개")
-                }
-            };
-            Remark { code: code.to_owned(), text, korean }
+            naming_rows(
+                rows,
+                *count,
+                &Remark { code: code.to_owned(), text: english.to_owned(), korean: korean.to_owned() },
+            )
         })
+    }
+}
+
+/// `None` without rows.
+pub(super) fn about_rows(rows: &[u32], remark: &Remark) -> Option<Remark> {
+    (!rows.is_empty()).then(|| naming_rows(&rows[..rows.len().min(ROWS_NAMED)], rows.len(), remark))
+}
+
+fn naming_rows(first: &[u32], count: usize, Remark { code, text: english, korean }: &Remark) -> Remark {
+    let list = Vec::from_iter(first.iter().map(u32::to_string)).join(", ");
+    let named = match (count, count - first.len()) {
+        (1, _) => remark!("", "{english}: row {list}", "{korean}: {list}행"),
+        (_, 0) => remark!("", "{english}: rows {list}", "{korean}: {list}행"),
+        (_, more) => remark!("", "{english}: rows {list} and {more} more", "{korean}: {list}행 외 {more}개"),
+    };
+    Remark { code: code.clone(), ..named }
+}
+
+impl Plan<'_> {
+    /// Notes what is odd about a row whose message will be queued or changed.
+    pub(super) fn doubt(&mut self, checked: &Checked) {
+        let (mailing, zone) = (&self.composer.mailing, &self.settings.agent.timezone);
+        let row = self.row(checked.row);
+        let time_ms = checked.timing.not_before_ms;
+        let is_overdue = self.composer.row_times.is_some() && schedule::has_passed(time_ms, self.now_ms);
+        let is_requested = !is_overdue && self.options.at.as_deref().is_some_and(time::names_its_hour);
+        let doubts = [
+            (Doubt::Short, mailing.is_short(&row)),
+            (
+                Doubt::Landline,
+                mailing.number(&row, self.settings.agent.region).is_ok_and(|number| number.is_landline()),
+            ),
+            (Doubt::TimePassed, is_overdue),
+            (
+                Doubt::EarlyAppointment,
+                checked.appointment.is_some_and(|appointment| (1..7).contains(&appointment.at.hour())),
+            ),
+            (
+                Doubt::Night,
+                checked.class != Class::Advertising
+                    && !is_requested
+                    && schedule::is_at_night(time_ms.max(self.now_ms), zone),
+            ),
+        ];
+        doubts
+            .into_iter()
+            .filter(|(_, applies)| *applies)
+            .for_each(|(doubt, _)| self.doubts.note(doubt, row.number));
+    }
+
+    /// Notes the marks on a row whose message will go, even if it was queued earlier.
+    pub(super) fn doubt_marks(&mut self, row: &Row<'_>) {
+        if row.cells.iter().any(|cell| cell.is_struck || cell.flaw == Some(Flaw::PartlyStruck)) {
+            self.doubts.note(Doubt::StruckElsewhere, row.number);
+        }
+        if self.composer.mailing.says_void(row, &self.composer.used) {
+            self.doubts.note(Doubt::SaysVoid, row.number);
+        }
+        if self.composer.mailing.begins_like_footer(row) {
+            self.doubts.note(Doubt::Footer, row.number);
+        }
+    }
+
+    /// A few rows after the only empty one may be a footer in words that are not known.
+    pub(super) fn doubt_last_rows(&mut self) {
+        let sheet = self.composer.mailing.sheet();
+        let numbers: BTreeSet<u32> =
+            self.composer.mailing.rows().chain(sheet.hidden_rows()).map(|row| row.number).collect();
+        let mut after_gaps = numbers.iter().skip(1).filter(|number| !numbers.contains(&(**number - 1)));
+        let (Some(first), None) = (after_gaps.next(), after_gaps.next()) else { return };
+        if numbers.range(first..).count() <= FOOTER_ROWS_MAX {
+            let rows = Vec::from_iter(self.to_send().map(|row| row.row).filter(|row| row >= first));
+            rows.into_iter().for_each(|row| self.doubts.note(Doubt::AfterGap, row));
+        }
     }
 }
 

@@ -112,6 +112,17 @@ pub(super) fn shared_definitions(operator: &Operator) -> Result<Vec<Definition>,
     Ok(all)
 }
 
+/// One definition of each batch whose messages this server can read.
+pub(super) fn latest_definitions(operator: &Operator) -> Result<Vec<Definition>, Refusal> {
+    let mut local = local_definitions(operator)?;
+    local.retain(|batch| batch.source == OWN);
+    local.sort_by_key(|batch| batch.revision);
+    let shared = shared_definitions(operator)?.into_iter().filter(|batch| batch.source != OWN);
+    Ok(BTreeMap::from_iter(local.into_iter().chain(shared).map(|batch| (batch.key(), batch)))
+        .into_values()
+        .collect())
+}
+
 fn require_complete_sources(operator: &Operator) -> Result<(), Refusal> {
     for source in &operator.settings.sources {
         if !operator.batch_source(&source.name).has_all_keys()? {
@@ -153,7 +164,8 @@ fn new_definition(operator: &Operator, name: &BatchName, options: &ListOptions) 
         source: settings.sources.iter().map(|source| source.name.as_str()).min().unwrap_or(OWN).to_owned(),
         host: rustix::system::uname().nodename().to_string_lossy().into_owned(),
         region: settings.agent.region.to_string(),
-        key_column: options.key_column.clone(),
+        key_column: options.key_columns.first().cloned(),
+        further_key_columns: options.key_columns.iter().skip(1).cloned().collect(),
         template: options.template.clone(),
         kind: options.kind.clone(),
         destination: options.destination.clone(),
@@ -166,11 +178,16 @@ fn new_definition(operator: &Operator, name: &BatchName, options: &ListOptions) 
         written: Written::default(),
         last_update: None,
         has_lost_secret: false,
+        last_time_ms: None,
     }
 }
 
+pub(super) fn is_too_old(operator: &Operator, batch: &Definition) -> bool {
+    clock::wall_ms() - batch.created_at_ms > clock::ms(operator.settings.retention.keys)
+}
+
 fn check_usable(operator: &Operator, batch: &Definition) -> Result<(), Remark> {
-    let (settings, source) = (&operator.settings, &batch.source);
+    let source = &batch.source;
     if source != OWN && !operator.is_shared(source) {
         return Err(remark!(
             "SOURCE_REMOVED",
@@ -178,7 +195,7 @@ fn check_usable(operator: &Operator, batch: &Definition) -> Result<(), Remark> {
             "이 발송의 기록은 설정에서 빠진 {source}에 있습니다. 서버 담당자에게 알려 주세요"
         ));
     }
-    if clock::wall_ms() - batch.created_at_ms > clock::ms(settings.retention.keys) {
+    if is_too_old(operator, batch) {
         return Err(remark!(
             "TOO_OLD",
             "this batch is older than [retention] keys, so its recipients are no longer known. Use a new name",

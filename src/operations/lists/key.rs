@@ -1,9 +1,10 @@
-//! The keys of a batch: `batch:NAME:RECIPIENT`, followed by `-ROW` if it has a key column.
+//! The keys of a batch: `batch:NAME:RECIPIENT`, followed by `-ROW` if the row has a key cell or an appointment.
 //!
 //! Stored keys depend on every detail here. A change would send existing batches again.
 
 use std::fmt;
 
+use jiff::civil::DateTime;
 use ring::hmac;
 use unicode_normalization::UnicodeNormalization;
 
@@ -33,6 +34,13 @@ impl BatchName {
         ))
     }
 
+    /// A valid name like that of a file, with room for a date.
+    pub(crate) fn like(file_name: &str) -> Option<Self> {
+        let stem = file_name.rsplit_once('.').map_or(file_name, |(stem, _)| stem);
+        let kept = stem.nfkc().map(|character| if character.is_alphanumeric() { character } else { ' ' });
+        Self::parse(&String::from_iter(kept.take(NAME_CHARS_MAX - 20))).ok()
+    }
+
     /// The value of `Filter::key` that selects a batch.
     pub(crate) fn pattern(text: &str) -> Result<String, Refusal> {
         let name =
@@ -49,6 +57,11 @@ impl BatchName {
     }
 }
 
+/// A spreadsheet drops the leading zeros of an id when it opens a CSV file.
+pub(super) fn fold_key_cell(cell: &str) -> String {
+    fold(cell).trim_start_matches('0').to_owned()
+}
+
 fn fold(text: &str) -> String {
     text.nfkc().collect::<String>().to_lowercase().split_whitespace().collect::<Vec<_>>().join("-")
 }
@@ -62,11 +75,20 @@ pub(super) struct RowKey {
 }
 
 impl RowKey {
-    pub(super) fn new(secret: &hmac::Key, e164: &str, key_cell: Option<&str>) -> Self {
-        // A spreadsheet drops the leading zeros of an id when it opens a CSV file.
-        let row =
-            key_cell.map(|cell| digest(secret, &format!("{e164} {}", fold(cell).trim_start_matches('0'))));
+    pub(super) fn new(secret: &hmac::Key, e164: &str, key_cells: &[&str]) -> Self {
+        let cells = Vec::from_iter(key_cells.iter().map(|cell| fold_key_cell(cell))).join(" ");
+        let row = (!key_cells.is_empty()).then(|| digest(secret, &format!("{e164} {cells}")));
         Self { recipient: digest(secret, e164), row }
+    }
+
+    /// `choice` tells apart reminders that were first made for the same number and time.
+    pub(super) fn of_appointment(secret: &hmac::Key, e164: &str, at: DateTime, choice: u32) -> Self {
+        Self { recipient: digest(secret, e164), row: Some(digest(secret, &format!("{e164}\n{at} {choice}"))) }
+    }
+
+    /// The part after the recipient's that is also in the message id.
+    pub(super) fn in_id(self) -> [u8; 3] {
+        *self.row.unwrap_or_default().first_chunk().expect("it has 6 bytes")
     }
 
     /// All keys of this key's recipient.

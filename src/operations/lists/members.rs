@@ -3,13 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hasher};
 
-use super::key::RowKey;
+use jiff::civil::DateTime;
+
+use super::key::{RowKey, fold_key_cell};
 use super::schedule::Timing;
+use crate::base::text::normalize;
 use crate::model::lifecycle::Status;
-use crate::model::reason::{self, ReasonCode};
+use crate::model::reason::{self, Holds, ReasonCode};
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::actions::relation::list_row_key;
-use crate::store::inbox::admin::batches::{self, Member, MemberQuery};
+use crate::store::inbox::admin::batches::{self, Member, MemberQuery, RowFacts};
+use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
 use crate::store::outbox::OWN;
 
 pub(super) type Members = BTreeMap<RowKey, Known>;
@@ -30,6 +34,31 @@ pub(super) struct Known {
     pub(super) is_delivered: bool,
     pub(super) is_undelivered: bool,
     pub(super) is_in_doubt: bool,
+    pub(super) changed_at_ms: Option<i64>,
+    /// These three are only loaded with the payloads.
+    pub(super) facts: RowFacts,
+    pub(super) person: Person,
+    pub(super) appointment: Option<DateTime>,
+}
+
+/// Hashes of what a sheet says about whose row it is.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Person {
+    pub(super) name: Option<u64>,
+    pub(super) key_cell: Option<u64>,
+}
+
+impl Person {
+    pub(super) fn of(row: &SheetRow) -> Self {
+        Self {
+            name: row.name.as_deref().map(spelling_hash),
+            key_cell: row.key_cell.as_deref().map(|cell| content_hash(&fold_key_cell(cell))),
+        }
+    }
+
+    pub(super) fn is_other_than(self, other: Self) -> bool {
+        self.name.zip(other.name).is_some_and(|(one, other)| one != other)
+    }
 }
 
 impl Known {
@@ -41,6 +70,16 @@ impl Known {
     pub(super) fn was_removed(&self) -> bool {
         self.status == Some(Status::Cancelled)
             && reason::code(self.reason.as_deref()) == Some(ReasonCode::RowRemoved)
+    }
+
+    /// Whether an update holds it because of an invalid row.
+    pub(super) fn is_held_for_its_row(&self) -> bool {
+        self.status == Some(Status::Held) && Holds::parse(self.reason.as_deref()).has(ReasonCode::RowInvalid)
+    }
+
+    pub(super) fn is_held_only_for_its_row(&self) -> bool {
+        self.is_held_for_its_row()
+            && Holds::parse(self.reason.as_deref()).without(ReasonCode::RowInvalid).is_empty()
     }
 
     pub(super) fn is_changeable(&self) -> bool {
@@ -78,6 +117,10 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
             is_delivered,
             is_undelivered,
             is_in_doubt,
+            changed_at_ms: member.changed_at_ms,
+            facts: member.facts,
+            person: Person::default(),
+            appointment: None,
         };
         match key.len() - list_row_key(&key).len() {
             0 => members.insert(row, known),
@@ -97,7 +140,9 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
             && !copy.is_in_doubt;
         match members.get_mut(&row) {
             Some(_) if is_unsent => {}
-            Some(known) => *known = Known { content: known.content, timing: known.timing, ..copy },
+            Some(known) => {
+                *known = Known { content: known.content, timing: known.timing, facts: known.facts, ..copy }
+            }
             None => drop(members.insert(row, copy)),
         }
     }
@@ -107,6 +152,13 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
             (known.is_delivered, known.reason) = (true, None);
         });
     }
+    if query.with_payloads {
+        sheet_rows::visit(&*operator.read()?, query.batch_key, |key, row, appointment| {
+            if let Some(known) = RowKey::parse(key).and_then(|key| members.get_mut(&key)) {
+                (known.person, known.appointment) = (Person::of(row), appointment);
+            }
+        })?;
+    }
     Ok(members)
 }
 
@@ -115,6 +167,11 @@ pub(super) fn content_hash(payload: &str) -> u64 {
     let mut hasher = DefaultHasher::new();
     hasher.write(payload.as_bytes());
     hasher.finish()
+}
+
+/// Like [`content_hash`], but regardless of case and spaces.
+pub(super) fn spelling_hash(text: &str) -> u64 {
+    content_hash(&normalize::for_parsing(text).to_lowercase().replace(char::is_whitespace, ""))
 }
 
 /// The most common send time of the unsent messages. It follows a rescheduled batch, but not one rescheduled message.

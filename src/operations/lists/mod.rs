@@ -1,20 +1,27 @@
 //! Sending to a list. `compose.rs` turns a row into a message, `plan.rs` compares the file with its batch, `send.rs` queues
 //! the new rows and `update.rs` changes the earlier ones. `identity.rs` makes sure that every upload of a batch derives the same keys.
+//! In a list of appointments, `appointments.rs` decides which earlier message a row has.
 
+mod appointments;
 mod compose;
 mod confirmation;
 mod doubts;
+mod forecast;
 mod identity;
 mod key;
 mod members;
 mod options;
+mod overlaps;
 mod plan;
 mod progress;
+mod reading;
 mod report;
 mod schedule;
 mod send;
 mod sheet_rows;
 mod single;
+mod survey;
+mod unreadable;
 mod update;
 mod warnings;
 pub(crate) mod witness;
@@ -24,11 +31,13 @@ pub(crate) use self::identity::with_two_secrets;
 pub(crate) use self::key::BatchName;
 pub(crate) use self::options::ListOptions;
 pub(crate) use self::progress::{BatchRow, Batches, ListBatches, Progress, ShowBatch};
-pub(crate) use self::report::{ListReport, RowAction, RowChange, RowRemark};
+pub(crate) use self::report::{ListReport, RelatedReminder, RowAction, RowChange, RowRemark};
+pub(crate) use self::schedule::SENDING_DAY;
 pub(super) use self::send::UPLOAD;
 pub(crate) use self::send::{PreviewList, SendList};
 pub(super) use self::sheet_rows::erase_sheet_rows;
 pub(crate) use self::single::SingleMessage;
+pub(crate) use self::survey::Survey;
 use super::{Kind, Refusal};
 use crate::base::text::remark::Remark;
 
@@ -69,6 +78,8 @@ pub(crate) fn explain(remark: &Remark) -> String {
         "CONSENT_COLUMN" => " (--where 'COLUMN=VALUE' or --ignore-column COLUMN)",
         "SEVERAL_PHONE_COLUMNS" | "UNCERTAIN_PHONE_COLUMN" => " with --column",
         "NOT_IN_FILE" | "OTHER_TIME" => ". To make the batch follow the file, add --update",
+        "RELATED_REMINDERS" => ". To cancel them too, add --cancel-related",
+        "RELATIVE_DAY" => " (--expires sending-day)",
         "CANCELS_MOST" => " with --cancel-most",
         _ => "",
     };

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::compose::Composer;
-use super::schedule;
+use super::schedule::{self, NO_DEADLINE, SENDING_DAY};
 use crate::base::text::time;
 use crate::ingest::list::filter::Condition;
 use crate::ingest::list::mailing::{Choices, Mailing};
@@ -35,7 +35,7 @@ pub(crate) struct ListOptions {
     /// Send this long before the appointment, such as 1d or 2h; a reminder expires at its appointment
     #[arg(long, value_name = "SPAN")]
     pub(crate) before: Option<String>,
-    /// Deadline after which the messages expire unsent; same formats as --at
+    /// Deadline after which the messages expire unsent; same formats as --at, or sending-day for the end of each one's day
     #[arg(long, value_name = "TIME")]
     pub(crate) expires: Option<String>,
     /// Make the batch follow the file: change the waiting messages, and cancel those of removed rows
@@ -44,15 +44,32 @@ pub(crate) struct ListOptions {
     /// Confirm an update that cancels most of the waiting messages
     #[arg(long, requires = "update")]
     pub(crate) cancel_most: bool,
+    /// Also cancel the reminders that other batches have for the appointments that an update removes or moves
+    #[arg(long, requires = "update")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) cancel_related: bool,
+    /// Go on without the invalid rows; an update holds the waiting messages that may be theirs
+    #[arg(long)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) skip_invalid: bool,
+    /// Refuse the file unless it has this many rows below its headings
+    #[arg(long, value_name = "COUNT")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) expect_rows: Option<u32>,
+    /// A person has seen every value of the conditions' columns, and ticked those to leave out. An update then removes their rows.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub(crate) has_picked_values: bool,
     /// Send only to the rows with this value, or with != to those without it; can be repeated
     #[arg(long = "where", value_name = "COLUMN=VALUE")]
     pub(crate) conditions: Vec<String>,
     /// Disregard this column, even if it looks like consent or phone numbers; can be repeated
     #[arg(long = "ignore-column", value_name = "COLUMN")]
     pub(crate) ignored: Vec<String>,
-    /// Column that tells apart several rows with the same number
-    #[arg(long, value_name = "COLUMN")]
-    pub(crate) key_column: Option<String>,
+    /// Column that tells apart several rows with the same number, unless they are appointments; can be repeated
+    #[arg(long = "key-column", value_name = "COLUMN")]
+    #[serde(rename = "key_column", with = "one_or_many")]
+    pub(crate) key_columns: Vec<String>,
     /// Phone column, if it is not certain: a heading, a letter or a position
     #[arg(long)]
     pub(crate) column: Option<String>,
@@ -73,10 +90,11 @@ pub(crate) struct ListOptions {
 impl ListOptions {
     /// The options with which the page offers to upload a batch again. A batch with a time for each row usually changes.
     pub(super) fn of_batch(batch: Definition) -> Self {
+        let key_columns = batch.key_columns();
         let Written {
             at_columns,
             before,
-            expires: _,
+            expires,
             text,
             subject,
             column,
@@ -91,7 +109,8 @@ impl ListOptions {
             template: batch.template,
             at: batch.at.filter(|_| !at_columns.is_empty()),
             update: !at_columns.is_empty() && batch.source == crate::store::outbox::OWN,
-            key_column: batch.key_column,
+            key_columns,
+            expires: expires.filter(|text| [SENDING_DAY, NO_DEADLINE].contains(&text.as_str())),
             advertising: batch.is_advertising,
             destination: batch.destination,
             text,
@@ -123,9 +142,15 @@ impl ListOptions {
             let column = Condition::parse(text).and_then(|condition| mailing.column(condition.column)).ok();
             column.is_some() && self.ignored.iter().all(|name| mailing.column(name).ok() != column)
         };
-        if self.update && self.conditions.is_empty() && batch.own_conditions().iter().all(has_column) {
+        if self.update
+            && self.conditions.is_empty()
+            && !self.has_picked_values
+            && batch.own_conditions().iter().all(has_column)
+        {
             options.conditions = batch.own_conditions().to_vec();
         }
+        options.expires =
+            options.expires.or_else(|| batch.written.expires.clone().filter(|text| text == SENDING_DAY));
         if !batch.written.at_columns.is_empty() {
             if options.at_columns.is_empty() {
                 options.at_columns.clone_from(&batch.written.at_columns);
@@ -133,25 +158,25 @@ impl ListOptions {
             if options.before.is_none() {
                 options.before.clone_from(&batch.written.before);
             }
-            // A time of day goes only with whole days.
-            if options
-                .before
-                .as_deref()
-                .and_then(time::lead_time)
-                .is_none_or(|span| !schedule::has_hours(span))
-            {
+            if options.takes_time_of_day() {
                 options.at = options.at.or_else(|| batch.at.clone());
             }
         }
         options
     }
 
-    pub(super) fn has_conditions_of(&self, batch: &Definition) -> bool {
-        !self.conditions.is_empty()
-            && BTreeSet::from_iter(&self.conditions) == BTreeSet::from_iter(batch.own_conditions())
+    /// A time of day goes only with whole days.
+    pub(crate) fn takes_time_of_day(&self) -> bool {
+        self.before.as_deref().and_then(time::lead_time).is_none_or(|span| !schedule::has_hours(span))
     }
 
-    pub(super) fn to_remember(&self, composer: &Composer<'_>) -> Written {
+    pub(super) fn has_conditions_of(&self, batch: &Definition) -> bool {
+        self.update && self.has_picked_values
+            || !self.conditions.is_empty()
+                && BTreeSet::from_iter(&self.conditions) == BTreeSet::from_iter(batch.own_conditions())
+    }
+
+    pub(super) fn to_remember(&self, composer: &Composer<'_>, has_several_numbers: bool) -> Written {
         let is_impersonal = |text: &&String| {
             let column =
                 Condition::parse(text).and_then(|condition| composer.mailing.column(condition.column));
@@ -159,7 +184,10 @@ impl ListOptions {
                 composer.roles(column).iter().all(|role| ["filter", "variable"].contains(role))
             })
         };
-        let text = self.text.clone().filter(|text| text.contains("#{"));
+        let text = self
+            .text
+            .clone()
+            .filter(|text| text.contains("#{") || self.before.is_some() && has_several_numbers);
         Written {
             at_columns: self.at_columns.clone(),
             before: self.before.clone(),
@@ -177,5 +205,28 @@ impl ListOptions {
             ignored: self.ignored.clone(),
             has_varied: None,
         }
+    }
+}
+
+/// A command and an agent of different releases talk to each other during an upgrade, and 0.3.0 has at most one key column.
+mod one_or_many {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    #[derive(Deserialize)]
+    #[serde(untagged)]
+    enum Names {
+        One(Option<String>),
+        Many(Vec<String>),
+    }
+
+    pub(super) fn serialize<S: Serializer>(names: &[String], to: S) -> Result<S::Ok, S::Error> {
+        if names.len() > 1 { names.serialize(to) } else { names.first().serialize(to) }
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
+        Ok(match Names::deserialize(from)? {
+            Names::One(name) => Vec::from_iter(name),
+            Names::Many(names) => names,
+        })
     }
 }

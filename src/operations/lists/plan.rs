@@ -4,23 +4,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ring::digest::{Context, SHA256};
 
+use super::appointments::{Pairing, Place};
 use super::compose::Composer;
 use super::doubts::{Doubt, Doubts};
+use super::identity::Batch;
 use super::key::RowKey;
-use super::members::{Known, Members, content_hash};
+use super::members::{Known, Members};
+use super::reading::{Skip, not_a_customer};
 use super::report::Sample;
-use super::schedule::{self, Timing};
+use super::schedule::{self, Appointment, Calendar, Timing};
+use super::unreadable::Unreadable;
 use super::update::Update;
 use super::{ListError, ListOptions, ListReport, RowRemark};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
-use crate::base::text::time;
 use crate::config::Settings;
-use crate::ingest::list::mailing;
 use crate::ingest::render;
-use crate::ingest::table::{Flaw, Row};
+use crate::ingest::table::Row;
 use crate::model::content::MessageType;
-use crate::model::lifecycle::Status;
 use crate::model::message::{Class, Message};
 use crate::operations::opt_outs::verdict;
 use crate::operations::text::words;
@@ -29,8 +30,6 @@ use crate::store::inbox::queue::limits::RecentTexts;
 
 const ROWS_MAX: usize = 200_000;
 const OPT_OUT_CHUNK: usize = 1_000;
-/// More rows than these after an empty one are a further part of the table.
-const FOOTER_ROWS_MAX: usize = 3;
 
 #[derive(Clone, Copy)]
 pub(super) struct Checked {
@@ -42,8 +41,12 @@ pub(super) struct Checked {
     pub(super) is_opted_out: bool,
     /// `[limits] same_text` will hold it because of a message that was already sent.
     pub(super) repeats_sent_text: bool,
-    message_type: MessageType,
-    bytes: usize,
+    pub(super) appointment: Option<Appointment>,
+    /// Its message is about another appointment.
+    pub(super) has_moved: bool,
+    pub(super) message_type: MessageType,
+    pub(super) billed_parts: u32,
+    pub(super) bytes: usize,
 }
 
 pub(super) struct Plan<'a> {
@@ -58,6 +61,10 @@ pub(super) struct Plan<'a> {
     pub(super) kept: BTreeMap<RowKey, u32>,
     pub(super) update: Option<Update>,
     pub(super) doubts: Doubts,
+    /// Empty unless the rows are appointments.
+    pub(super) pairing: Pairing,
+    pub(super) unreadable: Unreadable,
+    pub(super) calendar: Calendar<'a>,
     /// Covers the recipient, the final content and the own times of every row.
     pub(super) digest: Context,
     pub(super) options: &'a ListOptions,
@@ -68,27 +75,27 @@ impl<'a> Plan<'a> {
     pub(super) fn new(
         operator: &'a Operator,
         composer: &'a Composer<'a>,
-        members: &'a Members,
+        batch: &'a Batch,
         options: &'a ListOptions,
         update: Option<Update>,
     ) -> Result<Self, ListError> {
-        if composer.mailing.rows().nth(ROWS_MAX).is_some() {
-            return Err(ListError::Input(remark!(
-                "TOO_MANY_ROWS",
-                "the file has more than {ROWS_MAX} rows. Split it, and upload the parts under the same name",
-                "파일이 {ROWS_MAX}행을 넘습니다. 파일을 나누어 같은 발송 이름으로 올려 주세요"
-            )));
-        }
+        check_size(composer, options)?;
         let Message { not_before_ms, expires_at_ms, .. } = composer.blank;
         let report = ListReport {
             not_before_ms: Some(not_before_ms).filter(|ms| *ms != 0),
             expires_at_ms,
+            skips_invalid: options.skip_invalid,
+            cancels_related: options.cancel_related,
             ..ListReport::default()
         };
-        let (in_file, additions, kept, doubts) = Default::default();
+        let (in_file, additions, kept, doubts, pairing, unreadable) = Default::default();
+        let now_ms = clock::wall_ms();
         let mut plan = Self {
             composer,
-            members,
+            members: &batch.members,
+            pairing,
+            unreadable,
+            calendar: Calendar { zone: &operator.settings.agent.timezone, now_ms, batch: &batch.definition },
             settings: &operator.settings,
             report,
             in_file,
@@ -97,16 +104,11 @@ impl<'a> Plan<'a> {
             update,
             doubts,
             options,
-            now_ms: clock::wall_ms(),
+            now_ms,
             digest: Context::new(&SHA256),
         };
-        if let Some(row) = composer.mailing.sheet().overlong_rows.first() {
-            return Err(remark!(
-                "TOO_LONG",
-                "row {row} is too long to read",
-                "{row}행이 너무 길어 읽을 수 없습니다"
-            )
-            .into());
+        if composer.has_appointments() {
+            plan.pairing = plan.pair_appointments();
         }
         for row in composer.mailing.titles() {
             let remark =
@@ -123,6 +125,7 @@ impl<'a> Plan<'a> {
         }
         plan.find_removed_rows();
         plan.leave_out_rekeyed_rows();
+        plan.compare_with_other_batches(operator)?;
         plan.doubt_last_rows();
         plan.summarize();
         Ok(plan)
@@ -130,45 +133,37 @@ impl<'a> Plan<'a> {
 
     /// Counts a row that is no customer to send to. False for any other.
     fn skips(&mut self, row: &Row<'_>) -> bool {
-        let (mailing, used) = (&self.composer.mailing, &self.composer.used);
-        // A cell can exclude its row only if it is certain what the cell says.
-        let is_certain = |column: &u32| {
-            row.cell_in(*column).is_none_or(|cell| mailing::check_readable(cell).is_ok())
-                && mailing.check_width(row, used).is_ok()
-                && mailing.check_structure(row).is_ok()
-        };
-        let is_struck = |column: &u32| row.cell_in(*column).is_some_and(|cell| cell.is_struck);
-        if used.iter().any(is_struck) {
-            self.doubts.note(Doubt::Struck, row.number);
-            self.report
-                .skip(row.number, remark!("STRUCK", "the row is struck through", "취소선이 있는 행입니다"));
-        } else if mailing.is_footer(row) {
-            self.report.skip(row.number, not_a_customer());
-        } else if let Some(column) = mailing.filter.excludes(row).filter(is_certain) {
-            let name = mailing.describe(column);
-            let remark = remark!(
-                "EXCLUDED",
-                "column {name} does not meet the condition",
-                "{name} 열이 조건에 맞지 않습니다"
-            );
-            if self.update.as_ref().is_some_and(|update| update.removes_excluded_rows) {
-                self.report.skip(row.number, remark);
-            } else {
-                self.keep(row, remark);
+        match self.skip_of(row) {
+            Some(Skip::Struck) => {
+                self.doubts.note(Doubt::Struck, row.number);
+                self.report.skip(
+                    row.number,
+                    remark!("STRUCK", "the row is struck through", "취소선이 있는 행입니다"),
+                );
             }
-        } else {
-            return false;
+            Some(Skip::Footer) => self.report.skip(row.number, not_a_customer()),
+            Some(Skip::Excluded { column, keeps_message }) => {
+                let name = self.composer.mailing.describe(column);
+                let remark = remark!(
+                    "EXCLUDED",
+                    "column {name} does not meet the condition",
+                    "{name} 열이 조건에 맞지 않습니다"
+                );
+                if keeps_message { self.keep(row, remark) } else { self.report.skip(row.number, remark) }
+            }
+            None => return false,
         }
         true
     }
 
     fn keep(&mut self, row: &Row<'_>, remark: Remark) {
         self.report.skip(row.number, remark);
-        let Some((key, known)) =
-            self.composer.key_of(row).and_then(|key| Some((key, self.members.get(&key)?)))
-        else {
-            return;
+        let key = if self.composer.has_appointments() {
+            self.paired_key(row.number)
+        } else {
+            self.composer.key_of(row)
         };
+        let Some((key, known)) = key.and_then(|key| Some((key, self.members.get(&key)?))) else { return };
         self.kept.insert(key, row.number);
         if known.may_still_go() && !self.in_file.contains_key(&key) {
             self.doubts.note(Doubt::StaysQueued, row.number);
@@ -186,14 +181,14 @@ impl<'a> Plan<'a> {
             return None;
         }
         self.report.rows += 1;
-        let (checked, outgoing) = result.map_err(|problems| self.report.reject(problems)).ok()?;
+        let (mut checked, outgoing) = result.map_err(|problems| self.reject(row, problems)).ok()?;
         if self.composer.row_times.is_some() {
             let Timing { not_before_ms, expires_at_ms } = checked.timing;
             self.digest.update(
                 format!("{not_before_ms} {expires_at_ms:?} {}", self.is_too_late(&checked)).as_bytes(),
             );
         }
-        let key_cell = self.composer.key_column.and_then(|column| row.text_in(column)).unwrap_or_default();
+        let key_cell = &self.composer.key_cells(row).join("\0");
         for part in [
             &outgoing.recipient,
             key_cell,
@@ -204,12 +199,30 @@ impl<'a> Plan<'a> {
             self.digest.update(part.as_bytes());
             self.digest.update(&[0]);
         }
+        match self.pairing.places.get(&row.number).copied() {
+            Some(Place::Own(key)) => checked.key = key,
+            Some(Place::Moved(key)) => (checked.key, checked.has_moved) = (key, true),
+            Some(Place::Repeats(first)) => {
+                self.count_repeat(first, row.number);
+                return None;
+            }
+            Some(Place::Collides(first)) => {
+                self.reject_collision(first, row);
+                return None;
+            }
+            None => {}
+        }
         let first = *self.in_file.entry(checked.key).or_insert(checked);
         if self.members.get(&checked.key).is_none_or(|known| known.may_still_go() || known.may_return) {
             self.doubt_marks(row);
         }
         match self.members.get(&checked.key) {
-            _ if first.row != checked.row => self.count_repeat(&first, &checked),
+            _ if first.row != checked.row
+                && (first.content, first.timing) == (checked.content, checked.timing) =>
+            {
+                self.count_repeat(first.row, row.number)
+            }
+            _ if first.row != checked.row => self.reject_collision(first.row, row),
             None if self.is_too_late(&checked) => self.count_too_late(row.number),
             None => return Some((checked, outgoing)),
             Some(known) if self.update.is_some() => {
@@ -238,14 +251,11 @@ impl<'a> Plan<'a> {
 
     /// Whether the earlier message has another text, or is about another appointment.
     pub(super) fn is_outdated(&self, row: &Checked, known: &Known) -> bool {
-        let has_own_times = self.composer.row_times.is_some();
-        let has_moved = row.timing.expires_at_ms != known.timing.expires_at_ms
-            && self.options.before.is_some()
-            || known.is_changeable()
-                && self.options.before.is_none()
-                && !row.timing.is_like(known.timing, self.now_ms);
-        let has_times = known.content.is_some() || known.timing.expires_at_ms.is_some();
-        known.content.is_some_and(|content| content != row.content) || has_own_times && has_times && has_moved
+        let has_other_time = self.composer.row_times.is_some()
+            && row.appointment.is_none()
+            && known.is_changeable()
+            && !row.timing.is_like(known.timing, self.now_ms);
+        known.content.is_some_and(|content| content != row.content) || row.has_moved || has_other_time
     }
 
     pub(super) fn is_too_late(&self, row: &Checked) -> bool {
@@ -259,8 +269,8 @@ impl<'a> Plan<'a> {
         self.report.too_late += 1;
         let remark = remark!(
             "TOO_LATE",
-            "it is too late: the row's time has passed, or comes before its reminder",
-            "예약 시각이 이미 지났거나 발송 시각보다 빨라 보내지 않습니다"
+            "it is too late: the row's time or its deadline has passed, or comes before its reminder",
+            "예약 시각이나 발송 기한이 이미 지났거나 발송 시각보다 빨라 보내지 않습니다"
         );
         self.report.leave_out(row, remark);
     }
@@ -270,93 +280,27 @@ impl<'a> Plan<'a> {
         self.report.leave_out(row, remark);
     }
 
-    /// Notes what is odd about a row whose message will be queued or changed.
-    pub(super) fn doubt(&mut self, checked: &Checked) {
-        let (mailing, zone) = (&self.composer.mailing, &self.settings.agent.timezone);
-        let row = self.row(checked.row);
-        let time_ms = checked.timing.not_before_ms;
-        let is_overdue = self.composer.row_times.is_some() && schedule::has_passed(time_ms, self.now_ms);
-        let is_requested = !is_overdue && self.options.at.as_deref().is_some_and(time::names_its_hour);
-        let doubts = [
-            (Doubt::Short, mailing.is_short(&row)),
-            (
-                Doubt::Landline,
-                mailing.number(&row, self.settings.agent.region).is_ok_and(|number| number.is_landline()),
+    fn reject(&mut self, row: &Row<'_>, problems: Vec<RowRemark>) {
+        self.digest.update(format!("invalid {}", row.number).as_bytes());
+        self.unreadable.add(self.composer, row);
+        self.report.reject(problems);
+    }
+
+    fn count_repeat(&mut self, row: u32, repeat: u32) {
+        self.report.repeated += 1;
+        self.report.leave_out(
+            repeat,
+            remark!("REPEATED", "the row repeats row {row}", "{row}행과 같아 한 번만 보냅니다"),
+        );
+    }
+
+    fn reject_collision(&mut self, row: u32, repeat: &Row<'_>) {
+        let remark = match self.composer.key_columns.first() {
+            _ if self.composer.has_appointments() => remark!(
+                "COLLISION",
+                "row {row} has the same customer and time, and a different text. Remove one",
+                "{row}행과 고객, 예약 시각은 같고 내용이 다릅니다. 한 행을 지워 주세요"
             ),
-            (Doubt::TimePassed, is_overdue),
-            (
-                Doubt::EarlyAppointment,
-                self.options.before.is_some()
-                    && checked
-                        .timing
-                        .expires_at_ms
-                        .is_some_and(|ms| (1..7).contains(&clock::local(ms, zone).hour())),
-            ),
-            (
-                Doubt::Night,
-                checked.class != Class::Advertising
-                    && !is_requested
-                    && schedule::is_at_night(time_ms.max(self.now_ms), zone),
-            ),
-        ];
-        doubts
-            .into_iter()
-            .filter(|(_, applies)| *applies)
-            .for_each(|(doubt, _)| self.doubts.note(doubt, row.number));
-    }
-
-    /// Notes the marks on a row whose message will go, even if it was queued earlier.
-    fn doubt_marks(&mut self, row: &Row<'_>) {
-        if row.cells.iter().any(|cell| cell.is_struck || cell.flaw == Some(Flaw::PartlyStruck)) {
-            self.doubts.note(Doubt::StruckElsewhere, row.number);
-        }
-        if self.composer.mailing.says_void(row, &self.composer.used) {
-            self.doubts.note(Doubt::SaysVoid, row.number);
-        }
-        if self.composer.mailing.begins_like_footer(row) {
-            self.doubts.note(Doubt::Footer, row.number);
-        }
-    }
-
-    /// A few rows after the only empty one may be a footer in words that are not known.
-    fn doubt_last_rows(&mut self) {
-        let sheet = self.composer.mailing.sheet();
-        let numbers: BTreeSet<u32> =
-            self.composer.mailing.rows().chain(sheet.hidden_rows()).map(|row| row.number).collect();
-        let mut after_gaps = numbers.iter().skip(1).filter(|number| !numbers.contains(&(**number - 1)));
-        let (Some(first), None) = (after_gaps.next(), after_gaps.next()) else { return };
-        if numbers.range(first..).count() <= FOOTER_ROWS_MAX {
-            let rows = Vec::from_iter(self.to_send().map(|row| row.row).filter(|row| row >= first));
-            rows.into_iter().for_each(|row| self.doubts.note(Doubt::AfterGap, row));
-        }
-    }
-
-    fn check(&self, row: &Row<'_>) -> Result<(Checked, Message), Vec<RowRemark>> {
-        let (key, input) = self.composer.compose(row)?;
-        let rendered = render::checked(self.settings, &input)
-            .map_err(|unfit| vec![self.composer.locate(row, &unfit.reason)])?;
-        let checked = Checked {
-            row: row.number,
-            key,
-            content: content_hash(&input.payload),
-            class: rendered.class,
-            timing: Timing { not_before_ms: input.not_before_ms, expires_at_ms: input.expires_at_ms },
-            is_opted_out: false,
-            repeats_sent_text: false,
-            message_type: rendered.message_type,
-            bytes: input.payload.len(),
-        };
-        Ok((checked, rendered.apply(input)))
-    }
-
-    fn count_repeat(&mut self, first: &Checked, repeat: &Checked) {
-        let row = first.row;
-        if (first.content, first.timing) == (repeat.content, repeat.timing) {
-            self.report.repeated += 1;
-            let remark = remark!("REPEATED", "the row repeats row {row}", "{row}행과 같아 한 번만 보냅니다");
-            return self.report.leave_out(repeat.row, remark);
-        }
-        let remark = match self.composer.key_column {
             None => remark!(
                 "COLLISION",
                 "row {row} has the same number and a different text or time. Remove one, or choose a key column that tells them apart",
@@ -368,7 +312,7 @@ impl<'a> Plan<'a> {
                 "{row}행과 번호, 구분 값은 같고 내용이나 시각이 다릅니다. 한 행을 지우거나 구분 값을 고쳐 주세요"
             ),
         };
-        self.report.reject(vec![RowRemark::new(repeat.row, remark)]);
+        self.reject(repeat, vec![RowRemark::new(repeat.number, remark)]);
     }
 
     fn add(&mut self, operator: &Operator, rows: Vec<(Checked, Message)>) -> Result<(), Refusal> {
@@ -378,11 +322,16 @@ impl<'a> Plan<'a> {
             return Err(Refusal::try_again("the list of opt-outs cannot be read. See `onceward check`"));
         }
         let reader = operator.read()?;
-        let recent = RecentTexts::around(&reader, self.settings, self.report.not_before_ms)?;
+        let recent = RecentTexts::read(&reader, self.settings)?;
         for ((row, message), is_opted_out) in rows.into_iter().zip(opted_out) {
-            let recent = recent.as_ref().filter(|_| self.composer.row_times.is_none());
-            let repeats_sent_text = recent.map_or(Ok(false), |recent| recent.contains(&message))?;
-            self.additions.push(Checked { is_opted_out, repeats_sent_text, ..row });
+            let repeats_sent_text = recent.as_ref().map_or(Ok(false), |recent| recent.contains(&message))?;
+            let billed_parts = match row.message_type {
+                MessageType::Sms => {
+                    render::final_texts(self.settings, &message).first().map_or(1, |text| text.segments)
+                }
+                _ => 1,
+            };
+            self.additions.push(Checked { is_opted_out, repeats_sent_text, billed_parts, ..row });
         }
         Ok(())
     }
@@ -392,29 +341,30 @@ impl<'a> Plan<'a> {
         self.members.iter().filter(|(key, _)| !self.in_file.contains_key(key) && !self.kept.contains_key(key))
     }
 
+    /// Those of them whose rows are not among the invalid ones either.
+    pub(super) fn deleted(&self) -> impl Iterator<Item = (&'a RowKey, &'a Known)> {
+        self.missing().filter(|(key, known)| !self.may_be_invalid(**key, known))
+    }
+
+    pub(super) fn may_be_invalid(&self, key: RowKey, known: &Known) -> bool {
+        self.unreadable.may_own(key, known, self.calendar.appointment_of(known))
+    }
+
     /// A corrected or reformatted key cell gives an old row a new key. So a customer gets a further message only if each of that
-    /// customer's earlier rows is still in the file, was certainly never sent because an update has removed it, or is about an appointment
-    /// that is past, or cancelled and at another time.
+    /// customer's earlier rows is still in the file, or was certainly never sent because an update has removed it.
     fn leave_out_rekeyed_rows(&mut self) {
-        let is_removed = |known: &Known| {
-            !known.was_requested && (known.may_return || self.update.is_some() && known.is_changeable())
+        if self.composer.has_appointments() {
+            return;
+        }
+        let is_removed = |key: RowKey, known: &Known| {
+            !known.was_requested
+                && (known.may_return
+                    || self.update.is_some() && known.is_changeable() && !self.may_be_invalid(key, known))
         };
-        let is_past = |known: &Known| self.options.before.is_some() && known.timing.has_expired(self.now_ms);
-        let missing: BTreeMap<RowKey, &Known> = self
-            .missing()
-            .filter(|(_, known)| !is_removed(known) && !is_past(known))
-            .map(|(key, known)| (*key, known))
-            .collect();
-        let is_another_booking = |row: &Checked, known: &Known| {
-            self.options.before.is_some()
-                && known.status == Some(Status::Cancelled)
-                && !known.was_requested
-                && known.content.is_some()
-                && known.timing.expires_at_ms != row.timing.expires_at_ms
-        };
-        let is_rekeyed = |row: &mut Checked| {
-            missing.range(row.key.siblings()).any(|(_, known)| !is_another_booking(row, known))
-        };
+        let missing = BTreeSet::from_iter(
+            self.missing().filter(|(key, known)| !is_removed(**key, known)).map(|(key, _)| *key),
+        );
+        let is_rekeyed = |row: &mut Checked| missing.range(row.key.siblings()).next().is_some();
         for rekeyed in self.additions.extract_if(.., is_rekeyed) {
             self.report.changed += 1;
             let remark = remark!(
@@ -430,7 +380,6 @@ impl<'a> Plan<'a> {
         for row in Vec::from_iter(self.to_send().copied()) {
             self.doubt(&row);
         }
-        self.count_days();
         self.set_returning_rows_apart();
         self.report.left_out.sort_by_key(|remark| remark.row);
         for row in &self.additions {
@@ -438,6 +387,7 @@ impl<'a> Plan<'a> {
                 self.report.opted_out += 1;
             } else {
                 self.report.new += 1;
+                self.report.billed_parts += row.billed_parts;
                 *self.report.types.entry(row.message_type.as_str().to_owned()).or_default() += 1;
             }
         }
@@ -446,33 +396,6 @@ impl<'a> Plan<'a> {
         let rows: BTreeSet<u32> =
             new_texts().take(1).chain(self.to_send().take(1)).chain(longest).map(|row| row.row).collect();
         self.report.samples = rows.into_iter().map(|row| self.sample(row)).collect();
-    }
-
-    fn count_days(&mut self) {
-        if self.composer.row_times.is_none() {
-            return;
-        }
-        let waiting = self.in_file.values().filter_map(|row| {
-            let known = self.members.get(&row.key).filter(|known| known.is_changeable())?;
-            if self.update.is_none() {
-                Some(known.timing)
-            } else {
-                (!self.is_too_late(row)).then_some(row.timing)
-            }
-        });
-        let kept = self
-            .kept
-            .keys()
-            .filter(|key| !self.in_file.contains_key(key))
-            .filter_map(|key| self.members.get(key));
-        let kept = kept.filter(|known| known.is_changeable()).map(|known| known.timing);
-        let mut days = BTreeMap::new();
-        for timing in waiting.chain(kept).chain(self.to_send().map(|row| row.timing)) {
-            let day =
-                clock::local(timing.not_before_ms.max(self.now_ms), &self.settings.agent.timezone).date();
-            *days.entry(day.to_string()).or_default() += 1;
-        }
-        self.report.days = days;
     }
 
     pub(super) fn to_send(&self) -> impl Iterator<Item = &Checked> {
@@ -489,7 +412,15 @@ impl<'a> Plan<'a> {
     }
 
     pub(super) fn message(&self, row: u32) -> Message {
-        self.composer.compose(&self.row(row)).expect("the row was checked before").1
+        let (key, message, _) = self.composer.compose(&self.row(row)).expect("the row was checked before");
+        Message { dedup_key: self.composer.dedup_key(self.paired_key(row).unwrap_or(key)), ..message }
+    }
+
+    fn paired_key(&self, row: u32) -> Option<RowKey> {
+        match self.pairing.places.get(&row)? {
+            Place::Own(key) | Place::Moved(key) => Some(*key),
+            Place::Repeats(_) | Place::Collides(_) => None,
+        }
     }
 
     fn sample(&self, row: u32) -> Sample {
@@ -503,10 +434,29 @@ impl<'a> Plan<'a> {
     }
 }
 
-fn not_a_customer() -> Remark {
-    remark!(
-        "NOT_A_CUSTOMER",
-        "the row is a heading, a comment, a total or a footer",
-        "제목, 메모 또는 합계 행입니다"
-    )
+fn check_size(composer: &Composer<'_>, options: &ListOptions) -> Result<(), Remark> {
+    let (visible, sheet) = (composer.mailing.rows().count(), composer.mailing.sheet());
+    if visible > ROWS_MAX {
+        return Err(remark!(
+            "TOO_MANY_ROWS",
+            "the file has more than {ROWS_MAX} rows. Split it, and upload the parts under the same name",
+            "파일이 {ROWS_MAX}행을 넘습니다. 파일을 나누어 같은 발송 이름으로 올려 주세요"
+        ));
+    }
+    if let Some(row) = sheet.overlong_rows.first() {
+        return Err(remark!(
+            "TOO_LONG",
+            "row {row} is too long to read",
+            "{row}행이 너무 길어 읽을 수 없습니다"
+        ));
+    }
+    let found = visible + sheet.hidden_rows().count();
+    match options.expect_rows.filter(|expected| *expected as usize != found) {
+        None => Ok(()),
+        Some(expected) => Err(remark!(
+            "ROW_COUNT",
+            "rows below the headings: {found}, but {expected} were expected. The file may be cut short. Nothing was changed",
+            "{expected}행이 있어야 하는데 {found}행입니다. 파일이 잘렸을 수 있어 아무것도 바꾸지 않았습니다"
+        )),
+    }
 }

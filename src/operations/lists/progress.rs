@@ -41,7 +41,9 @@ pub(crate) struct BatchSummary {
 }
 
 impl From<Definition> for BatchSummary {
-    fn from(Definition { name, source, key_column, template, created_at_ms, .. }: Definition) -> Self {
+    fn from(batch: Definition) -> Self {
+        let key_column = Some(batch.key_columns().join(", ")).filter(|names| !names.is_empty());
+        let Definition { name, source, template, created_at_ms, .. } = batch;
         Self { name, source, key_column, template, created_at_ms }
     }
 }

@@ -14,7 +14,7 @@ use crate::store::inbox::admin::sheet_rows::SheetRow;
 const LISTED_MAX: usize = 200;
 
 /// Every row of the file counts in `skipped` or in `rows`. Each of `rows` counts in exactly one of `new`, `opted_out`, `known`, `changed`,
-/// `repeated`, `too_late`, `invalid`, `update.updated` and `update.returned`.
+/// `repeated`, `duplicates`, `too_late`, `invalid`, `update.updated` and `update.returned`.
 #[derive(Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
 pub(crate) struct ListReport {
     pub(crate) batch: String,
@@ -34,6 +34,12 @@ pub(crate) struct ListReport {
     /// With a time for each row: the waiting messages of this file by the local day on which they go.
     #[serde(default)]
     pub(crate) days: BTreeMap<String, u32>,
+    /// When the first and the last message of each of those days is due.
+    #[serde(default)]
+    pub(crate) hours: BTreeMap<String, (i64, i64)>,
+    /// Messages that will be put on hold instead of going, because of a limit or a restore. They are not in `days`.
+    #[serde(default)]
+    pub(crate) held: u32,
     /// Rows that are no customers to send to, by the code of the reason.
     #[serde(default)]
     pub(crate) skipped: BTreeMap<String, u32>,
@@ -41,25 +47,41 @@ pub(crate) struct ListReport {
     pub(crate) new: u32,
     /// The new rows by message type.
     pub(crate) types: BTreeMap<String, u32>,
+    /// What a vendor bills for the new rows. More than `new` if it splits long texts into parts.
+    #[serde(default)]
+    pub(crate) billed_parts: u32,
     /// Recorded in the batch as SKIPPED.
     pub(crate) opted_out: u32,
     pub(crate) known: Counts,
     pub(crate) changed: u32,
     pub(crate) repeated: u32,
+    /// Left out, because another batch has their reminders.
+    #[serde(default)]
+    pub(crate) duplicates: u32,
     #[serde(default)]
     pub(crate) too_late: u32,
     pub(crate) invalid: u32,
     /// Only in an update.
     #[serde(default)]
     pub(crate) update: Option<UpdateReport>,
-    /// Why rows are invalid. One problem stops the whole file.
+    #[serde(default)]
+    pub(crate) overlaps: Vec<Overlap>,
+    /// The waiting reminders in other batches whose appointments an update removes or moves.
+    #[serde(default)]
+    pub(crate) related: Vec<RelatedReminder>,
+    /// As the options say.
+    #[serde(default)]
+    pub(crate) cancels_related: bool,
+    #[serde(default)]
+    pub(crate) skips_invalid: bool,
+    /// Why rows are invalid. Without `skip_invalid`, one problem stops the whole file.
     pub(crate) problems: Vec<RowRemark>,
     /// The first 200 rows that are neither sent nor invalid, nor already in the batch.
     pub(crate) left_out: Vec<RowRemark>,
     pub(crate) warnings: Vec<Remark>,
     /// The first new message and the longest one.
     pub(crate) samples: Vec<Sample>,
-    /// Confirms this preview. `None` if there are problems.
+    /// Confirms this preview. `None` if problems stop the file.
     pub(crate) confirmation: Option<String>,
     /// Rows that this request added, including opted-out ones. `None` in a preview.
     pub(crate) queued: Option<u32>,
@@ -70,6 +92,46 @@ pub(crate) struct ColumnRoles {
     pub(crate) column: String,
     /// `recipient`, `variable`, `time`, `key`, `filter` and `name` (kept for the results), or `ignored`.
     pub(crate) roles: Vec<String>,
+    /// Of an unused column that may be a status: its values in the rows that count, the most frequent first.
+    #[serde(default)]
+    pub(crate) values: Vec<ValueCount>,
+}
+
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct ValueCount {
+    pub(crate) value: String,
+    pub(crate) rows: u32,
+}
+
+impl From<(String, u32)> for ValueCount {
+    fn from((value, rows): (String, u32)) -> Self {
+        Self { value, rows }
+    }
+}
+
+/// Another batch that has the text or the appointment of some rows, for the same number.
+#[derive(Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct Overlap {
+    pub(crate) batch: String,
+    /// How many rows are left out, because it has their reminders.
+    pub(crate) left_out: u32,
+    /// Rows that are sent, and whose message there waits or may have gone.
+    pub(crate) rows: Vec<u32>,
+    /// Rows that are sent, and whose message there has ended unsent.
+    pub(crate) cancelled_rows: Vec<u32>,
+}
+
+#[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
+pub(crate) struct RelatedReminder {
+    pub(crate) batch: String,
+    pub(crate) dedup_key: String,
+    pub(crate) row: SheetRow,
+    /// Masked.
+    pub(crate) recipient: String,
+    /// Null: immediately.
+    pub(crate) not_before_ms: Option<i64>,
+    /// False in a shared outbox.
+    pub(crate) can_cancel: bool,
 }
 
 /// What an update does to the messages of earlier uploads.
@@ -83,6 +145,12 @@ pub(crate) struct UpdateReport {
     pub(crate) removed: u32,
     /// Messages that are out of date, and that may have been sent or can no longer be. Somebody should call these customers.
     pub(crate) to_call: u32,
+    /// Waiting messages that are put on hold, because their rows may be among the invalid ones.
+    #[serde(default)]
+    pub(crate) held: u32,
+    /// Messages that were out of date, and whose rows are back as they were.
+    #[serde(default)]
+    pub(crate) restored: u32,
     /// More than half of the waiting messages are cancelled, which needs `cancel_most`.
     pub(crate) cancels_most: bool,
     /// The first 2,000, beginning with the customers to call.
@@ -95,6 +163,7 @@ pub(crate) struct UpdateReport {
 #[serde(rename_all = "snake_case")]
 pub(crate) enum RowAction {
     Call,
+    Hold,
     Remove,
     Update,
     Return,
@@ -121,7 +190,7 @@ impl UpdateReport {
     pub(super) const LISTED_MAX: usize = 2_000;
 
     pub(crate) fn total(&self) -> u32 {
-        self.updated + self.returned + self.removed + self.to_call
+        self.updated + self.returned + self.removed + self.to_call + self.held + self.restored
     }
 }
 
@@ -129,6 +198,11 @@ impl ListReport {
     /// Whether confirming it would write anything.
     pub(crate) fn has_work(&self) -> bool {
         self.new + self.opted_out + self.update.as_ref().map_or(0, UpdateReport::total) > 0
+            || self.cancels_related && self.related.iter().any(|reminder| reminder.can_cancel)
+    }
+
+    pub(crate) fn is_stopped_by_rows(&self) -> bool {
+        self.invalid > 0 && !self.skips_invalid
     }
 
     /// All rows of the file that have content, except the headings.

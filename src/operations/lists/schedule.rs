@@ -1,19 +1,29 @@
 //! The send times and deadlines of an upload's rows. `tomorrow 09:00` means another time each day, so it is resolved once per batch.
 
-use jiff::civil::{DateTime, Time};
+use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::TimeZone;
 use jiff::{Span, ToSpan, ZonedDateTime};
 
 use super::identity::Batch;
+use super::members::Known;
 use super::{ListOptions, members};
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};
 use crate::base::text::time::{self, DateOrder, Towards};
 use crate::ingest::list::mailing::{self, Mailing};
 use crate::ingest::table::Row;
+use crate::store::outbox::batches::Definition;
 
 /// A send time may pass while somebody reads the preview.
 const GRACE_MS: i64 = 5 * 60_000;
+
+/// A value of `--expires`: each message expires with the day on which it is due.
+pub(crate) const SENDING_DAY: &str = "sending-day";
+/// A value of `--expires` that takes back the batch's.
+pub(super) const NO_DEADLINE: &str = "none";
+const DAY_MS: i64 = 86_400_000;
+/// The columns of appointments are proposed from this many rows.
+const SAMPLE_ROWS: usize = 50;
 
 /// The times that all rows share.
 #[derive(Clone, Copy, Default)]
@@ -47,6 +57,65 @@ impl Timing {
     }
 }
 
+#[derive(Clone, Copy)]
+pub(super) struct Appointment {
+    /// As the sheet has it. Midnight, if it has no time.
+    pub(super) at: DateTime,
+    starts_ms: i64,
+    /// The latest deadline that its reminder can have.
+    ends_ms: i64,
+}
+
+/// Relates the times of earlier messages to appointments.
+pub(super) struct Calendar<'a> {
+    pub(super) zone: &'a TimeZone,
+    pub(super) now_ms: i64,
+    /// As it was before this upload.
+    pub(super) batch: &'a Definition,
+}
+
+impl Calendar<'_> {
+    pub(super) fn local(&self, time_ms: i64) -> DateTime {
+        clock::local(time_ms, self.zone).datetime()
+    }
+
+    pub(super) fn day(&self, time_ms: i64) -> Date {
+        self.local(time_ms).date()
+    }
+
+    /// Where it is not stored, it is usually the deadline.
+    pub(super) fn appointment_of(&self, known: &Known) -> Option<DateTime> {
+        known.appointment.or_else(|| known.timing.expires_at_ms.map(|ms| self.local(ms)))
+    }
+
+    pub(super) fn is_over(&self, known: &Known) -> bool {
+        known.timing.has_expired(self.now_ms)
+            && known.appointment.is_none_or(|at| at <= self.local(self.now_ms))
+    }
+
+    /// Whether a message with the times `earlier` can be about an appointment whose reminder would now have the times `own`.
+    pub(super) fn fits_deadline(&self, appointment: Appointment, own: Timing, earlier: Timing) -> bool {
+        let Some(deadline_ms) = earlier.expires_at_ms else { return true };
+        let written = &self.batch.written;
+        let lead = written.before.as_deref().and_then(time::lead_time).unwrap_or_default();
+        let was_cut_short = self.batch.expires_at_ms == Some(deadline_ms)
+            || written.expires.as_deref() == Some(SENDING_DAY)
+                && appointment.at.checked_sub(lead).is_ok_and(|due| due.date() == self.day(deadline_ms - 1));
+        [Some(appointment.starts_ms), Some(appointment.ends_ms), own.expires_at_ms]
+            .contains(&Some(deadline_ms))
+            || was_cut_short && appointment.starts_ms >= deadline_ms
+    }
+}
+
+/// The midnight after a time.
+pub(super) fn end_of_day(time_ms: i64, zone: &TimeZone) -> i64 {
+    let next = clock::local(time_ms, zone)
+        .date()
+        .tomorrow()
+        .and_then(|day| day.to_datetime(Time::MIN).to_zoned_datetime(zone.clone()));
+    next.map_or(time_ms.saturating_add(DAY_MS), |next| next.timestamp().as_millisecond())
+}
+
 pub(super) fn has_hours(span: Span) -> bool {
     (span.get_hours(), span.get_minutes(), span.get_seconds()) != (0, 0, 0)
 }
@@ -64,6 +133,10 @@ impl Common {
             Some(text) => Some(parse(text, zone)?),
         };
         let expires_at_ms = match options.expires.as_deref() {
+            Some(SENDING_DAY) if options.at_columns.is_empty() => {
+                Some(end_of_day(not_before_ms.unwrap_or(0).max(now_ms), zone))
+            }
+            Some(SENDING_DAY | NO_DEADLINE) => None,
             Some(text) if options.expires != known.written.expires => Some(parse(text, zone)?),
             _ => known.expires_at_ms,
         };
@@ -112,6 +185,7 @@ pub(super) struct RowTimes {
     /// With it the cell is an appointment, and without it the send time.
     before: Option<Span>,
     time_of_day: Option<Time>,
+    ends_with_day: bool,
     order: Option<DateOrder>,
     now: ZonedDateTime,
 }
@@ -122,18 +196,15 @@ impl RowTimes {
         mailing: &Mailing<'_>,
         zone: &TimeZone,
     ) -> Result<Option<Self>, Remark> {
-        let names: Vec<&str> = match &options.at_columns[..] {
-            [both] if mailing.column(both).is_err() => both.split([',', '+']).map(str::trim).collect(),
-            names => names.iter().map(String::as_str).collect(),
-        };
-        if names.is_empty() && options.before.is_none() {
+        let columns = Self::columns(options, mailing)?;
+        if columns.is_empty() && options.before.is_none() {
             return Ok(None);
         }
-        if !(1..=2).contains(&names.len()) {
+        if !(1..=2).contains(&columns.len()) {
             return Err(remark!(
                 "INVALID_TIME",
                 "a time for each row needs one time column, or a date column and a time column",
-                "예약 일시 열을 적어 주세요. 날짜와 시각이 따로 있으면 두 열을 쉼표로 이어 적습니다"
+                "예약 날짜가 있는 열을 골라 주세요. 시각이 따로 있으면 시각 열도 고릅니다"
             ));
         }
         let before = options.before.as_deref().map(|text| {
@@ -162,18 +233,61 @@ impl RowTimes {
                 "발송 시각을 적을 때는 ‘1일 전’처럼 날짜 단위로 적어 주세요"
             ));
         }
-        let columns: Vec<u32> =
-            names.into_iter().map(|name| mailing.column(name)).collect::<Result<_, _>>()?;
-        // A workbook's dates have their own formats, and say nothing about a date that is typed as text.
-        let typed = mailing.rows().filter_map(|row| {
-            row.cell_in(columns[0]).filter(|cell| cell.time.is_none()).map(|cell| cell.text)
-        });
-        let order = DateOrder::of_column(typed.map(mailing::without_text_mark));
-        Ok(Some(Self { columns, before, time_of_day, order, now: clock::local(clock::wall_ms(), zone) }))
+        let (order, ends_with_day) =
+            (date_order(mailing.rows(), columns[0]), options.expires.as_deref() == Some(SENDING_DAY));
+        Ok(Some(Self {
+            columns,
+            before,
+            time_of_day,
+            ends_with_day,
+            order,
+            now: clock::local(clock::wall_ms(), zone),
+        }))
+    }
+
+    pub(super) fn columns(options: &ListOptions, mailing: &Mailing<'_>) -> Result<Vec<u32>, Remark> {
+        match &options.at_columns[..] {
+            [both] if mailing.column(both).is_err() => {
+                both.split([',', '+']).map(|name| mailing.column(name.trim())).collect()
+            }
+            names => names.iter().map(|name| mailing.column(name)).collect(),
+        }
+    }
+
+    /// The first column that has mostly dates, some of them ahead. If they have no time of day, also the nearest column that has one.
+    pub(super) fn propose(mailing: &Mailing<'_>, zone: &TimeZone) -> Vec<u32> {
+        let (rows, now) =
+            (Vec::from_iter(mailing.rows().take(SAMPLE_ROWS)), clock::local(clock::wall_ms(), zone));
+        let read = |columns: Vec<u32>| {
+            let (order, before) =
+                (date_order(mailing.rows().take(SAMPLE_ROWS), columns[0]), Some(Span::new()));
+            let times =
+                Self { columns, before, time_of_day: None, ends_with_day: false, order, now: now.clone() };
+            let found = Vec::from_iter(rows.iter().filter_map(|row| Some(times.of(row).ok()?.1?.at)));
+            Some(found).filter(|found| 2 * found.len() > rows.len())
+        };
+        let has_hours = |found: &[DateTime]| found.iter().any(|at| at.time() != Time::MIN);
+        let upcoming = |column| {
+            Some((column, read(vec![column]).filter(|found| found.iter().any(|at| *at > now.datetime()))?))
+        };
+        let Some((day, found)) = mailing.columns().find_map(upcoming) else { return Vec::new() };
+        let is_time = |column: &u32| {
+            let is_count =
+                |row: &Row<'_>| row.text_in(*column).is_some_and(|text| text.parse::<u32>().is_ok());
+            *column != day
+                && !rows.iter().any(is_count)
+                && read(vec![day, *column]).is_some_and(|found| has_hours(&found))
+        };
+        let time = mailing
+            .columns()
+            .filter(|_| !has_hours(&found))
+            .filter(is_time)
+            .min_by_key(|column| (*column < day, column.abs_diff(day)));
+        [day].into_iter().chain(time).collect()
     }
 
     /// The row's times, or the column that is wrong.
-    pub(super) fn of(&self, row: &Row<'_>) -> Result<Timing, (u32, Remark)> {
+    pub(super) fn of(&self, row: &Row<'_>) -> Result<(Timing, Option<Appointment>), (u32, Remark)> {
         let cell = |column: &u32| {
             let text = mailing::value(row, *column).map_err(|remark| (*column, remark))?;
             Ok(row.cell_in(*column).and_then(|cell| cell.time).unwrap_or(mailing::without_text_mark(text)))
@@ -196,7 +310,11 @@ impl RowTimes {
             .map_err(|_| invalid(last, &"is out of range"))
     }
 
-    fn timing(&self, written: DateTime, has_time: bool) -> Result<Timing, jiff::Error> {
+    fn timing(
+        &self,
+        written: DateTime,
+        has_time: bool,
+    ) -> Result<(Timing, Option<Appointment>), jiff::Error> {
         let zone = self.now.time_zone();
         let ms = |time: DateTime| {
             Ok::<_, jiff::Error>(time.to_zoned_datetime(zone.clone())?.timestamp().as_millisecond())
@@ -206,16 +324,26 @@ impl RowTimes {
         // An appointment without a time may begin at any hour, so only a reminder that is meant for its day may go on that day.
         let is_open_all_day = !has_time && send_time.date() == written.date();
         let deadline = if is_open_all_day { written.checked_add(1.day())? } else { written };
-        Ok(Timing {
-            not_before_ms: ms(send_time)?,
-            expires_at_ms: self.before.map(|_| ms(deadline)).transpose()?,
-        })
+        let (not_before_ms, starts_ms, ends_ms) = (ms(send_time)?, ms(written)?, ms(deadline)?);
+        let appointment = self.before.map(|_| Appointment { at: written, starts_ms, ends_ms });
+        let deadlines = appointment
+            .map(|_| ends_ms)
+            .into_iter()
+            .chain(self.ends_with_day.then(|| end_of_day(not_before_ms, zone)));
+        Ok((Timing { not_before_ms, expires_at_ms: deadlines.min() }, appointment))
     }
 
     /// Whether a send time in the past still means "as soon as possible". Without an appointment, nothing says until when.
     pub(super) fn catches_up(&self) -> bool {
         self.before.is_some()
     }
+}
+
+/// A workbook's dates have their own formats, and say nothing about a date that is typed as text.
+fn date_order<'a>(rows: impl Iterator<Item = Row<'a>>, column: u32) -> Option<DateOrder> {
+    let typed =
+        rows.filter_map(|row| row.cell_in(column).filter(|cell| cell.time.is_none()).map(|cell| cell.text));
+    DateOrder::of_column(typed.map(mailing::without_text_mark))
 }
 
 pub(super) fn has_passed(time_ms: i64, now_ms: i64) -> bool {

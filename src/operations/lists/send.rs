@@ -1,5 +1,6 @@
 //! Previews a list, and queues it. Nothing is stored between the two: the confirmation is a digest of the previewed messages.
 
+use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -13,11 +14,13 @@ use super::schedule::Common;
 use super::update::Update;
 use super::witness::Stage;
 use super::{ListError, ListOptions, ListReport, confirmation, warnings};
-use crate::base::text::remark::remark;
+use crate::base::text::remark::{Remark, remark};
 use crate::base::{disk, kill};
 use crate::ingest::list::mailing::Mailing;
-use crate::ingest::table::shown;
+use crate::ingest::list::statuses;
+use crate::ingest::table::{Sheet, shown};
 use crate::model::message::{Class, Message};
+use crate::model::recipient::Region;
 use crate::operations::text::file::FileBytes;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::admin::names::Names;
@@ -79,13 +82,7 @@ impl ListOptions {
     ) -> Result<ListReport, ListError> {
         let _only_upload = UPLOAD.lock().unwrap_or_else(PoisonError::into_inner);
         let agent = &operator.settings.agent;
-        let sheets = shown::read(file, agent.region).map_err(|error| {
-            remark!(
-                "UNREADABLE_FILE",
-                "{error}",
-                "파일을 읽을 수 없거나 너무 큽니다. 필요한 열만 남기고 암호 없이 xlsx나 CSV로 저장해 주세요"
-            )
-        })?;
+        let sheets = read_sheets(file, agent.region)?;
         let mut mailing = Mailing::new(&sheets, &self.choices(), agent.region)?;
         let batch = Batch::open(operator, self)?;
         let options = &self.continuing(&batch.definition, &mailing);
@@ -103,7 +100,7 @@ impl ListOptions {
         let update = self
             .update
             .then(|| Update::new(becomes_advertising, options.has_conditions_of(&batch.definition)));
-        let mut plan = Plan::new(operator, &composer, &batch.members, options, update)?;
+        let mut plan = Plan::new(operator, &composer, &batch, options, update)?;
         plan.report_update(operator)?;
         describe(&mut plan, &batch.definition, times, confirmation);
         if confirmation.is_some() && confirmation != plan.report.confirmation.as_deref() {
@@ -131,8 +128,9 @@ impl ListOptions {
                 "이 파일은 대기 중인 메시지 대부분({count}건)을 취소합니다. 아무것도 바꾸지 않았습니다. 맞는 파일이면 확인란을 선택해 주세요"
             )));
         }
+        let excess = plan.forecast(&*operator.read()?, batch.may_lack_rows).map_err(Refusal::from)?;
         plan.report.warnings =
-            plan.warnings(&*operator.read()?, batch.may_lack_rows).map_err(Refusal::from)?;
+            plan.warnings(&*operator.read()?, batch.may_lack_rows, &excess).map_err(Refusal::from)?;
         let dropped = plan.dropped_condition(&batch.definition.written);
         plan.report.warnings.extend(dropped);
         if self.update && batch.is_new {
@@ -145,6 +143,16 @@ impl ListOptions {
     }
 }
 
+pub(super) fn read_sheets(file: &[u8], region: Region) -> Result<Vec<Sheet>, Remark> {
+    shown::read(file, region).map_err(|error| {
+        remark!(
+            "UNREADABLE_FILE",
+            "{error}",
+            "파일을 읽을 수 없거나 너무 큽니다. 필요한 열만 남기고 암호 없이 xlsx나 CSV로 저장해 주세요"
+        )
+    })
+}
+
 fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: Option<&str>) {
     let (report, composer, options) = (&mut plan.report, plan.composer, plan.options);
     let mailing = &composer.mailing;
@@ -153,10 +161,14 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
     report.destination = composer.blank.destination.to_string();
     report.sheet = Some(mailing.sheet().name.clone()).filter(|name| !name.is_empty());
     report.phone_column = mailing.describe(mailing.phone_column);
-    report.key_column = composer.key_column.map(|column| mailing.name_of(column));
+    report.key_column = Some(key_names(composer).join(", ")).filter(|names| !names.is_empty());
+    let counted = BTreeSet::from_iter(plan.in_file.values().map(|row| row.row));
+    let dismissed = Vec::from_iter(composer.used.iter().copied().chain(mailing.ignored_columns()));
+    let mut statuses = statuses::of(mailing, &dismissed, |row| counted.contains(&row.number));
     let roles = |column| ColumnRoles {
         column: mailing.describe(column),
         roles: composer.roles(column).into_iter().map(Into::into).collect(),
+        values: statuses.remove(&column).into_iter().flatten().map(Into::into).collect(),
     };
     report.columns = mailing.columns().map(roles).collect();
     let mut digest = plan.digest.clone();
@@ -167,7 +179,11 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
         plan.kept.keys().for_each(|key| digest.update(key.to_string().as_bytes()));
     }
     let revision = options.update.then(|| confirmation::revision(given_code, batch));
-    report.confirmation = (report.invalid == 0).then(|| confirmation::code(times, digest, revision));
+    report.confirmation = (!report.is_stopped_by_rows()).then(|| confirmation::code(times, digest, revision));
+}
+
+fn key_names(composer: &Composer<'_>) -> Vec<String> {
+    composer.key_columns.iter().map(|column| composer.mailing.name_of(*column)).collect()
 }
 
 /// The batch's definition after this upload.
@@ -175,14 +191,21 @@ fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
     let (mut definition, options) = (batch.definition.clone(), plan.options);
     definition.last_update = plan.report.confirmation.clone().filter(|_| options.update);
     if batch.is_new {
-        definition.key_column.clone_from(&plan.report.key_column);
+        let mut names = key_names(plan.composer).into_iter();
+        (definition.key_column, definition.further_key_columns) = (names.next(), names.collect());
     }
+    let times =
+        plan.in_file.values().map(|row| row.timing).chain(plan.members.values().map(|known| known.timing));
+    definition.last_time_ms = times.map(|timing| timing.not_before_ms).chain([plan.now_ms]).max();
     if batch.is_new || options.update {
         definition.is_advertising = plan.composer.blank.class == Class::Advertising;
         definition.template.clone_from(&options.template);
         definition.expires_at_ms = plan.report.expires_at_ms;
+        let mut numbers = plan.in_file.keys().map(|key| key.recipient);
+        let has_several_numbers =
+            numbers.next().zip(numbers.next_back()).is_some_and(|(first, last)| first != last);
         let expires = options.expires.clone().or(definition.written.expires);
-        definition.written = Written { expires, ..options.to_remember(plan.composer) };
+        definition.written = Written { expires, ..options.to_remember(plan.composer, has_several_numbers) };
         if batch.is_new || options.at.is_some() || !options.at_columns.is_empty() {
             (definition.at, definition.not_before_ms) = (options.at.clone(), plan.report.not_before_ms);
         }

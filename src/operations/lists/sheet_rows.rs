@@ -1,5 +1,7 @@
 //! Keeps each row's number, key cell and name for the results, and erases them with their customer.
 
+use std::collections::BTreeSet;
+
 use ring::hmac;
 
 use super::identity;
@@ -15,6 +17,7 @@ impl Plan<'_> {
     /// Stores the rows of the new messages. An update also numbers the earlier ones as the sheet now does.
     pub(super) fn store_sheet_rows(&self, operator: &Operator) -> Result<(), Refusal> {
         let mut rows = Vec::from_iter(&self.additions);
+        let written = BTreeSet::from_iter(self.additions.iter().chain(self.to_change()).map(|row| row.key));
         if self.update.is_some() {
             rows.extend(
                 self.in_file
@@ -29,10 +32,14 @@ impl Plan<'_> {
                     self.composer.dedup_key(row.key),
                     self.composer.sheet_row(&self.row(row.row)),
                     row.timing.not_before_ms,
+                    // A message that stays as it is may be about another time than its row.
+                    row.appointment.filter(|_| written.contains(&row.key)).map(|appointment| appointment.at),
                 )
             }));
             operator.write(move |turn| {
-                chunk.iter().try_for_each(|(key, row, time_ms)| turn.store_sheet_row(key, row, *time_ms))
+                chunk
+                    .iter()
+                    .try_for_each(|(key, row, time_ms, at)| turn.store_sheet_row(key, row, *time_ms, *at))
             })?;
         }
         Ok(())
@@ -61,7 +68,7 @@ pub(in crate::operations) fn erase_sheet_rows(
     for batch in identity::definitions_in_inbox(&reader)? {
         let secret = hmac::Key::new(hmac::HMAC_SHA256, batch.secret.as_bytes());
         for number in customer.keys() {
-            let prefix = format!("{}:{}", batch.key(), RowKey::new(&secret, number, None));
+            let prefix = format!("{}:{}", batch.key(), RowKey::new(&secret, number, &[]));
             prefixes.extend(sheet_rows::has_prefix(&reader, &prefix)?.then_some(prefix));
         }
     }

@@ -19,7 +19,7 @@ use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
-use crate::store::inbox::{By, Did};
+use crate::store::inbox::{By, Did, Turn};
 use crate::store::outbox::sqlite::batches;
 
 const ROWS_PER_TURN: usize = 100;
@@ -32,7 +32,13 @@ pub(super) struct Update {
     pub(super) removes_excluded_rows: bool,
     pub(super) changed: Vec<Checked>,
     pub(super) returning: Vec<Checked>,
-    removed: Vec<RowKey>,
+    pub(super) removed: Vec<RowKey>,
+    /// Their rows may be among the invalid ones.
+    held: Vec<RowKey>,
+    /// Beyond changing, and put right by a reminder of the new time.
+    superseded: Vec<RowKey>,
+    /// Out of date until now.
+    restored: Vec<RowKey>,
     /// Out of date, and beyond changing.
     to_call: Vec<RowKey>,
     /// Changed or removed, but the customer may have the earlier text.
@@ -43,12 +49,52 @@ impl Update {
     pub(super) fn new(becomes_advertising: bool, removes_excluded_rows: bool) -> Self {
         Self { becomes_advertising, removes_excluded_rows, ..Self::default() }
     }
+
+    /// The messages that no longer go, if they were waiting.
+    pub(super) fn stopped(&self) -> impl Iterator<Item = &RowKey> {
+        [&self.removed, &self.held, &self.superseded, &self.to_call].into_iter().flatten()
+    }
 }
 
 enum Step {
     Remove,
-    Stop,
-    Change(Box<(Message, Rendered)>),
+    Hold,
+    Call,
+    /// Like `Call`, for a message that is changed or removed too.
+    AlsoCall,
+    Supersede,
+    Restore,
+    Change {
+        message: Box<Message>,
+        rendered: Rendered,
+        has_moved: bool,
+    },
+}
+
+impl Step {
+    /// Returns false if the message no longer waits, although the step needs that.
+    fn apply(&self, turn: &Turn<'_>, key: &str, by: &By) -> rusqlite::Result<bool> {
+        match self {
+            Self::Remove => return turn.remove_row(key, by),
+            Self::Change { message, rendered, has_moved } => {
+                let is_done = turn.update_row(message, rendered, by)?;
+                return if is_done && *has_moved {
+                    turn.note_new_appointment(key).map(|()| true)
+                } else {
+                    Ok(is_done)
+                };
+            }
+            Self::Hold => turn.hold_row(key, by),
+            Self::Call => turn.stop_row(key, by).and_then(|()| turn.set_to_call(key, true)),
+            Self::AlsoCall => turn.set_to_call(key, true),
+            Self::Supersede => turn
+                .stop_row(key, by)
+                .and_then(|()| Self::Restore.apply(turn, key, by))
+                .and_then(|_| turn.set_superseded(key, true)),
+            Self::Restore => turn.set_to_call(key, false).and_then(|()| turn.set_superseded(key, false)),
+        }
+        .map(|()| true)
+    }
 }
 
 impl Plan<'_> {
@@ -66,10 +112,20 @@ impl Plan<'_> {
         let is_too_late = self.is_too_late(&row) || row.timing.is_too_late(self.now_ms);
         let differs = is_outdated
             || self.update().becomes_advertising
+            || known.is_held_for_its_row()
             || !row.timing.is_like(known.timing, self.now_ms);
-        if is_outdated {
+        // A reminder in other words still tells the customer what they need to know.
+        let is_misleading = is_outdated
+            && (row.appointment.is_none()
+                || row.has_moved
+                || known.person.is_other_than(self.composer.person(&self.row(row.row))));
+        if is_misleading {
             self.note_if_reached(row.key, known);
+        } else if known.facts.is_superseded || known.facts.is_to_call && !is_outdated && !known.may_still_go()
+        {
+            self.update().restored.push(row.key);
         }
+        let has_arrived = known.status == Some(Status::Sent) && !known.is_undelivered;
         if known.may_return && is_too_late {
             self.count_too_late(row.row);
         } else if known.may_return {
@@ -77,7 +133,11 @@ impl Plan<'_> {
         } else if known.is_changeable() && differs && is_too_late {
             self.count_too_late(row.row);
             self.update().removed.push(row.key);
-        } else if known.is_changeable() && is_outdated && self.was_sent_under_another_key(&row) {
+        } else if known.is_changeable()
+            && is_outdated
+            && row.appointment.is_none()
+            && self.was_sent_under_another_key(&row)
+        {
             let remark = remark!(
                 "COLLISION",
                 "this text was already sent to this number under another key. A key must stay with its booking when the sheet is sorted",
@@ -87,8 +147,15 @@ impl Plan<'_> {
         } else if known.is_changeable() && differs {
             self.doubt(&row);
             self.update().changed.push(row);
-        } else if row.timing.has_expired(self.now_ms) && known.timing.has_expired(self.now_ms) {
+        } else if row.timing.has_expired(self.now_ms) && self.calendar.is_over(known) {
             self.report.known.add(known); // the appointment is over, so there is nothing to call about
+        } else if is_outdated && has_arrived && !is_misleading {
+            let remark = remark!(
+                "CHANGED",
+                "the text has changed, but the customer was already reminded of this appointment",
+                "내용이 바뀌었지만 이미 알림을 보낸 예약이어서 다시 보내지 않습니다"
+            );
+            self.count_changed(row.row, remark);
         } else if is_outdated && (known.was_requested || known.status == Some(Status::Expired)) {
             self.report.changed += 1;
             self.update().to_call.push(row.key);
@@ -110,7 +177,7 @@ impl Plan<'_> {
         if known.is_changeable()
             && known.was_requested
             && known.timing.not_before_ms <= self.now_ms
-            && !known.timing.has_expired(self.now_ms)
+            && !self.calendar.is_over(known)
         {
             self.update().maybe_reached.push(key);
         }
@@ -126,20 +193,27 @@ impl Plan<'_> {
     }
 
     pub(super) fn find_removed_rows(&mut self) {
-        // An invalid row is not gone, but its key is unknown.
-        if self.update.is_none() || self.report.invalid > 0 {
+        if self.update.is_none() || self.report.is_stopped_by_rows() {
             return;
         }
         for (key, known) in Vec::from_iter(self.missing()) {
-            if known.is_changeable() {
+            if self.may_be_invalid(*key, known) {
+                self.update()
+                    .held
+                    .extend((known.may_still_go() && !known.is_held_for_its_row()).then_some(*key));
+            } else if known.is_changeable() {
                 self.update().removed.push(*key);
                 self.note_if_reached(*key, known);
             } else if known.was_requested
                 && !known.may_return
                 && known.content.is_some()
-                && !known.timing.has_expired(self.now_ms)
+                && !self.calendar.is_over(known)
             {
-                self.update().to_call.push(*key);
+                if self.pairing.superseded.contains(key) {
+                    self.update().superseded.push(*key);
+                } else if !known.facts.is_superseded {
+                    self.update().to_call.push(*key);
+                }
             }
         }
     }
@@ -158,6 +232,7 @@ impl Plan<'_> {
         let to_call = BTreeSet::from_iter(update.to_call.iter().chain(&update.maybe_reached).copied());
         let groups = [
             (RowAction::Call, Vec::from_iter(to_call.iter().copied())),
+            (RowAction::Hold, update.held.clone()),
             (RowAction::Remove, update.removed.clone()),
             (RowAction::Update, keys(&update.changed)),
             (RowAction::Return, keys(&update.returning)),
@@ -176,6 +251,8 @@ impl Plan<'_> {
             returned: update.returning.len() as u32,
             removed: update.removed.len() as u32,
             to_call: to_call.len() as u32,
+            held: update.held.len() as u32,
+            restored: update.restored.len() as u32,
             cancels_most: 2 * update.removed.len() > waiting,
             changes,
         });
@@ -231,11 +308,24 @@ impl Plan<'_> {
     pub(super) fn apply_update(&mut self, operator: &Operator, who: &str) -> Result<(), Refusal> {
         let Some(mut update) = self.update.take() else { return Ok(()) };
         let by = By::new(who, Did::SendList, None);
-        self.write(operator, &by, &update.to_call, |key| (*key, Step::Stop))?;
-        let mut missed = self.write(operator, &by, &update.removed, |key| (*key, Step::Remove))?;
-        // A new row of the same customer may be the same booking under another key.
+        let own = |key: &RowKey, step| (self.composer.dedup_key(*key), step);
+        // First, because nothing tells afterwards from where an appointment has moved.
+        let related = Vec::from_iter(
+            self.report.related.iter().filter(|one| one.can_cancel && self.options.cancel_related),
+        );
+        let too_late = write(operator, &by, &related, |one| (one.dedup_key.clone(), Step::Remove))?;
+        write(operator, &by, &too_late, |one| (one.dedup_key.clone(), Step::AlsoCall))?;
+        write(operator, &by, &update.to_call, |key| own(key, Step::Call))?;
+        write(operator, &by, &update.superseded, |key| own(key, Step::Supersede))?;
+        write(operator, &by, &update.restored, |key| own(key, Step::Restore))?;
+        write(operator, &by, &update.held, |key| own(key, Step::Hold))?;
+        let mut missed = BTreeSet::from_iter(
+            write(operator, &by, &update.removed, |key| own(key, Step::Remove))?.into_iter().copied(),
+        );
+        // A new row of the same customer may be the same booking under another key, unless it is another appointment.
         let reached: BTreeSet<_> = missed.iter().map(|key| key.recipient).collect();
-        let is_reached = |row: &mut Checked| reached.contains(&row.key.recipient);
+        let is_reached =
+            |row: &mut Checked| row.appointment.is_none() && reached.contains(&row.key.recipient);
         let dropped = Vec::from_iter(self.additions.extract_if(.., is_reached));
         self.report.new -= dropped.iter().filter(|row| !row.is_opted_out).count() as u32;
         self.report.opted_out -= dropped.iter().filter(|row| row.is_opted_out).count() as u32;
@@ -247,11 +337,16 @@ impl Plan<'_> {
             let mut message =
                 Message { class: row.class, not_before_ms, expires_at_ms, ..self.message(row.row) };
             let rendered = render::predict(self.settings, &mut message);
-            (row.key, Step::Change(Box::new((message, rendered))))
+            (
+                message.dedup_key.clone(),
+                Step::Change { message: Box::new(message), rendered, has_moved: row.has_moved },
+            )
         };
         for rows in [&update.changed, &update.returning] {
-            missed.extend(self.write(operator, &by, rows, change)?);
+            missed.extend(write(operator, &by, rows, change)?.into_iter().map(|row| row.key));
         }
+        let reached = Vec::from_iter(missed.iter().chain(&update.maybe_reached));
+        write(operator, &by, &reached, |key| (self.composer.dedup_key(**key), Step::AlsoCall))?;
         update.removed.retain(|key| !missed.contains(key));
         update.changed.retain(|row| !missed.contains(&row.key));
         update.returning.retain(|row| !missed.contains(&row.key));
@@ -260,46 +355,31 @@ impl Plan<'_> {
         self.update = Some(update);
         self.report_update(operator)
     }
+}
 
-    /// Returns the keys whose step was no longer possible.
-    fn write<T>(
-        &self,
-        operator: &Operator,
-        by: &By,
-        rows: &[T],
-        step: impl Fn(&T) -> (RowKey, Step),
-    ) -> Result<BTreeSet<RowKey>, Refusal> {
-        let (mut outbox, mut missed) = (OwnOutbox::open(operator)?, BTreeSet::new());
-        for chunk in rows.chunks(ROWS_PER_TURN) {
-            let (mut steps, by) = (Vec::new(), by.clone());
-            for (key, step) in chunk.iter().map(&step) {
-                let dedup_key = self.composer.dedup_key(key);
-                let found = outbox.run(|outbox| batches::with_key(outbox, &dedup_key))?;
-                steps.push((
-                    key,
-                    dedup_key,
-                    found.and_then(|(message, is_waiting)| is_waiting.then_some(message)),
-                    step,
-                ));
-            }
-            let results: Vec<Option<RowKey>> = operator.write(move |turn| {
-                let apply = |(key, dedup_key, in_outbox, step): &(RowKey, String, Option<Message>, Step)| {
-                    in_outbox.iter().try_for_each(|message| turn.ingest_ahead(message))?;
-                    let is_done = match step {
-                        Step::Remove => turn.remove_row(dedup_key, &by)?,
-                        Step::Stop => {
-                            turn.stop_row(dedup_key, &by)?;
-                            turn.set_to_call(dedup_key, true).map(|()| true)?
-                        }
-                        Step::Change(new) => turn.update_row(&new.0, &new.1, &by)?,
-                    };
-                    Ok((!is_done).then_some(*key))
-                };
-                steps.iter().map(apply).collect()
-            })?;
-            missed.extend(results.into_iter().flatten());
-            let _ = kill::point("list-after-update");
+/// Takes a step for the message of each item. Returns the items whose step was no longer possible.
+fn write<'a, T>(
+    operator: &Operator,
+    by: &By,
+    items: &'a [T],
+    step: impl Fn(&T) -> (String, Step),
+) -> Result<Vec<&'a T>, Refusal> {
+    let (mut outbox, mut missed) = (OwnOutbox::open(operator)?, Vec::new());
+    for chunk in items.chunks(ROWS_PER_TURN) {
+        let (mut steps, by) = (Vec::new(), by.clone());
+        for (key, step) in chunk.iter().map(&step) {
+            let found = outbox.run(|outbox| batches::with_key(outbox, &key))?;
+            steps.push((key, found.and_then(|(message, is_waiting)| is_waiting.then_some(message)), step));
         }
-        Ok(missed)
+        let results: Vec<bool> = operator.write(move |turn| {
+            let apply = |(key, in_outbox, step): &(String, Option<Message>, Step)| {
+                in_outbox.iter().try_for_each(|message| turn.ingest_ahead(message))?;
+                step.apply(turn, key, &by)
+            };
+            steps.iter().map(apply).collect()
+        })?;
+        missed.extend(chunk.iter().zip(results).filter(|(_, is_done)| !is_done).map(|(item, _)| item));
+        let _ = kill::point("list-after-update");
     }
+    Ok(missed)
 }

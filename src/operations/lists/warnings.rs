@@ -1,9 +1,8 @@
 //! What the sender should know before confirming. None of it stops an upload.
 
-use std::collections::BTreeMap;
-
 use rusqlite::Connection;
 
+use super::forecast::Excess;
 use super::plan::{Checked, Plan};
 use super::{members, schedule};
 use crate::base::clock::{self, Now};
@@ -19,24 +18,31 @@ const HALF_A_YEAR_MS: i64 = 183 * 86_400_000;
 const RESTORE_WARNING_MS: i64 = 30 * 86_400_000;
 
 impl Plan<'_> {
-    pub(super) fn warnings(&self, inbox: &Connection, may_lack_rows: bool) -> rusqlite::Result<Vec<Remark>> {
+    pub(super) fn warnings(
+        &self,
+        inbox: &Connection,
+        may_lack_rows: bool,
+        excess: &Excess,
+    ) -> rusqlite::Result<Vec<Remark>> {
         let mut all = vec![self.hidden_rows(), self.earlier_year()];
         if self.update.is_none() {
             all.extend([self.missing_rows(), self.other_time()]);
         }
-        all.extend(self.doubts.warnings().chain(self.composer.mailing.filter_warnings()).map(Some));
+        all.extend(self.overlap_warnings().into_iter().chain(self.doubts.warnings()).map(Some));
+        if !self.options.has_picked_values {
+            all.extend(self.composer.mailing.filter_warnings().into_iter().map(Some));
+        }
         if !self.report.samples.is_empty() {
             all.extend([self.hidden_columns(), self.conditional_strike(), self.unfilled_placeholder()]);
         }
         if self.report.new > 0 || self.to_change().next().is_some() {
             let adds_rows =
                 self.report.new > 0 || self.update.iter().any(|update| !update.returning.is_empty());
-            all.extend([
+            all.push(
                 if may_lack_rows { Some(held_after_restore()) } else { self.on_hold() }.filter(|_| adds_rows),
-                self.total_limit(inbox)?,
-                self.recipient_limit(),
-                self.same_text_limit(),
-            ]);
+            );
+            all.extend(self.limit_warnings(excess));
+            all.push(self.relative_day());
             all.push(self.policy());
             if self.members.is_empty() && !may_lack_rows {
                 all.push(restored(inbox)?);
@@ -104,10 +110,10 @@ impl Plan<'_> {
                 && !self.members.contains_key(&row.key)
         };
         let old = || self.in_file.values().filter(is_old);
-        let Checked { row, timing, .. } = old().min_by_key(|row| row.row)?;
-        let time_ms =
-            timing.expires_at_ms.filter(|_| self.options.before.is_some()).unwrap_or(timing.not_before_ms);
-        let (count, time) = (old().count(), schedule::describe(time_ms, &self.settings.agent.timezone));
+        let Checked { row, timing, appointment, .. } = old().min_by_key(|row| row.row)?;
+        let time = appointment
+            .map_or_else(|| self.calendar.local(timing.not_before_ms), |appointment| appointment.at);
+        let (count, time) = (old().count(), time.strftime("%Y-%m-%d %H:%M"));
         Some(remark!(
             "LONG_AGO",
             "rows with a date long ago are left out: {count}. Row {row} has {time}. Check the year, which the sheet may not show",
@@ -151,6 +157,34 @@ impl Plan<'_> {
         })
     }
 
+    /// After an outage, "tomorrow" would arrive on the day itself.
+    fn relative_day(&self) -> Option<Remark> {
+        let may_be_late = |row: &Checked| {
+            let due_ms = if self.composer.row_times.is_some() {
+                row.timing.not_before_ms
+            } else {
+                self.send_time_ms()
+            };
+            let end_ms = schedule::end_of_day(due_ms, &self.settings.agent.timezone);
+            row.timing.expires_at_ms.is_none_or(|deadline_ms| deadline_ms > end_ms)
+        };
+        let mut texts = self.report.samples.iter().flat_map(|sample| &sample.texts);
+        let word = texts.find_map(|text| {
+            let found = captures!(
+                r"(?i)(?:^|[^a-z가-힣])(내일|모레|오늘|명일|익일|금일|(?:tomorrow|today|tonight)\b)",
+                &text.text
+            )?;
+            Some(found[1].to_owned())
+        })?;
+        self.to_send().chain(self.to_change()).any(may_be_late).then(|| {
+            remark!(
+                "RELATIVE_DAY",
+                "the text says {word:?}, which is wrong if it goes on a later day, as after an outage. Let each message expire with its sending day",
+                "내용에 ‘{word}’이(가) 있어, 장애 등으로 늦게 발송되면 날짜가 틀린 안내가 됩니다. 발송 기한을 ‘보내는 날까지’로 정해 주세요"
+            )
+        })
+    }
+
     fn on_hold(&self) -> Option<Remark> {
         self.members.values().any(|known| known.status == Some(Status::Held)).then(|| {
             remark!(
@@ -159,65 +193,6 @@ impl Plan<'_> {
                 "이 발송에 확인 대기 중인 메시지가 있지만, 새 행은 그대로 발송됩니다"
             )
         })
-    }
-
-    fn total_limit(&self, inbox: &Connection) -> rusqlite::Result<Option<Remark>> {
-        let Some(quota) = self.settings.limits.total else { return Ok(None) };
-        let used =
-            inbox::queue::limits::admitted_since(inbox, self.send_time_ms() - clock::ms(quota.window))?;
-        let waiting =
-            self.members.values().filter(|known| known.status == Some(Status::Pending)).count() as u32;
-        let count = match self.report.days.values().max() {
-            Some(busiest_day) => busiest_day.saturating_sub(quota.messages),
-            None => self.report.new.saturating_sub(quota.messages.saturating_sub(used + waiting)),
-        };
-        Ok((count > 0).then(|| {
-            remark!(
-                "LIMIT_TOTAL",
-                "the list exceeds the total limit of {quota} by {count}. Once the limit is reached, all messages are put on hold, \
-                 including those outside this list",
-                "전체 발송 한도({quota})를 {count}건 넘습니다. 한도에 이르면 이 명단 외의 메시지도 확인 대기 상태가 됩니다"
-            )
-        }))
-    }
-
-    fn recipient_limit(&self) -> Option<Remark> {
-        let quota = self.settings.limits.per_recipient?;
-        let count = self.excess(quota.messages, |row| {
-            (row.key.recipient, row.timing.not_before_ms / clock::ms(quota.window).max(1))
-        })?;
-        Some(remark!(
-            "LIMIT_PER_RECIPIENT",
-            "messages above the limit of {quota} per recipient will be put on hold: {count}",
-            "고객별 발송 한도({quota})를 넘는 {count}건은 확인 대기 상태가 됩니다"
-        ))
-    }
-
-    fn same_text_limit(&self) -> Option<Remark> {
-        let window_ms = clock::ms(self.settings.limits.same_text?);
-        let (mut rows, mut last_sent) = (Vec::from_iter(self.to_send()), BTreeMap::new());
-        rows.sort_by_key(|row| row.timing.not_before_ms);
-        let repeats = rows.into_iter().filter(|row| {
-            let (text, time_ms) =
-                ((row.key.recipient, row.content), row.timing.not_before_ms.max(self.now_ms));
-            let is_held = row.repeats_sent_text
-                || last_sent.get(&text).is_some_and(|last_ms| time_ms - last_ms < window_ms);
-            last_sent.extend((!is_held).then_some((text, time_ms)));
-            is_held
-        });
-        let count = std::num::NonZero::new(repeats.count())?;
-        Some(remark!(
-            "LIMIT_SAME_TEXT",
-            "messages that repeat a text to the same number will be put on hold: {count}",
-            "같은 번호로 같은 내용을 보내는 {count}건은 확인 대기 상태가 됩니다"
-        ))
-    }
-
-    /// The number of new rows beyond the first `allowed` of each group, if there are any.
-    fn excess<K: Ord>(&self, allowed: u32, group: impl Fn(&Checked) -> K) -> Option<u32> {
-        let mut sizes = BTreeMap::<K, u32>::new();
-        self.to_send().for_each(|row| *sizes.entry(group(row)).or_default() += 1);
-        Some(sizes.values().map(|size| size.saturating_sub(allowed)).sum()).filter(|count| *count > 0)
     }
 
     fn policy(&self) -> Option<Remark> {

@@ -19,6 +19,8 @@ pub(super) struct Canceller<'a> {
     operator: &'a Operator,
     by: By,
     dry_run: bool,
+    /// The messages are selected without regard to whose they are.
+    pub(super) is_impersonal: bool,
     /// A message that is reached twice counts once.
     seen: HashSet<i64>,
     in_doubt: u32,
@@ -42,7 +44,16 @@ type Outcome = (Record, Option<Cancellation>);
 
 impl<'a> Canceller<'a> {
     pub(super) fn new(operator: &'a Operator, by: By, dry_run: bool) -> Self {
-        Self { operator, by, dry_run, seen: HashSet::new(), in_doubt: 0, started: 0, conflicts: Vec::new() }
+        Self {
+            operator,
+            by,
+            dry_run,
+            is_impersonal: false,
+            seen: HashSet::new(),
+            in_doubt: 0,
+            started: 0,
+            conflicts: Vec::new(),
+        }
     }
 
     pub(super) fn named(
@@ -92,10 +103,11 @@ impl<'a> Canceller<'a> {
             if ids.is_empty() {
                 return Ok(());
             }
-            let (by, reason) = (self.by.clone(), self.reason());
+            let (by, reason, is_impersonal) = (self.by.clone(), self.reason(), self.is_impersonal);
             self.operator.write(move |turn| {
                 let mut still_removed = inbox::records(turn, &ids)?.into_iter().filter(Record::may_return);
-                still_removed.try_for_each(|record| turn.cancel(&record, Some(&reason), &by).map(drop))
+                still_removed
+                    .try_for_each(|record| cancel(turn, &record, &reason, &by, is_impersonal).map(drop))
             })
         })
     }
@@ -142,11 +154,13 @@ impl<'a> Canceller<'a> {
                 .collect::<Result<_, _>>()?
         } else {
             let (targets, by) = (targets.clone(), self.by.clone());
-            let reason = self.reason();
+            let (reason, is_impersonal) = (self.reason(), self.is_impersonal);
             self.operator.write(move |turn: &Turn<'_>| {
                 targets
                     .iter()
-                    .map(|target| target.visit(turn, |record| turn.cancel(record, Some(&reason), &by)))
+                    .map(|target| {
+                        target.visit(turn, |record| cancel(turn, record, &reason, &by, is_impersonal))
+                    })
                     .collect()
             })?
         };
@@ -207,6 +221,19 @@ impl<'a> Canceller<'a> {
             );
         }
     }
+}
+
+fn cancel(
+    turn: &Turn<'_>,
+    record: &Record,
+    reason: &str,
+    by: &By,
+    is_impersonal: bool,
+) -> rusqlite::Result<Cancellation> {
+    if is_impersonal && (record.status.is_waiting() || record.may_return()) {
+        turn.note_bulk_cancel(&record.message.dedup_key, &record.message.message_id)?;
+    }
+    turn.cancel(record, Some(reason), by)
 }
 
 impl Target {

@@ -7,7 +7,7 @@ use super::cancel::Canceller;
 use super::denial::{Denial, Reasons, objected, unfitting};
 use super::edit_check::EditCheck;
 use super::queue::nothing_selected;
-use super::stop_batch::{is_batch, stop_in_outbox};
+use super::stop_batch::{is_batch, is_impersonal, stop_in_outbox};
 use super::vendor_check::VendorCheck;
 use crate::adapters::Unfit;
 use crate::base::clock;
@@ -161,6 +161,7 @@ impl<'a> Run<'a> {
     fn matching(&mut self, filter: &Selection) -> Result<(), Refusal> {
         let (change, operator) = (self.change, self.operator);
         self.selection = Some(filter.clone());
+        self.canceller.is_impersonal = is_impersonal(filter);
         let wanted = |states: &[Status]| -> Vec<Status> {
             states
                 .iter()

@@ -20,6 +20,11 @@ pub(super) fn is_batch(filter: &Selection) -> bool {
     filter.key.as_ref().is_some_and(|key| key.starts_with(PREFIX))
 }
 
+/// Whether a filter selects messages without regard to whose they are.
+pub(super) fn is_impersonal(filter: &Selection) -> bool {
+    filter.to.is_none() && filter.key.as_ref().is_none_or(|key| key.ends_with('*'))
+}
+
 /// Returns the number of stopped rows, or `None` if the change does not stop queued messages of a batch.
 pub(super) fn stop_in_outbox(
     operator: &Operator,
@@ -42,6 +47,7 @@ pub(super) fn stop_in_outbox(
         reason: code.with(by.note.as_deref().unwrap_or(legacy::NO_NOTE)),
         by: by.clone(),
         dry_run: change.dry_run,
+        is_impersonal: is_impersonal(filter),
     };
     let (mut outbox, mut stopped) = (OwnOutbox::open(operator)?, 0);
     for ids in outbox
@@ -66,6 +72,7 @@ struct Stop {
     reason: String,
     by: By,
     dry_run: bool,
+    is_impersonal: bool,
 }
 
 impl Stop {
@@ -81,6 +88,9 @@ impl Stop {
             .pop()
             .ok_or(rusqlite::Error::QueryReturnedNoRows)?;
         turn.doubt_if_restored(id)?;
+        if self.to == Status::Cancelled && self.is_impersonal {
+            turn.note_bulk_cancel(&message.dedup_key, &message_id)?;
+        }
         let reason = Some(self.reason.clone());
         turn.change(
             &Move {

@@ -22,6 +22,8 @@ pub(crate) struct Definition {
     pub(crate) host: String,
     pub(crate) region: String,
     pub(crate) key_column: Option<String>,
+    #[serde(default)]
+    pub(crate) further_key_columns: Vec<String>,
     pub(crate) template: Option<String>,
     pub(crate) kind: Option<String>,
     pub(crate) destination: Option<String>,
@@ -43,6 +45,9 @@ pub(crate) struct Definition {
     /// A restore has merged two batches with this name, so some rows have keys that `secret` does not give.
     #[serde(default)]
     pub(crate) has_lost_secret: bool,
+    /// Its latest send time, as of the last upload. Releases before 0.4.0 do not record it.
+    #[serde(default)]
+    pub(crate) last_time_ms: Option<i64>,
 }
 
 /// Further options as they were written, for the next upload.
@@ -52,7 +57,7 @@ pub(crate) struct Written {
     pub(crate) at_columns: Vec<String>,
     pub(crate) before: Option<String>,
     pub(crate) expires: Option<String>,
-    /// Only a text with variables. One without may be about a person.
+    /// Only a text with variables, or a reminder to several numbers. Any other may be about a person.
     pub(crate) text: Option<String>,
     pub(crate) subject: Option<String>,
     pub(crate) column: Option<String>,
@@ -69,6 +74,10 @@ pub(crate) struct Written {
 impl Definition {
     pub(crate) fn key(&self) -> String {
         format!("{PREFIX}{}", self.name)
+    }
+
+    pub(crate) fn key_columns(&self) -> Vec<String> {
+        self.key_column.iter().chain(&self.further_key_columns).cloned().collect()
     }
 
     /// The conditions that every upload has had, if they are all stored. Otherwise empty.

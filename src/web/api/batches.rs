@@ -4,7 +4,7 @@ use onceward_wire::Answer;
 use schemars::{JsonSchema, json_schema};
 use serde::Deserialize;
 
-use super::call::unknown_parameter;
+use super::call::{number, unknown_parameter};
 use super::route::{Content, Handler};
 use super::{Call, Route};
 use crate::operations::lists::{
@@ -67,7 +67,7 @@ fn upload_route() -> Route {
             "before",
             "How long before the appointment to send, such as `1d`. `at` is then the time of day.",
         )
-        .parameter::<String>("expires", "The deadline, in the same formats as `at`.")
+        .parameter::<String>("expires", "The deadline, in the same formats as `at`. `sending-day` ends each message with its day, and `none` takes that back.")
         .parameter::<bool>(
             "update",
             "Change the waiting messages of changed rows, and cancel those of removed rows.",
@@ -75,7 +75,10 @@ fn upload_route() -> Route {
         .parameter::<bool>("cancel_most", "Confirms an update that cancels most of the waiting messages.")
         .parameter::<String>("where", "`COLUMN=VALUE` or `COLUMN!=VALUE`: selects rows. Can be repeated.")
         .parameter::<String>("ignore_column", "A column to disregard. Can be repeated.")
-        .parameter::<String>("key_column", "The column that tells apart rows with the same number.")
+        .parameter::<String>("key_column", "A column that tells apart rows with the same number. Can be repeated.")
+.parameter::<bool>("cancel_related", "An update also cancels other batches' reminders of the appointments that it removes or moves.")
+.parameter::<bool>("skip_invalid", "Go on without the invalid rows. An update holds the messages that may be theirs.")
+.parameter::<u32>("expect_rows", "Refuse the file unless it has this many rows below its headings.")
         .parameter::<String>("column", "The phone column, if it is not certain.")
         .parameter::<String>("sheet", "The sheet, if several have phone numbers.")
         .parameter::<bool>("advertising", "Send as advertising.")
@@ -112,7 +115,10 @@ fn upload(call: &Call<'_>) -> Result<Answer, Refusal> {
             "cancel_most" => options.cancel_most = call.flag(&name)?,
             "where" => options.conditions.extend(text),
             "ignore_column" => options.ignored.extend(text),
-            "key_column" => options.key_column = text,
+            "key_column" => options.key_columns.extend(text),
+            "cancel_related" => options.cancel_related = call.flag(&name)?,
+            "skip_invalid" => options.skip_invalid = call.flag(&name)?,
+            "expect_rows" => options.expect_rows = Some(number(&name, &value)?),
             "column" => options.column = text,
             "sheet" => options.sheet = text,
             "advertising" => options.advertising = call.flag(&name)?,
@@ -123,7 +129,7 @@ fn upload(call: &Call<'_>) -> Result<Answer, Refusal> {
         }
     }
     let report = options.upload(call.operator, call.body, confirmation.as_deref(), call.who)?;
-    Ok(json(if report.invalid == 0 { 200 } else { 422 }, &report))
+    Ok(json(if report.is_stopped_by_rows() { 422 } else { 200 }, &report))
 }
 
 fn change(call: &Call<'_>, action: Action) -> Result<Answer, Refusal> {

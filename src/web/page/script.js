@@ -64,6 +64,17 @@ async function look() {
 // An action on many messages goes on by itself.
 find("[data-goes-on]")?.requestSubmit();
 
+// A list's form: a column's button writes its placeholder, and another sheet has other columns.
+find(".variables")?.removeAttribute("hidden");
+for (const button of document.querySelectorAll("[data-inserts]")) {
+  button.addEventListener("click", () => {
+    const text = find("[name=text]");
+    text.setRangeText(button.textContent, text.selectionStart, text.selectionEnd, "end");
+    text.focus();
+  });
+}
+find("[data-reloads]")?.addEventListener("change", () => find("[name=edit]").click());
+
 // Whoever goes to the last search wants to write another one. A tap first puts the cursor somewhere.
 find("#q")?.addEventListener("focus", ({ target }) => setTimeout(() => {
   if (document.activeElement === target && target.value === target.defaultValue) target.select();

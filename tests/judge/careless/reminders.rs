@@ -16,6 +16,8 @@ pub struct Sheet {
 
 struct Patient {
     number: u32,
+    /// Sisters share it, and so do the appointments of a patient who is moved or comes twice.
+    household: u32,
     visit: jiff::Timestamp,
     /// The version that removed the row, and how many reminders the vendors had accepted by then.
     removed: Option<(u32, u32)>,
@@ -23,7 +25,7 @@ struct Patient {
 
 impl Patient {
     fn phone(&self) -> String {
-        format!("0103000{:04}", self.number)
+        format!("0103000{:04}", self.household)
     }
 
     fn event(&self) -> String {
@@ -47,7 +49,7 @@ impl Branch {
         }
     }
 
-    /// Everybody gets a new text, some patients leave or return, and some are new. Each reminder is due at once.
+    /// Everybody gets a new text, some patients leave or return, and some are new, also on a known number. Each reminder is due at once.
     pub(super) fn edit_sheet(&mut self) {
         self.check_removals();
         self.sheet.version += 1;
@@ -58,9 +60,14 @@ impl Branch {
         }
         for _ in 0..3 {
             self.sheet.numbers += 1;
-            let visit =
-                jiff::Timestamp::from_millisecond(self.world.now_ms() + 23 * 3_600_000).expect("valid");
-            self.sheet.patients.push(Patient { number: self.sheet.numbers, visit, removed: None });
+            let number = self.sheet.numbers;
+            let visit = jiff::Timestamp::from_millisecond(
+                self.world.now_ms() + 23 * 3_600_000 + i64::from(number) * 1_000,
+            )
+            .expect("valid");
+            let relative = self.dice.choice(&self.sheet.patients).filter(|_| self.dice.u8(..3) == 0);
+            let household = relative.map_or(number, |relative| relative.household);
+            self.sheet.patients.push(Patient { number, household, visit, removed: None });
         }
     }
 
@@ -88,9 +95,8 @@ impl Branch {
         rows.lines().map(str::to_owned).collect()
     }
 
-    /// The phone numbers, without their country code, of the reminders that meet a condition.
-    fn phones(&self, condition: &str) -> BTreeSet<String> {
-        self.reminders("'0' || substr(recipient, -10)", condition)
+    fn events(&self, condition: &str) -> BTreeSet<String> {
+        self.reminders("substr(payload ->> 'text', 1, instr(payload ->> 'text', ':') - 1)", condition)
     }
 
     /// Uploads the sheet with a corrected word.
@@ -126,8 +132,8 @@ impl Branch {
         self.wait_for_outbox("outbox");
         let outdated =
             format!("status IN ('PENDING', 'HELD') AND payload ->> 'text' NOT GLOB '*version {version}'");
-        let cancelled = self.phones("status = 'CANCELLED'");
-        let lost = listed().filter(|one| cancelled.contains(&one.phone()) && self.accepted(one) == 0);
+        let cancelled = &self.events("status = 'CANCELLED'") - &self.events("status <> 'CANCELLED'");
+        let lost = listed().filter(|one| cancelled.contains(&one.event()) && self.accepted(one) == 0);
         let mut found = Vec::from_iter(
             lost.map(|one| format!("{} is in the sheet, but was cancelled unsent", one.event())),
         );
@@ -136,6 +142,15 @@ impl Branch {
                 .iter()
                 .map(|text| format!("{text} is outdated, and waits")),
         );
+        // A colleague looks at the same sheet under another name.
+        let options = "--text #{Text} --at-column Visit --before 1d --kind ORDER --batch copy --json";
+        let preview =
+            self.world.command(&Vec::from_iter(["send", &file].into_iter().chain(options.split(' '))));
+        let preview: serde_json::Value = serde_json::from_str(&preview.out).expect("a preview");
+        let waiting = self.events("status IN ('PENDING', 'HELD')").len() as u64;
+        if preview["duplicates"].as_u64() < Some(waiting) {
+            found.push(format!("a copy of the sheet would repeat some of {waiting} waiting reminders"));
+        }
         self.books.note(found);
     }
 
@@ -152,9 +167,9 @@ impl Branch {
 
     /// Call this before the sheet is uploaded again. The surviving files know the versions up to `version`.
     pub(super) fn check_surviving_removals(&mut self, version: u32) {
-        let queued = self.phones("status = 'PENDING'");
+        let queued = self.events("status = 'PENDING'");
         let is_undone = |one: &&Patient| {
-            one.removed.is_some_and(|(removed, _)| removed <= version) && queued.contains(&one.phone())
+            one.removed.is_some_and(|(removed, _)| removed <= version) && queued.contains(&one.event())
         };
         let undone = self
             .sheet

@@ -46,8 +46,8 @@ fn the_preview_warns_about_a_text_that_was_just_sent_and_a_misspelled_placeholde
             world.command(&["send", &file, "--batch", "b", "--template", "reminder", "--at", at, "--json"]);
         codes(&json(&preview)["warnings"])
     };
-    assert_eq!(warnings("now"), ["LIMIT_SAME_TEXT"]);
-    assert!(warnings("2h").is_empty());
+    assert_eq!(warnings("now"), ["OVERLAP", "LIMIT_SAME_TEXT"]);
+    assert_eq!(warnings("2h"), ["OVERLAP"]);
     agent.stop();
     edit_settings(&world, "#{name}", "{name}");
     assert_eq!(warnings("now"), ["NOT_A_PLACEHOLDER"]);
@@ -74,7 +74,8 @@ fn the_preview_predicts_limits_before_the_clock_is_trusted() {
     let _agent = world.start();
     send(&world, &patients(0..2), &[]);
     wait_until_sent(&world, 2);
+    world.write("list.csv", &patients(0..4));
     let file = world.path("list.csv").display().to_string();
     let preview = world.command(&["send", &file, "--batch", "b", "--template", "reminder", "--json"]);
-    assert_eq!(codes(&json(&preview)["warnings"]), ["LIMIT_TOTAL", "LIMIT_SAME_TEXT"]);
+    assert_eq!(codes(&json(&preview)["warnings"]), ["OVERLAP", "LIMIT_TOTAL", "LIMIT_SAME_TEXT"]);
 }

@@ -1,5 +1,6 @@
 //! Sending to a list, on the real program.
 
+mod appointments;
 mod cells;
 mod durability;
 mod formats;

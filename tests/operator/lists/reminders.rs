@@ -13,7 +13,7 @@ const OPTIONS: [&str; 8] =
     ["--key-column", "Booking", "--at-column", "Visit", "--before", "1d", "--at", "11:00"];
 
 /// The date in Seoul, a number of days from now.
-fn day(world: &World, days: i64) -> String {
+pub(super) fn day(world: &World, days: i64) -> String {
     jiff::Timestamp::from_millisecond(world.now_ms() + 9 * 3_600_000 + days * 86_400_000)
         .expect("valid")
         .strftime("%F")
@@ -35,7 +35,7 @@ pub(super) fn upload(world: &World, csv: &str, flags: &[&str]) -> Done {
 }
 
 pub(super) fn begin(world: &World, rows: &[(u32, i64)]) {
-    says(&upload(world, &sheet(world, rows), &[&OPTIONS[..], &["--yes"]].concat()), 0, "Messages per day");
+    says(&upload(world, &sheet(world, rows), &[&OPTIONS[..], &["--yes"]].concat()), 0, "Added");
 }
 
 /// The time options come from the batch.
@@ -109,7 +109,7 @@ fn each_row_gets_its_time_from_one_column_or_two() {
         let (file, batch) = (world.path("one.csv").display().to_string(), format!("b{index}"));
         world.exits(
             0,
-            &[&["send", &file, "--batch", &batch, "--text", "hello", "--at-column", "Day", "--yes"], flags]
+            &[&["send", &file, "--batch", &batch, "--text", &batch, "--at-column", "Day", "--yes"], flags]
                 .concat(),
         );
         let stored =
@@ -196,7 +196,7 @@ fn the_batch_follows_the_sheet_whether_the_agent_runs_or_not() {
 }
 
 #[test]
-fn a_row_that_may_have_been_sent_is_listed_and_never_sent_again() {
+fn a_row_that_may_have_been_sent_is_listed_and_its_text_never_sent_again() {
     let world = clinic("");
     world.faults(&["recipient=0002,reset", "recipient=0003,status=400"]);
     let _agent = world.start();
@@ -209,13 +209,17 @@ fn a_row_that_may_have_been_sent_is_listed_and_never_sent_again() {
     let report = json(&upload(&world, &csv, &["--update", "--yes", "--json"]));
     let mut listed = changes(&report);
     listed.sort();
-    assert_eq!(listed, [1, 2, 3, 4, 5].map(|number| format!("call Patient{number}")));
-    assert_eq!(codes(&report["left_out"]), ["5 KEY_CHANGED"]);
+    let named = |action: &str, numbers: &[u32]| {
+        Vec::from_iter(numbers.iter().map(|number| format!("{action} Patient{number}")))
+    };
+    assert_eq!(listed, [named("add", &[1, 2, 3, 5]), named("call", &[1, 2, 3, 4, 5])].concat());
     world.faults(&[]);
     says(&world.command(&["resend", "--batch", "week", "--yes"]), 0, "skipped");
-    world.skip(72 * HOUR);
-    wait("the last one is sent", || world.count("SENT") == 4);
-    assert_eq!(world.vendor.ledger().totals().arrived, 6);
+    world.skip(48 * HOUR);
+    wait("the new times are sent", || world.count("SENT") == 7);
+    world.skip(24 * HOUR);
+    wait("the last one is sent", || world.count("SENT") == 8);
+    assert_eq!(world.vendor.ledger().totals().arrived, 10);
 }
 
 #[test]
@@ -365,10 +369,7 @@ fn keys_that_change_places_repeat_no_text_and_a_cancelled_booking_blocks_no_othe
     };
     says(&upload(&world, &csv(0, 9), &[&OPTIONS[..], &["--yes"]].concat()), 0, "2 new");
     wait("the first is sent", || world.count("SENT") == 1);
-    assert_eq!(
-        codes(&json(&upload(&world, &csv(9, 0), &["--update", "--json"]))["problems"]),
-        ["3 COLLISION"]
-    );
+    assert_eq!(changes(&json(&upload(&world, &csv(9, 0), &["--update", "--json"]))), [""; 0]);
 
     world.exits(0, &["cancel", "--batch", "week"]);
     for (days, new) in [(9, 0), (8, 1)] {
@@ -443,7 +444,7 @@ fn the_preview_warns_of_what_is_wrong_and_of_nothing_else() {
         codes(&json(&world.command(&command))["warnings"])
     };
     let twice = |second| sheet(&world, &[(1, 3), (2, second)]).replace("0002", "0001");
-    assert_eq!(warnings(&twice(3), &[]), ["LIMIT_SAME_TEXT"]);
+    assert_eq!(warnings(&twice(3).replacen("14:30", "15:30", 1), &[]), ["LIMIT_SAME_TEXT"]);
     assert_eq!(warnings(&twice(5), &[]), [""; 0]);
     assert_eq!(warnings(&twice(5), &["--update"]), ["NO_SUCH_BATCH"]);
     assert_eq!(warnings(&twice(5).replacen(",ok", ",고객 취소", 1), &[]), ["MARKED_VOID"]);

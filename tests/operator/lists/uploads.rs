@@ -80,7 +80,7 @@ fn an_edited_key_cell_does_not_make_a_row_new() {
 
 #[test]
 fn the_preview_counts_types_and_opt_outs_and_warns_about_limits() {
-    let world = clinic("[limits]\ntotal = '4/d'\nper_recipient = '2/d'\nsame_text = '10m'");
+    let world = clinic("[limits]\ntotal = '2/d'\nper_recipient = '1/d'\nsame_text = '10m'");
     let _agent = world.start();
     world.insert_with("other", &[("payload", r#"'{"text":"Hi"}'"#)]);
     wait_until_sent(&world, 1);
@@ -93,7 +93,8 @@ fn the_preview_counts_types_and_opt_outs_and_warns_about_limits() {
     assert_eq!(report["types"], json!({ "SMS": 3, "LMS": 1 }));
     assert_eq!((&report["opted_out"], &report["samples"][1]["row"]), (&json!(1), &json!(6)));
     assert_eq!(codes(&report["warnings"]), ["LIMIT_TOTAL", "LIMIT_PER_RECIPIENT", "LIMIT_SAME_TEXT"]);
-    wait("the opted-out row is skipped", || world.count("SKIPPED") == 1);
+    assert_eq!(report["held"], 3);
+    wait("it is as foreseen", || ["SKIPPED", "HELD", "SENT"].map(|status| world.count(status)) == [1, 3, 2]);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use crate::support::wait;
 /// `innerWidth` is of no use here, because a phone widens it to fit whatever overflows.
 const OVERFLOWS: &str = "[...document.querySelectorAll('body *')].filter(one => {
     const box = one.getBoundingClientRect();
-    if (!box.width || one.closest('.unseen')) return false;
+    if (!box.width || one.closest('.unseen, .scrolls > *')) return false;
     const card = one.parentElement.closest('.card')?.getBoundingClientRect();
     const isButton = one.matches('button:not(.link), .button');
     const right = card ? card.right - (isButton ? 16 : 0) : document.documentElement.clientWidth;

@@ -23,7 +23,7 @@ name = '접종안내'
 text = '#{이름}님, #{예약일} 독감 예방접종 예약이 있습니다.'
 "#;
 
-fn clinic(world: &World) {
+pub(super) fn clinic(world: &World) {
     let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("settings");
     world.write(
         "onceward.toml",
@@ -37,6 +37,12 @@ fn choose(browser: &Browser, world: &World, name: &str, rows: &[String]) {
     let csv = format!("독감 예방접종 명단,,\r\n이름,휴대폰,예약일\r\n{}\r\n", rows.join("\r\n"));
     std::fs::write(world.path(name), encoding_rs::EUC_KR.encode(&csv).0).expect("written");
     browser.write("[name=file]", &world.path(name).display().to_string());
+}
+
+/// Replaces the name that is proposed.
+fn name_list(browser: &Browser, name: &str) {
+    browser.ask("document.querySelector('[name=batch]').value = ''");
+    browser.write("[name=batch]", name);
 }
 
 /// Clicks, and checks the next screen.
@@ -73,19 +79,22 @@ fn a_clinic_reminds_299_of_300_patients() {
     faulty[99] = "환자100,1.02E+09,1월 5일 10:30".into();
     faulty[199] = "환자200,010-2000-0200,".into();
     choose(&browser, world, "patients.csv", &faulty);
-    browser.write("[name=batch]", "독감 2027");
+    go(&browser, "main .main", &["열과 내용을 확인", "환자1", "010-2000", "올바른 전화번호가 아닙니다"]);
+    name_list(&browser, "독감 2027");
+    browser.click("#day [value='']");
     browser.click("option[value='접종안내']");
     browser.write("[name=at]", "내일 09:00");
     go(&browser, "main .main", &["3개 행을 고쳐", "12행", "102행", "202행", "C (예약일)"]);
 
     choose(&browser, world, "patients.csv", &rows);
-    go(&browser, "main .main", &["300건을 예약할까요", "환자1님, 1월 5일 10:30 독감", "09:00"]);
+    go(&browser, "main .main", &["300건을 정한 시각에 보낼까요", "환자1님, 1월 5일 10:30 독감", "09:00"]);
     assert_eq!(world.ask("outbox", "SELECT count(*) FROM outbox"), Some(0));
     go(&browser, "[name=confirm]", &["300건 중 0건 발송", "09:00에 발송합니다"]);
 
     go(&browser, "[href^='/send']", &["명단 파일"]);
     rows.reverse();
     choose(&browser, world, "patients-final.csv", &rows);
+    go(&browser, "main .main", &[]);
     go(&browser, "main .main", &["새로 보낼 메시지가 없습니다", "이미 대기 중", "300건"]);
     go(&browser, "main .main", &["독감-2027"]);
     for (action, next) in [("hold", "이어서 보내기"), ("release", "09:00에 발송합니다")] {
@@ -115,7 +124,7 @@ fn a_clinic_reminds_299_of_300_patients() {
     assert_eq!(world.vendor.ledger().totals().accepted, 299);
 }
 
-fn on_a_phone() -> (Page, Browser) {
+pub(super) fn on_a_phone() -> (Page, Browser) {
     // The sandbox keeps this vendor's requests.
     let with_solapi = |world: &World| {
         clinic(world);
@@ -133,7 +142,7 @@ fn on_a_phone() -> (Page, Browser) {
 }
 
 /// Saves the whole page if `SCREENSHOTS` names a folder.
-fn picture(browser: &Browser, name: &str) {
+pub(super) fn picture(browser: &Browser, name: &str) {
     let Ok(folder) = std::env::var("SCREENSHOTS") else { return };
     let size = |height| {
         browser.set(
@@ -148,7 +157,7 @@ fn picture(browser: &Browser, name: &str) {
 
 const DAY_MS: i64 = 86_400_000;
 
-fn in_seoul(time_ms: i64) -> jiff::civil::DateTime {
+pub(super) fn in_seoul(time_ms: i64) -> jiff::civil::DateTime {
     jiff::tz::offset(9).to_datetime(jiff::Timestamp::from_millisecond(time_ms).expect("valid"))
 }
 
@@ -173,16 +182,13 @@ fn a_week_of_appointments_changes_and_each_patient_gets_one_current_reminder() {
     go(&browser, ".jobs [href='/batches']", &[]);
     go(&browser, "[href='/send']", &["명단 파일"]);
     upload("week.csv", &visits);
-    browser.write("[name=batch]", "예약 12/27");
+    go(&browser, "main .main", &[]);
+    name_list(&browser, "예약 12/27");
     browser.write("[name=text]", "#{이름}님, #{예약일} #{시간} 예약입니다.");
-    ["#reminders summary", "#more summary"].into_iter().for_each(|summary| browser.click(summary));
-    for (name, value) in
-        [("at_columns", "예약일, 시간"), ("before", "하루 전"), ("at", "10:00"), ("key_column", "예약번호")]
-    {
-        browser.write(&format!("[name={name}]"), value);
-    }
+    browser.click("#more summary");
+    browser.click("[name=key_column] [value='예약번호']");
     picture(&browser, "2-form");
-    go(&browser, "main .main", &["200건을 예약할까요", "날짜별 발송", "40건", "받는 번호"]);
+    go(&browser, "main .main", &["200건을 정한 시각에 보낼까요", "날짜별 발송", "40건", "받는 번호"]);
     picture(&browser, "3-preview");
     go(&browser, "[name=confirm]", &["예약-12-27", "200건 중 0건 발송", "나누어 발송합니다"]);
 
@@ -196,6 +202,7 @@ fn a_week_of_appointments_changes_and_each_patient_gets_one_current_reminder() {
         browser.open(&batch_page);
         go(&browser, "[href^='/send']", &["명단 파일"]);
         upload("week-changed.csv", &visits);
+        go(&browser, "main .main", &[]);
         go(&browser, "main .main", expected);
     };
     preview_update(&["23건을 반영할까요", "취소 5건", "변경 10건", "추가 8건", "환자11"]);
@@ -261,7 +268,8 @@ fn one_message_is_sent_once_and_a_list_that_reached_nobody_says_so() {
     std::fs::write(world.path("bad.csv"), format!("이름,휴대폰,예약일\n{}", rows.join("😀\n") + "😀"))
         .expect("written");
     browser.write("[name=file]", &world.path("bad.csv").display().to_string());
-    browser.write("[name=batch]", "독감");
+    go(&browser, "main .main", &[]);
+    browser.click("#day [value='']");
     browser.click("option[value='접종안내']");
     go(&browser, "main .main", &["8개 행을 고쳐", "😀", "C (예약일)", "9행"]);
     assert!(

@@ -11,6 +11,7 @@ mod logins;
 mod nginx;
 mod proxy;
 mod seen;
+mod week;
 
 use std::net::SocketAddr;
 

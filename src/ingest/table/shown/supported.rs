@@ -1,4 +1,4 @@
-//! The number formats that are known to come out as in a spreadsheet. `docs/operators/list-files.md` states the set, and
+//! The number formats that are known to come out as in a spreadsheet. `docs/reference/lists.md` states the set, and
 //! `tests/operator/lists/formats.rs` compares it with LibreOffice.
 
 use crate::base::text::pattern::is_match;

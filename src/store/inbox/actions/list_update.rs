@@ -36,17 +36,28 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Gives the message with `new`'s key its content, time and deadline. It keeps its holds and its doubt. Returns false if it no
-    /// longer waits. The outdated text is then never retried or resent.
+    /// Gives the message with `new`'s key its content, time and deadline. It keeps its doubt, and its holds but that for an
+    /// invalid row. Returns false if it no longer waits. The outdated text is then never retried or resent.
     pub(crate) fn update_row(&self, new: &Message, rendered: &Rendered, by: &By) -> rusqlite::Result<bool> {
         let Some(record) = self.untouched(&new.dedup_key, by)? else { return Ok(false) };
         let Record { id, status, ref message, .. } = record;
-        let to = if status == Status::Cancelled { Status::Pending } else { status };
+        let holds = record.holds().without(ReasonCode::RowInvalid);
+        let to = match status {
+            Status::Held if record.holds().has(ReasonCode::RowInvalid) => holds.status(),
+            Status::Cancelled => Status::Pending,
+            _ => status,
+        };
         if status == Status::Cancelled {
             self.undo_removal(&record)?;
             self.hold_if_period_is_missing(id)?;
         } else {
-            self.move_on(id, status, to, record.reason.as_deref().filter(|_| to != Status::Pending))?;
+            self.move_on(
+                id,
+                status,
+                to,
+                Some(holds.to_string()).filter(|_| to != Status::Pending).as_deref(),
+            )?;
+            self.revise_if_holds_changed(&record)?;
         }
         self.set_content(id, new.class.as_str(), &new.payload, new.expires_at_ms)?;
         // After a failover, the claim renders it for the other destination.
@@ -76,6 +87,38 @@ impl Turn<'_> {
         Ok(true)
     }
 
+    /// Holds the waiting messages with this key, until an update has a valid row for them or none.
+    pub(crate) fn hold_row(&self, key: &str, by: &By) -> rusqlite::Result<()> {
+        let reason =
+            ReasonCode::RowInvalid.with("its row may be one that an update of its list could not read");
+        for record in event_group::members(self, OWN, key)?.iter().filter(|record| record.status.is_waiting())
+        {
+            self.hold(&[record.id], &reason)?;
+            self.audit(
+                &by.doing(Did::Hold),
+                record.message.message_id.as_str(),
+                Some(record.status.as_str()),
+                Some(Status::Held.as_str()),
+            )?;
+        }
+        Ok(())
+    }
+
+    /// A lost history may have reminded of a message's new appointment under another id, which no lookup would ask for.
+    pub(crate) fn note_new_appointment(&self, key: &str) -> rusqlite::Result<()> {
+        event_group::members(self, OWN, key)?.iter().try_for_each(|record| self.lose_trace(record.id))
+    }
+
+    pub(crate) fn set_superseded(&self, key: &str, is_superseded: bool) -> rusqlite::Result<()> {
+        let Some(record) = event_group::members(self, OWN, key)?.into_iter().next() else { return Ok(()) };
+        let id = record.message.message_id.as_str();
+        if is_superseded {
+            self.establish(Fact::Superseded, id, "")
+        } else {
+            self.retract(Fact::Superseded, id)
+        }
+    }
+
     /// Returns whether the message was waiting.
     pub(in crate::store::inbox) fn mark_removed(&self, record: &Record) -> rusqlite::Result<bool> {
         let is_removed = record.status.is_waiting()
@@ -84,7 +127,9 @@ impl Turn<'_> {
             return Ok(false);
         }
         let id = record.message.message_id.as_str();
-        match record.holds().iter().any(|hold| hold.code.is_hold() && !hold.code.implies_doubt()) {
+        match record.holds().iter().any(|hold| {
+            hold.code.is_hold() && !hold.code.implies_doubt() && hold.code != ReasonCode::RowInvalid
+        }) {
             true => self.establish(Fact::RemovedOnHold, id, "")?,
             false => self.retract(Fact::RemovedOnHold, id)?,
         }
@@ -147,7 +192,7 @@ impl Turn<'_> {
         }
     }
 
-    /// The message is rendered again when it is released or claimed.
+    /// The message is rendered again when it is released or claimed. Its appointment is unknown until an update stores it again.
     pub(in crate::store::inbox) fn set_content(
         &self,
         id: i64,
@@ -156,6 +201,8 @@ impl Turn<'_> {
         expires_at_ms: Option<i64>,
     ) -> rusqlite::Result<()> {
         self.revise(id, Edit::Content)?;
+        self.prepare_cached("UPDATE sheet_row SET appointment = NULL WHERE dedup_key = (SELECT dedup_key FROM inbox WHERE id = ?1)")?
+            .execute([id])?;
         self.prepare_cached(
             "UPDATE inbox SET class = ?2, payload = ?3, expires_at_ms = ?4, rendered_payload = NULL, rendered_class = NULL, message_type = NULL
               WHERE id = ?1 AND status IN ('PENDING', 'HELD', 'PARKED') AND fingerprint IS NULL",

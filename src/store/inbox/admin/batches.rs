@@ -7,7 +7,7 @@ use crate::model::message::MessageId;
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
 use crate::store::inbox::queries::filter::SOURCES;
-use crate::store::inbox::{Meta, OWN, Turn, doubt, formats, set_meta};
+use crate::store::inbox::{Fact, Meta, OWN, Turn, doubt, formats, set_meta};
 
 /// The key prefix of every batch and its messages. In SQL, `'batch;'` is the upper bound of that range.
 pub(crate) const PREFIX: &str = Meta::Batch.as_str();
@@ -49,6 +49,30 @@ pub(crate) struct Member {
     pub(crate) has_doubt: bool,
     /// It waits to repeat a request with an idempotency key, which must stay the same.
     pub(crate) is_retrying: bool,
+    /// When it got its status. Like `facts`, only in a member read from the inbox.
+    pub(crate) changed_at_ms: Option<i64>,
+    /// Only if the query asked for payloads.
+    pub(crate) facts: RowFacts,
+}
+
+#[derive(Clone, Copy, Default)]
+pub(crate) struct RowFacts {
+    pub(crate) is_cancelled_in_bulk: bool,
+    pub(crate) was_removed_on_hold: bool,
+    pub(crate) is_to_call: bool,
+    pub(crate) is_superseded: bool,
+}
+
+impl RowFacts {
+    fn parse(kinds: Option<&str>) -> Self {
+        let has = |fact: Fact| kinds.is_some_and(|kinds| kinds.split(',').any(|kind| kind == fact.as_str()));
+        Self {
+            is_cancelled_in_bulk: has(Fact::CancelledInBulk),
+            was_removed_on_hold: has(Fact::RemovedOnHold),
+            is_to_call: has(Fact::ToCall),
+            is_superseded: has(Fact::Superseded),
+        }
+    }
 }
 
 impl Member {
@@ -65,6 +89,8 @@ impl Member {
             has_doubt: false,
             is_retrying: false,
             is_delivered: false,
+            changed_at_ms: None,
+            facts: RowFacts::default(),
         })
     }
 }
@@ -89,7 +115,8 @@ pub(crate) fn members(
     formats::prepare(inbox, &format!(
             "SELECT status = 'CANCELLED' AND {doubt} IS NOT NULL AS is_in_doubt,
                     {doubt} IS NOT NULL OR (status IN ('PENDING', 'HELD', 'PARKED') OR reason IS NOT NULL AND reason GLOB 'ROW_REMOVED:*') AND {has_request} AS has_doubt,
-                    {doubt} IS 'RETRY' AS is_retrying, delivery IS 'DELIVERED' AS is_delivered,
+                    {doubt} IS 'RETRY' AS is_retrying, delivery IS 'DELIVERED' AS is_delivered, updated_at_ms,
+                    iif(?2, (SELECT group_concat(fact.kind) FROM fact WHERE subject = inbox.message_id), NULL) AS facts,
                     dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms,
                     expires_at_ms, delivery IS 'UNDELIVERED' AS is_undelivered,
                     iif(delivery = 'UNDELIVERED', (SELECT text FROM report WHERE report.message_id = inbox.message_id
@@ -99,7 +126,8 @@ pub(crate) fn members(
         ))?
         .query_map((query.batch_key, query.with_payloads), |row| {
             Ok(Member { is_in_doubt: row.get("is_in_doubt")?, has_doubt: row.get("has_doubt")?, is_retrying: row.get("is_retrying")?,
-                is_delivered: row.get("is_delivered")?, ..Member::read(row)? })
+                is_delivered: row.get("is_delivered")?, changed_at_ms: row.lossy("updated_at_ms")?,
+                facts: RowFacts::parse(row.lossy::<Option<String>>("facts")?.as_deref()), ..Member::read(row)? })
         })?
         .try_for_each(|member| member.map(&mut *visit))
 }
@@ -116,6 +144,11 @@ impl Turn<'_> {
             .query_map([OWN, batch_key], |row| row.get(0))?
             .collect::<rusqlite::Result<_>>()?;
         self.hold(&ids, &reason)
+    }
+
+    /// Tells a message that was cancelled with the rest of its list from one that its customer does not want.
+    pub(crate) fn note_bulk_cancel(&self, key: &str, id: &MessageId) -> rusqlite::Result<()> {
+        if key.starts_with(PREFIX) { self.establish(Fact::CancelledInBulk, id.as_str(), "") } else { Ok(()) }
     }
 
     pub(crate) fn define_batch(&self, name: &str, json: &str) -> rusqlite::Result<()> {

@@ -1,5 +1,6 @@
 //! Where each message of a list stood in its sheet, and whose it is. This is personal data, and goes when the message's text does.
 
+use jiff::civil::DateTime;
 use rusqlite::{Connection, OptionalExtension, params};
 use serde::{Deserialize, Serialize};
 
@@ -56,6 +57,30 @@ pub(crate) fn in_order(
         .collect()
 }
 
+/// Visits a batch's rows with their keys and appointments.
+pub(crate) fn visit(
+    inbox: &Connection,
+    batch_key: &str,
+    mut visit: impl FnMut(&str, &SheetRow, Option<DateTime>),
+) -> rusqlite::Result<()> {
+    if !has_table(inbox)? {
+        return Ok(());
+    }
+    let mut select = inbox
+        .prepare_cached("SELECT * FROM sheet_row WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'")?;
+    let column = select.column_index("appointment").ok(); // not before format 19
+    let mut rows = select.query([batch_key])?;
+    while let Some(row) = rows.next()? {
+        let appointment = column.map(|column| row.lossy::<Option<String>>(column)).transpose()?.flatten();
+        visit(
+            &row.lossy::<String>("dedup_key")?,
+            &read(row)?,
+            appointment.and_then(|text| text.parse().ok()),
+        );
+    }
+    Ok(())
+}
+
 pub(crate) fn has_prefix(inbox: &Connection, prefix: &str) -> rusqlite::Result<bool> {
     Ok(has_table(inbox)?
         && inbox
@@ -64,18 +89,20 @@ pub(crate) fn has_prefix(inbox: &Connection, prefix: &str) -> rusqlite::Result<b
 }
 
 impl Turn<'_> {
-    /// Does nothing for a message that is wiped, so that an upload cannot undo an erasure.
+    /// Does nothing for a message that is wiped, so that an upload cannot undo an erasure. Without `appointment`, the stored one stays.
     pub(crate) fn store_sheet_row(
         &self,
         key: &str,
         row: &SheetRow,
         send_time_ms: i64,
+        appointment: Option<DateTime>,
     ) -> rusqlite::Result<()> {
         self.prepare_cached(&format!(
-            "INSERT OR REPLACE INTO sheet_row (dedup_key, number, key_cell, name, due_ms) SELECT ?1, ?2, ?3, ?4, ?5
+            "INSERT OR REPLACE INTO sheet_row (dedup_key, number, key_cell, name, due_ms, appointment)
+             SELECT ?1, ?2, ?3, ?4, ?5, ifnull(?6, (SELECT appointment FROM sheet_row WHERE dedup_key = ?1))
               WHERE NOT EXISTS (SELECT 1 FROM inbox WHERE source IN ({SOURCES}) AND dedup_key = ?1 AND fingerprint IS NOT NULL)"
         ))?
-        .execute(params![key, row.number, row.key_cell, row.name, send_time_ms.max(self.now_ms)])
+        .execute(params![key, row.number, row.key_cell, row.name, send_time_ms.max(self.now_ms), appointment.map(|at| at.to_string())])
         .map(drop)
     }
 

@@ -35,6 +35,8 @@ crate::base::named::named_enum! {
         ToCall = "TO_CALL",
         /// Somebody has dealt with the problem in the value, such as REJECTED or TO_CALL.
         Handled = "HANDLED",
+        /// Its appointment has moved, and another reminder tells its customer in time.
+        Superseded = "SUPERSEDED",
         /// Of a source: it was added with the file in the value.
         SourceFile = "SOURCE_FILE",
         /// Of a source: it was added, or removed, at the time in the value.

@@ -10,7 +10,7 @@ use super::{BEGIN, Server};
 use crate::model::lifecycle::Status;
 use crate::model::message::Message;
 use crate::store::db::DbError;
-use crate::store::inbox::admin::batches::{Member, MemberQuery};
+use crate::store::inbox::admin::batches::{Member, MemberQuery, RowFacts};
 
 const DEFINITIONS: &str = "
     WITH RECURSIVE batch (key) AS (
@@ -85,6 +85,8 @@ impl Server {
                     has_doubt: false,
                     is_retrying: false,
                     is_delivered: false,
+                    changed_at_ms: None,
+                    facts: RowFacts::default(),
                 });
             }
         }

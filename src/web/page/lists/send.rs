@@ -1,81 +1,68 @@
-//! The form, its preview and the confirmation. Each step posts the file and all options again.
+//! The preview of a list, and its confirmation. Each step posts the file and all options again.
 
 use jiff::civil::Date;
 use minijinja::context;
 use minijinja::value::{Serde, Value};
 use onceward_wire::Answer;
 
-use crate::operations::lists::{DEFAULT_KIND, ListError, ListOptions, ListReport, RowRemark, ShowBatch};
+use crate::operations::lists::{ListError, ListOptions, ListReport, RowRemark, SENDING_DAY};
 use crate::operations::{Kind, Refusal};
 use crate::policy::route;
 use crate::web::page::upload::Upload;
 use crate::web::page::{Visit, redirect, url_encode};
 
 impl Visit<'_> {
-    pub(in crate::web::page) fn ask_for_list(&self) -> Result<Answer, Refusal> {
-        self.require_lists()?;
-        let known = self
-            .field("batch")
-            .and_then(|name| ShowBatch { name: name.to_owned() }.options(self.operator).ok());
-        Ok(self.list_form(known.unwrap_or_else(|| self.list_options()), None, context! {}))
-    }
-
     pub(in crate::web::page) fn send_list(&self) -> Result<Answer, Refusal> {
         self.require_lists()?;
-        let file = match self.upload() {
-            Ok(file) => file,
-            Err(refusal) => return Ok(self.refuse_list(None, refusal.into())),
-        };
-        if self.field("edit").is_some() {
-            return Ok(self.list_form(self.list_options(), Some(&file), context! {}));
-        }
-        Ok(
-            match self.list_options().upload(
-                self.operator,
-                &file.bytes,
-                self.field("confirm"),
-                &self.login.who,
-            ) {
-                // The customers to call must be seen, and the preview may not have had them all.
-                Ok(report)
-                    if report.queued.is_some()
-                        && report.update.as_ref().is_none_or(|update| update.to_call == 0) =>
-                {
-                    redirect(&format!("/batches?batch={}", url_encode(&report.batch)))
-                }
-                Ok(report) if report.invalid > 0 => self.list_form(
-                    self.list_options(),
-                    Some(&file),
-                    context! { invalid => report.invalid, rows => self.row_remarks(&report.problems) },
-                ),
-                Ok(report) => self.preview(&file, &report),
-                Err(error) => self.refuse_list(Some(&file), error),
-            },
-        )
+        let answer = self.upload().map_err(ListError::from).and_then(|file| match self.field("start") {
+            Some(start) => self.propose(&file, start),
+            None if self.field("edit").is_some() => {
+                self.columns_form(&self.list_options(), &file, None, context! {})
+            }
+            None => self.check_list(&file).or_else(|error| self.refuse_list(&file, error)),
+        });
+        answer.or_else(|error| {
+            let (kind, error) = self.list_error(error);
+            Ok(Answer { status: kind.codes().1, ..self.file_form(Some(error))? })
+        })
     }
 
-    fn list_options(&self) -> ListOptions {
-        let field = |name| self.field(name).map(str::to_owned);
-        ListOptions {
-            batch: field("batch").unwrap_or_default(),
-            template: field("template"),
-            text: field("text"),
-            subject: field("subject"),
-            at: field("at"),
-            at_columns: self.lines("at_columns"),
-            before: field("before"),
-            expires: field("expires"),
-            update: field("update").is_some(),
-            cancel_most: field("cancel_most").is_some(),
-            conditions: self.lines("conditions"),
-            ignored: self.lines("ignored"),
-            key_column: field("key_column"),
-            column: field("column"),
-            sheet: field("sheet"),
-            advertising: field("advertising").is_some(),
-            kind: None,
-            destination: field("destination"),
+    fn check_list(&self, file: &Upload<'_>) -> Result<Answer, ListError> {
+        let upload = |form: &ListOptions| {
+            form.upload(self.operator, &file.bytes, self.field("confirm"), &self.login.who)
+        };
+        let mut form = self.list_options();
+        let mut report = upload(&form)?;
+        // The preview shows this proposal, and its form confirms it.
+        if report.queued.is_none()
+            && form.expires.is_none()
+            && report.warnings.iter().any(|one| one.code == "RELATIVE_DAY")
+        {
+            form.expires = Some(SENDING_DAY.to_owned());
+            report = upload(&form)?;
         }
+        if report.is_stopped_by_rows() {
+            return self.columns_form(
+                &form,
+                file,
+                Some((report.invalid, report.problems)),
+                context! { is_stopped => true },
+            );
+        }
+        // The customers to call must be seen, and the preview may not have had them all.
+        if report.queued.is_some() && report.update.as_ref().is_none_or(|update| update.to_call == 0) {
+            return Ok(redirect(&format!("/batches?batch={}", url_encode(&report.batch))));
+        }
+        Ok(self.preview(file, &form, &report))
+    }
+
+    pub(super) fn text_destinations(&self) -> impl Iterator<Item = &String> {
+        let settings = &self.operator.settings;
+        settings
+            .destinations
+            .iter()
+            .map(|destination| &destination.name)
+            .filter(|name| settings.neutral_destination(name).is_some())
     }
 
     /// The templates and destinations that a form offers.
@@ -83,11 +70,9 @@ impl Visit<'_> {
         let settings = &self.operator.settings;
         let templates =
             settings.templates.iter().map(|template| (&template.name, template.variable_names().join(", ")));
-        let names = settings.destinations.iter().map(|destination| &destination.name);
-        let destinations = names.filter(|name| settings.neutral_destination(name).is_some());
         context! {
             templates => Serde(Vec::from_iter(templates)),
-            destinations => Serde(Vec::from_iter(destinations)),
+            destinations => Serde(Vec::from_iter(self.text_destinations())),
             routed => route::destination(&settings.routes, kind),
         }
     }
@@ -104,30 +89,23 @@ impl Visit<'_> {
         self.words.time(time_ms, self.words.say("%a %-d %b %Y, %H:%M", "%Y년 %-m월 %-d일 %H:%M"))
     }
 
-    fn list_form(&self, form: ListOptions, file: Option<&Upload<'_>>, findings: Value) -> Answer {
-        let values = context! {
-            form => Serde(form),
-            offers => self.offers(DEFAULT_KIND),
-            file_name => file.map(|file| file.name.as_str()),
-            fields => Serde(file.map(Upload::fields).unwrap_or_default()),
-            ..findings
-        };
-        self.render("lists/send.html", values)
-    }
-
-    fn refuse_list(&self, file: Option<&Upload<'_>>, error: ListError) -> Answer {
+    fn refuse_list(&self, file: &Upload<'_>, error: ListError) -> Result<Answer, ListError> {
         let (kind, error) = self.list_error(error);
-        let was_confirmed = self.field("confirm").is_some();
-        Answer {
+        let findings = context! { error, was_confirmed => self.field("confirm").is_some() };
+        Ok(Answer {
             status: kind.codes().1,
-            ..self.list_form(self.list_options(), file, context! { error, was_confirmed })
-        }
+            ..self.columns_form(&self.list_options(), file, None, findings)?
+        })
     }
 
-    fn preview(&self, file: &Upload<'_>, report: &ListReport) -> Answer {
+    fn preview(&self, file: &Upload<'_>, form: &ListOptions, report: &ListReport) -> Answer {
         let day = |(day, count): (&String, &u32)| {
-            let format = self.words.say("%a %-d %b", "%-m월 %-d일");
-            (day.parse::<Date>().map_or(day.clone(), |date| date.strftime(format).to_string()), *count)
+            let (format, hour) =
+                (self.words.say("%a %-d %b", "%-m월 %-d일"), |ms| self.words.time(ms, "%H:%M"));
+            let hours = report.hours.get(day).map(|(first, last)| (hour(*first), hour(*last)));
+            let hours =
+                hours.map(|(first, last)| if first == last { first } else { format!("{first}–{last}") });
+            (day.parse::<Date>().map_or(day.clone(), |date| date.strftime(format).to_string()), hours, *count)
         };
         let changes = report.update.iter().flat_map(|update| &update.changes).map(|change| {
             let state = change.status.map(|status| self.words.state(status, None).1);
@@ -143,14 +121,16 @@ impl Visit<'_> {
             stopped => self.words.all_stopped(&self.overview),
             rows => self.row_remarks(&report.left_out),
             warnings => Vec::from_iter(report.warnings.iter().map(|warning| self.remark(warning))),
-            form => Serde(self.list_options()),
+            form => Serde(form),
+            picked => form.has_picked_values,
+            problems => self.row_remarks(&report.problems),
             file_name => file.name.as_str(),
             fields => Serde(file.fields()),
         };
         self.render("lists/preview.html", values)
     }
 
-    fn row_remarks(&self, rows: &[RowRemark]) -> Vec<Value> {
+    pub(super) fn row_remarks(&self, rows: &[RowRemark]) -> Vec<Value> {
         rows.iter().map(|row| context! { number => row.row, column => row.column.as_deref(), text => self.remark(&row.remark) }).collect()
     }
 }

@@ -182,7 +182,7 @@ impl<'a> Limiter<'a> {
     }
 
     fn is_repeat(&self, admission: &Admission, window: Duration) -> rusqlite::Result<bool> {
-        let window = if admission.is_scheduled { window.min(SCHEDULED_WINDOW_MAX) } else { window };
+        let window = same_text_window(window, admission.is_scheduled);
         let found = repeats::find(self.turn, admission.content, admission.due_ms, window)?;
         repeats::forget(self.turn, &found.unsent)?;
         Ok(found.is_repeat)
@@ -225,6 +225,10 @@ impl Turn<'_> {
     pub(crate) fn forget_admissions(&self) -> rusqlite::Result<()> {
         self.execute("DELETE FROM admission WHERE seq > 0", []).map(drop)
     }
+}
+
+pub(crate) fn same_text_window(configured: Duration, is_scheduled: bool) -> Duration {
+    if is_scheduled { configured.min(SCHEDULED_WINDOW_MAX) } else { configured }
 }
 
 pub(crate) fn admitted_since(inbox: &Connection, wall_ms: i64) -> rusqlite::Result<u32> {

@@ -1,0 +1,43 @@
+//! Finds the columns that may say whether a row still applies. No list of words can know every way to write "cancelled", so the rule is
+//! that such a column has few different values, and a person looks at them.
+
+use std::collections::BTreeMap;
+
+use super::mailing::Mailing;
+use crate::base::text::pattern::is_match;
+use crate::ingest::table::Row;
+
+const VALUES_MAX: usize = 12;
+
+/// For each such column that is not `used`, its values in the selected rows with their counts, the most frequent first.
+pub(crate) fn of(
+    mailing: &Mailing<'_>,
+    used: &[u32],
+    is_selected: impl Fn(&Row<'_>) -> bool,
+) -> BTreeMap<u32, Vec<(String, u32)>> {
+    let names = mailing.name_columns();
+    let is_open = |column: &u32| !used.contains(column) && !names.contains(column);
+    let mut columns = BTreeMap::from_iter(
+        mailing.columns().filter(is_open).map(|column| (column, BTreeMap::<&str, u32>::new())),
+    );
+    for row in mailing.rows().filter(is_selected) {
+        columns.retain(|column, values| {
+            *values.entry(row.text_in(*column).unwrap_or_default()).or_default() += 1;
+            values.len() <= VALUES_MAX
+        });
+    }
+    // Dates, ids and addresses also have few values in a short list.
+    let is_data = |value: &str| is_match!(r"\d{3}|\d[:/.-]\d|@|^[A-Za-z]+-?\d+$|^\d\d$", value);
+    columns.retain(|_, values| {
+        let filled = Vec::from_iter(values.iter().filter(|(value, _)| !value.is_empty()));
+        let is_numbering = filled.len() > 2
+            && filled.iter().all(|(value, count)| **count == 1 && value.parse::<u32>().is_ok());
+        !is_numbering && 2 * filled.iter().filter(|(value, _)| is_data(value)).count() < filled.len()
+    });
+    let sorted = |values: BTreeMap<&str, u32>| {
+        let mut values = Vec::from_iter(values.into_iter().map(|(value, count)| (value.to_owned(), count)));
+        values.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        values
+    };
+    columns.into_iter().map(|(column, values)| (column, sorted(values))).collect()
+}

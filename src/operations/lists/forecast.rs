@@ -1,0 +1,165 @@
+//! Foresees which of a batch's messages go on which day, and which are put on hold. Of other messages, it knows only those that were sent.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use rusqlite::Connection;
+
+use super::key::RowKey;
+use super::members::Known;
+use super::plan::{Checked, Plan};
+use crate::base::clock;
+use crate::base::text::remark::{Remark, remark};
+use crate::model::lifecycle::Status;
+use crate::settings::limits::Quota;
+use crate::store::inbox::queue::limits;
+
+/// A message that will be claimed.
+struct Going {
+    key: RowKey,
+    content: Option<u64>,
+    time_ms: i64,
+    /// The row, if the file has it.
+    row: Option<Checked>,
+}
+
+/// How many messages each limit will hold.
+#[derive(Default)]
+pub(super) struct Excess {
+    same_text: u32,
+    per_recipient: u32,
+    total: u32,
+}
+
+/// The times of the messages that count against a limit.
+#[derive(Default)]
+struct Counted(VecDeque<i64>);
+
+impl Counted {
+    fn fills(&mut self, time_ms: i64, quota: Option<Quota>) -> bool {
+        let Some(quota) = quota else { return false };
+        while self.0.front().is_some_and(|first_ms| time_ms - first_ms >= clock::ms(quota.window)) {
+            self.0.pop_front();
+        }
+        self.0.len() >= quota.messages as usize
+    }
+}
+
+impl Plan<'_> {
+    /// Fills in `days` and `held`. With `holds_additions`, a restore holds every new and returning row.
+    pub(super) fn forecast(&mut self, inbox: &Connection, holds_additions: bool) -> rusqlite::Result<Excess> {
+        let mut going = self.going();
+        let is_added = |one: &Going| self.members.get(&one.key).is_none_or(|known| known.may_return);
+        let returns_held = |one: &Going| {
+            self.members.get(&one.key).is_some_and(|known| {
+                known.may_return && (known.was_requested || known.facts.was_removed_on_hold)
+            })
+        };
+        let mut held =
+            going.extract_if(.., |one| holds_additions && is_added(one) || returns_held(one)).count() as u32;
+        let (settings, mut excess, mut days) = (&self.settings.limits, Excess::default(), BTreeMap::new());
+        let (mut texts, mut recipients, mut total) =
+            (BTreeMap::new(), BTreeMap::<_, Counted>::new(), Counted::default());
+        if let Some((quota, first)) = settings.total.zip(going.first()) {
+            let used = limits::admitted_since(inbox, first.time_ms - clock::ms(quota.window))?;
+            total.0.extend(std::iter::repeat_n(first.time_ms, used as usize));
+        }
+        for one in &going {
+            let Going { key, content, time_ms, row } = *one;
+            let recipient = recipients.entry(key.recipient).or_insert_with(|| self.sent_to(key));
+            let window =
+                settings.same_text.map(|window| limits::same_text_window(window, time_ms > self.now_ms));
+            let is_repeat = row.is_some_and(|row| row.repeats_sent_text)
+                || window
+                    .zip(texts.get(&(key.recipient, content)))
+                    .is_some_and(|(window, last_ms)| time_ms - last_ms < clock::ms(window));
+            let limit = if is_repeat {
+                &mut excess.same_text
+            } else if recipient.fills(time_ms, settings.per_recipient) {
+                &mut excess.per_recipient
+            } else if total.fills(time_ms, settings.total) {
+                &mut excess.total
+            } else {
+                texts.insert((key.recipient, content), time_ms);
+                recipient.0.push_back(time_ms);
+                total.0.push_back(time_ms);
+                if row.is_some() || self.kept.contains_key(&key) {
+                    days.entry(self.calendar.day(time_ms)).or_insert((0, time_ms, time_ms));
+                    days.entry(self.calendar.day(time_ms))
+                        .and_modify(|day| *day = (day.0 + 1, day.1, time_ms));
+                }
+                continue;
+            };
+            *limit += 1;
+            held += 1;
+        }
+        self.report.held = held;
+        if self.composer.row_times.is_some() {
+            self.report.days = days.iter().map(|(day, (count, ..))| (day.to_string(), *count)).collect();
+            self.report.hours =
+                days.iter().map(|(day, (_, first, last))| (day.to_string(), (*first, *last))).collect();
+        }
+        Ok(excess)
+    }
+
+    /// The batch's messages that are queued after this upload, in the order in which they are due.
+    fn going(&self) -> Vec<Going> {
+        let of_row = |row: &Checked| Going {
+            key: row.key,
+            content: Some(row.content),
+            time_ms: row.timing.not_before_ms.max(self.now_ms),
+            row: Some(*row),
+        };
+        let is_queued = |known: &Known| {
+            known.status == Some(Status::Pending) || known.may_return || known.is_held_only_for_its_row()
+        };
+        let mut earlier: BTreeMap<RowKey, Going> = BTreeMap::new();
+        for (key, known) in self.members.iter().filter(|(_, known)| known.status == Some(Status::Pending)) {
+            let (time_ms, row) =
+                (known.timing.not_before_ms.max(self.now_ms), self.in_file.get(key).copied());
+            earlier.insert(*key, Going { key: *key, content: known.content, time_ms, row });
+        }
+        for key in self.update.iter().flat_map(super::update::Update::stopped) {
+            earlier.remove(key);
+        }
+        let changed = self.to_change().filter(|row| is_queued(&self.members[&row.key]) && !row.is_opted_out);
+        earlier.extend(changed.map(|row| (row.key, of_row(row))));
+        let mut all = Vec::from_iter(earlier.into_values().chain(self.to_send().map(of_row)));
+        all.sort_by_key(|one| one.time_ms);
+        all
+    }
+
+    fn sent_to(&self, key: RowKey) -> Counted {
+        let sent = self.members.range(key.siblings()).filter(|(_, known)| known.status == Some(Status::Sent));
+        let mut times = Vec::from_iter(sent.filter_map(|(_, known)| known.changed_at_ms));
+        times.sort_unstable();
+        Counted(times.into())
+    }
+
+    pub(super) fn limit_warnings(&self, excess: &Excess) -> [Option<Remark>; 3] {
+        let (limits, Excess { same_text, per_recipient, total }) = (&self.settings.limits, excess);
+        [
+            limits.total.filter(|_| *total > 0).map(|quota| {
+                remark!(
+                    "LIMIT_TOTAL",
+                    "the list exceeds the total limit of {quota} by {total}. Once the limit is reached, all messages are put on hold, \
+                     including those outside this list",
+                    "전체 발송 한도({quota})를 {total}건 넘습니다. 한도에 이르면 이 명단 외의 메시지도 확인 대기 상태가 됩니다"
+                )
+            }),
+            limits.per_recipient.filter(|_| *per_recipient > 0).map(|quota| {
+                remark!(
+                    "LIMIT_PER_RECIPIENT",
+                    "messages above the limit of {quota} per recipient will be put on hold: {per_recipient}",
+                    "고객별 발송 한도({quota})를 넘는 {per_recipient}건은 확인 대기 상태가 됩니다"
+                )
+            }),
+            (*same_text > 0).then(|| {
+                remark!(
+                    "LIMIT_SAME_TEXT",
+                    "messages that repeat a text to the same number will be put on hold: {same_text}",
+                    "같은 번호로 같은 내용을 보내는 {same_text}건은 확인 대기 상태가 됩니다"
+                )
+            }),
+        ]
+    }
+}

@@ -1,0 +1,347 @@
+//! A reminder belongs to an appointment: somebody at a number, and a time.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::reminders::{changes, day};
+use super::{clinic, codes, json, says};
+use crate::support::{Done, World, wait};
+
+const TEXT: &str = "#{Name}: #{Visit}";
+
+/// A name, the last digit of a number, and a time such as `3 14:30`, whose day counts from today. Tomorrow's reminders are due at once.
+type Visit<'a> = (&'a str, u32, &'a str);
+
+/// Its first column is a running number.
+fn sheet(world: &World, visits: &[Visit<'_>]) -> String {
+    let line = |(index, (name, number, time)): (usize, &Visit<'_>)| {
+        let (days, hour) = time.split_once(' ').expect("a day and a time");
+        let phone = if *number == 0 { "none".to_owned() } else { format!("010-2000-000{number}") };
+        format!("{},{name},{phone},{} {hour}\n", index + 1, day(world, days.parse().expect("a number")))
+    };
+    format!("No,Name,Phone,Visit\n{}", visits.iter().enumerate().map(line).collect::<String>())
+}
+
+/// `flags` can replace the batch, the text and the lead time.
+fn run(world: &World, csv: &str, flags: &[&str]) -> Done {
+    world.write("week.csv", csv);
+    let file = world.path("week.csv").display().to_string();
+    let defaults = [
+        ["--batch", "week"],
+        ["--text", TEXT],
+        ["--before", "1d"],
+        ["--at", "9:00"],
+        ["--at-column", "Visit"],
+    ];
+    let defaults = Vec::from_iter(defaults.into_iter().filter(|[flag, _]| !flags.contains(flag)).flatten());
+    world.command(&[&["send", &file][..], &defaults, flags].concat())
+}
+
+#[track_caller]
+fn send(world: &World, visits: &[Visit<'_>], flags: &[&str]) -> Value {
+    json(&run(world, &sheet(world, visits), &[flags, &["--yes", "--json"]].concat()))
+}
+
+#[track_caller]
+fn update(world: &World, visits: &[Visit<'_>], flags: &[&str]) -> Vec<String> {
+    changes(&send(world, visits, &[flags, &["--update", "--cancel-most"]].concat()))
+}
+
+/// Such as `Ga 14:30 SENT`, once the agent has done what is due.
+#[track_caller]
+fn messages(world: &World) -> Vec<String> {
+    wait("all that is due has gone", || {
+        let due = format!(
+            "SELECT count(*) FROM inbox WHERE status = 'SENDING' OR status = 'PENDING' AND due_ms <= {}",
+            world.now_ms()
+        );
+        world.ask::<u32>("outbox", "SELECT count(*) FROM outbox")
+            == world.ask("inbox", "SELECT count(*) FROM inbox")
+            && world.ask("inbox", &due) == Some(0)
+    });
+    assert_eq!(world.vendor.ledger().totals().duplicates, 0);
+    let sql = "SELECT substr(text, 1, instr(text, ':') - 1) || ' ' || substr(text, -5) || ' ' || status FROM (SELECT payload ->> 'text' AS text, status FROM inbox) ORDER BY 1";
+    world.rows("inbox", sql).lines().map(str::to_owned).collect()
+}
+
+fn key_of(world: &World, name: &str) -> String {
+    messages(world);
+    world.ask("inbox", &format!("SELECT dedup_key FROM sheet_row WHERE name = '{name}'")).expect("stored")
+}
+
+#[test]
+fn one_number_has_a_reminder_for_each_appointment_whatever_the_key_cells_say() {
+    for flags in [&[][..], &["--key-column", "No"], &["--key-column", "Name", "--key-column", "No"]] {
+        let world = clinic("");
+        let _agent = world.start();
+        let mut visits = vec![
+            ("Ga", 1, "1 14:00"),
+            ("Na", 1, "1 14:00"),
+            ("Da", 1, "1 14:30"),
+            ("Ra", 2, "1 15:00"),
+            ("Ra", 2, "4 16:00"),
+        ];
+        assert_eq!(send(&world, &visits, flags)["new"], 5);
+        let expected =
+            ["Da 14:30 SENT", "Ga 14:00 SENT", "Na 14:00 SENT", "Ra 15:00 SENT", "Ra 16:00 PENDING"];
+        assert_eq!(messages(&world), expected);
+
+        visits.reverse();
+        visits.push(visits[1]);
+        let report = send(&world, &visits, &[]);
+        assert_eq!((&report["new"], codes(&report["left_out"])), (&json!(0), vec!["7 REPEATED".to_owned()]));
+        assert_eq!(update(&world, &visits, &[]), [""; 0]);
+        assert_eq!(update(&world, &visits, &["--text", "#{Name}: please come on #{Visit}"]), ["update Ra"]);
+        assert_eq!(messages(&world), expected);
+    }
+}
+
+#[test]
+fn one_appointment_in_two_spellings_is_invalid() {
+    let world = clinic("");
+    for second in [("Ga", 1, "3 2:30 PM"), ("G a", 1, "3 14:30")] {
+        assert_eq!(codes(&send(&world, &[("Ga", 1, "3 14:30"), second], &[])["problems"]), ["3 COLLISION"]);
+    }
+}
+
+#[test]
+fn a_new_time_moves_a_waiting_reminder_and_follows_one_that_has_gone() {
+    for flags in [&[][..], &["--key-column", "No"], &["--expires", "sending-day"]] {
+        let world = clinic("");
+        let _agent = world.start();
+        send(&world, &[("Ga", 1, "1 14:00"), ("Na", 2, "1 14:00"), ("Da", 3, "4 14:00")], flags);
+        let held = key_of(&world, "Da");
+        world.exits(0, &["hold", &held]);
+        let moved = [("Ga", 1, "1 16:00"), ("Na", 2, "6 15:00"), ("Da", 3, "5 17:00")];
+        assert_eq!(codes(&send(&world, &moved, &[])["left_out"]), ["2 CHANGED", "3 CHANGED", "4 CHANGED"]);
+        // Na's next reminder comes too late to keep her from coming tomorrow.
+        assert_eq!(update(&world, &moved, &[]), ["call Na", "update Da", "add Ga", "add Na"]);
+        assert_eq!(update(&world, &moved, &[]), ["call Na"]);
+        assert_eq!(
+            messages(&world),
+            ["Da 17:00 HELD", "Ga 14:00 SENT", "Ga 16:00 SENT", "Na 14:00 SENT", "Na 15:00 PENDING"]
+        );
+        assert_eq!(key_of(&world, "Da"), held);
+
+        let back = [moved[0], ("Na", 2, "1 14:00"), moved[2]];
+        assert_eq!(update(&world, &back, &[]), ["remove Na"]);
+        assert_eq!(world.ask("inbox", "SELECT count(*) FROM fact WHERE kind = 'TO_CALL'"), Some(0));
+        world.skip(Duration::from_secs(48 * 3_600));
+        assert_eq!(update(&world, &[("Ga", 1, "7 11:00"), ("Da", 3, "3 17:00")], &[]), ["add Ga"]);
+    }
+}
+
+#[test]
+fn sisters_who_change_places_are_told_and_one_can_take_the_others_cancelled_time() {
+    let world = clinic("");
+    let _agent = world.start();
+    send(
+        &world,
+        &[("Ga", 1, "1 14:00"), ("Na", 1, "1 14:30"), ("Da", 2, "4 14:00"), ("Ra", 2, "4 14:30")],
+        &["--key-column", "No"],
+    );
+    world.exits(0, &["cancel", &key_of(&world, "Da")]);
+    let changed = update(&world, &[("Na", 1, "1 14:00"), ("Ga", 1, "1 14:30"), ("Ra", 2, "4 14:00")], &[]);
+    assert_eq!(changed, ["update Ra", "add Na", "add Ga"]);
+    assert_eq!(
+        messages(&world),
+        [
+            "Da 14:00 CANCELLED",
+            "Ga 14:00 SENT",
+            "Ga 14:30 SENT",
+            "Na 14:00 SENT",
+            "Na 14:30 SENT",
+            "Ra 14:00 PENDING"
+        ]
+    );
+}
+
+#[test]
+fn a_reminder_whose_appointment_is_not_stored_is_not_repeated() {
+    let deadline = ["--expires", "tomorrow 08:00"];
+    for flags in [&[][..], &["--expires", "sending-day"], &deadline] {
+        let world = clinic("");
+        let agent = world.start();
+        let visits = [("Ga", 1, "1 14:00"), ("Na", 1, "1 14:30")];
+        send(&world, &visits, flags);
+        assert_eq!(messages(&world).len(), 2);
+        agent.stop();
+        // As on another server, or after the loss of the inbox.
+        world.open("inbox").execute("DELETE FROM sheet_row", []).expect("deleted");
+        let other = ["--text", "#{Name}, see you", "--expires", "none"];
+        assert_eq!(update(&world, &visits, &other), [""; 0], "{flags:?}");
+    }
+}
+
+#[test]
+fn the_same_sheet_under_another_name_repeats_nothing() {
+    let world = clinic("");
+    world.faults(&["recipient=0002,reset", "recipient=0006,status=400"]);
+    let _agent = world.start();
+    let visits = [
+        ("Ga", 1, "1 14:00"),
+        ("Na", 2, "1 14:00"),
+        ("Da", 3, "4 14:00"),
+        ("Ra", 4, "4 14:00"),
+        ("Ma", 5, "4 14:00"),
+        ("Ba", 6, "1 14:00"),
+    ];
+    send(&world, &visits, &[]);
+    messages(&world);
+    world.exits(0, &["cancel", "--batch", "week", "--to", "010-2000-0004"]);
+    assert_eq!(update(&world, &[&visits[..4], &visits[5..]].concat(), &[]), ["remove Ma"]);
+    let preview = |flags: &[&str]| {
+        json(&run(&world, &sheet(&world, &visits), &[flags, &["--batch", "copy", "--json"]].concat()))
+    };
+
+    let report = preview(&["--update"]);
+    assert_eq!(codes(&report["left_out"]), [2, 3, 4, 5].map(|row| format!("{row} IN_OTHER_BATCH")));
+    assert_eq!(
+        report["overlaps"],
+        json!([{"batch": "week", "left_out": 4, "rows": [7], "cancelled_rows": [6]}])
+    );
+    assert!(codes(&report["warnings"]).ends_with(&["NO_SUCH_BATCH".to_owned()]));
+    // Another text or day is a second reminder.
+    for flags in [["--text", "Hello #{Name}"], ["--before", "0d"]] {
+        let report = preview(&flags);
+        assert_eq!(report["new"], 6);
+        assert!(
+            report["warnings"][0]["text"].as_str().is_some_and(|text| text.contains("the batch week")),
+            "{report}"
+        );
+    }
+    // Whoever cancels a whole list may want to start it again.
+    world.exits(0, &["cancel", "--batch", "week"]);
+    assert_eq!(codes(&preview(&[])["left_out"]), [2, 3, 5].map(|row| format!("{row} IN_OTHER_BATCH")));
+}
+
+#[test]
+fn a_plain_list_under_another_name_gets_a_warning() {
+    let world = clinic("");
+    world.write("all.csv", "Name,Phone\nGa,010-2000-0001\n");
+    let file = world.path("all.csv").display().to_string();
+    let upload = |batch, text| {
+        json(&world.command(&["send", &file, "--batch", batch, "--text", text, "--yes", "--json"]))
+    };
+    upload("one", "Closed on 5 May");
+    assert_eq!(codes(&upload("two", "Closed on 6 May")["warnings"]), [""; 0]);
+    let report = upload("three", "Closed on 5 May");
+    assert_eq!((&report["new"], &report["overlaps"][0]["batch"]), (&json!(1), &json!("one")));
+    assert_eq!(codes(&report["warnings"]), ["OVERLAP"]);
+}
+
+#[test]
+fn an_update_names_the_other_batchs_reminders_and_can_cancel_them() {
+    let world = clinic("");
+    let visits = [("Ga", 1, "6 14:00"), ("Na", 1, "6 14:00"), ("Da", 2, "6 15:00"), ("Ra", 3, "6 16:00")];
+    send(&world, &visits, &[]);
+    send(&world, &visits, &["--batch", "early", "--before", "3d"]);
+    let changed = [visits[0], ("Da", 2, "7 17:00"), ("Ra", 4, "6 16:00")];
+    let preview = run(&world, &sheet(&world, &changed), &["--update", "--dry-run"]);
+    ["early, Na", "early, Da", "early, Ra", "--cancel-related"]
+        .into_iter()
+        .for_each(|part| says(&preview, 0, part));
+    assert!(!preview.out.contains("early, Ga"));
+
+    update(&world, &changed, &["--cancel-related"]);
+    let early = "SELECT group_concat(name) FROM (SELECT name FROM sheet_row JOIN inbox USING (dedup_key)
+                  WHERE dedup_key GLOB 'batch:early:*' AND status = 'CANCELLED' ORDER BY name)";
+    assert_eq!(world.rows("inbox", early), "Da,Na,Ra");
+    assert_eq!(update(&world, &changed, &["--batch", "early", "--before", "3d"]), ["return Da", "add Ra"]);
+}
+
+#[test]
+fn an_update_can_go_on_without_invalid_rows_and_holds_what_may_be_theirs() {
+    let world = clinic("");
+    let _agent = world.start();
+    let visits = [("Ga", 1, "4 14:00"), ("Na", 2, "4 15:00"), ("Da", 3, "4 16:00"), ("Ra", 4, "4 17:00")];
+    send(&world, &visits, &[]);
+    let broken = [("Ga", 0, "4 14:00"), ("Na", 2, "4 99:00"), ("Na", 2, "5 11:00"), visits[3]];
+    says(&run(&world, &sheet(&world, &broken), &["--update", "--yes"]), 65, "--skip-invalid");
+    let report = send(&world, &broken, &["--update", "--skip-invalid"]);
+    assert_eq!(codes(&report["problems"]), ["2 INVALID_NUMBER", "3 INVALID_TIME"]);
+    assert_eq!(
+        messages(&world),
+        ["Da 16:00 CANCELLED", "Ga 14:00 HELD", "Na 11:00 PENDING", "Na 15:00 HELD", "Ra 17:00 PENDING"]
+    );
+
+    assert_eq!(update(&world, &[visits[0], broken[2], visits[3]], &[]), ["remove Na", "update Ga"]);
+    assert_eq!(update(&world, &[visits[0], visits[1], broken[2], visits[3]], &[]), ["return Na"]);
+    assert_eq!(world.count("PENDING"), 4);
+    says(
+        &run(&world, &sheet(&world, &visits[..3]), &["--update", "--yes", "--expect-rows", "4"]),
+        65,
+        "cut short",
+    );
+    says(
+        &run(&world, &sheet(&world, &visits), &["--update", "--yes", "--expect-rows", "4"]),
+        0,
+        "cancelled 1",
+    );
+}
+
+#[test]
+fn tomorrow_does_not_arrive_on_the_day() {
+    let world = clinic("");
+    let (visits, text) = ([("Ga", 1, "2 14:00")], ["--text", "내일 진료 예약이 있습니다."]);
+    says(
+        &run(&world, &sheet(&world, &visits), &[&text[..], &["--dry-run"]].concat()),
+        0,
+        "--expires sending-day",
+    );
+    assert_eq!(
+        codes(&send(&world, &visits, &[&text[..], &["--expires", "sending-day"]].concat())["warnings"]),
+        [""; 0]
+    );
+    assert_eq!(codes(&send(&world, &[visits[0], ("Na", 2, "2 15:00")], &text)["warnings"]), [""; 0]);
+    world.skip(Duration::from_secs(47 * 3_600));
+    let _agent = world.start();
+    wait("both expire", || world.count("EXPIRED") == 2);
+    assert_eq!(world.vendor.ledger().totals().arrived, 0);
+}
+
+#[test]
+fn the_preview_has_a_status_columns_values_and_the_holds() {
+    let world = clinic("[limits]\nper_recipient = '1/d'");
+    let visits = [("Ga", 1, "3 14:00"), ("Na", 1, "3 15:00"), ("Da", 1, "5 14:00")];
+    let states = ["State", "booked", "gone elsewhere", "booked"];
+    let csv: String =
+        sheet(&world, &visits).lines().zip(states).map(|(line, state)| format!("{line},{state}\n")).collect();
+
+    let report = json(&run(&world, &csv, &["--json"]));
+    let values = Vec::from_iter(
+        report["columns"].as_array().expect("a list").iter().map(|column| column["values"].clone()),
+    );
+    assert_eq!(
+        json!(values),
+        json!([[], [], [], [], [{"value": "booked", "rows": 2}, {"value": "gone elsewhere", "rows": 1}]])
+    );
+    assert_eq!(report["held"], 1);
+    assert_eq!(report["days"], json!({day(&world, 2): 1, day(&world, 4): 1}));
+
+    says(&run(&world, &csv, &["--yes"]), 0, "\"gone elsewhere\" (1)");
+    let _agent = world.start();
+    for _ in 0..4 {
+        world.skip(Duration::from_secs(24 * 3_600));
+        messages(&world);
+    }
+    assert_eq!(world.count("SENT"), 2);
+}
+
+#[test]
+fn the_preview_counts_the_parts_of_a_long_text() {
+    let world = clinic(
+        "[[destination]]\nname = 'us'\ntype = 'twilio'\nurl = 'http://VENDOR'\naccount_sid = 'AC00000000000000000000000000000000'
+         auth_token = 'file:password'\nfrom = '+12025550100'",
+    );
+    let texts = ["x".repeat(160), "x".repeat(307), "€".repeat(81), "가".repeat(70), "가".repeat(135)];
+    for (text, parts) in texts.iter().zip([1, 3, 2, 1, 3]) {
+        let report = json(&run(
+            &world,
+            &sheet(&world, &[("Ga", 1, "3 14:00")]),
+            &["--text", text, "--dest", "us", "--json"],
+        ));
+        assert_eq!(report["billed_parts"], parts, "{text}");
+    }
+}

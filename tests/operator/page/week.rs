@@ -1,0 +1,142 @@
+//! A week at a clinic's front desk, in Korean and on a phone, with a sheet that has no key column.
+
+use std::time::Duration;
+
+use super::browser::Browser;
+use super::lists::{go, in_seoul, on_a_phone, picture};
+use crate::support::{World, wait};
+
+const DAY_MS: i64 = 86_400_000;
+const NEXT: &str = "main .main";
+
+/// A name, the end of a number, the day counted from the start, the time and the status.
+type Visit = (&'static str, &'static str, i64, &'static str, &'static str);
+
+struct Desk<'a> {
+    world: &'a World,
+    browser: &'a Browser,
+    began_ms: i64,
+}
+
+impl Desk<'_> {
+    fn date(&self, days: i64) -> String {
+        in_seoul(self.began_ms + days * DAY_MS).strftime("%-m월 %-d일").to_string()
+    }
+
+    /// Leads to the second screen.
+    fn choose(&self, file: &str, visits: &[Visit], start: Option<&str>) {
+        let line = |(name, number, days, time, status): &Visit| {
+            let phone = if number.is_empty() { String::new() } else { format!("010-2000-{number}") };
+            format!("{name},{phone},{},{time},{status}\r\n", self.date(*days))
+        };
+        let csv = format!("이름,휴대폰,예약일,시간,상태\r\n{}", visits.iter().map(line).collect::<String>());
+        std::fs::write(self.world.path(file), encoding_rs::EUC_KR.encode(&csv).0).expect("written");
+        go(self.browser, ".jobs [href='/batches']", &[]);
+        go(self.browser, "[href='/send']", &["명단 파일"]);
+        self.browser.write("[name=file]", &self.world.path(file).display().to_string());
+        start.into_iter().for_each(|start| self.browser.click(&format!("[value='{start}']")));
+        picture(self.browser, "week-1-file");
+        go(self.browser, NEXT, &["열과 내용을 확인", visits[0].0]);
+    }
+
+    /// Lets the clock pass the next 10:00, when reminders go.
+    fn next_morning(&self, sent: i64) {
+        // Seoul's 09:00 is midnight in UTC.
+        self.world.skip(Duration::from_millis(
+            (61 * 60_000 - self.world.now_ms() - 60_000).rem_euclid(DAY_MS) as u64 + 60_000,
+        ));
+        wait("the day's reminders are sent", || self.world.count("SENT") == sent);
+    }
+}
+
+#[test]
+#[ignore = "needs chromium and chromedriver"]
+fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
+    let (page, browser) = on_a_phone();
+    let (world, browser) = (&page.world, &browser);
+    let desk = Desk { world, browser, began_ms: world.now_ms() };
+    let mut visits = vec![
+        ("가람", "0001", 2, "14:00", "확정"),
+        ("나래", "0001", 2, "14:30", "확정"),
+        ("다온", "0002", 2, "09:30", "확정"),
+        ("라희", "0003", 2, "11:00", "확정"),
+        ("마루", "0004", 4, "15:00", "확정"),
+        ("다온", "0002", 5, "09:30", "확정"),
+        ("바다", "", 4, "16:00", "확정"),
+        ("새롬", "0006", 5, "16:30", "확정"),
+    ];
+    desk.choose("이번 주.csv", &visits, None);
+    assert!(browser.is("document.querySelector('.cells .wrong').parentElement.innerText.includes('바다')"));
+    browser.click("[data-inserts]");
+    browser.write("[name=text]", "님, 내일 #{시간} 진료 예약이 있습니다.");
+    browser.click("[name=skip_invalid]");
+    picture(browser, "week-2-columns");
+    go(
+        browser,
+        NEXT,
+        &["7건을 정한 시각에", "가람님, 내일 14:00", "10:00", "보내는 날까지", "잘못된 1개 행"],
+    );
+    assert!(
+        browser.is("document.querySelector('[name=confirm]').getBoundingClientRect().bottom <= innerHeight")
+    );
+    picture(browser, "week-3-preview");
+    go(browser, "[name=confirm]", &["7건 중 0건 발송"]);
+    desk.next_morning(4);
+
+    browser.write("#q", "마루");
+    go(browser, ".search button", &["마루"]);
+    go(browser, ".list .state a", &[]);
+    go(browser, "[href^='/cancel']", &["취소할까요"]);
+    go(browser, NEXT, &["취소했습니다"]);
+
+    desk.choose("동료의 사본.csv", &visits, None);
+    browser.click("[name=skip_invalid]");
+    go(browser, NEXT, &["새로 보낼 메시지가 없습니다", "‘이번-주’ 명단에 같은 알림"]);
+    picture(browser, "week-4-copy");
+
+    (visits[3].2, visits[6].1, visits[7].4) = (4, "0005", "고객 취소");
+    desk.choose("이번 주.csv", &visits, Some("again:이번-주"));
+    browser.click("[value='상태!=고객 취소']");
+    go(browser, NEXT, &["전화로 알려야 할 고객 1건", "취소 1건", "추가 2건"]);
+    picture(browser, "week-5-changes");
+    go(browser, "[name=confirm]", &["반영했습니다"]);
+    go(browser, ".home", &["1건을 확인해 주세요", "라희"]);
+    picture(browser, "week-6-call");
+    go(browser, "[href^='/handled']", &["처리 완료"]);
+    go(browser, NEXT, &[]);
+    [4, 6, 7].into_iter().for_each(|sent| desk.next_morning(sent));
+    desk.next_morning(7);
+
+    let mut received = Vec::from_iter(world.vendor.ledger().all().into_iter().map(|(id, counts)| {
+        let request = world.vendor.last_request(&id).expect("a request").fields()["messages"][0].clone();
+        assert_eq!(counts.arrived, 1);
+        format!("{} {}", request["to"], request["text"]).replace('"', "")
+    }));
+    received.sort();
+    let expected = [
+        (1, "가람", "14:00"),
+        (1, "나래", "14:30"),
+        (2, "다온", "09:30"),
+        (2, "다온", "09:30"),
+        (3, "라희", "11:00"),
+        (3, "라희", "11:00"),
+        (5, "바다", "16:00"),
+    ];
+    assert_eq!(
+        received,
+        expected.map(|(number, name, time)| format!(
+            "0102000000{number} {name}님, 내일 {time} 진료 예약이 있습니다."
+        ))
+    );
+    go(browser, ".home", &["확인할 일이 없습니다"]);
+    picture(browser, "week-7-home");
+
+    // Three screens, and no typing.
+    desk.choose(
+        "이번 주.csv",
+        &[("가람", "0001", 9, "14:00", "확정"), ("하늘", "0007", 9, "15:00", "고객 취소")],
+        None,
+    );
+    go(browser, NEXT, &["1건을 정한 시각에", "가람님, 내일 14:00", "보내는 날까지"]);
+    go(browser, "[name=confirm]", &["1건 중 0건 발송"]);
+}
