@@ -158,7 +158,7 @@ impl Plan<'_> {
             self.count_changed(row.row, remark);
         } else if is_outdated && (known.was_requested || known.status == Some(Status::Expired)) {
             self.report.changed += 1;
-            self.update().to_call.push(row.key);
+            self.update().to_call.extend((!known.facts.was_called).then_some(row.key));
         } else if is_outdated || known.was_removed() {
             let remark = remark!(
                 "CHANGED",
@@ -211,7 +211,7 @@ impl Plan<'_> {
             {
                 if self.pairing.superseded.contains(key) {
                     self.update().superseded.push(*key);
-                } else if !known.facts.is_superseded {
+                } else if !known.facts.is_superseded && !known.facts.was_called {
                     self.update().to_call.push(*key);
                 }
             }

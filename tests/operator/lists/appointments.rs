@@ -118,6 +118,8 @@ fn a_new_time_moves_a_waiting_reminder_and_follows_one_that_has_gone() {
         // Na's next reminder comes too late to keep her from coming tomorrow.
         assert_eq!(update(&world, &moved, &[]), ["call Na", "update Da", "add Ga", "add Na"]);
         assert_eq!(update(&world, &moved, &[]), ["call Na"]);
+        world.exits(0, &["handled", &world.rows("inbox", "SELECT subject FROM fact WHERE kind = 'TO_CALL'")]);
+        assert_eq!(update(&world, &moved, &[]), [""; 0]);
         assert_eq!(
             messages(&world),
             ["Da 17:00 HELD", "Ga 14:00 SENT", "Ga 16:00 SENT", "Na 14:00 SENT", "Na 15:00 PENDING"]

@@ -60,6 +60,7 @@ pub(crate) struct RowFacts {
     pub(crate) is_cancelled_in_bulk: bool,
     pub(crate) was_removed_on_hold: bool,
     pub(crate) is_to_call: bool,
+    pub(crate) was_called: bool,
     pub(crate) is_superseded: bool,
 }
 
@@ -70,6 +71,7 @@ impl RowFacts {
             is_cancelled_in_bulk: has(Fact::CancelledInBulk),
             was_removed_on_hold: has(Fact::RemovedOnHold),
             is_to_call: has(Fact::ToCall),
+            was_called: kinds.is_some_and(|kinds| kinds.contains("HANDLED:TO_CALL")),
             is_superseded: has(Fact::Superseded),
         }
     }
@@ -116,7 +118,7 @@ pub(crate) fn members(
             "SELECT status = 'CANCELLED' AND {doubt} IS NOT NULL AS is_in_doubt,
                     {doubt} IS NOT NULL OR (status IN ('PENDING', 'HELD', 'PARKED') OR reason IS NOT NULL AND reason GLOB 'ROW_REMOVED:*') AND {has_request} AS has_doubt,
                     {doubt} IS 'RETRY' AS is_retrying, delivery IS 'DELIVERED' AS is_delivered, updated_at_ms,
-                    iif(?2, (SELECT group_concat(fact.kind) FROM fact WHERE subject = inbox.message_id), NULL) AS facts,
+                    iif(?2, (SELECT group_concat(fact.kind || iif(value = 'TO_CALL', ':' || value, '')) FROM fact WHERE subject = inbox.message_id), NULL) AS facts,
                     dedup_key, status, iif(?2 AND recipient <> '', payload, NULL) AS payload, not_before_ms,
                     expires_at_ms, delivery IS 'UNDELIVERED' AS is_undelivered,
                     iif(delivery = 'UNDELIVERED', (SELECT text FROM report WHERE report.message_id = inbox.message_id
