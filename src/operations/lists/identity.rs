@@ -123,12 +123,14 @@ pub(super) fn latest_definitions(operator: &Operator) -> Result<Vec<Definition>,
         .collect())
 }
 
-fn require_complete_sources(operator: &Operator) -> Result<(), Refusal> {
+fn require_complete_sources(operator: &Operator) -> Result<(), ListError> {
     for source in &operator.settings.sources {
         if !operator.batch_source(&source.name).has_all_keys()? {
-            return Err(Refusal::try_again(format!(
-                "the agents have not all reconciled with the source {} yet, so earlier uploads may be missing. See `onceward status`",
-                source.name
+            let name = &source.name;
+            return Err(ListError::TryAgain(remark!(
+                "RECONCILING",
+                "the agents have not all reconciled with the source {name} yet, so earlier uploads may be missing. See `onceward status`",
+                "서버들이 {name}의 기록을 맞추는 중이어서 전에 올린 명단을 알 수 없습니다. 잠시 후 다시 올려 주세요"
             )));
         }
     }

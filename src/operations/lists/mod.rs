@@ -47,6 +47,8 @@ pub(crate) enum ListError {
     Input(Remark),
     /// The batch's history does not allow this upload.
     Conflict(Remark),
+    /// The server cannot take it now.
+    TryAgain(Remark),
     Other(Refusal),
 }
 
@@ -67,6 +69,7 @@ impl From<ListError> for Refusal {
         match error {
             ListError::Input(remark) => Self::new(Kind::BadData, explain(&remark)),
             ListError::Conflict(remark) => Self::new(Kind::Conflict, explain(&remark)),
+            ListError::TryAgain(remark) => Self::try_again(remark.text),
             ListError::Other(refusal) => refusal,
         }
     }

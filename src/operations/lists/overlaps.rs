@@ -224,7 +224,7 @@ impl Plan<'_> {
                 remark!(
                     "IN_OTHER_BATCH",
                     "rows are left out because the batch {batch} has their reminders: {left_out}. If this is its sheet, update that batch",
-                    "{left_out}행은 ‘{batch}’ 명단에 같은 알림이 있어 보내지 않습니다. 같은 명단이면 그 명단을 고쳐 올려 주세요"
+                    "{left_out}개 행은 ‘{batch}’ 명단에 같은 알림이 있어 보내지 않습니다. 같은 명단이면 그 명단을 고쳐 올려 주세요"
                 )
             }));
             all.extend(super::doubts::about_rows(rows, &remark!(

@@ -315,16 +315,23 @@ impl<'a> Plan<'a> {
         self.reject(repeat, vec![RowRemark::new(repeat.number, remark)]);
     }
 
-    fn add(&mut self, operator: &Operator, rows: Vec<(Checked, Message)>) -> Result<(), Refusal> {
+    fn add(&mut self, operator: &Operator, rows: Vec<(Checked, Message)>) -> Result<(), ListError> {
         let opted_out =
             verdict::opted_out(operator, &Vec::from_iter(rows.iter().map(|(_, message)| message)));
         if opted_out.len() != rows.len() {
-            return Err(Refusal::try_again("the list of opt-outs cannot be read. See `onceward check`"));
+            return Err(ListError::TryAgain(remark!(
+                "OPT_OUTS",
+                "the list of opt-outs cannot be read. See `onceward check`",
+                "수신 거부 목록을 읽을 수 없어 등록하지 않았습니다. 서버 담당자에게 알려 주세요"
+            )));
         }
         let reader = operator.read()?;
-        let recent = RecentTexts::read(&reader, self.settings)?;
+        let recent = RecentTexts::read(&reader, self.settings).map_err(Refusal::from)?;
         for ((row, message), is_opted_out) in rows.into_iter().zip(opted_out) {
-            let repeats_sent_text = recent.as_ref().map_or(Ok(false), |recent| recent.contains(&message))?;
+            let repeats_sent_text = recent
+                .as_ref()
+                .map_or(Ok(false), |recent| recent.contains(&message))
+                .map_err(Refusal::from)?;
             let billed_parts = match row.message_type {
                 MessageType::Sms => {
                     render::final_texts(self.settings, &message).first().map_or(1, |text| text.segments)

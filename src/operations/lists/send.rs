@@ -33,6 +33,9 @@ const PAUSE_MAX: Duration = Duration::from_millis(100);
 /// A longer list is inserted in the order of its keys, because random keys would each dirty another index page.
 const FILE_ORDER_MAX: usize = 2_000;
 
+const PARTLY_QUEUED: &str =
+    "Some rows may be queued. Upload the file again under the same name to add the rest";
+
 /// One file at a time bounds the agent's memory, and lets a double click see the result of the first.
 pub(crate) static UPLOAD: Mutex<()> = Mutex::new(());
 
@@ -214,7 +217,7 @@ fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
     definition
 }
 
-fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> Result<u32, Refusal> {
+fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> Result<u32, ListError> {
     if !plan.report.has_work() {
         return Ok(0);
     }
@@ -230,7 +233,7 @@ fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> 
     identity::save(operator, &mut definition, Stage::Started(batch.members.len()))?;
     let (by, target) = (By::new(who, Did::SendList, Some(format!("{count} rows"))), definition.key());
     operator.write(move |turn| turn.audit(&by, &target, None, None))?;
-    let mut write = || -> Result<u32, Refusal> {
+    let mut write = || -> Result<u32, ListError> {
         plan.apply_update(operator, who)?;
         plan.store_sheet_rows(operator)?;
         let inserted = insert(operator, plan, &definition.source)?;
@@ -242,23 +245,33 @@ fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> 
         )?;
         Ok(inserted)
     };
-    write().map_err(|refusal| Refusal {
-        text: format!(
-            "{}. Some rows may be queued. Upload the file again under the same name to add the rest",
-            refusal.text
-        ),
-        ..refusal
+    write().map_err(|error| match error {
+        ListError::TryAgain(remark) => {
+            ListError::TryAgain(Remark { text: format!("{}. {PARTLY_QUEUED}", remark.text), ..remark })
+        }
+        ListError::Other(refusal) => {
+            Refusal { text: format!("{}. {PARTLY_QUEUED}", refusal.text), ..refusal }.into()
+        }
+        other => other,
     })
 }
 
-fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, Refusal> {
+fn insert(operator: &Operator, plan: &Plan<'_>, source: &str) -> Result<u32, ListError> {
     let (mut store, mut inserted) = (operator.batch_source(source), 0);
     for chunk in plan.additions.chunks(CHUNK) {
         if operator.is_shutting_down() {
-            return Err(Refusal::try_again("the agent is stopping"));
+            return Err(ListError::TryAgain(remark!(
+                "STOPPING",
+                "the agent is stopping",
+                "프로그램이 종료되는 중이어서 끝까지 등록하지 못했습니다"
+            )));
         }
         if disk::is_low(&operator.settings.agent.state_dir) {
-            return Err(Refusal::try_again("the disk is nearly full"));
+            return Err(ListError::TryAgain(remark!(
+                "DISK_FULL",
+                "the disk is nearly full",
+                "서버의 저장 공간이 부족해 끝까지 등록하지 못했습니다. 서버 담당자에게 알려 주세요"
+            )));
         }
         let messages: Vec<_> =
             chunk.iter().map(|row| Message { class: row.class, ..plan.message(row.row) }).collect();

@@ -81,6 +81,7 @@ impl Visit<'_> {
         match error {
             ListError::Input(remark) => (Kind::BadData, self.remark(&remark)),
             ListError::Conflict(remark) => (Kind::Conflict, self.remark(&remark)),
+            ListError::TryAgain(remark) => (Kind::TryAgain, self.remark(&remark)),
             ListError::Other(refusal) => (refusal.kind, self.words.refusal(&refusal)),
         }
     }
@@ -130,7 +131,19 @@ impl Visit<'_> {
         self.render("lists/preview.html", values)
     }
 
+    /// Rows with the same remark are listed together.
     pub(super) fn row_remarks(&self, rows: &[RowRemark]) -> Vec<Value> {
-        rows.iter().map(|row| context! { number => row.row, column => row.column.as_deref(), text => self.remark(&row.remark) }).collect()
+        let mut groups: Vec<(&RowRemark, Vec<u32>)> = Vec::new();
+        for row in rows {
+            match groups
+                .iter_mut()
+                .find(|(first, _)| (&first.column, &first.remark.text) == (&row.column, &row.remark.text))
+            {
+                Some((_, numbers)) => numbers.push(row.row),
+                None => groups.push((row, vec![row.row])),
+            }
+        }
+        let describe = |(row, numbers): (&RowRemark, Vec<u32>)| context! { numbers, column => row.column.as_deref(), text => self.remark(&row.remark) };
+        groups.into_iter().map(describe).collect()
     }
 }
