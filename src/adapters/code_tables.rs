@@ -56,6 +56,35 @@ mod tests {
         ]
     }
 
+    /// One row for each meaning. The many failures of RCS and Talktalk, which only native payloads meet, get one row each.
+    fn merged(rows: Vec<CodeRow>) -> Vec<CodeRow> {
+        let mut merged: Vec<CodeRow> = Vec::new();
+        for mut row in rows {
+            row.meaning = match (row.class, row.meaning.split_once(": ")) {
+                (FAILED, Some(("RCS", _))) => "RCS: `onceward show` names the cause",
+                (FAILED, Some(("Talktalk", _))) => "Talktalk: `onceward show` names the cause",
+                _ => row.meaning,
+            };
+            match merged.iter_mut().find(|one| (one.class, one.meaning) == (row.class, row.meaning)) {
+                Some(alike) => alike.codes += &format!(" {}", row.codes),
+                None => merged.push(row),
+            }
+        }
+        merged
+    }
+
+    /// Writes four or more consecutive numbers as a range.
+    fn ranges(codes: &str) -> String {
+        let codes = Vec::from_iter(codes.split(' '));
+        let follows =
+            |one: &&str, next: &&str| one.parse::<u32>().is_ok_and(|one| next.parse() == Ok(one + 1));
+        let write = |run: &[&str]| match run {
+            [first, _, _, .., last] => format!("{first}–{last}"),
+            _ => run.join(", "),
+        };
+        Vec::from_iter(codes.chunk_by(follows).map(write)).join(", ")
+    }
+
     #[test]
     fn no_table_lists_a_code_twice() {
         for table in vendors().into_iter().flat_map(|(_, tables)| tables) {
@@ -75,9 +104,11 @@ mod tests {
             for CodeTable { title, source, rows, .. } in tables {
                 page +=
                     &format!("\n{title}. Source: {source}.\n\n| Code | Class | Meaning |\n|---|---|---|\n");
-                page.extend(rows.iter().map(|row| {
-                    format!("| {} | {} | {} |\n", row.codes.replace(' ', ", "), row.class, row.meaning)
-                }));
+                page.extend(
+                    merged(rows)
+                        .iter()
+                        .map(|row| format!("| {} | {} | {} |\n", ranges(&row.codes), row.class, row.meaning)),
+                );
             }
         }
         if std::env::var_os("UPDATE_DOCS").is_some() {

@@ -9,6 +9,8 @@ use crate::model::reports::OptOutScope;
 
 pub(super) const NOT_FOUND: u32 = 20404;
 pub(super) const OPTED_OUT: &str = "21610";
+/// It comes with status 429, but no lower rate helps.
+const DAILY_LIMIT: &str = "63038";
 /// Test credentials can send to test numbers, and read nothing.
 pub(super) const TEST_CREDENTIALS: u32 = 20008;
 
@@ -29,11 +31,13 @@ pub(super) const REFUSALS: Refusals = Refusals(&[
     ("20003 20403", Account, AccessDenied, "access denied; check account_sid, auth_token and the account's status"),
     ("10001", Account, NoBalance, "the account is not active; check its balance at Twilio"),
     ("21660", Account, InvalidSender, "the sender does not belong to this account; check from"),
+    ("21701 21705", Account, InvalidSender, "the account has no such Messaging Service; check from"),
+    (DAILY_LIMIT, Account, AccountLimit, "the limit for 24 hours is used up; ask Twilio to raise it"),
     ("20429", Rate, VendorBusy, "too many requests"),
     ("21611", Rate, VendorBusy, "the sender's queue is full; lower rate, or use a Messaging Service"),
     ("21212 21606 21659", Setup, InvalidSender, "the sender cannot text this number; check from"),
     ("21408", Setup, VendorRefused, "sending to this country is disabled; see the geo permissions in Twilio's console"),
-    ("21211 21612 21614", Message, InvalidRecipient, "the number is invalid or cannot receive texts"),
+    ("21211 21265 21266 21612 21614 21635", Message, InvalidRecipient, "the number is invalid or cannot receive texts"),
     ("21608", Message, VendorRejected, "a trial account can text only verified numbers"),
     ("21617", Message, TooLong, "the text is too long"),
     (OPTED_OUT, Message, RecipientBlocked, "the recipient has replied STOP"),
@@ -49,6 +53,7 @@ pub(super) const STATUSES: Results = Results(&[
 #[rustfmt::skip]
 pub(super) const ERRORS: Results = Results(&[
     ("30002", AccountFailed, NoBalance, "the account is suspended; check its balance at Twilio"),
+    (DAILY_LIMIT, AccountFailed, AccountLimit, "the limit for 24 hours is used up; ask Twilio to raise it"),
     (OPTED_OUT, OptedOut(OptOutScope::TEXTS), RecipientBlocked, "the recipient has replied STOP"),
     ("30003", Failed, Undelivered, "the phone could not be reached"),
     ("30004", Failed, RecipientBlocked, "the recipient or the network blocked it"),

@@ -1,6 +1,7 @@
 //! The vendor adapters: a conformance suite, the real program against the sandbox, and a comparison with the official SDKs.
 
 mod account;
+mod codes;
 mod conformance;
 mod first_contact;
 mod init;

@@ -326,3 +326,19 @@ fn check_understands_twilios_test_credentials() {
     }
     assert_eq!(scene.world.count("SENT"), 1);
 }
+
+#[test]
+fn twilios_daily_limit_and_a_missing_service_close_the_destination_and_cost_no_message() {
+    for (status, code, cause) in [(429, 63038, "ACCOUNT_LIMIT"), (400, 21701, "INVALID_SENDER")] {
+        let scene = Scene::new(TWILIO, move |request| {
+            is_post(request).then(|| (status, json!({"code": code, "message": "x", "status": status})))
+        });
+        let _agent = scene.world.start();
+        insert(&scene.world, TO, &text());
+        wait("it is refused", || scene.requests("POST ") > 0 && scene.field("status") != "SENDING");
+        assert_eq!((scene.field("status"), scene.field("attempts || ''")), ("PENDING".into(), "0".into()));
+        let status = scene.world.command(&["status", "--json"]).out;
+        assert!(status.contains("ACCOUNT_TROUBLE") && status.contains(cause), "{status}");
+        assert!(!status.contains("`rate`"), "{status}");
+    }
+}
