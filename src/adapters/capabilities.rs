@@ -7,6 +7,8 @@ use std::time::Duration;
 pub(crate) struct Capabilities {
     /// The channels for vendor-neutral payloads. None: the payload is passed on without being interpreted.
     pub neutral: Option<NeutralChannels>,
+    /// The settings name the Kakao channel that a neutral Alimtalk needs.
+    pub kakao_channel: bool,
     /// Recipients and channels are free-form, such as email addresses.
     pub any_recipient: bool,
     /// Interval at which the account's reports are polled.

@@ -4,12 +4,12 @@ use std::io::{IsTerminal, stdin};
 use std::path::Path;
 use std::time::Duration;
 
-use super::input;
 use super::print::{self, errln, outln};
 use super::reach::Context;
+use super::{input, payload};
 use crate::config::Settings;
 use crate::operations::health::check::Check;
-use crate::operations::health::first_contact::{BeginContact, Begun};
+use crate::operations::health::first_contact::{AlimtalkTrial, BeginContact, Begun};
 use crate::operations::verdicts::{Grade, Verdicts};
 use crate::operations::{Kind, Ledger, Refusal, TryAlerts};
 
@@ -23,6 +23,12 @@ pub struct Args {
     /// Prove the destination with one real message to this number: login, sender, acceptance, report, lookup and balance
     #[arg(long, value_name = "NUMBER", requires = "destination")]
     send_to: Option<String>,
+    /// Instead of a text, send the Alimtalk of this template in the settings, without its fallback
+    #[arg(long, value_name = "NAME", requires = "send_to")]
+    template: Option<String>,
+    /// Value for the placeholder #{NAME} in --template; repeat for each variable
+    #[arg(long = "var", value_name = "NAME=VALUE", requires = "template")]
+    variables: Vec<String>,
     /// Send that message without asking
     #[arg(long, requires = "send_to")]
     yes: bool,
@@ -48,11 +54,11 @@ pub fn run(path: &Path, args: &Args) -> Result<(), Refusal> {
         return print(&context.ask(&TryAlerts {})?, args.json);
     }
     if let (Some(destination), Some(recipient)) = (&args.destination, &args.send_to) {
-        return first_contact(
-            &context,
-            &BeginContact { destination: destination.clone(), recipient: recipient.clone() },
-            args,
-        );
+        let variables = payload::variables(&args.variables)?;
+        let alimtalk = args.template.clone().map(|template| AlimtalkTrial { template, variables });
+        let request =
+            BeginContact { destination: destination.clone(), recipient: recipient.clone(), alimtalk };
+        return first_contact(&context, &request, args);
     }
     let mut all = Verdicts::default();
     if args.destination.is_none() {

@@ -49,21 +49,22 @@ impl PayloadArgs {
             }
         }
         if !self.variables.is_empty() {
-            payload["variables"] = json!(self.variables()?);
+            payload["variables"] = json!(variables(&self.variables)?);
         }
         Ok(payload.to_string())
     }
+}
 
-    fn variables(&self) -> Result<BTreeMap<&str, &str>, Refusal> {
-        let mut variables = BTreeMap::new();
-        for pair in &self.variables {
-            let (name, value) = pair
-                .split_once('=')
-                .ok_or_else(|| Refusal::new(Kind::Usage, "--var takes NAME=VALUE, such as --var no=1842"))?;
-            if variables.insert(name, value).is_some() {
-                return Err(Refusal::new(Kind::Usage, format!("--var {name} is given twice")));
-            }
+/// Reads the values of `--var`.
+pub(super) fn variables(pairs: &[String]) -> Result<BTreeMap<String, String>, Refusal> {
+    let mut variables = BTreeMap::new();
+    for pair in pairs {
+        let (name, value) = pair
+            .split_once('=')
+            .ok_or_else(|| Refusal::new(Kind::Usage, "--var takes NAME=VALUE, such as --var no=1842"))?;
+        if variables.insert(name.to_owned(), value.to_owned()).is_some() {
+            return Err(Refusal::new(Kind::Usage, format!("--var {name} is given twice")));
         }
-        Ok(variables)
     }
+    Ok(variables)
 }

@@ -79,6 +79,7 @@ impl Adapter for BizPpurioSettings {
         let webhook = matches!(self.reports, Reports::Webhook(_));
         Capabilities {
             neutral: Some(NeutralChannels { text: true, alimtalk: true }),
+            kakao_channel: self.kakao_channel.is_some(),
             poll_reports: match self.reports {
                 Reports::Poll(every) => Some(every),
                 Reports::Off | Reports::Webhook(_) => None,

@@ -99,6 +99,7 @@ impl Adapter for NhnSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             neutral: Some(NeutralChannels { text: true, alimtalk: true }),
+            kakao_channel: self.kakao.is_some(),
             poll_reports: keys::report_interval(&self.reports),
             webhook: matches!(self.reports, Reports::Webhook(_)),
             lookup: true,

@@ -62,6 +62,7 @@ impl Adapter for SolapiSettings {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             neutral: Some(NeutralChannels { text: true, alimtalk: true }),
+            kakao_channel: self.kakao_channel.is_some(),
             follow_up: keys::report_interval(&self.reports).map(|after| FollowUp { after, batch: BATCH }),
             webhook: matches!(self.reports, Reports::Webhook(_)),
             lookup: true,

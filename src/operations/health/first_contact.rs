@@ -1,9 +1,11 @@
 //! `check DESTINATION --send-to NUMBER`: proves an account with one ordinary, recorded message. No verdict has a secret, the number or
 //! the text, so that the output can go into a bug report.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use super::check::Check;
 use super::check_account;
@@ -12,8 +14,10 @@ use crate::adapters::{self, TEST_CREDENTIALS};
 use crate::base::clock;
 use crate::config::DestinationSettings;
 use crate::engine::dispatcher::Event;
+use crate::model::content::{self, MessageType, Template};
 use crate::model::fingerprint;
 use crate::model::lifecycle::Status;
+use crate::model::message::Class;
 use crate::model::reason::{self, ReasonCode};
 use crate::model::reports::{LookedUp, LookupQuery};
 use crate::operations::messages::enqueue::{NewMessage, Put};
@@ -28,6 +32,7 @@ const REPORT_WAIT: Duration = Duration::from_secs(90);
 
 const LOGIN: &str = "login";
 const SENDER: &str = "sender number";
+const ALIMTALK: &str = "alimtalk";
 const ACCEPTANCE: &str = "acceptance";
 const REPORT: &str = "delivery report";
 const LOOKUP: &str = "lookup";
@@ -39,6 +44,38 @@ const BALANCE: &str = "balance";
 pub(crate) struct BeginContact {
     pub(crate) destination: String,
     pub(crate) recipient: String,
+    /// Left out for a text, because a running agent of an earlier release refuses unknown fields.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) alimtalk: Option<AlimtalkTrial>,
+}
+
+/// A template of the settings, whose Alimtalk is sent instead of a text.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct AlimtalkTrial {
+    pub(crate) template: String,
+    pub(crate) variables: BTreeMap<String, String>,
+}
+
+impl AlimtalkTrial {
+    /// The payload has no fallback, because a delivered text would hide the Alimtalk's failure.
+    fn content(
+        &self,
+        destination: &DestinationSettings,
+        templates: &[Template],
+    ) -> Result<(Value, Class), Refusal> {
+        let invalid = |why: &str| Refusal::new(Kind::BadData, format!("the Alimtalk cannot be tried: {why}"));
+        if !destination.capabilities().kakao_channel {
+            return Err(invalid(&format!("{} has no `kakao_channel`", destination.name)));
+        }
+        let reference = json!({"template": self.template, "variables": self.variables}).to_string();
+        let expanded = content::expand(&reference, templates)
+            .map_err(|error| invalid(reason::detail(&error.reason)))?
+            .filter(|expanded| expanded.content.alimtalk.is_some())
+            .ok_or_else(|| invalid("the template has no `alimtalk`"))?;
+        let class = if expanded.is_advertising { Class::Advertising } else { Class::Transactional };
+        Ok((json!({"alimtalk": expanded.content.alimtalk}), class))
+    }
 }
 
 #[derive(Serialize, Deserialize)]
@@ -64,6 +101,12 @@ impl Request for BeginContact {
 
     fn answer(&self, operator: &Operator, who: &str) -> Result<Begun, Refusal> {
         let destination = destination(operator, &self.destination)?;
+        let code = fingerprint::random::<8>();
+        let (payload, class) = match &self.alimtalk {
+            Some(trial) => trial.content(destination, &operator.settings.templates)?,
+            // The code makes the text new, so that neither `same_text` nor the vendor takes it for a repeat.
+            None => (json!({"text": format!("Onceward test {code:.8}")}), Class::Transactional),
+        };
         let mut verdicts = Verdicts::default();
         // It says so if the agent does not use what the file has now.
         Check::default().read_again(operator, &mut verdicts);
@@ -79,15 +122,13 @@ impl Request for BeginContact {
         if login.is_err() {
             return Ok(Begun { verdicts, follow: None });
         }
-        let (code, deadline_ms) = (fingerprint::random::<8>(), clock::wall_ms() + DEADLINE_MS);
-        // The code makes the text new, so that neither `same_text` nor the vendor takes it for a repeat.
-        let payload = serde_json::json!({"text": format!("Onceward test {code:.8}")});
+        let deadline_ms = clock::wall_ms() + DEADLINE_MS;
         let message = NewMessage {
             dedup_key: format!("{CHECK_KIND}:{code}"),
             kind: CHECK_KIND.to_owned(),
             recipient: self.recipient.clone(),
             payload: serde_json::value::to_raw_value(&payload).expect("it is JSON"),
-            class: None,
+            class: Some(class.as_str().to_owned()),
             destination: Some(destination.name.clone()),
             ordering_key: None,
             priority: Some(0),
@@ -162,7 +203,7 @@ impl Request for FollowContact {
         }
         let (mut verdicts, vendor) =
             (Verdicts::default(), adapters::build(progress.destination).map_err(Refusal::try_again)?);
-        progress.judge_sender(&mut verdicts);
+        progress.judge_senders(&mut verdicts);
         if progress.judge_acceptance(&mut verdicts) {
             if self.has_test_credentials {
                 verdicts.add(Grade::Warning, REPORT, "test credentials have no reports, lookup or balance");
@@ -237,7 +278,37 @@ impl Progress<'_> {
         all.find(|(code, _)| *code == Some(ReasonCode::InvalidSender))?.1
     }
 
-    fn judge_sender(&self, verdicts: &mut Verdicts) {
+    /// One message proves either the sender number or the Kakao channel.
+    fn judge_senders(&self, verdicts: &mut Verdicts) {
+        if self.record.message_type() == Some(MessageType::Alimtalk) {
+            verdicts.add(
+                Grade::Warning,
+                SENDER,
+                "not tried. To prove it with a text, run this without --template",
+            );
+            return self.judge_alimtalk(verdicts);
+        }
+        self.judge_sender_number(verdicts);
+        if self.destination.capabilities().kakao_channel {
+            let text = "not tried. To prove the Kakao channel and a template, add --template NAME";
+            verdicts.add(Grade::Warning, ALIMTALK, text);
+        }
+    }
+
+    fn judge_alimtalk(&self, verdicts: &mut Verdicts) {
+        let (grade, text) = match self.sender_refusal() {
+            Some(why) => (Grade::Bad, why),
+            None if self.record.delivery.as_deref() == Some("DELIVERED") => {
+                (Grade::Ok, "Kakao accepted the channel and the template. The fallback was not tried")
+            }
+            None => {
+                (Grade::Warning, "not proven, because only a delivered message shows that Kakao accepts it")
+            }
+        };
+        verdicts.add(grade, ALIMTALK, text);
+    }
+
+    fn judge_sender_number(&self, verdicts: &mut Verdicts) {
         let (grade, text) = match self.sender_refusal() {
             Some(why) => {
                 (Grade::Bad, format!("{why}. Register the number with the vendor, or correct `from`"))
@@ -263,7 +334,7 @@ impl Progress<'_> {
         let (grade, text) = match self.record.status {
             Status::Sent => (Grade::Ok, "the vendor accepted the message".to_owned()),
             _ if self.sender_refusal().is_some() => {
-                (Grade::Warning, "not tested, because the sender number was refused".to_owned())
+                (Grade::Warning, "not tested, because the sender was refused".to_owned())
             }
             Status::Error => (
                 Grade::Bad,

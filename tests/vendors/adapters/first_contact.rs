@@ -4,10 +4,23 @@ use super::*;
 use crate::support::Done;
 
 const NUMBER: &str = "010-2345-6789";
+const TEMPLATES: &str = "
+[[template]]
+name = 'ready'
+text = 'Onceward test for #{name}'
+alimtalk = { template = 'order_1' }
+[[template]]
+name = 'plain'
+text = 'Hello'";
+const ALIMTALK: [&str; 4] = ["--template", "ready", "--var", "name=Kim"];
 
 fn contact(world: &World) -> Done {
-    let done = world.command(&["check", "vendor", "--send-to", NUMBER, "--yes", "--json"]);
-    for private in [SECRET, "2345", "Onceward test"] {
+    contact_with(world, &[])
+}
+
+fn contact_with(world: &World, more: &[&str]) -> Done {
+    let done = world.command(&[&["check", "vendor", "--send-to", NUMBER, "--yes", "--json"], more].concat());
+    for private in [SECRET, "2345", "Onceward test", "Kim"] {
         assert!(!done.text().replace("0212345678", "").contains(private), "{}", done.text());
     }
     done
@@ -23,6 +36,12 @@ fn failures(done: &Done) -> Vec<String> {
     );
     assert_eq!(done.code == 0, failed.is_empty(), "{}", done.text());
     failed
+}
+
+fn grade(done: &Done, step: &str) -> Option<String> {
+    let report: Value = serde_json::from_str(&done.out).unwrap_or_else(|_| panic!("{}", done.text()));
+    let verdict = report["verdicts"].as_array()?.iter().find(|verdict| verdict["what"] == step)?;
+    verdict["verdict"].as_str().map(str::to_owned)
 }
 
 #[track_caller]
@@ -56,6 +75,58 @@ fn it_passes_again_and_again_and_each_message_is_recorded() {
         }
         assert_eq!((world.count("SENT"), world.vendor.ledger().totals().arrived), (2, 2));
     });
+}
+
+#[test]
+fn it_says_that_a_text_proves_no_alimtalk() {
+    for_each(&ALL, |vendor| {
+        let world = vendor.behind_nat();
+        let _agent = world.start();
+        assert_eq!(grade(&contact(&world), "alimtalk").as_deref(), (vendor != TWILIO).then_some("warning"));
+    });
+}
+
+#[test]
+fn it_tries_a_template_without_the_fallback_that_would_hide_a_failure() {
+    for_each(&[BIZPPURIO, SOLAPI, NHN], |vendor| {
+        let world = vendor.world(None, &format!("reports = {{ poll = '1s' }}{TEMPLATES}"));
+        let _agent = world.start();
+        let done = contact_with(&world, &ALIMTALK);
+        assert_eq!(failures(&done), [""; 0]);
+        assert_eq!(grade(&done, "alimtalk").as_deref(), Some("ok"));
+        assert_eq!(grade(&done, "sender number").as_deref(), Some("warning"));
+        let sent = "SELECT message_type || ' ' || ifnull(payload ->> 'text', 'alone') FROM inbox";
+        assert_eq!(world.ask("inbox", sent), Some("ALIMTALK alone".to_owned()));
+
+        let (unknown_template, unknown_channel) = match vendor {
+            BIZPPURIO => ("report=7315", "report=7103"),
+            SOLAPI => ("report=3105", "vendor_code=1041"),
+            _ => ("report=3015", "vendor_code=-2017"),
+        };
+        for fault in [unknown_template, unknown_channel] {
+            world.faults(&[fault]);
+            let done = contact_with(&world, &ALIMTALK);
+            let failed = failures(&done);
+            assert!(failed.len() == 1 && !failed[0].contains("`from`"), "{failed:?}");
+            assert_ne!(grade(&done, "alimtalk").as_deref(), Some("ok"));
+        }
+    });
+}
+
+#[test]
+fn a_template_that_cannot_prove_an_alimtalk_sends_nothing() {
+    for (vendor, arguments, named) in [
+        (NHN, &["--template", "plain"][..], "has no `alimtalk`"),
+        (NHN, &["--template", "other"], "other"),
+        (NHN, &["--template", "ready"], "name"),
+        (TWILIO, &ALIMTALK, "kakao_channel"),
+    ] {
+        let world = vendor.world(None, TEMPLATES);
+        let _agent = world.start();
+        let done = contact_with(&world, arguments);
+        assert!(done.code == 65 && done.text().contains(named), "{}", done.text());
+        assert_eq!(world.ask("outbox", "SELECT count(*) FROM outbox"), Some(0));
+    }
 }
 
 #[test]
