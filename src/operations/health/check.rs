@@ -51,12 +51,14 @@ impl Request for Check {
         if let Some(name) = &self.destination {
             let known = settings.destination(name);
             let known = known.ok_or_else(|| operator.no_destination(name))?;
-            destination(self, &mut verdicts, operator, &obstacles, known, read.is_some());
+            let is_reachable = destination(self, &mut verdicts, operator, &obstacles, known, read.is_some());
             let problems = Survey::new(settings, &*operator.read()?, operator.dispatcher.as_ref()).all(&[])?;
-            problems
-                .iter()
-                .filter(|problem| problem.destination() == Some(name))
-                .for_each(|problem| verdicts.add_problem(problem));
+            for mut problem in problems.into_iter().filter(|problem| problem.destination() == Some(name)) {
+                if is_reachable {
+                    super::check_account::advise_after_probe(operator, &mut problem);
+                }
+                verdicts.add_problem(&problem);
+            }
             return Ok(verdicts);
         }
         super::next_start::check(&mut verdicts, settings, &operator.settings);
@@ -183,7 +185,7 @@ fn free(state_dir: &Path) -> Result<String, String> {
     Ok(text)
 }
 
-/// Tests DNS, the connection, TLS and the login. Sends no message.
+/// Tests DNS, the connection, TLS and the login. Sends no message. Returns whether they work.
 fn destination(
     request: &Check,
     verdicts: &mut Verdicts,
@@ -191,11 +193,12 @@ fn destination(
     obstacles: &Obstacles<'_>,
     destination: &DestinationSettings,
     with_secrets: bool,
-) {
+) -> bool {
     let what = format!("destination {}", destination.name);
     if !with_secrets {
         // A login without its password could lock the account.
-        return verdicts.add(Grade::Warning, &what, "not tested, because its credentials could not be read");
+        verdicts.add(Grade::Warning, &what, "not tested, because its credentials could not be read");
+        return false;
     }
     let vendor = adapters::build(destination);
     let found = vendor.clone().and_then(|vendor| vendor.probe());
@@ -206,11 +209,11 @@ fn destination(
     if let Some(text) = super::check_account::unlisted_codes(operator, destination) {
         verdicts.add(Grade::Warning, &what, text);
     }
-    if let (Ok(vendor), Ok(_)) = (vendor, found) {
-        let status = obstacles.of(&destination.name);
-        super::check_account::try_now(operator, &status, request.destination.is_some());
-        if let Some((grade, text)) = super::check_account::balance(destination, vendor.as_ref()) {
-            verdicts.add(grade, &what, text);
-        }
+    let (Ok(vendor), Ok(_)) = (vendor, found) else { return false };
+    let status = obstacles.of(&destination.name);
+    super::check_account::try_now(operator, &status, request.destination.is_some());
+    if let Some((grade, text)) = super::check_account::balance(destination, vendor.as_ref()) {
+        verdicts.add(grade, &what, text);
     }
+    true
 }

@@ -6,6 +6,7 @@ use crate::base::clock;
 use crate::config::DestinationSettings;
 use crate::engine::dispatcher::Event;
 use crate::model::condition::DestinationCondition;
+use crate::model::problem::{Problem, ProblemKind};
 use crate::model::reason::{self, ReasonCode};
 use crate::operations::Operator;
 use crate::operations::destinations::status::DestinationStatus;
@@ -24,6 +25,15 @@ pub(super) fn try_now(operator: &Operator, status: &DestinationStatus, is_named:
         !lacks_credit && !has_failing_requests(status) && status.reason_code != Some(ReasonCode::KindWaits);
     if let Some(dispatcher) = operator.dispatcher.as_ref().filter(|_| is_named || is_harmless) {
         dispatcher.send(Event::TryNow(Some(status.name.clone())));
+    }
+}
+
+/// Replaces the advice to run `check DESTINATION`, in the output of that very command.
+pub(super) fn advise_after_probe(operator: &Operator, problem: &mut Problem) {
+    use ProblemKind::{AccountTrouble, DestinationDown, FailingOver};
+    if matches!(problem.kind, AccountTrouble | DestinationDown | FailingOver) {
+        let when = if operator.settings.with_secrets { "now" } else { "once it runs" };
+        problem.action = format!("The agent tries again {when}, and `onceward status` shows the result");
     }
 }
 

@@ -67,3 +67,15 @@ fn a_refusal_for_an_opt_out_is_remembered() {
         reaches(&world, &insert(&world, "+821000000001", &text()), next);
     });
 }
+
+#[test]
+fn a_check_that_has_logged_in_does_not_advise_itself() {
+    let world = BIZPPURIO.behind_nat();
+    world.faults(&["code=3009"]);
+    let _agent = world.start();
+    insert(&world, "01000000001", &text());
+    wait("the account is refused", || is_closed(&world));
+    let out = world.command(&["check", "vendor"]).out;
+    assert!(out.contains("login accepted") && out.contains("account suspended"), "{out}");
+    assert!(!out.contains("onceward check"), "{out}");
+}
