@@ -266,7 +266,7 @@ pub struct CancelArgs {
     #[arg(long, value_name = "LIMIT", conflicts_with_all = ["all", "messages", "source", "Filters"])]
     over_limit: Option<Limit>,
     /// Confirm that --all without a filter cancels every unsent message
-    #[arg(long, requires = "all")]
+    #[arg(long)]
     yes: bool,
     #[command(flatten)]
     change: ChangeArgs,

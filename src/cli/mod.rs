@@ -51,28 +51,16 @@ use self::reach::Context;
 use crate::config;
 use crate::operations::{CreateLogin, Kind, Metrics, Pause, Refusal, Resume};
 
-/// The common commands, in order of use. The others appear only in the long help.
-const GROUPS: [(&str, &[&str]); 4] = [
-    ("Set up", &["init", "check", "run", "reload", "demo"]),
-    (
-        "Messages",
-        &[
-            "enqueue",
-            "send",
-            "batch",
-            "queue",
-            "show",
-            "hold",
-            "release",
-            "cancel",
-            "reschedule",
-            "settle",
-            "resend",
-            "handled",
-        ],
-    ),
-    ("Flow", &["status", "pause", "resume", "drain", "events", "page", "logins"]),
-    ("Data", &["backup", "restore", "adopt", "migrate", "source", "suppress"]),
+/// The commands by the job that they serve, in order of use. The others appear only in the long help.
+const GROUPS: &[(&str, &[&str])] = &[
+    ("Set up", &["demo", "init", "check", "run", "reload", "source", "migrate"]),
+    ("Send messages", &["enqueue", "send", "batch"]),
+    ("See what happened", &["status", "queue", "show", "events", "report", "sql", "metrics"]),
+    ("Act on messages", &["hold", "release", "cancel", "reschedule", "settle", "resend", "handled"]),
+    ("Stop and start sending", &["pause", "resume", "drain"]),
+    ("Give staff the web page", &["page", "logins"]),
+    ("Honour opt-outs and privacy", &["suppress", "erase", "purge"]),
+    ("Back up and recover", &["backup", "restore", "adopt"]),
 ];
 
 /// Includes the bundled SQLite version, which no package list shows.
@@ -278,6 +266,7 @@ fn suggest(error: &mut clap::Error) {
         "start" => "resume",
         "list" => "queue",
         "retry" => "release",
+        "optout" | "optouts" | "opt-out" | "opt-outs" | "unsubscribe" => "suppress",
         _ => return,
     };
     error.insert(ContextKind::SuggestedSubcommand, ContextValue::Strings(vec![meant.to_owned()]));
@@ -317,5 +306,21 @@ mod tests {
     #[test]
     fn the_table_of_commands_is_consistent() {
         table().debug_assert();
+        for name in GROUPS.iter().flat_map(|(_, names)| *names) {
+            assert!(table().find_subcommand(name).is_some(), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_guess_at_opt_outs_leads_to_suppress_alone() {
+        let mut error = table().try_get_matches_from(["onceward", "optout"]).expect_err("no such command");
+        suggest(&mut error);
+        let text = error.to_string();
+        assert!(text.contains("suppress") && !text.contains("adopt"), "{text}");
+    }
+
+    #[test]
+    fn cancel_takes_a_confirmation_that_it_does_not_need() {
+        assert!(table().try_get_matches_from(["onceward", "cancel", "--batch", "flu", "--yes"]).is_ok());
     }
 }
