@@ -97,6 +97,11 @@ impl Folder {
     /// Messages that have ended, until now: one every 1.5 seconds, and the last 50,000 one every 5 seconds, so that they span a whole day.
     /// Those of the last 30 days still have their texts.
     pub fn fill_history(&self, count: u32) {
+        self.fill_history_failing(count, 100);
+    }
+
+    /// Of every `period` messages, one was rejected, one skipped and one not delivered.
+    pub fn fill_history_failing(&self, count: u32, period: u32) {
         let inbox = self.open("inbox/inbox.db");
         let indexes =
             "SELECT group_concat(sql, ';'), group_concat('DROP INDEX ' || name, ';') FROM sqlite_schema
@@ -113,8 +118,8 @@ impl Folder {
              SELECT i, printf('ow-%027x', i), 'outbox', printf('HISTORY:%09d', i), 'HISTORY', 'TRANSACTIONAL', 'gateway',
                     iif(is_fresh, printf('010%08d', i * 7919 % 100000000), ''), iif(is_fresh, '{PAYLOAD}', ''),
                     iif(is_fresh, NULL, printf('%064x', i)), 5, 10, at, at, at, at,
-                    CASE i % 100 WHEN 0 THEN 'FAILED' WHEN 1 THEN 'SKIPPED' ELSE 'SENT' END,
-                    CASE i % 100 WHEN 0 THEN NULL WHEN 1 THEN NULL WHEN 2 THEN 'UNDELIVERED' ELSE 'DELIVERED' END, i, at,
+                    CASE i % {period} WHEN 0 THEN 'FAILED' WHEN 1 THEN 'SKIPPED' ELSE 'SENT' END,
+                    CASE i % {period} WHEN 0 THEN NULL WHEN 1 THEN NULL WHEN 2 THEN 'UNDELIVERED' ELSE 'DELIVERED' END, i, at,
                     iif(is_fresh, printf('+8210%08d', i * 7919 % 100000000), NULL) FROM m;
              INSERT INTO attempt (message, number, started_at_ms, connect_us, answer_us, outcome)
              SELECT id, 1, updated_at_ms, 0, 0, 'ACCEPTED' FROM inbox;

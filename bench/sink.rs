@@ -6,6 +6,10 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Condvar, Mutex};
 use std::time::{Duration, Instant};
 
+use rustls::pki_types::PrivatePkcs8KeyDer;
+use rustls::{ServerConfig, ServerConnection, StreamOwned};
+use tempfile::NamedTempFile;
+
 #[derive(Default)]
 pub struct Seen {
     pub total: usize,
@@ -16,22 +20,57 @@ pub struct Seen {
 
 pub type Sink = Arc<(Mutex<Seen>, Condvar)>;
 
+/// A self-signed certificate for the loopback address.
+pub struct Certificate {
+    /// In PEM, for the clients' `ca_file`.
+    pub file: NamedTempFile,
+    server: Arc<ServerConfig>,
+}
+
+impl Certificate {
+    pub fn generate() -> Self {
+        let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");
+        let file = NamedTempFile::new().expect("a file");
+        std::fs::write(file.path(), made.cert.pem()).expect("written");
+        let key = PrivatePkcs8KeyDer::from(made.signing_key.serialize_der());
+        let server = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+            .with_safe_default_protocol_versions()
+            .expect("supported")
+            .with_no_client_auth()
+            .with_single_cert(vec![made.cert.der().clone()], key.into())
+            .expect("the key fits");
+        Self { file, server: Arc::new(server) }
+    }
+}
+
 pub fn sink(delay: Duration) -> (SocketAddr, Sink) {
+    listen(move |stream, sink| serve(stream, delay, sink))
+}
+
+pub fn tls_sink(delay: Duration, certificate: &Certificate) -> (SocketAddr, Sink) {
+    let server = certificate.server.clone();
+    listen(move |stream, sink| {
+        let connection = ServerConnection::new(server.clone()).expect("valid");
+        serve(StreamOwned::new(connection, stream), delay, sink);
+    })
+}
+
+fn listen(serve: impl Fn(TcpStream, &Sink) + Clone + Send + 'static) -> (SocketAddr, Sink) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("loopback");
     let addr = listener.local_addr().expect("bound");
     let sink: Sink = Arc::default();
     let of_thread = sink.clone();
     std::thread::spawn(move || {
         for stream in listener.incoming().flatten() {
-            let sink = of_thread.clone();
-            std::thread::spawn(move || serve(stream, delay, &sink));
+            let _ = stream.set_nodelay(true);
+            let (serve, sink) = (serve.clone(), of_thread.clone());
+            std::thread::spawn(move || serve(stream, &sink));
         }
     });
     (addr, sink)
 }
 
-fn serve(mut stream: TcpStream, delay: Duration, sink: &Sink) {
-    let _ = stream.set_nodelay(true);
+fn serve(mut stream: impl Read + Write, delay: Duration, sink: &Sink) {
     let (mut buffer, mut length) = (vec![0u8; 8192], 0);
     loop {
         let whole = loop {

@@ -3,6 +3,7 @@
 
 mod cookbook;
 mod cpu;
+mod failures;
 mod folder;
 mod follow;
 mod instructions;
@@ -18,6 +19,7 @@ mod postgres;
 mod programs;
 mod shared;
 mod sink;
+mod slow_vendor;
 mod soak;
 mod trace;
 mod work;
@@ -35,6 +37,7 @@ mod support {
     }
 }
 
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -48,19 +51,23 @@ use crate::sink::{rate, sink, wait_total};
 /// The same threads and the same HTTP client, without a database.
 fn without_a_database(threads: usize, delay: Duration, total: usize) -> f64 {
     let (vendor, sink) = sink(delay);
+    post_all(&format!("http://{vendor}/send"), None, threads, total);
+    rate(&sink)
+}
+
+fn post_all(url: &str, ca_file: Option<&Path>, threads: usize, total: usize) {
     let client = Client::new(&ClientSettings {
         timeout: Duration::from_secs(15),
         connect_timeout: Duration::from_secs(5),
         keep_alive: Duration::from_secs(1),
         idle_max: threads,
-        ca_file: None,
+        ca_file: ca_file.map(Path::to_owned),
         proxy: None,
     })
     .expect("builds");
-    let url = format!("http://{vendor}/send");
     std::thread::scope(|scope| {
         for thread in 0..threads {
-            let (client, url) = (&client, &url);
+            let client = &client;
             scope.spawn(move || {
                 for i in 0..total / threads {
                     let id = format!("raw-{thread}-{i}");
@@ -70,7 +77,6 @@ fn without_a_database(threads: usize, delay: Duration, total: usize) -> f64 {
             });
         }
     });
-    rate(&sink)
 }
 
 fn drain() {
@@ -301,6 +307,8 @@ fn main() {
         ("work", work::run),
         ("instructions", instructions::run),
         ("drain", drain),
+        ("slow-vendor", slow_vendor::run),
+        ("failures", failures::run),
         ("trickle", cpu::trickle),
         ("cpu", cpu::compare),
         ("priority", latency::priority),
