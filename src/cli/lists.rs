@@ -71,7 +71,7 @@ pub(super) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> {
         outln!("Updated {}, brought back {}, cancelled {}.", update.updated, update.returned, update.removed);
     }
     if report.cancels_related {
-        outln!("Cancelled in other batches: {}.", report.related.iter().filter(|one| one.can_cancel).count());
+        outln!("Cancelled in other batches: {}.", report.related.len());
     }
     if report.invalid > 0 {
         if args.confirm.is_some() {
@@ -221,7 +221,13 @@ fn print_changes(title: &str, changes: &[&RowChange], zone: &TimeZone) {
             }
             RowAction::Call => {
                 let (change, status) = (
-                    if number.is_some() { "changed" } else { "removed" },
+                    if number.is_some() {
+                        "changed"
+                    } else if row.appointment.is_some() {
+                        "removed or moved"
+                    } else {
+                        "removed"
+                    },
                     status.map_or("not queued", |status| status.as_str()),
                 );
                 format!(
@@ -250,14 +256,15 @@ fn print_related(report: &ListReport, zone: &TimeZone) {
     if !report.related.is_empty() {
         outln!("\nReminders in other batches whose appointments are gone or have moved:");
     }
-    for RelatedReminder { batch, row, recipient, not_before_ms, can_cancel, .. } in &report.related {
+    for RelatedReminder { batch, row, recipient, not_before_ms, .. } in &report.related {
         let who = Vec::from_iter([batch].into_iter().chain(&row.name).chain([recipient]).map(String::as_str))
             .join(", ");
-        match (can_cancel, report.cancels_related) {
-            (true, true) => outln!("  {who}: cancelled"),
-            (true, false) => outln!("  {who}: still goes {}", when(*not_before_ms, zone)),
-            (false, _) => outln!("  {who}: in a shared outbox, so cancel it with `onceward cancel`"),
-        }
+        let what = if report.cancels_related {
+            "cancelled".to_owned()
+        } else {
+            format!("still goes {}", when(*not_before_ms, zone))
+        };
+        outln!("  {who}: {what}");
     }
 }
 
@@ -265,7 +272,7 @@ fn print_rows(title: &str, rows: &[RowRemark]) {
     if !rows.is_empty() {
         outln!("\n{title}:");
     }
-    for RowRemark { row, column, remark } in rows {
+    for RowRemark { row, column, remark, .. } in rows {
         let column = column.as_ref().map(|column| format!(", column {column}")).unwrap_or_default();
         outln!("  row {row}{column}: {}", remark.text);
     }

@@ -54,6 +54,11 @@ impl RowFilter {
         self.0.keys().copied()
     }
 
+    /// Whether the column has only conditions with `!=`.
+    pub(crate) fn passes_any_other(&self, column: u32) -> bool {
+        self.0.get(&column).is_some_and(|values| values.wanted.is_empty())
+    }
+
     /// The first column whose cell does not match.
     pub(crate) fn excludes(&self, row: &Row<'_>) -> Option<u32> {
         let fails = |(column, values): &(&u32, &Values)| {
@@ -64,7 +69,8 @@ impl RowFilter {
     }
 
     /// A mistyped value, or a column that says the same in several ways, selects other rows than were meant.
-    pub(super) fn warnings(&self, layout: &Layout<'_>) -> Vec<Remark> {
+    /// Whoever `has_seen_values` is only warned that an empty cell counts as consent.
+    pub(super) fn warnings(&self, layout: &Layout<'_>, has_seen_values: bool) -> Vec<Remark> {
         let warning = |(column, values): (&u32, &Values)| {
             let rows = layout.sheet.rows_from(layout.heading_row + 1);
             let found: BTreeSet<String> =
@@ -78,8 +84,11 @@ impl RowFilter {
             let listed =
                 Vec::from_iter(found.iter().take(VALUES_SHOWN).map(|value| format!("\"{value:.20}\"")))
                     .join(", ");
+            let is_silent_consent = layout.columns[column].title.is_some_and(is_consent)
+                && found.contains("")
+                && !values.unwanted.contains("");
             let column = layout.describe(*column);
-            (is_absent || passing > 1).then(|| {
+            if has_seen_values { is_silent_consent } else { is_absent || passing > 1 }.then(|| {
                 remark!(
                     "CHECK_CONDITION",
                     "check the condition on column {column}, which has the values {listed}",

@@ -88,7 +88,7 @@ pub(super) fn is_about_contact(title: &str) -> bool {
 pub(super) fn is_name(title: &str) -> bool {
     Heading::of(title) == Some(Heading::Name)
         || is_match!(
-            "^(환자|고객|회원|예약자|수신자|수진자|학생|받는(분|사람))(명|이름|성명|성함)?$|^(patient|customer|client|member|guest)s?(name)?$|^(sur|given|family)name$",
+            "^(환자|고객|회원|예약자|수신자|수진자|학생|대상자|아동|받는(분|사람))(명|이름|성명|성함)?$|^(patient|customer|client|member|guest)s?(name)?$|^(sur|given|family)name$",
             &comparable(title)
         )
 }

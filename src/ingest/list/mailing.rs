@@ -106,8 +106,8 @@ impl<'a> Mailing<'a> {
         ))
     }
 
-    pub(crate) fn filter_warnings(&self) -> Vec<Remark> {
-        self.filter.warnings(&self.layout)
+    pub(crate) fn filter_warnings(&self, has_seen_values: bool) -> Vec<Remark> {
+        self.filter.warnings(&self.layout, has_seen_values)
     }
 
     /// The columns with a heading, or with content in the first rows.

@@ -89,7 +89,7 @@ impl<'a> List<'a> {
                     "{name} 열은 수신 거부 여부로 보이지만 모든 행을 등록합니다. 등록할 행의 조건을 적어 다시 올릴 수 있습니다"
                 )
             });
-            consent.chain(filter.warnings(layout)).collect::<Vec<_>>()
+            consent.chain(filter.warnings(layout, false)).collect::<Vec<_>>()
         };
         self.sheets.iter().flat_map(of_sheet).collect()
     }

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use super::mailing::Mailing;
-use crate::base::text::pattern::is_match;
 use crate::ingest::table::Row;
 
 const VALUES_MAX: usize = 12;
@@ -27,7 +26,13 @@ pub(crate) fn of(
         });
     }
     // Dates, ids and addresses also have few values in a short list.
-    let is_data = |value: &str| is_match!(r"\d{3}|\d[:/.-]\d|@|^[A-Za-z]+-?\d+$|^\d\d$", value);
+    let is_data = |value: &str| {
+        let (digits, all) = (
+            value.chars().filter(char::is_ascii_digit).count(),
+            value.chars().filter(|c| c.is_alphanumeric()).count(),
+        );
+        value.contains('@') || all > 1 && 2 * digits >= all
+    };
     columns.retain(|_, values| {
         let filled = Vec::from_iter(values.iter().filter(|(value, _)| !value.is_empty()));
         let is_numbering = filled.len() > 2

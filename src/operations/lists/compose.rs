@@ -7,7 +7,7 @@ use jiff::civil::DateTime;
 use ring::hmac;
 
 use super::key::RowKey;
-use super::members::{Person, spelling_hash};
+use super::members::Person;
 use super::schedule::{Appointment, Common, RowTimes, Timing};
 use super::{ListError, ListOptions, RowRemark};
 use crate::base::text::normalize;
@@ -139,6 +139,7 @@ impl<'a> Composer<'a> {
         let key_cell = self.key_cells(row).join(" ");
         SheetRow {
             number: Some(row.number),
+            appointment: None,
             key_cell: (!key_cell.trim().is_empty()).then(|| kept(&key_cell)),
             name: (!name.is_empty()).then(|| kept(&name)),
         }
@@ -151,6 +152,15 @@ impl<'a> Composer<'a> {
     /// The key of a row that is not sent, whatever its other cells have.
     pub(super) fn key_of(&self, row: &Row<'_>) -> Option<RowKey> {
         Some(RowKey::new(&self.secret, self.number(row).ok()?.e164(), &self.key_cells(row)))
+    }
+
+    pub(super) fn key_of_number(&self, number: &Number) -> RowKey {
+        RowKey::new(&self.secret, number.e164(), &[])
+    }
+
+    /// For the sheet row of an appointment that has no message here.
+    pub(super) fn spare_key(&self, number: &Number, at: DateTime, person: Person) -> RowKey {
+        RowKey::of_appointment(&self.secret, number.e164(), at, person.name.unwrap_or(0) as u32 | 1 << 31)
     }
 
     /// A key for a row's appointment. The first choice is that of its key cells, which stays the same if the appointment moves.
@@ -190,13 +200,16 @@ impl<'a> Composer<'a> {
         self.row_times.as_ref().is_some_and(|times| times.columns.iter().all(is_quoted))
     }
 
-    /// A hash of what the text says other than the number and the time, which can be spelled in many ways.
-    pub(super) fn other_values(&self, row: &Row<'_>) -> u64 {
+    /// What the text says other than the number and the time, which can be spelled in many ways.
+    pub(super) fn other_values(&self, row: &Row<'_>) -> Vec<String> {
         let columns = self.variables.iter().map(|(_, column)| *column);
         let columns = columns.filter(|column| *column != self.mailing.phone_column && !self.is_time(*column));
-        spelling_hash(
-            &Vec::from_iter(columns.map(|column| row.text_in(column).unwrap_or_default())).join("|"),
-        )
+        columns.map(|column| row.text_in(column).unwrap_or_default().to_owned()).collect()
+    }
+
+    /// The used columns, except those that only leave out some values. They may have another word for the same thing.
+    pub(super) fn decided_columns(&self) -> Vec<u32> {
+        self.used.iter().copied().filter(|column| !self.mailing.filter.passes_any_other(*column)).collect()
     }
 
     pub(super) fn has_cells_in_place(&self, row: &Row<'_>) -> bool {
@@ -214,6 +227,7 @@ impl<'a> Composer<'a> {
         let column = self.variables.iter().map(|(_, column)| *column).find(has_it);
         RowRemark {
             row: row.number,
+            name: None,
             column: column.map(|column| self.mailing.describe(column)),
             remark: unfit_character(character),
         }
@@ -253,6 +267,7 @@ impl<'a> Composer<'a> {
         let Some(number) = number.filter(|_| problems.is_empty()) else {
             let in_cell = |(column, remark)| RowRemark {
                 row: row.number,
+                name: None,
                 column: Some(self.mailing.describe(column)),
                 remark,
             };

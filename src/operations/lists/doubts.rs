@@ -46,7 +46,7 @@ impl Doubts {
         self.0.iter().map(|(doubt, (count, rows))| {
             let (code, english, korean) = doubt.words();
             naming_rows(
-                rows,
+                &Vec::from_iter(rows.iter().map(u32::to_string)),
                 *count,
                 &Remark { code: code.to_owned(), text: english.to_owned(), korean: korean.to_owned() },
             )
@@ -54,13 +54,8 @@ impl Doubts {
     }
 }
 
-/// `None` without rows.
-pub(super) fn about_rows(rows: &[u32], remark: &Remark) -> Option<Remark> {
-    (!rows.is_empty()).then(|| naming_rows(&rows[..rows.len().min(ROWS_NAMED)], rows.len(), remark))
-}
-
-fn naming_rows(first: &[u32], count: usize, Remark { code, text: english, korean }: &Remark) -> Remark {
-    let list = Vec::from_iter(first.iter().map(u32::to_string)).join(", ");
+fn naming_rows(first: &[String], count: usize, Remark { code, text: english, korean }: &Remark) -> Remark {
+    let list = first.join(", ");
     let named = match (count, count - first.len()) {
         (1, _) => remark!("", "{english}: row {list}", "{korean}: {list}행"),
         (_, 0) => remark!("", "{english}: rows {list}", "{korean}: {list}행"),
@@ -70,6 +65,17 @@ fn naming_rows(first: &[u32], count: usize, Remark { code, text: english, korean
 }
 
 impl Plan<'_> {
+    /// Adds the rows and their customers' names to a remark. `None` without rows.
+    pub(super) fn about_rows(&self, rows: &[u32], remark: &Remark) -> Option<Remark> {
+        let first = || rows.iter().take(ROWS_NAMED);
+        let Remark { code, text, korean } =
+            naming_rows(&Vec::from_iter(first().map(u32::to_string)), rows.len(), remark);
+        let names = Vec::from_iter(first().filter_map(|row| self.composer.sheet_row(&self.row(*row)).name))
+            .join(", ");
+        let names = if names.is_empty() { names } else { format!(" ({names})") };
+        (!rows.is_empty()).then(|| Remark { code, text: text + &names, korean: korean + &names })
+    }
+
     /// Notes what is odd about a row whose message will be queued or changed.
     pub(super) fn doubt(&mut self, checked: &Checked) {
         let (mailing, zone) = (&self.composer.mailing, &self.settings.agent.timezone);
@@ -106,7 +112,7 @@ impl Plan<'_> {
         if row.cells.iter().any(|cell| cell.is_struck || cell.flaw == Some(Flaw::PartlyStruck)) {
             self.doubts.note(Doubt::StruckElsewhere, row.number);
         }
-        if self.composer.mailing.says_void(row, &self.composer.used) {
+        if self.composer.mailing.says_void(row, &self.composer.decided_columns()) {
             self.doubts.note(Doubt::SaysVoid, row.number);
         }
         if self.composer.mailing.begins_like_footer(row) {

@@ -22,6 +22,8 @@ pub(super) type Members = BTreeMap<RowKey, Known>;
 pub(super) struct Known {
     pub(super) status: Option<Status>,
     pub(super) content: Option<u64>,
+    /// The payload, if the message may be a reminder.
+    pub(super) text: Option<Box<str>>,
     pub(super) timing: Timing,
     /// Only for a message that has not arrived and will not go by itself.
     pub(super) reason: Option<Box<str>>,
@@ -101,6 +103,7 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
         let known = Known {
             status,
             content: payload.as_deref().map(content_hash),
+            text: payload.as_deref().filter(|_| member.expires_at_ms.is_some()).map(Into::into),
             timing: Timing {
                 not_before_ms: member.not_before_ms.unwrap_or(0),
                 expires_at_ms: member.expires_at_ms,
@@ -141,7 +144,13 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
         match members.get_mut(&row) {
             Some(_) if is_unsent => {}
             Some(known) => {
-                *known = Known { content: known.content, timing: known.timing, facts: known.facts, ..copy }
+                *known = Known {
+                    content: known.content,
+                    text: known.text.take(),
+                    timing: known.timing,
+                    facts: known.facts,
+                    ..copy
+                }
             }
             None => drop(members.insert(row, copy)),
         }
@@ -153,9 +162,9 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
         });
     }
     if query.with_payloads {
-        sheet_rows::visit(&*operator.read()?, query.batch_key, |key, row, appointment| {
+        sheet_rows::visit(&*operator.read()?, query.batch_key, |key, row| {
             if let Some(known) = RowKey::parse(key).and_then(|key| members.get_mut(&key)) {
-                (known.person, known.appointment) = (Person::of(row), appointment);
+                (known.person, known.appointment) = (Person::of(row), row.appointment());
             }
         })?;
     }

@@ -60,6 +60,10 @@ pub(crate) struct ListOptions {
     #[arg(skip)]
     #[serde(skip)]
     pub(crate) has_picked_values: bool,
+    /// Only the invalid rows are of interest.
+    #[arg(skip)]
+    #[serde(skip)]
+    pub(crate) is_trial: bool,
     /// Send only to the rows with this value, or with != to those without it; can be repeated
     #[arg(long = "where", value_name = "COLUMN=VALUE")]
     pub(crate) conditions: Vec<String>,

@@ -10,6 +10,7 @@ use super::doubts::{Doubt, Doubts};
 use super::identity::Batch;
 use super::key::RowKey;
 use super::members::{Known, Members};
+use super::overlaps::Claims;
 use super::reading::{Skip, not_a_customer};
 use super::report::Sample;
 use super::schedule::{self, Appointment, Calendar, Timing};
@@ -64,6 +65,7 @@ pub(super) struct Plan<'a> {
     /// Empty unless the rows are appointments.
     pub(super) pairing: Pairing,
     pub(super) unreadable: Unreadable,
+    pub(super) claims: Claims,
     pub(super) calendar: Calendar<'a>,
     /// Covers the recipient, the final content and the own times of every row.
     pub(super) digest: Context,
@@ -88,13 +90,14 @@ impl<'a> Plan<'a> {
             cancels_related: options.cancel_related,
             ..ListReport::default()
         };
-        let (in_file, additions, kept, doubts, pairing, unreadable) = Default::default();
+        let (in_file, additions, kept, doubts, pairing, unreadable, claims) = Default::default();
         let now_ms = clock::wall_ms();
         let mut plan = Self {
             composer,
             members: &batch.members,
             pairing,
             unreadable,
+            claims,
             calendar: Calendar { zone: &operator.settings.agent.timezone, now_ms, batch: &batch.definition },
             settings: &operator.settings,
             report,
@@ -125,7 +128,9 @@ impl<'a> Plan<'a> {
         }
         plan.find_removed_rows();
         plan.leave_out_rekeyed_rows();
-        plan.compare_with_other_batches(operator)?;
+        if !options.is_trial {
+            plan.compare_with_other_batches(operator)?;
+        }
         plan.doubt_last_rows();
         plan.summarize();
         Ok(plan)
@@ -206,6 +211,16 @@ impl<'a> Plan<'a> {
                 self.count_repeat(first, row.number);
                 return None;
             }
+            Some(Place::Unsure(key)) => {
+                self.kept.extend(key.map(|key| (key, row.number)));
+                let remark = remark!(
+                    "ALREADY_REMINDED",
+                    "this number may have been reminded of this time, and nothing tells for which of its rows. Tell the customer in another way",
+                    "이 번호로 이미 알림을 보냈는데 어느 행의 알림인지 알 수 없어 보내지 않습니다. 고객에게 따로 알려 주세요"
+                );
+                self.count_changed(row.number, remark);
+                return None;
+            }
             Some(Place::Collides(first)) => {
                 self.reject_collision(first, row);
                 return None;
@@ -270,7 +285,7 @@ impl<'a> Plan<'a> {
         let remark = remark!(
             "TOO_LATE",
             "it is too late: the row's time or its deadline has passed, or comes before its reminder",
-            "예약 시각이나 발송 기한이 이미 지났거나 발송 시각보다 빨라 보내지 않습니다"
+            "알림을 보내기에는 이미 늦은 예약입니다"
         );
         self.report.leave_out(row, remark);
     }
@@ -389,6 +404,14 @@ impl<'a> Plan<'a> {
         }
         self.set_returning_rows_apart();
         self.report.left_out.sort_by_key(|remark| remark.row);
+        let (composer, sheet) = (self.composer, self.composer.mailing.sheet());
+        for remark in self.report.left_out.iter_mut().chain(&mut self.report.problems) {
+            let row = sheet
+                .rows_from(remark.row)
+                .next()
+                .filter(|row| row.number == remark.row && remark.remark.code != "NOT_A_CUSTOMER");
+            remark.name = row.and_then(|row| composer.sheet_row(&row).name);
+        }
         for row in &self.additions {
             if row.is_opted_out {
                 self.report.opted_out += 1;
@@ -426,6 +449,7 @@ impl<'a> Plan<'a> {
     fn paired_key(&self, row: u32) -> Option<RowKey> {
         match self.pairing.places.get(&row)? {
             Place::Own(key) | Place::Moved(key) => Some(*key),
+            Place::Unsure(key) => *key,
             Place::Repeats(_) | Place::Collides(_) => None,
         }
     }

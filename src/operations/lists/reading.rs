@@ -2,7 +2,7 @@
 
 use super::RowRemark;
 use super::appointments::{Entry, Matcher, Pairing, Text};
-use super::members::content_hash;
+use super::members::{content_hash, spelling_hash};
 use super::plan::{Checked, Plan};
 use super::schedule::Timing;
 use super::unreadable::Unreadable;
@@ -84,7 +84,10 @@ impl Plan<'_> {
                     key,
                     person: composer.person(&row),
                     times: appointment.map(|appointment| (timing, appointment)),
-                    text: Some(Text { content, values: composer.other_values(&row) }),
+                    text: Some(Text {
+                        content,
+                        values: spelling_hash(&composer.other_values(&row).join("|")),
+                    }),
                 }),
                 Err(_) if composer.mailing.is_annotation(&row) => {}
                 Err(_) => unreadable.add(composer, &row),
@@ -95,6 +98,7 @@ impl Plan<'_> {
             Some((_, appointment)) => composer.appointment_key(&self.row(entry.row), appointment.at, choice),
             None => entry.key,
         };
+        let values_of = &|entry: &Entry| composer.other_values(&self.row(entry.row));
         let (members, calendar, is_update) = (self.members, &self.calendar, self.update.is_some());
         Matcher {
             members,
@@ -103,6 +107,7 @@ impl Plan<'_> {
             is_update,
             shows_time: composer.shows_time(),
             key_for,
+            values_of,
         }
         .pair(entries)
     }

@@ -58,6 +58,9 @@ pub(crate) struct ListReport {
     /// Left out, because another batch has their reminders.
     #[serde(default)]
     pub(crate) duplicates: u32,
+    /// Those of them that an existing batch has yet to note, so that an update of the other batch can warn of them.
+    #[serde(default)]
+    pub(crate) new_duplicates: u32,
     #[serde(default)]
     pub(crate) too_late: u32,
     pub(crate) invalid: u32,
@@ -119,6 +122,12 @@ pub(crate) struct Overlap {
     pub(crate) rows: Vec<u32>,
     /// Rows that are sent, and whose message there has ended unsent.
     pub(crate) cancelled_rows: Vec<u32>,
+    /// Rows that are sent, although it has the same customer at another time that the file lacks.
+    pub(crate) moved_rows: Vec<u32>,
+    /// It has reminders of some of these appointments on the same days, so this may be its sheet.
+    pub(crate) is_twin: bool,
+    /// Appointments that an update removes, and that it has left out because this batch had their reminders.
+    pub(crate) uncovered: u32,
 }
 
 #[derive(Debug, Serialize, Deserialize, schemars::JsonSchema)]
@@ -130,8 +139,6 @@ pub(crate) struct RelatedReminder {
     pub(crate) recipient: String,
     /// Null: immediately.
     pub(crate) not_before_ms: Option<i64>,
-    /// False in a shared outbox.
-    pub(crate) can_cancel: bool,
 }
 
 /// What an update does to the messages of earlier uploads.
@@ -198,7 +205,8 @@ impl ListReport {
     /// Whether confirming it would write anything.
     pub(crate) fn has_work(&self) -> bool {
         self.new + self.opted_out + self.update.as_ref().map_or(0, UpdateReport::total) > 0
-            || self.cancels_related && self.related.iter().any(|reminder| reminder.can_cancel)
+            || self.cancels_related && !self.related.is_empty()
+            || self.new_duplicates > 0
     }
 
     pub(crate) fn is_stopped_by_rows(&self) -> bool {
@@ -260,13 +268,16 @@ pub(crate) struct RowRemark {
     /// As the spreadsheet numbers it.
     pub(crate) row: u32,
     pub(crate) column: Option<String>,
+    /// The customer's, if the sheet has a column for it.
+    #[serde(default)]
+    pub(crate) name: Option<String>,
     #[serde(flatten)]
     pub(crate) remark: Remark,
 }
 
 impl RowRemark {
     pub(super) fn new(row: u32, remark: Remark) -> Self {
-        Self { row, column: None, remark }
+        Self { row, column: None, name: None, remark }
     }
 
     pub(super) fn from_reason(row: u32, reason: &str) -> Self {

@@ -234,6 +234,7 @@ fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> 
     let (by, target) = (By::new(who, Did::SendList, Some(format!("{count} rows"))), definition.key());
     operator.write(move |turn| turn.audit(&by, &target, None, None))?;
     let mut write = || -> Result<u32, ListError> {
+        plan.store_dropped_appointments(operator)?;
         plan.apply_update(operator, who)?;
         plan.store_sheet_rows(operator)?;
         let inserted = insert(operator, plan, &definition.source)?;

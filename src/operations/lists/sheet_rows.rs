@@ -16,8 +16,8 @@ const ROWS_PER_TURN: usize = 1_000;
 impl Plan<'_> {
     /// Stores the rows of the new messages. An update also numbers the earlier ones as the sheet now does.
     pub(super) fn store_sheet_rows(&self, operator: &Operator) -> Result<(), Refusal> {
-        let mut rows = Vec::from_iter(&self.additions);
-        let written = BTreeSet::from_iter(self.additions.iter().chain(self.to_change()).map(|row| row.key));
+        let mut rows = Vec::from_iter(self.additions.iter().chain(&self.claims.in_file));
+        let written = BTreeSet::from_iter(rows.iter().map(|row| row.key));
         if self.update.is_some() {
             rows.extend(
                 self.in_file
@@ -32,7 +32,7 @@ impl Plan<'_> {
                     self.composer.dedup_key(row.key),
                     self.composer.sheet_row(&self.row(row.row)),
                     row.timing.not_before_ms,
-                    // A message that stays as it is may be about another time than its row.
+                    // An earlier message gets its appointment in the turn that changes it.
                     row.appointment.filter(|_| written.contains(&row.key)).map(|appointment| appointment.at),
                 )
             }));
@@ -45,8 +45,27 @@ impl Plan<'_> {
         Ok(())
     }
 
+    /// Before the update, after which nothing else tells from where an appointment has moved.
+    pub(super) fn store_dropped_appointments(&self, operator: &Operator) -> Result<(), Refusal> {
+        for chunk in self.claims.dropped.chunks(ROWS_PER_TURN) {
+            let chunk = Vec::from_iter(
+                chunk
+                    .iter()
+                    .map(|(key, row, time_ms)| (self.composer.dedup_key(*key), row.clone(), *time_ms)),
+            );
+            operator.write(move |turn| {
+                chunk.iter().try_for_each(|(key, row, time_ms)| {
+                    turn.store_sheet_row(key, row, *time_ms, row.appointment())
+                })
+            })?;
+        }
+        Ok(())
+    }
+
     fn renumber_absent_rows(&self, operator: &Operator) -> Result<(), Refusal> {
-        let absent = Vec::from_iter(self.members.keys().filter(|key| !self.in_file.contains_key(key)));
+        let absent = Vec::from_iter(
+            self.members.keys().filter(|key| !self.in_file.contains_key(key)).chain(&self.claims.gone),
+        );
         for chunk in absent.chunks(ROWS_PER_TURN) {
             let chunk = Vec::from_iter(
                 chunk.iter().map(|key| (self.composer.dedup_key(**key), self.kept.get(key).copied())),

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use jiff::civil::DateTime;
+
 use super::key::RowKey;
 use super::members::Known;
 use super::plan::{Checked, Plan};
@@ -67,6 +69,7 @@ enum Step {
     Change {
         message: Box<Message>,
         rendered: Rendered,
+        appointment: Option<DateTime>,
         has_moved: bool,
     },
 }
@@ -76,13 +79,12 @@ impl Step {
     fn apply(&self, turn: &Turn<'_>, key: &str, by: &By) -> rusqlite::Result<bool> {
         match self {
             Self::Remove => return turn.remove_row(key, by),
-            Self::Change { message, rendered, has_moved } => {
-                let is_done = turn.update_row(message, rendered, by)?;
-                return if is_done && *has_moved {
-                    turn.note_new_appointment(key).map(|()| true)
-                } else {
-                    Ok(is_done)
-                };
+            Self::Change { message, rendered, appointment, has_moved } => {
+                if !turn.update_row(message, rendered, by)? {
+                    return Ok(false);
+                }
+                turn.set_appointment(key, *appointment)?;
+                if *has_moved { turn.note_new_appointment(key) } else { Ok(()) }
             }
             Self::Hold => turn.hold_row(key, by),
             Self::Call => turn.stop_row(key, by).and_then(|()| turn.set_to_call(key, true)),
@@ -156,9 +158,16 @@ impl Plan<'_> {
                 "내용이 바뀌었지만 이미 알림을 보낸 예약이어서 다시 보내지 않습니다"
             );
             self.count_changed(row.row, remark);
+        } else if is_outdated && known.facts.was_called {
+            let remark = remark!(
+                "CHANGED",
+                "the row differs from its message, about which the customer was called. Call again if it has changed since",
+                "전화로 알린 고객입니다. 그 뒤에 또 바뀌었다면 다시 연락해 주세요"
+            );
+            self.count_changed(row.row, remark);
         } else if is_outdated && (known.was_requested || known.status == Some(Status::Expired)) {
             self.report.changed += 1;
-            self.update().to_call.extend((!known.facts.was_called).then_some(row.key));
+            self.update().to_call.push(row.key);
         } else if is_outdated || known.was_removed() {
             let remark = remark!(
                 "CHANGED",
@@ -196,6 +205,8 @@ impl Plan<'_> {
         if self.update.is_none() || self.report.is_stopped_by_rows() {
             return;
         }
+        let opted_out =
+            BTreeSet::from_iter(self.additions.iter().filter(|row| row.is_opted_out).map(|row| row.key));
         for (key, known) in Vec::from_iter(self.missing()) {
             if self.may_be_invalid(*key, known) {
                 self.update()
@@ -209,13 +220,28 @@ impl Plan<'_> {
                 && known.content.is_some()
                 && !self.calendar.is_over(known)
             {
-                if self.pairing.superseded.contains(key) {
-                    self.update().superseded.push(*key);
-                } else if !known.facts.is_superseded && !known.facts.was_called {
+                let has_moved = known.facts.is_superseded || self.pairing.moved_from.contains(key);
+                if has_moved && self.is_put_right(*key, known, &opted_out) {
+                    self.update().superseded.extend((!known.facts.is_superseded).then_some(*key));
+                } else if !known.facts.was_called {
                     self.update().to_call.push(*key);
                 }
             }
         }
+    }
+
+    /// Whether another reminder to the same person goes before the appointment of an outdated one.
+    fn is_put_right(&self, key: RowKey, outdated: &Known, opted_out: &BTreeSet<RowKey>) -> bool {
+        self.in_file.range(key.siblings()).any(|(key, row)| {
+            let goes = self.members.get(key).map_or(!self.is_too_late(row), |known| {
+                known.may_return
+                    || matches!(known.status, Some(Status::Pending | Status::Sending | Status::Sent))
+            });
+            goes && !opted_out.contains(key)
+                && Some(self.calendar.local(row.timing.not_before_ms))
+                    < self.calendar.appointment_of(outdated)
+                && !outdated.person.is_other_than(self.composer.person(&self.row(row.row)))
+        })
     }
 
     pub(super) fn set_returning_rows_apart(&mut self) {
@@ -309,10 +335,7 @@ impl Plan<'_> {
         let Some(mut update) = self.update.take() else { return Ok(()) };
         let by = By::new(who, Did::SendList, None);
         let own = |key: &RowKey, step| (self.composer.dedup_key(*key), step);
-        // First, because nothing tells afterwards from where an appointment has moved.
-        let related = Vec::from_iter(
-            self.report.related.iter().filter(|one| one.can_cancel && self.options.cancel_related),
-        );
+        let related = Vec::from_iter(self.report.related.iter().filter(|_| self.options.cancel_related));
         let too_late = write(operator, &by, &related, |one| (one.dedup_key.clone(), Step::Remove))?;
         write(operator, &by, &too_late, |one| (one.dedup_key.clone(), Step::AlsoCall))?;
         write(operator, &by, &update.to_call, |key| own(key, Step::Call))?;
@@ -339,7 +362,12 @@ impl Plan<'_> {
             let rendered = render::predict(self.settings, &mut message);
             (
                 message.dedup_key.clone(),
-                Step::Change { message: Box::new(message), rendered, has_moved: row.has_moved },
+                Step::Change {
+                    message: Box::new(message),
+                    rendered,
+                    appointment: row.appointment.map(|appointment| appointment.at),
+                    has_moved: row.has_moved,
+                },
             )
         };
         for rows in [&update.changed, &update.returning] {

@@ -1,9 +1,12 @@
 //! What the sender should know before confirming. None of it stops an upload.
 
+use std::collections::BTreeSet;
+
 use rusqlite::Connection;
 
 use super::forecast::Excess;
 use super::plan::{Checked, Plan};
+use super::report::Overlap;
 use super::{members, schedule};
 use crate::base::clock::{self, Now};
 use crate::base::text::pattern::captures;
@@ -29,9 +32,9 @@ impl Plan<'_> {
             all.extend([self.missing_rows(), self.other_time()]);
         }
         all.extend(self.overlap_warnings().into_iter().chain(self.doubts.warnings()).map(Some));
-        if !self.options.has_picked_values {
-            all.extend(self.composer.mailing.filter_warnings().into_iter().map(Some));
-        }
+        all.extend(
+            self.composer.mailing.filter_warnings(self.options.has_picked_values).into_iter().map(Some),
+        );
         if !self.report.samples.is_empty() {
             all.extend([self.hidden_columns(), self.conditional_strike(), self.unfilled_placeholder()]);
         }
@@ -42,7 +45,7 @@ impl Plan<'_> {
                 if may_lack_rows { Some(held_after_restore()) } else { self.on_hold() }.filter(|_| adds_rows),
             );
             all.extend(self.limit_warnings(excess));
-            all.push(self.relative_day());
+            all.extend([self.wrong_day(), self.relative_day()]);
             all.push(self.policy());
             if self.members.is_empty() && !may_lack_rows {
                 all.push(restored(inbox)?);
@@ -55,9 +58,12 @@ impl Plan<'_> {
     pub(super) fn dropped_condition(&self, earlier: &Written) -> Option<Remark> {
         let mailing = &self.composer.mailing;
         let is_dropped = |name: &&String| {
-            mailing.column(name).is_ok_and(|column| mailing.filter.columns().all(|used| used != column))
+            mailing
+                .column(name)
+                .map_or(self.update.is_some(), |column| mailing.filter.columns().all(|used| used != column))
         };
-        let name = earlier.filtered.iter().find(is_dropped).filter(|_| self.report.new > 0)?;
+        let adds_rows = self.report.new > 0 || self.update.iter().any(|update| !update.returning.is_empty());
+        let name = earlier.filtered.iter().find(is_dropped).filter(|_| adds_rows)?;
         Some(remark!(
             "CONDITION_MISSING",
             "the last upload had a condition on the column {name}, and this one has none. Rows that were left out will now be sent",
@@ -97,7 +103,7 @@ impl Plan<'_> {
             remark!(
                 "HIDDEN_ROWS",
                 "hidden or filtered rows are left out: {count}",
-                "숨겨졌거나 필터로 가려진 {count}행은 보내지 않습니다"
+                "숨겨졌거나 필터로 가려진 {count}개 행은 보내지 않습니다"
             )
         })
     }
@@ -117,7 +123,7 @@ impl Plan<'_> {
         Some(remark!(
             "LONG_AGO",
             "rows with a date long ago are left out: {count}. Row {row} has {time}. Check the year, which the sheet may not show",
-            "오래전 날짜인 {count}행은 보내지 않습니다. {row}행은 {time}입니다. 화면에 보이지 않는 연도가 맞는지 확인해 주세요"
+            "오래전 날짜인 {count}개 행은 보내지 않습니다. {row}행은 {time}입니다. 화면에 보이지 않는 연도가 맞는지 확인해 주세요"
         ))
     }
 
@@ -157,6 +163,49 @@ impl Plan<'_> {
         })
     }
 
+    /// The words of the text such as `tomorrow`, with the days that they count.
+    fn relative_days(&self) -> Vec<(String, i32)> {
+        let words = self
+            .report
+            .samples
+            .iter()
+            .flat_map(|sample| &sample.texts)
+            .flat_map(|text| text.text.split(|c: char| !c.is_alphabetic()));
+        let days = |word: &str| {
+            let word =
+                captures!("(?i)^(내일모레|내일|모레|오늘|명일|익일|금일|(?:tomorrow|today|tonight)$)", word)?
+                    [1]
+                .to_owned();
+            let days = match word.to_lowercase().as_str() {
+                "내일모레" | "모레" => 2,
+                "내일" | "명일" | "익일" | "tomorrow" => 1,
+                _ => 0,
+            };
+            Some((word, days))
+        };
+        words.filter_map(days).collect()
+    }
+
+    fn wrong_day(&self) -> Option<Remark> {
+        let words = self.relative_days();
+        let (word, _) = words.first()?;
+        let is_wrong = |row: &&Checked| {
+            let day = self.calendar.day(row.timing.not_before_ms.max(self.now_ms));
+            row.appointment.is_some_and(|appointment| {
+                words.iter().all(|(_, days)| (appointment.at.date() - day).get_days() != *days)
+            })
+        };
+        let rows = Vec::from_iter(self.to_send().chain(self.to_change()).filter(is_wrong).map(|row| row.row));
+        self.about_rows(
+            &rows,
+            &remark!(
+                "WRONG_DAY",
+                "the text says {word:?}, but on the day of sending that is not the day of the appointment",
+                "내용에 ‘{word}’이(가) 있지만, 보내는 날을 기준으로 하면 예약일과 맞지 않습니다"
+            ),
+        )
+    }
+
     /// After an outage, "tomorrow" would arrive on the day itself.
     fn relative_day(&self) -> Option<Remark> {
         let may_be_late = |row: &Checked| {
@@ -168,14 +217,7 @@ impl Plan<'_> {
             let end_ms = schedule::end_of_day(due_ms, &self.settings.agent.timezone);
             row.timing.expires_at_ms.is_none_or(|deadline_ms| deadline_ms > end_ms)
         };
-        let mut texts = self.report.samples.iter().flat_map(|sample| &sample.texts);
-        let word = texts.find_map(|text| {
-            let found = captures!(
-                r"(?i)(?:^|[^a-z가-힣])(내일|모레|오늘|명일|익일|금일|(?:tomorrow|today|tonight)\b)",
-                &text.text
-            )?;
-            Some(found[1].to_owned())
-        })?;
+        let (word, _) = self.relative_days().into_iter().next()?;
         self.to_send().chain(self.to_change()).any(may_be_late).then(|| {
             remark!(
                 "RELATIVE_DAY",
@@ -183,6 +225,53 @@ impl Plan<'_> {
                 "내용에 ‘{word}’이(가) 있어, 장애 등으로 늦게 발송되면 날짜가 틀린 안내가 됩니다. 발송 기한을 ‘보내는 날까지’로 정해 주세요"
             )
         })
+    }
+
+    fn overlap_warnings(&self) -> Vec<Remark> {
+        let mut all = Vec::new();
+        for Overlap { batch, rows, cancelled_rows, moved_rows, left_out, uncovered, .. } in
+            &self.report.overlaps
+        {
+            all.extend((*left_out > 0).then(|| {
+                remark!(
+                    "IN_OTHER_BATCH",
+                    "rows are left out because the batch {batch} has their reminders: {left_out}. If this is its sheet, update that batch",
+                    "{left_out}개 행은 ‘{batch}’ 명단에 같은 알림이 있어 보내지 않습니다. 같은 명단이면 그 명단을 다시 올려 주세요"
+                )
+            }));
+            all.extend(self.about_rows(rows, &remark!(
+                "OVERLAP",
+                "these rows will be sent, although the batch {batch} has the same text or appointment for their numbers",
+                "‘{batch}’ 명단에도 있는 고객이지만 또 발송합니다"
+            )));
+            all.extend(self.about_rows(cancelled_rows, &remark!(
+                "OVERLAP",
+                "these rows will be sent, although their messages in the batch {batch} were cancelled or ended unsent",
+                "‘{batch}’ 명단에서는 취소했거나 보내지 않은 행이지만 발송합니다"
+            )));
+            all.extend(self.about_rows(moved_rows, &remark!(
+                "OVERLAP",
+                "these rows will be sent, although the batch {batch} reminds their customers of another time. One of the sheets may be out of date",
+                "‘{batch}’ 명단에는 다른 시각으로 예약된 고객입니다. 두 알림이 모두 발송되니 어느 쪽이 맞는지 확인해 주세요"
+            )));
+            all.extend((*uncovered > 0).then(|| remark!(
+                "LEFT_TO_THIS_BATCH",
+                "the batch {batch} has left some reminders to this one, which no longer has their appointments: {uncovered}. If they stand, upload {batch} again",
+                "여기서 빠지는 예약 {uncovered}건은 ‘{batch}’ 명단에도 있지만 거기에는 알림이 없습니다. 예약이 그대로라면 그 명단을 다시 올려 주세요"
+            )));
+        }
+        let staying = Vec::from_iter(self.report.related.iter().filter(|_| !self.options.cancel_related));
+        let batches =
+            Vec::from_iter(BTreeSet::from_iter(staying.iter().map(|one| one.batch.as_str()))).join(", ");
+        let count = staying.len();
+        all.extend((count > 0).then(|| {
+            remark!(
+                "RELATED_REMINDERS",
+                "reminders in {batches} are about appointments that this file no longer has, and will still be sent: {count}",
+                "이 파일에서 빠지거나 바뀐 예약의 알림 {count}건이 ‘{batches}’ 명단에 남아 있습니다. 함께 취소하지 않으면 그대로 발송됩니다"
+            )
+        }));
+        all
     }
 
     fn on_hold(&self) -> Option<Remark> {

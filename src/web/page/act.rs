@@ -9,8 +9,14 @@ use super::{Visit, redirect};
 use crate::model::condition::Scope;
 use crate::model::reason::legacy;
 use crate::operations::destinations::obstacle::Obstacles;
-use crate::operations::{Action, Change, Fate, Kind, Pause, Refusal, Request, Resend, Resume, Settle, Show};
+use crate::operations::messages::named::Found;
+use crate::operations::messages::queue::Summary;
+use crate::operations::{
+    Action, Change, Fate, Filter, Kind, Pause, Queue, Refusal, Request, Resend, Resume, Settle, Show,
+};
 use crate::store::inbox::Load;
+
+const OTHERS_SHOWN: u32 = 10;
 
 impl Visit<'_> {
     pub(super) fn ask(&self) -> Result<Answer, Refusal> {
@@ -44,7 +50,28 @@ impl Visit<'_> {
             (full_stop(&words.waits(&free, &self.overview)), self.message_url(&one.message_id));
         let (to, fate) = (one.recipient.as_str(), self.field("fate"));
         let conflict = if matches!(path, "/release" | "/now") { self.conflict(one, false)? } else { None };
-        Ok(self.render("one.html", context! { may_repeat => one.in_doubt && matches!(path, "/release" | "/now"), conflict, path, fate, to, what, reason, then, back }))
+        Ok(self.render("one.html", context! { may_repeat => one.in_doubt && matches!(path, "/release" | "/now"), others => self.other_reminders(one)?, conflict, path, fate, to, what, reason, then, back }))
+    }
+
+    /// A customer who cancels by phone may have a second reminder in another list.
+    fn other_reminders(&self, one: &Summary) -> Result<Vec<(String, String)>, Refusal> {
+        if self.head.path() != "/cancel" || one.batch().is_none() {
+            return Ok(Vec::new());
+        }
+        let Found::Taken(record) = self.operator.find(&*self.operator.read()?, &one.message_id, None)? else {
+            return Ok(Vec::new());
+        };
+        if record.wiped {
+            return Ok(Vec::new());
+        }
+        let states = Action::Cancel.states().to_vec();
+        let filter = Filter { to: Some(record.message.recipient), states, ..Filter::default() };
+        let waiting = Queue { filter, after: None, limit: OTHERS_SHOWN }
+            .answer(self.operator, &self.login.who)?
+            .messages;
+        let others =
+            waiting.iter().filter(|other| other.message_id != one.message_id && other.batch().is_some());
+        Ok(others.map(|other| (self.message_url(&other.message_id), self.words.label(other))).collect())
     }
 
     pub(super) fn ask_to_stop(&self) -> Result<Answer, Refusal> {

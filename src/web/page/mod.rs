@@ -393,6 +393,7 @@ fn render(template: &str, words: &Words, values: Value) -> String {
             },
         );
         all.add_function("at", |state: &State<'_, '_>, ms: i64| words_of(state).at(ms));
+        all.add_function("appointment", |state: &State<'_, '_>, at: &str| words_of(state).appointment(at));
         all.add_function("now", |state: &State<'_, '_>, form: &str| {
             let words = words_of(state);
             words.time(words.now_ms, form)

@@ -66,7 +66,7 @@ pub(crate) struct ListResults {
 impl ListResults {
     pub(crate) fn add(&mut self, sheet: &Spreadsheet, rows: &[ExportRow]) {
         for row in rows {
-            let SheetRow { number, key_cell, name } = row.message.sheet_row.clone().unwrap_or_default();
+            let SheetRow { number, key_cell, name, .. } = row.message.sheet_row.clone().unwrap_or_default();
             let mut cells = sheet.message(row);
             cells.push(Cell::Value(number.map(|number| number.to_string()).unwrap_or_default()));
             cells.extend([key_cell, name].map(|text| Cell::Text(text.unwrap_or_default())));

@@ -75,6 +75,18 @@ impl Words {
         format!("{day}{}", self.at(ms))
     }
 
+    /// `Appointment 30 Dec 11:00`, from what a sheet row has.
+    pub fn appointment(&self, stored: &str) -> String {
+        let Ok(at) = stored.parse::<jiff::civil::DateTime>() else { return String::new() };
+        let day = at.strftime(self.say("%-d %b", "%-m월 %-d일"));
+        let time = if at.time() == jiff::civil::Time::MIN {
+            String::new()
+        } else {
+            at.strftime(" %H:%M").to_string()
+        };
+        say!(self, "Appointment {day}{time}", "{day}{time} 예약")
+    }
+
     /// `34 min`.
     pub fn span(&self, ms: i64) -> String {
         if self.ko { self.long_span(ms) } else { words::span(ms) }
@@ -104,7 +116,13 @@ impl Words {
     pub fn label(&self, message: &Summary) -> String {
         if has_generated_key(message) {
             let row = message.sheet_row.iter().flat_map(|row| [&row.name, &row.key_cell]).flatten();
-            return Vec::from_iter(row.map(String::as_str).chain([self.kind(message)])).join(" · ");
+            let at = message
+                .sheet_row
+                .as_ref()
+                .and_then(|row| row.appointment.as_deref())
+                .map(|at| self.appointment(at));
+            return Vec::from_iter(row.chain(&at).map(String::as_str).chain([self.kind(message)]))
+                .join(" · ");
         }
         let Summary { kind, dedup_key, .. } = message;
         let dedup_key = original_key(dedup_key).unwrap_or(dedup_key);

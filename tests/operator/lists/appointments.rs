@@ -199,9 +199,10 @@ fn the_same_sheet_under_another_name_repeats_nothing() {
 
     let report = preview(&["--update"]);
     assert_eq!(codes(&report["left_out"]), [2, 3, 4, 5].map(|row| format!("{row} IN_OTHER_BATCH")));
+    let overlap = &report["overlaps"][0];
     assert_eq!(
-        report["overlaps"],
-        json!([{"batch": "week", "left_out": 4, "rows": [7], "cancelled_rows": [6]}])
+        json!(["batch", "left_out", "rows", "cancelled_rows"].map(|field| &overlap[field])),
+        json!(["week", 4, [7], [6]])
     );
     assert!(codes(&report["warnings"]).ends_with(&["NO_SUCH_BATCH".to_owned()]));
     // Another text or day is a second reminder.
@@ -246,6 +247,7 @@ fn an_update_names_the_other_batchs_reminders_and_can_cancel_them() {
         .for_each(|part| says(&preview, 0, part));
     assert!(!preview.out.contains("early, Ga"));
 
+    update(&world, &changed, &[]);
     update(&world, &changed, &["--cancel-related"]);
     let early = "SELECT group_concat(name) FROM (SELECT name FROM sheet_row JOIN inbox USING (dedup_key)
                   WHERE dedup_key GLOB 'batch:early:*' AND status = 'CANCELLED' ORDER BY name)";
@@ -346,4 +348,145 @@ fn the_preview_counts_the_parts_of_a_long_text() {
         ));
         assert_eq!(report["billed_parts"], parts, "{text}");
     }
+}
+
+#[test]
+fn a_sister_who_is_added_does_not_take_over_a_reminder_that_has_gone() {
+    let (text, flags) = (["--text", "#{Name}: 00:00"], ["--expires", "sending-day"]);
+    for loss in ["erasure", "sheet rows"] {
+        let world = clinic("");
+        let agent = world.start();
+        send(&world, &[("Ga", 1, "1 14:00")], &[text, flags].concat());
+        messages(&world);
+        if loss == "erasure" {
+            world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+        }
+        agent.stop();
+        world.open("inbox").execute("DELETE FROM sheet_row", []).expect("deleted");
+        assert_eq!(
+            update(&world, &[("Na", 1, "1 09:30"), ("Ga", 1, "1 14:00")], &text),
+            ["add Na"],
+            "{loss}"
+        );
+    }
+
+    // Without a column of names, only the text tells them apart.
+    let world = clinic("");
+    let _agent = world.start();
+    let upload = |visits: &[Visit<'_>], text| {
+        json(&run(
+            &world,
+            &sheet(&world, visits).replace("Name", "Who"),
+            &["--text", text, "--update", "--yes", "--json"],
+        ))
+    };
+    upload(&[("Ga", 1, "1 14:00")], "#{Who}: #{Visit}");
+    messages(&world);
+    let both = [("Na", 1, "1 14:00"), ("Ga", 1, "1 14:00")];
+    assert_eq!(
+        codes(&upload(&both, "#{No}: on #{Visit}")["left_out"]),
+        ["2 ALREADY_REMINDED", "3 ALREADY_REMINDED"]
+    );
+    upload(&both, "#{Who}: on #{Visit}");
+    assert_eq!(messages(&world), ["Ga 14:00 SENT", "Na 14:00 SENT"]);
+}
+
+#[test]
+fn the_end_of_a_day_is_not_taken_for_the_next_days_appointment() {
+    let world = clinic("");
+    let agent = world.start();
+    let csv = format!(
+        "No,Name,Phone,Visit\n1,Ga,010-2000-0001,{}\n2,Ga,010-2000-0001,{}\n",
+        day(&world, 0),
+        day(&world, 1)
+    );
+    let flags = ["--before", "0d", "--key-column", "No", "--update", "--yes", "--json"];
+    run(&world, &csv, &flags);
+    messages(&world);
+    agent.stop();
+    // As release 0.3.0 leaves it.
+    world.open("inbox").execute("UPDATE sheet_row SET appointment = NULL", []).expect("changed");
+    assert_eq!(changes(&json(&run(&world, &csv, &flags))), [""; 0]);
+    assert_eq!(
+        changes(&json(&run(&world, &csv, &[&flags[..], &["--text", "Hello"]].concat()))),
+        ["update Ga"]
+    );
+}
+
+#[test]
+fn a_customer_is_called_if_the_reminder_that_put_things_right_is_gone() {
+    let world = clinic("");
+    let _agent = world.start();
+    send(&world, &[("Ga", 1, "1 14:00"), ("Na", 2, "4 14:00")], &[]);
+    world.exits(0, &["cancel", &key_of(&world, "Na")]);
+    assert_eq!(update(&world, &[("Ga", 1, "2 14:00"), ("Da", 2, "4 14:00")], &[]), ["add Ga", "add Da"]);
+    assert_eq!(update(&world, &[("Ga", 1, "9 14:00"), ("Da", 2, "4 14:00")], &[]), ["call Ga", "update Ga"]);
+}
+
+#[test]
+fn a_row_that_was_left_to_another_batch_is_not_forgotten() {
+    let world = clinic("");
+    let (shared, own) = (("Ga", 1, "4 14:00"), [("Na", 2, "4 15:00"), ("Da", 3, "4 16:00")]);
+    send(&world, &[shared, own[0]], &[]);
+    send(&world, &own[1..], &["--batch", "other"]);
+    assert_eq!(send(&world, &[shared, own[1]], &["--batch", "other", "--update"])["duplicates"], 1);
+    let preview = |visits: &[Visit<'_>], batch| {
+        json(&run(&world, &sheet(&world, visits), &["--batch", batch, "--update", "--json"]))
+    };
+    assert_eq!(codes(&preview(&own[..1], "week")["warnings"]), ["LEFT_TO_THIS_BATCH"]);
+    assert_eq!(preview(&own[1..], "other")["related"][0]["row"]["name"], "Ga");
+
+    let newer = preview(&[("Ga", 1, "5 14:00"), own[0]], "copy");
+    assert_eq!(
+        (&newer["overlaps"][0]["moved_rows"], &newer["overlaps"][0]["is_twin"]),
+        (&json!([2]), &json!(true))
+    );
+}
+
+#[test]
+fn another_word_for_cancelled_and_a_wrong_tomorrow_get_a_warning() {
+    let world = clinic("");
+    let csv = |state| format!("Name,Phone,Visit,State\nGa,010-2000-0001,{} 14:00,{state}\n", day(&world, 5));
+    let warnings = |state, flags: &[&str]| {
+        codes(&json(&run(&world, &csv(state), &[flags, &["--json"]].concat()))["warnings"])
+    };
+    assert!(warnings("예약취소", &["--where", "State!=취소"]).contains(&"MARKED_VOID".to_owned()));
+    assert_eq!(
+        warnings("ok", &["--text", "See you tomorrow", "--before", "3d", "--expires", "sending-day"]),
+        ["WRONG_DAY"]
+    );
+    says(&run(&world, &csv("12/26 전화 못 온다고 함"), &["--where", "Name=Ga", "--yes"]), 0, "못 온다고 함");
+    let renamed =
+        format!("{}Na,010-2000-0002,{} 14:00,ok\n", csv("ok"), day(&world, 5)).replace("Name", "Who");
+    says(
+        &run(&world, &renamed, &["--text", "#{Who}", "--update", "--dry-run"]),
+        0,
+        "had a condition on the column Name",
+    );
+}
+
+#[test]
+fn a_sister_who_takes_a_time_that_was_given_up_gets_her_own_reminder() {
+    let world = clinic("");
+    let _agent = world.start();
+    let other = ("Ma", 3, "4 14:00");
+    send(&world, &[("Ga", 1, "1 14:00"), ("Da", 2, "1 14:00"), other], &[]);
+    messages(&world);
+    assert_eq!(
+        update(&world, &[("Ra", 2, "1 14:00"), ("Da", 2, "1 16:00"), other], &[]),
+        ["call Ga", "add Ra", "add Da"]
+    );
+    assert_eq!(
+        update(&world, &[("Ra", 2, "1 14:00"), ("Da", 2, "1 16:00"), other, ("Na", 1, "1 14:00")], &[]),
+        ["call Ga", "add Na"]
+    );
+}
+
+#[test]
+fn a_name_outranks_an_equal_text() {
+    let (world, text) = (clinic(""), ["--text", "#{No}: #{Visit}"]);
+    let _agent = world.start();
+    send(&world, &[("Ga", 1, "4 14:00"), ("Na", 1, "4 14:00")], &text);
+    world.exits(0, &["cancel", &key_of(&world, "Ga")]);
+    assert_eq!(update(&world, &[("Na", 1, "4 14:00")], &text), ["update Na"]);
 }

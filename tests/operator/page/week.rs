@@ -97,7 +97,7 @@ fn every_appointment_that_stands_gets_one_reminder_and_nobody_else_gets_any() {
     (visits[3].2, visits[6].1, visits[7].4) = (4, "0005", "고객 취소");
     desk.choose("이번 주.csv", &visits, Some("again:이번-주"));
     browser.click("[value='상태!=고객 취소']");
-    go(browser, NEXT, &["전화로 알려야 할 고객 1건", "취소 1건", "추가 2건"]);
+    go(browser, NEXT, &["전화로 알릴 고객 1건", "취소 1건", "추가 2건"]);
     picture(browser, "week-5-changes");
     go(browser, "[name=confirm]", &["반영했습니다"]);
     go(browser, ".home", &["1건을 확인해 주세요", "라희"]);

@@ -7,7 +7,7 @@ use super::error::TimeError;
 use super::numeric::{DateOrder, Numeric};
 use super::{date, has_local_offset, looks_like_a_range, of_day, relative};
 use crate::base::text::normalize;
-use crate::base::text::pattern::is_match;
+use crate::base::text::pattern::{captures, is_match};
 
 /// A date without a year is the nearest such date.
 const HALF_A_YEAR_DAYS: i32 = 183;
@@ -37,7 +37,7 @@ fn date_and_time(text: &str, order: Option<DateOrder>, now: &ZonedDateTime) -> R
     if let Ok(exact) = text.parse::<Timestamp>() {
         return Ok(exact.to_zoned_datetime(now.time_zone().clone()).datetime());
     }
-    let text = fold(text);
+    let text = with_date_first(fold(text));
     if date::names_a_day(&text) {
         return Err(TimeError::Unrecognized);
     }
@@ -49,6 +49,12 @@ fn date_and_time(text: &str, order: Option<DateOrder>, now: &ZonedDateTime) -> R
         [one, ..] => Ok(one),
         [] => readings.into_iter().next().unwrap_or(Err(TimeError::Unrecognized)),
     }
+}
+
+fn with_date_first(text: String) -> String {
+    let swapped = captures!(r"^(\d\d?:\d\d(?: ?[ap]m)?),? (\d+[./-]\d+[./-]\d+)$", &text)
+        .map(|found| format!("{} {}", &found[2], &found[1]));
+    swapped.unwrap_or(text)
 }
 
 fn with_one_meaning(text: &str, now: &ZonedDateTime) -> Result<DateTime, TimeError> {

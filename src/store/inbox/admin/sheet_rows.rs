@@ -5,7 +5,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 use serde::{Deserialize, Serialize};
 
 use super::batches::PREFIX;
-use crate::store::db::{Lossy, from_row};
+use crate::store::db::Lossy;
 use crate::store::inbox::Turn;
 use crate::store::inbox::actions::relation::list_row_key;
 use crate::store::inbox::queries::filter::SOURCES;
@@ -20,10 +20,26 @@ pub struct SheetRow {
     pub key_cell: Option<String>,
     /// The customer's name, if the sheet has a column for it.
     pub name: Option<String>,
+    /// The local time that the message reminds of, such as `2027-01-05T14:30:00`. Midnight if the sheet has only a date.
+    #[serde(default)]
+    pub appointment: Option<String>,
+}
+
+impl SheetRow {
+    pub(crate) fn appointment(&self) -> Option<DateTime> {
+        self.appointment.as_deref()?.parse().ok()
+    }
 }
 
 fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<SheetRow> {
-    from_row!(row => SheetRow { number, key_cell, name })
+    let column = row.as_ref().column_index("appointment").ok(); // not before format 19
+    let appointment = column.map(|column| row.lossy(column)).transpose()?.flatten();
+    Ok(SheetRow {
+        number: row.lossy("number")?,
+        key_cell: row.lossy("key_cell")?,
+        name: row.lossy("name")?,
+        appointment,
+    })
 }
 
 /// A command may read a file that has not been migrated.
@@ -57,26 +73,20 @@ pub(crate) fn in_order(
         .collect()
 }
 
-/// Visits a batch's rows with their keys and appointments.
+/// Visits a batch's rows with their keys.
 pub(crate) fn visit(
     inbox: &Connection,
     batch_key: &str,
-    mut visit: impl FnMut(&str, &SheetRow, Option<DateTime>),
+    mut visit: impl FnMut(&str, &SheetRow),
 ) -> rusqlite::Result<()> {
     if !has_table(inbox)? {
         return Ok(());
     }
     let mut select = inbox
         .prepare_cached("SELECT * FROM sheet_row WHERE dedup_key > ?1 || ':' AND dedup_key < ?1 || ';'")?;
-    let column = select.column_index("appointment").ok(); // not before format 19
     let mut rows = select.query([batch_key])?;
     while let Some(row) = rows.next()? {
-        let appointment = column.map(|column| row.lossy::<Option<String>>(column)).transpose()?.flatten();
-        visit(
-            &row.lossy::<String>("dedup_key")?,
-            &read(row)?,
-            appointment.and_then(|text| text.parse().ok()),
-        );
+        visit(&row.lossy::<String>("dedup_key")?, &read(row)?);
     }
     Ok(())
 }
@@ -104,6 +114,12 @@ impl Turn<'_> {
         ))?
         .execute(params![key, row.number, row.key_cell, row.name, send_time_ms.max(self.now_ms), appointment.map(|at| at.to_string())])
         .map(drop)
+    }
+
+    pub(crate) fn set_appointment(&self, key: &str, at: Option<DateTime>) -> rusqlite::Result<()> {
+        self.prepare_cached("UPDATE sheet_row SET appointment = ?2 WHERE dedup_key = ?1")?
+            .execute((key, at.map(|at| at.to_string())))
+            .map(drop)
     }
 
     pub(crate) fn renumber_sheet_row(&self, key: &str, number: Option<u32>) -> rusqlite::Result<()> {

@@ -30,7 +30,13 @@ impl Visit<'_> {
         let again = self.field("batch").filter(|name| self.options_of(name).is_some());
         let again = again.or_else(|| self.field("start")?.strip_prefix(AGAIN));
         let names = Vec::from_iter(batches.into_iter().take(BATCHES_OFFERED).map(|batch| batch.name));
-        Ok(self.render("lists/file.html", context! { names, again, error }))
+        let options = names.iter().filter_map(|name| self.options_of(name));
+        let mut models =
+            Vec::from_iter(options.filter(|options| options.text.is_some() || options.template.is_some()));
+        // Reminders come every week, and a notice only once.
+        models.sort_by_key(|options| options.at_columns.is_empty());
+        let models = Vec::from_iter(models.into_iter().map(|options| options.batch));
+        Ok(self.render("lists/file.html", context! { names, models, again, error }))
     }
 
     fn options_of(&self, batch: &str) -> Option<ListOptions> {
@@ -45,6 +51,8 @@ impl Visit<'_> {
         let mut form = again.unwrap_or_else(|| ListOptions {
             batch: self.unused_name(&file.name),
             update: false,
+            // The new text decides.
+            expires: None,
             ..like.unwrap_or_default()
         });
         let survey = form.survey(self.operator, &file.bytes, &BTreeSet::new())?;
@@ -111,7 +119,7 @@ impl Visit<'_> {
         form: &ListOptions,
         file: &Upload<'_>,
     ) -> Result<(u32, Vec<RowRemark>), ListError> {
-        let mut trial = form.clone();
+        let mut trial = ListOptions { is_trial: true, ..form.clone() };
         if trial.template.is_none() {
             trial.text.get_or_insert_with(|| "-".to_owned());
         }
@@ -159,6 +167,7 @@ impl Visit<'_> {
             cancel_related: field("cancel_related").is_some(),
             skip_invalid: field("skip_invalid").is_some(),
             expect_rows: None,
+            is_trial: false,
             has_picked_values: field("picked").is_some()
                 && conditions.iter().all(|condition| condition.contains("!=")),
             ignored: self.lines("ignored"),

@@ -133,17 +133,22 @@ impl Visit<'_> {
 
     /// Rows with the same remark are listed together.
     pub(super) fn row_remarks(&self, rows: &[RowRemark]) -> Vec<Value> {
-        let mut groups: Vec<(&RowRemark, Vec<u32>)> = Vec::new();
+        let mut groups: Vec<Vec<&RowRemark>> = Vec::new();
         for row in rows {
             match groups
                 .iter_mut()
-                .find(|(first, _)| (&first.column, &first.remark.text) == (&row.column, &row.remark.text))
+                .find(|group| (&group[0].column, &group[0].remark.text) == (&row.column, &row.remark.text))
             {
-                Some((_, numbers)) => numbers.push(row.row),
-                None => groups.push((row, vec![row.row])),
+                Some(group) => group.push(row),
+                None => groups.push(vec![row]),
             }
         }
-        let describe = |(row, numbers): (&RowRemark, Vec<u32>)| context! { numbers, column => row.column.as_deref(), text => self.remark(&row.remark) };
-        groups.into_iter().map(describe).collect()
+        let describe = |group: &Vec<&RowRemark>| {
+            context! {
+                numbers => Vec::from_iter(group.iter().map(|row| row.row)), names => Vec::from_iter(group.iter().filter_map(|row| row.name.clone())),
+                column => group[0].column.as_deref(), text => self.remark(&group[0].remark),
+            }
+        };
+        groups.iter().map(describe).collect()
     }
 }

@@ -1,15 +1,21 @@
 //! Finds the message that each appointment of a file already has. An appointment is somebody at a number, and a time. A name or a
 //! key cell only helps to tell which is which, because people edit both.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+mod group;
 
-use jiff::civil::DateTime;
+use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::civil::{DateTime, Time};
+
+use self::group::{Earlier, Group, Likeness};
 use super::key::RowKey;
 use super::members::{Known, Members, Person};
 use super::schedule::{Appointment, Calendar, Timing};
 use super::unreadable::Unreadable;
 use crate::model::lifecycle::Status;
+
+/// How many of a row's possible keys are compared with that of a message about which little else is known.
+const KEYS_TRIED: u32 = 4;
 
 /// A row of the file.
 pub(super) struct Entry {
@@ -45,13 +51,15 @@ pub(super) enum Place {
     Repeats(u32),
     /// This row has the same appointment, and another text.
     Collides(u32),
+    /// Nothing tells whether this row or another was reminded. One of them keeps the message.
+    Unsure(Option<RowKey>),
 }
 
 #[derive(Default)]
 pub(super) struct Pairing {
     pub(super) places: BTreeMap<u32, Place>,
-    /// Messages that may have gone, and whose customers get a reminder of their new time before the old one comes.
-    pub(super) superseded: BTreeSet<RowKey>,
+    /// Messages that may have gone, and whose rows get a new one for their new time.
+    pub(super) moved_from: BTreeSet<RowKey>,
 }
 
 pub(super) struct Matcher<'a> {
@@ -61,29 +69,10 @@ pub(super) struct Matcher<'a> {
     pub(super) is_update: bool,
     /// The text quotes the cells of the appointment.
     pub(super) shows_time: bool,
+    /// The cells that a row's text quotes, other than its number and time.
+    pub(super) values_of: &'a dyn Fn(&Entry) -> Vec<String>,
     /// A row's `n`th choice of a key.
     pub(super) key_for: &'a dyn Fn(&Entry, u32) -> RowKey,
-}
-
-#[derive(Clone, Copy)]
-struct Earlier<'a> {
-    key: RowKey,
-    known: &'a Known,
-    at: Option<DateTime>,
-    person: Person,
-}
-
-/// The rows and messages of one number that are still unpaired, and the pairs.
-struct Group<'a> {
-    rows: Vec<&'a Entry>,
-    earlier: Vec<Earlier<'a>>,
-    pairs: Vec<(&'a Entry, Earlier<'a>, Likeness)>,
-}
-
-#[derive(Clone, Copy, PartialEq)]
-enum Likeness {
-    Same,
-    Moved,
 }
 
 impl Matcher<'_> {
@@ -102,7 +91,11 @@ impl Matcher<'_> {
         let key_cells = BTreeMap::from_iter(rows.iter().map(|entry| (entry.key, entry.person.key_cell)));
         let mut earlier = Vec::from_iter(self.members.range(rows[0].key.siblings()).map(|(key, known)| {
             let key_cell = known.person.key_cell.or_else(|| *key_cells.get(key)?);
-            let at = self.calendar.appointment_of(known);
+            // A deadline at midnight may also end a sending day, or an appointment without a time.
+            let at = self
+                .calendar
+                .appointment_of(known)
+                .filter(|at| known.appointment.is_some() || at.time() != Time::MIN);
             Earlier { key: *key, known, at, person: Person { key_cell, ..known.person } }
         }));
         earlier.sort_by_key(|one| (!one.known.was_requested, !one.known.may_still_go(), one.at));
@@ -112,35 +105,86 @@ impl Matcher<'_> {
     /// From the surest likeness to the weakest. A row at the time of a message that may have gone is about that appointment, unless the
     /// names show that two people have changed places.
     fn pair_group(&self, group: &mut Group<'_>, pairing: &mut Pairing) {
-        use Likeness::{Moved, Same};
+        use Likeness::{Moved, Same, SameTime};
         let names = BTreeSet::from_iter(group.earlier.iter().filter_map(|one| one.person.name));
         let content = |row: &Entry| row.text.map(|text| text.content);
+        let deadline = |row: &Entry| row.times.and_then(|(timing, _)| timing.expires_at_ms);
         // A removed message is last, because bringing it back sends something.
         for is_removed in [false, true] {
             let at = |one: &Earlier<'_>| one.at.filter(|_| one.known.may_return == is_removed);
+            let unsure = |one: &Earlier<'_>| {
+                one.known
+                    .timing
+                    .expires_at_ms
+                    .filter(|_| one.known.appointment.is_none() && one.known.may_return == is_removed)
+            };
+            group.pair_by(
+                Same,
+                |row| Some((row.at()?, content(row)?, row.person.name)),
+                |one| Some((at(one)?, one.known.content?, one.person.name)),
+            );
+            // A text that may have gone outranks the name, which a later upload may have changed.
+            let sent_text = |one: &Earlier<'_>| one.known.content.filter(|_| one.known.was_requested);
+            group.pair_by(Same, |row| row.at().zip(content(row)), |one| at(one).zip(sent_text(one)));
+            group.pair_by(Same, |row| row.at().zip(row.person.name), |one| at(one).zip(one.person.name));
             group.pair_by(Same, |row| row.at().zip(content(row)), |one| at(one).zip(one.known.content));
+            group.pair_by(
+                Same,
+                |row| deadline(row).zip(content(row)),
+                |one| unsure(one).zip(one.known.content),
+            );
             if !is_removed {
                 group.set_doubles_apart(pairing);
             }
-            group.pair_by(Same, |row| row.at().zip(row.person.name), |one| at(one).zip(one.person.name));
+            group.pair_by(
+                Same,
+                |row| deadline(row).zip(row.person.name),
+                |one| unsure(one).zip(one.person.name),
+            );
         }
-        let is_stranger = |row: &Entry| row.person.name.is_none_or(|name| !names.contains(&name));
-        group.pair_by(
-            Same,
-            |row| row.at().filter(|_| is_stranger(row)),
-            |one| one.at.filter(|_| !one.known.may_return),
-        );
-        let unpaired = BTreeSet::from_iter(group.rows.iter().filter_map(|row| row.person.name));
-        let is_elsewhere = |one: &Earlier<'_>| one.person.name.is_some_and(|name| unpaired.contains(&name));
-        group
-            .pair_by(Same, Entry::at, |one| one.at.filter(|_| one.known.was_requested && !is_elsewhere(one)));
         if self.shows_time {
             // The cells are the same, whichever way they are read.
             group.pair_by(Same, content, |one| {
                 one.known.content.filter(|_| !self.calendar.is_over(one.known))
             });
         }
-        group.pair_if(|row, known| self.may_be_about(row, known));
+        group
+            .pair_if(Same, |row, one| content(row) == one.known.content && self.may_be_about(row, one.known));
+        let has_its_key = |row: &Entry, key| {
+            (0..KEYS_TRIED).any(|choice| (self.key_for)(row, choice) == key && key != row.key)
+        };
+        group.pair_if(Same, |row, one| self.may_be_about(row, one.known) && has_its_key(row, one.key));
+
+        group.pair_by_quotes(self.values_of);
+
+        // Whoever takes over the time of somebody who has cancelled or moved needs a reminder of their own.
+        let unpaired = BTreeSet::from_iter(group.rows.iter().filter_map(|row| row.person.name));
+        let is_elsewhere = |one: &Earlier<'_>| one.person.name.is_some_and(|name| unpaired.contains(&name));
+        let is_open = |one: &Earlier<'_>| {
+            let Known { was_requested, facts, .. } = one.known;
+            one.person.name.is_none()
+                || one.known.may_still_go()
+                || *was_requested && !facts.is_to_call && !facts.is_superseded
+        };
+        let is_stranger = |row: &Entry| row.person.name.is_none_or(|name| !names.contains(&name));
+        let stranger_fits = |one: &Earlier<'_>| !one.known.may_return && is_open(one) && !is_elsewhere(one);
+        group.pair_by(
+            SameTime,
+            |row| row.at().filter(|_| is_stranger(row)),
+            |one| one.at.filter(|_| stranger_fits(one)),
+        );
+        group.pair_by(SameTime, Entry::at, |one| {
+            one.at.filter(|_| one.known.was_requested && is_open(one) && !is_elsewhere(one))
+        });
+        group.pair_if(SameTime, |row, one| deadline(row) == one.known.timing.expires_at_ms);
+        group.pair_if(SameTime, |row, one| self.may_be_about(row, one.known));
+        group.set_rivals_apart(pairing, |row, one| {
+            is_stranger(row)
+                && one
+                    .known
+                    .appointment
+                    .map_or_else(|| self.may_be_about(row, one.known), |at| row.at() == Some(at))
+        });
 
         let is_ahead =
             |row: &Entry| row.times.is_none_or(|(timing, _)| !timing.is_too_late(self.calendar.now_ms));
@@ -148,7 +192,8 @@ impl Matcher<'_> {
             let name = |one: &Earlier<'_>| one.person.name.filter(|_| self.mobility(one) == Some(rank));
             group.pair_by(Moved, |row| row.person.name.filter(|_| is_ahead(row)), name);
         }
-        group.pair_by(Same, Entry::at, |one| one.at);
+        group.pair_by(SameTime, Entry::at, |one| one.at.filter(|_| is_open(one) || one.known.may_return));
+        group.pair_by(SameTime, |row| row.at().filter(|_| row.person.name.is_none()), |one| one.at);
         for rank in 0..3 {
             let may_move = |one: &Earlier<'_>| self.mobility(one) == Some(rank);
             let key_cell = |one: &Earlier<'_>| one.person.key_cell.filter(|_| may_move(one));
@@ -192,16 +237,15 @@ impl Matcher<'_> {
     }
 
     fn place(&self, number: RowKey, mut group: Group<'_>, pairing: &mut Pairing) {
-        for (row, Earlier { key, known, at, person }, likeness) in group.pairs {
+        for (row, Earlier { key, known, .. }, likeness) in group.pairs {
             let stays = row.text.is_none() || known.is_changeable() || known.content.is_none();
             let stays = stays || if self.is_update { known.may_return } else { known.was_requested };
-            if likeness == Likeness::Same {
+            if likeness != Likeness::Moved {
                 pairing.places.insert(row.row, Place::Own(key));
             } else if stays {
                 pairing.places.insert(row.row, Place::Moved(key));
             } else {
-                let due = row.times.map(|(timing, _)| self.calendar.local(timing.not_before_ms));
-                pairing.superseded.extend((due < at && !person.is_other_than(row.person)).then_some(key));
+                pairing.moved_from.insert(key);
                 group.rows.push(row);
             }
         }
@@ -210,74 +254,15 @@ impl Matcher<'_> {
         group.rows.sort_by_key(|row| (row.at(), row.text.map(|text| text.content)));
         let mut taken =
             BTreeSet::from_iter(self.members.range(number.siblings()).map(|(key, _)| key.in_id()));
+        let mut tried = BTreeMap::new();
         for row in group.rows {
-            let key = (0..).map(|choice| (self.key_for)(row, choice)).find(|key| taken.insert(key.in_id()));
-            pairing.places.extend(key.map(|key| (row.row, Place::Own(key))));
-        }
-    }
-}
-
-impl Group<'_> {
-    /// Pairs rows and messages that have the same mark, and first those that also have the same key cell.
-    fn pair_by<Mark: Ord>(
-        &mut self,
-        likeness: Likeness,
-        of_row: impl Fn(&Entry) -> Option<Mark>,
-        of_message: impl Fn(&Earlier<'_>) -> Option<Mark>,
-    ) {
-        for needs_key in [true, false] {
-            if self.rows.is_empty() || self.earlier.is_empty() {
-                return;
+            let last = tried.entry(row.at()).or_insert(0);
+            let mut keys =
+                std::iter::once(0).chain(*last + 1..).map(|choice| (choice, (self.key_for)(row, choice)));
+            if let Some((choice, key)) = keys.find(|(_, key)| taken.insert(key.in_id())) {
+                *last = choice.max(*last);
+                pairing.places.insert(row.row, Place::Own(key));
             }
-            let key_cell = |person: Person| person.key_cell.filter(|_| needs_key);
-            let mut offers = BTreeMap::<_, VecDeque<Earlier<'_>>>::new();
-            for one in &self.earlier {
-                if let Some(mark) = of_message(one) {
-                    offers.entry((mark, key_cell(one.person))).or_default().push_back(*one);
-                }
-            }
-            let mut taken = BTreeSet::new();
-            self.rows.retain(|row| {
-                let found =
-                    of_row(row).and_then(|mark| offers.get_mut(&(mark, key_cell(row.person)))?.pop_front());
-                taken.extend(found.map(|one| one.key));
-                self.pairs.extend(found.map(|one| (*row, one, likeness)));
-                found.is_none()
-            });
-            self.earlier.retain(|one| !taken.contains(&one.key));
         }
-    }
-
-    /// Pairs rows with messages whose appointment is not stored.
-    fn pair_if(&mut self, fits: impl Fn(&Entry, &Known) -> bool) {
-        let mut unsure = Vec::from_iter(self.earlier.extract_if(.., |one| one.known.appointment.is_none()));
-        self.rows.retain(|row| {
-            let found = unsure.iter().position(|one| fits(row, one.known)).map(|index| unsure.remove(index));
-            self.pairs.extend(found.map(|one| (*row, one, Likeness::Same)));
-            found.is_none()
-        });
-        self.earlier.extend(unsure);
-    }
-
-    /// Takes out the rows that have the appointment of another row.
-    fn set_doubles_apart(&mut self, pairing: &mut Pairing) {
-        let (mut texts, mut values, mut people) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        let mut place = |entry: &Entry| {
-            let (at, text, row) = (entry.at(), entry.text?, entry.row);
-            let other = |first: &mut u32| Some(*first).filter(|first| *first != row);
-            let repeated = other(texts.entry((at, text.content)).or_insert(row));
-            let respelled = other(values.entry((at, text.values)).or_insert(row));
-            let named = other(people.entry((at, entry.person)).or_insert(row))
-                .filter(|_| entry.person != Person::default());
-            repeated.map(Place::Repeats).or(respelled.or(named).map(Place::Collides))
-        };
-        for (row, ..) in &self.pairs {
-            place(row);
-        }
-        self.rows.retain(|row| {
-            let found = place(row);
-            pairing.places.extend(found.map(|place| (row.row, place)));
-            found.is_none()
-        });
     }
 }

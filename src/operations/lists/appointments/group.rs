@@ -1,0 +1,156 @@
+//! Ways to pair the rows and the messages of one number. `mod.rs` decides in which order they are tried.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use jiff::civil::DateTime;
+
+use super::{Entry, Pairing, Place};
+use crate::operations::lists::key::RowKey;
+use crate::operations::lists::members::{Known, Person};
+
+/// More rows and messages than these are no household.
+const QUOTES_COMPARED_MAX: usize = 40;
+
+#[derive(Clone, Copy)]
+pub(super) struct Earlier<'a> {
+    pub(super) key: RowKey,
+    pub(super) known: &'a Known,
+    pub(super) at: Option<DateTime>,
+    pub(super) person: Person,
+}
+
+/// The rows and messages of one number that are still unpaired, and the pairs.
+pub(super) struct Group<'a> {
+    pub(super) rows: Vec<&'a Entry>,
+    pub(super) earlier: Vec<Earlier<'a>>,
+    pub(super) pairs: Vec<(&'a Entry, Earlier<'a>, Likeness)>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Likeness {
+    Same,
+    /// Only the time agrees.
+    SameTime,
+    Moved,
+}
+
+impl Group<'_> {
+    /// Pairs rows and messages that have the same mark, and first those that also have the same key cell.
+    pub(super) fn pair_by<Mark: Ord>(
+        &mut self,
+        likeness: Likeness,
+        of_row: impl Fn(&Entry) -> Option<Mark>,
+        of_message: impl Fn(&Earlier<'_>) -> Option<Mark>,
+    ) {
+        for needs_key in [true, false] {
+            if self.rows.is_empty() || self.earlier.is_empty() {
+                return;
+            }
+            let key_cell = |person: Person| person.key_cell.filter(|_| needs_key);
+            let mut offers = BTreeMap::<_, VecDeque<Earlier<'_>>>::new();
+            for one in &self.earlier {
+                if let Some(mark) = of_message(one) {
+                    offers.entry((mark, key_cell(one.person))).or_default().push_back(*one);
+                }
+            }
+            let mut taken = BTreeSet::new();
+            self.rows.retain(|row| {
+                let found =
+                    of_row(row).and_then(|mark| offers.get_mut(&(mark, key_cell(row.person)))?.pop_front());
+                taken.extend(found.map(|one| one.key));
+                self.pairs.extend(found.map(|one| (*row, one, likeness)));
+                found.is_none()
+            });
+            self.earlier.retain(|one| !taken.contains(&one.key));
+        }
+    }
+
+    /// Without names: pairs a row and a message of one time if that text alone quotes a cell that only this row has.
+    pub(super) fn pair_by_quotes(&mut self, values_of: &dyn Fn(&Entry) -> Vec<String>) {
+        if self.earlier.is_empty()
+            || !(3..=QUOTES_COMPARED_MAX).contains(&(self.rows.len() + self.earlier.len()))
+        {
+            return;
+        }
+        let rows = Vec::from_iter(
+            self.rows.iter().filter(|row| row.person.name.is_none()).map(|row| (*row, values_of(row))),
+        );
+        let mut found = Vec::new();
+        for (row, values) in &rows {
+            let is_own = |value: &&String| {
+                rows.iter().all(|(other, values)| {
+                    other.row == row.row || other.at() != row.at() || !values.contains(value)
+                })
+            };
+            let is_quoted = |one: &&Earlier<'_>| {
+                let text = one.known.text.as_deref().filter(|_| one.at == row.at()).unwrap_or_default();
+                values
+                    .iter()
+                    .filter(is_own)
+                    .any(|value| value.contains(char::is_alphabetic) && text.contains(value.as_str()))
+            };
+            found.extend(self.earlier.iter().filter(is_quoted).map(|one| (*row, *one)));
+        }
+        for (row, one) in &found {
+            if found.iter().filter(|(other, its)| other.row == row.row || its.key == one.key).count() == 1 {
+                self.rows.retain(|other| other.row != row.row);
+                self.earlier.retain(|other| other.key != one.key);
+                self.pairs.push((row, *one, Likeness::Same));
+            }
+        }
+    }
+
+    /// Pairs rows with messages whose appointment is not stored.
+    pub(super) fn pair_if(&mut self, likeness: Likeness, fits: impl Fn(&Entry, &Earlier<'_>) -> bool) {
+        let mut unsure = Vec::from_iter(self.earlier.extract_if(.., |one| one.known.appointment.is_none()));
+        self.rows.retain(|row| {
+            let found = unsure.iter().position(|one| fits(row, one)).map(|index| unsure.remove(index));
+            self.pairs.extend(found.map(|one| (*row, one, likeness)));
+            found.is_none()
+        });
+        self.earlier.extend(unsure);
+    }
+
+    /// A message that may have gone, and that only its time has paired, may as well be about a row that is left over. Neither is sent.
+    pub(super) fn set_rivals_apart(
+        &mut self,
+        pairing: &mut Pairing,
+        may_own: impl Fn(&Entry, &Earlier<'_>) -> bool,
+    ) {
+        let is_weak = |one: &Earlier<'_>, likeness| {
+            likeness == Likeness::SameTime && one.known.was_requested && !one.known.is_changeable()
+        };
+        let rows = &self.rows;
+        let contested = Vec::from_iter(self.pairs.extract_if(.., |(_, one, likeness)| {
+            is_weak(one, *likeness) && rows.iter().any(|row| row.text.is_some() && may_own(row, one))
+        }));
+        for (row, one, _) in &contested {
+            pairing.places.insert(row.row, Place::Unsure(Some(one.key)));
+        }
+        for row in self.rows.extract_if(.., |row| contested.iter().any(|(_, one, _)| may_own(row, one))) {
+            pairing.places.insert(row.row, Place::Unsure(None));
+        }
+    }
+
+    /// Takes out the rows that have the appointment of another row.
+    pub(super) fn set_doubles_apart(&mut self, pairing: &mut Pairing) {
+        let (mut texts, mut values, mut people) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let mut place = |entry: &Entry| {
+            let (at, text, row) = (entry.at(), entry.text?, entry.row);
+            let other = |first: &mut u32| Some(*first).filter(|first| *first != row);
+            let repeated = other(texts.entry((at, text.content)).or_insert(row));
+            let respelled = other(values.entry((at, text.values)).or_insert(row));
+            let named = other(people.entry((at, entry.person)).or_insert(row))
+                .filter(|_| entry.person != Person::default());
+            repeated.map(Place::Repeats).or(respelled.or(named).map(Place::Collides))
+        };
+        for (row, ..) in &self.pairs {
+            place(row);
+        }
+        self.rows.retain(|row| {
+            let found = place(row);
+            pairing.places.extend(found.map(|place| (row.row, place)));
+            found.is_none()
+        });
+    }
+}
