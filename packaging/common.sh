@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The steps that packaging/build and packaging/kafka/build share. They set these variables, and then source this file.
-: "${package:?}" "${summary:?}" "${description:?}" "${scripts:?}" "${out:?}" "${prebuilt?}"
+: "${package:?}" "${summary:?}" "${description:?}" "${scripts:?}" "${prebuilt?}"
 
 version=$(cargo pkgid | sed 's/.*[#@]//')
 maintainer="Onceward maintainers <maintainers@onceward.example>"
@@ -10,15 +10,63 @@ SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct || date +%s)}
 export SOURCE_DATE_EPOCH LC_ALL=C TZ=UTC
 umask 022
 crates=${CARGO_HOME:-$HOME/.cargo}
-root=$out/root
-doc=$root/usr/share/doc/$package
+export PATH=$PWD/target/tools/bin:$PATH
 
-# The arguments select Cargo packages.
-build_release() {
-  export RUSTFLAGS="--remap-path-prefix=$PWD=/onceward --remap-path-prefix=$crates=/crates"
-  export CFLAGS="-ffile-prefix-map=$PWD=/onceward -ffile-prefix-map=$crates=/crates"
-  cargo build --locked --profile dist "$@" --bins --target-dir target/package/cargo
+# select_architecture NAME FOLDER: the following steps make packages for x86-64, arm64 or this machine ("native"), in that folder.
+select_architecture() {
+  case $1 in
+    x86-64) cpu=x86_64 debian_cpu=amd64 ;;
+    arm64) cpu=aarch64 debian_cpu=arm64 ;;
+    native) cpu=$(rpm --eval '%{_arch}') debian_cpu=$(dpkg --print-architecture) ;;
+  esac
+  # A folder for each, because the architectures have different versions of Rust and are built side by side.
+  cargo_folder=target/package/cargo/$cpu
+  # shellcheck disable=SC2034 # for the scripts that source this one
+  built=$cargo_folder/$cpu-unknown-linux-gnu/dist
+  out=$2
+  root=$out/root
+  doc=$root/usr/share/doc/$package
 }
+
+# cross_cargo COMMAND ARGUMENT...: builds with the profile `dist` and the compilers of .ci/install, which link against an old glibc.
+# No flag names the checkout, so the compiled dependencies stay valid if it is moved.
+cross_cargo() (
+  local gnu=$cpu-conda-linux-gnu target=${cpu}_unknown_linux_gnu sysroot
+  export "CC_$target=$gnu-gcc" "AR_$target=$gnu-ar" "CARGO_TARGET_${target^^}_LINKER=$gnu-gcc"
+  [ "$cpu" != aarch64 ] || export RUSTC=rustc-aarch64
+  export RUSTFLAGS="--remap-path-prefix=$crates=/crates" CFLAGS="-ffile-prefix-map=$crates=/crates"
+  # If the standard library's source is installed, rustc names it in panic messages.
+  sysroot=$("${RUSTC:-rustc}" --print sysroot)
+  [ ! -d "$sysroot/lib/rustlib/src/rust" ] || RUSTFLAGS+=" --remap-path-prefix=$sysroot=/rust"
+  cargo "$1" --locked --profile dist --target "$cpu-unknown-linux-gnu" --target-dir "$cargo_folder" "${@:2}"
+)
+
+fail() { echo "$0: $*" >&2 && exit 1; }
+
+# Prints the newest version of glibc that any of these programs needs.
+needed_glibc() { readelf --wide --version-info "$@" | grep -oP 'Name: GLIBC_\K[0-9.]+' | sort -V | tail -n 1; }
+
+# Fails if one of these programs has an RPATH, or if any of the package's files names a folder of this build.
+check_for_paths() {
+  local program dynamic path found
+  for program in "$@"; do
+    dynamic=$(readelf --dynamic "$program")
+    [[ $dynamic = *'(NEEDED)'* ]] || fail "$program is not a dynamically linked program"
+    if grep -E '\((RPATH|RUNPATH)\)' <<< "$dynamic"; then fail "$program has an RPATH"; fi
+  done
+  # The checkout's name alone could be a part of any path, such as /src.
+  for path in "$PWD"/{target,src,crates}/ "$crates"/{registry,git}/ "$(rustc --print sysroot)/lib/rustlib/"; do
+    found=$(find "$root" -type f -exec gzip --decompress --stdout --force {} + | { grep -acF "$path" || true; })
+    [ "$found" = 0 ] || fail "a file in $root contains the path $path"
+  done
+}
+
+# Lists all packages that have been built. The names have no folder, as after a download.
+write_checksums() (
+  cd target/package || exit
+  shopt -s nullglob
+  sha256sum {.,arm64,kafka}/*.{deb,rpm} | sed 's|  .*/|  |' > SHA256SUMS
+)
 
 put() { install -D -m "${3:-644}" "$1" "$root/$2"; }
 
@@ -46,21 +94,20 @@ END
   gzip -9n "$doc"/{changelog,changelog.Debian,libraries}
 }
 
-# $1 lists dependencies, $2 further lintian tags to ignore, and $3 recommended packages.
+# $1 lists dependencies, $2 further lintian tags to ignore, and $3 recommended packages. Debian 10 calls libgcc-s1 libgcc1.
 build_deb() {
-  local libc newline=$'\n'
+  local newline=$'\n'
   chmod -R u=rwX,go=rX "$root"
-  libc=$(find "$root"/usr/{bin,lib} -type f -perm -100 -not -name onceward-litestream -exec objdump -T {} + | grep -o 'GLIBC_[0-9.]*' | sort -uV | tail -n 1)
   mkdir "$root/DEBIAN"
   cat > "$root/DEBIAN/control" <<END
 Package: $package
 Version: $version-1
-Architecture: $(dpkg --print-architecture)
+Architecture: $debian_cpu
 Maintainer: $maintainer
 Section: net
 Priority: optional
 Installed-Size: $(find "$root/usr" -type f -printf '%s\n' | awk '{ kib += int($1 / 1024) + 1 } END { print kib }')
-Depends: $1, libc6 (>= ${libc#GLIBC_}), libgcc-s1, systemd${3:+${newline}Recommends: $3}
+Depends: $1, libgcc-s1 | libgcc1, systemd${3:+${newline}Recommends: $3}
 Description: $summary
  ${description//$newline/$newline }
 END
@@ -100,7 +147,7 @@ $(cat "$scripts"/after-removal)
 /usr/share/doc/$package
 $(cd "$root" && find usr -type f -not -path '*/doc/*' -printf '/%p\n' | sort)
 END
-  rpmbuild -bb --quiet --define "_topdir $PWD/$out/rpmbuild" --define "_rpmdir $PWD/$out" \
+  rpmbuild -bb --quiet --target "$cpu" --define "_topdir $PWD/$out/rpmbuild" --define "_rpmdir $PWD/$out" \
     --define '_rpmfilename %{NAME}-%{VERSION}-%{RELEASE}.%{ARCH}.rpm' \
     --define '__os_install_post %{nil}' --define '_build_id_links none' \
     --define '_buildhost onceward' --define 'use_source_date_epoch_as_buildtime 1' \

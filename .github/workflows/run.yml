@@ -11,7 +11,7 @@ permissions:
 jobs:
   run:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 150
     container:
       image: rust:1.95-bookworm
       # For loop devices, mount namespaces and systemd-nspawn. Without an init, killed servers would stay as zombies.
