@@ -212,10 +212,17 @@ fn kill_again_and_again(world: &World, dice: &mut Rng, is_over: impl Fn() -> boo
         match done.status.code() {
             Some(0 | 69 | 75) => {} // the agent was killed meanwhile, or is just starting
             Some(1) if wish[0] != "check" => {} // a message had gone before it could be held
+            Some(1) if has_only_found_locks(&said) => {}
             _ => panic!("{wish:?}: {} {said}", done.status),
         }
     }
     kills
+}
+
+/// Writers can keep a reader out of a file with a rollback journal. `check --ledger` then says that it could not compare it.
+fn has_only_found_locks(said: &str) -> bool {
+    let findings = Vec::from_iter(said.lines().filter(|line| line.contains("Example: ")));
+    !findings.is_empty() && findings.iter().all(|line| line.contains("till.db: locked by another process"))
 }
 
 /// Whether an outbox has handed everything over, and has heard of every change.
