@@ -35,7 +35,10 @@ pub(super) fn upload(world: &World, csv: &str, flags: &[&str]) -> Done {
 }
 
 pub(super) fn begin(world: &World, rows: &[(u32, i64)]) {
-    says(&upload(world, &sheet(world, rows), &[&OPTIONS[..], &["--yes"]].concat()), 0, "Added");
+    let done = upload(world, &sheet(world, rows), &[&OPTIONS[..], &["--yes"]].concat());
+    // While a period is missing, every row is held, and none has a day.
+    let all_held = format!("To be held     {}\n", rows.len());
+    says(&done, 0, if done.out.contains(&all_held) { "Added" } else { "Messages per day" });
 }
 
 /// The time options come from the batch.

@@ -84,7 +84,7 @@ fn a_clinic_reminds_299_of_300_patients() {
     browser.click("#day [value='']");
     browser.click("option[value='접종안내']");
     browser.write("[name=at]", "내일 09:00");
-    go(&browser, "main .main", &["3개 행을 고쳐", "12", "102", "202행", "C (예약일)"]);
+    go(&browser, "main .main", &["3개 행을 고쳐", "12행", "102행", "202행", "C (예약일)"]);
 
     choose(&browser, world, "patients.csv", &rows);
     go(&browser, "main .main", &["300건을 정한 시각에 보낼까요", "환자1님, 1월 5일 10:30 독감", "09:00"]);
