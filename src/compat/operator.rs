@@ -55,8 +55,9 @@ pub mod backup {
 pub mod change {
     pub use crate::model::reason::legacy::{FETCHED, NO_NOTE};
     pub use crate::operations::messages::batch::Changed;
-    pub use crate::operations::messages::change::{Action, Change, can_go};
+    pub use crate::operations::messages::change::{Action, Change};
     pub use crate::operations::messages::queue::nothing_matches;
+    pub use crate::operations::messages::sendable::can_go;
 }
 
 #[doc(hidden)]

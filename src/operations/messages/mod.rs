@@ -17,6 +17,7 @@ pub(crate) mod named;
 pub(crate) mod queue;
 pub(crate) mod reschedule;
 pub(crate) mod resend;
+pub(crate) mod sendable;
 pub(crate) mod settle;
 pub(crate) mod show;
 mod stop_batch;

@@ -4,9 +4,9 @@ use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
 use super::batch::{BATCH, Changed};
-use super::change::check_sendable;
 use super::denial::{Denial, Reasons, objected, unverified};
 use super::edit_check::EditCheck;
+use super::sendable::check_sendable;
 use super::vendor_check::VendorCheck;
 use crate::base::clock;
 use crate::base::text::remark::{Remark, remark};

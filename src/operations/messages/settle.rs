@@ -5,9 +5,9 @@ use std::cell::Cell;
 use serde::{Deserialize, Serialize};
 
 use super::batch::{Changed, Changes};
-use super::change::{check_expiry, check_sendable};
 use super::denial::{Denial, Reasons};
 use super::edit_check::EditCheck;
+use super::sendable::{check_expiry, check_sendable};
 use super::vendor_check::VendorCheck;
 use crate::base::text::remark::{Remark, remark};
 use crate::model::lifecycle::Status;

@@ -3,8 +3,9 @@
 use rusqlite::Connection;
 use serde::{Deserialize, Serialize};
 
-use super::change::{Action, can_go, way_to_send};
+use super::change::{Action, way_to_send};
 use super::queue::Summary;
+use super::sendable::can_go;
 use crate::base::clock;
 use crate::model::lifecycle::Status;
 use crate::model::message::MessageId;

@@ -1,0 +1,104 @@
+//! Whether a stored message could be sent now, under the current settings.
+
+use crate::adapters::Unfit;
+use crate::base::clock;
+use crate::base::text::remark::{Remark, remark};
+use crate::config::Settings;
+use crate::ingest::{render, route};
+use crate::model::content::Template;
+use crate::model::lifecycle::Status;
+use crate::model::message::Message;
+use crate::model::reason::{Reason, ReasonCode, damage};
+use crate::operations::Operator;
+use crate::policy::{Policy, fitness, number};
+use crate::store::inbox::Record;
+
+/// Fails if the message would expire as soon as it is queued. With `at_once`, its age counts from now.
+pub(super) fn check_expiry(record: &Record, at_once: bool, policy: &Policy) -> Result<(), Remark> {
+    let (message, now) = (record.outgoing(), clock::now());
+    let fresh = Message { not_before_ms: now.ms, ..message.clone() };
+    let Some(reason) = policy.expiry(if at_once { &fresh } else { &message }, now) else { return Ok(()) };
+    let why = Reason::parse(&reason).detail;
+    Err(match policy.expiry(&fresh, now) {
+        None => remark!(
+            "OVERDUE",
+            "it would expire at once, because {why}. Send it with `onceward release --now`, or cancel it",
+            "너무 오래 기다린 메시지입니다. 그래도 보내려면 메시지를 열어 ‘지금 보내기’를 눌러 주세요"
+        ),
+        Some(_) => remark!(
+            "PAST_DEADLINE",
+            "it would expire at once, because {why}. Cancel it, and insert a new message with a new dedup_key",
+            "발송 기한이 지나 보낼 수 없습니다. ‘보내지 않기’를 누르고, 필요하면 고객에게 따로 알려 주세요"
+        ),
+    })
+}
+
+/// Checks that a message can be sent under the current settings. Returns its new destination if it has to be rerouted.
+pub fn can_go(record: &Record, operator: &Operator) -> Result<Option<String>, String> {
+    check_sendable(record, operator).map_err(|remark| remark.text)
+}
+
+/// [`can_go`], with the reason in both languages.
+pub(super) fn check_sendable(record: &Record, operator: &Operator) -> Result<Option<String>, Remark> {
+    if record.wiped {
+        return Err(remark!(
+            "WIPED",
+            "its number and text were deleted, so it cannot be sent",
+            "번호와 내용이 삭제되어 보낼 수 없습니다"
+        ));
+    }
+    if let Some(problem) = record.reason.as_deref().and_then(damage::invalid_column) {
+        return Err(remark!(
+            "DAMAGED",
+            "its {problem}. Cancel it and insert a corrected one under a new key",
+            "읽을 수 없는 값이 들어 있어 보낼 수 없습니다. 취소하고 새로 보내 주세요"
+        ));
+    }
+    let (settings, mut message) = (&operator.settings, record.message.clone());
+    let is_known = |name: &str| settings.destination(name).is_some();
+    let mut new = None;
+    if !is_known(message.destination.as_str()) {
+        route::reassign(&mut message, &settings.routes);
+        if !is_known(message.destination.as_str()) {
+            let kind = &message.kind;
+            return Err(remark!(
+                "NO_ROUTE",
+                "no route in the settings matches its kind {kind}",
+                "이 메시지를 보낼 채널이 설정에 없습니다. 서버 담당자에게 알려 주세요"
+            ));
+        }
+        new = Some(message.destination.to_string());
+    }
+    check_content(record, &message, &record.settings_to_render(settings)).map(|()| new).map_err(|unfit| {
+        let Reason { code, .. } = Reason::parse(&unfit.reason);
+        Remark { code: code.as_str().into(), text: advice(record, &unfit), korean: String::new() }
+    })
+}
+
+/// Checks what would be sent. `input` has the destination that the message would go to.
+fn check_content(record: &Record, input: &Message, settings: &Settings) -> Result<(), Unfit> {
+    if record.status == Status::Pending && record.rendered.is_some() {
+        return fitness::check(settings, &record.outgoing()).map(drop);
+    }
+    let is_rerouted_template = record.rendered.is_none()
+        && input.destination != record.message.destination
+        && Template::named_in(&input.payload, &settings.templates).is_some();
+    if is_rerouted_template || render::was_neutral(input, record.message_type()) {
+        render::require_neutral(settings, input)?;
+    }
+    render::checked(settings, input).map(drop)
+}
+
+fn advice(record: &Record, unfit: &Unfit) -> String {
+    const REPLACE: &str = "it and insert a corrected message with a new key";
+    let Reason { code, detail } = Reason::parse(&unfit.reason);
+    match code {
+        ReasonCode::InvalidRecipient => {
+            format!("the number {}. Cancel {REPLACE}", number::without_label(detail))
+        }
+        _ if crate::model::content::is_neutral(&record.message.payload) => {
+            format!("{detail}. Correct the settings and run `onceward reload`, or cancel {REPLACE}")
+        }
+        _ => format!("{detail}. Cancel {REPLACE}"),
+    }
+}
