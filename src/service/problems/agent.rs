@@ -187,7 +187,7 @@ impl Survey<'_> {
         if let Some(why) = backup {
             self.add(BackupMissing, Notice, "", "A backup is due")
                 .because(why)
-                .advise("Run `sudo systemctl enable --now onceward-backup.timer` for daily backups, and `sudo systemctl start onceward-backup` for one now");
+                .advise("Run `sudo systemctl start onceward-backup` for one now. If daily backups are off, run `sudo systemctl enable --now onceward-backup.timer`");
         }
         if Erasure::read(self.inbox)?.needs_rebuild() {
             let why = match disk::free_bytes(folder).is_some_and(|free| free < db::scrub::FREE_BYTES_MIN) {
