@@ -21,6 +21,8 @@ pub(super) enum Doubt {
     Footer,
     /// Hidden or excluded by a condition, while its earlier message still waits.
     StaysQueued,
+    /// Sent, although its number was reminded of its time under another name.
+    Takeover,
     StruckElsewhere,
     SaysVoid,
     Short,
@@ -84,6 +86,7 @@ impl Plan<'_> {
         let is_overdue = self.composer.row_times.is_some() && schedule::has_passed(time_ms, self.now_ms);
         let is_requested = !is_overdue && self.options.at.as_deref().is_some_and(time::names_its_hour);
         let doubts = [
+            (Doubt::Takeover, self.pairing.takeovers.contains(&checked.row)),
             (Doubt::Short, mailing.is_short(&row)),
             (
                 Doubt::Landline,
@@ -143,6 +146,8 @@ impl Doubt {
                              "안내문이나 합계처럼 보이지만 발송합니다. 고객이 아닌 행은 지워 주세요"),
             Self::StaysQueued => ("STAYS_QUEUED", "hidden and excluded rows keep their earlier messages, which will be sent. To cancel one, delete its row and update",
                                   "숨겼거나 조건에서 제외한 행도 전에 등록한 메시지는 그대로 발송됩니다. 취소하려면 행을 지우고 다시 올려 주세요"),
+            Self::Takeover => ("REMINDED_UNDER_OTHER_NAME", "these rows will be sent, although their numbers were reminded of the same time under another name. Check that it is another person",
+                               "같은 번호, 같은 시각의 알림을 다른 이름으로 이미 보냈지만 또 발송합니다. 다른 사람이 맞는지 확인해 주세요"),
             Self::StruckElsewhere => ("STRUCK_CELLS", "these rows will be sent, although they have a cell that is struck through", "취소선이 그어진 칸이 있지만 발송합니다"),
             Self::SaysVoid => ("MARKED_VOID", "these rows will be sent, although a cell says that they are cancelled", "취소나 삭제라고 적힌 칸이 있지만 발송합니다"),
             Self::Short => ("SHORT_ROWS", "these rows will be sent, although they have fewer cells than there are headings", "열 제목보다 칸이 적지만 발송합니다"),

@@ -37,10 +37,12 @@ pub(super) struct Known {
     pub(super) is_undelivered: bool,
     pub(super) is_in_doubt: bool,
     pub(super) changed_at_ms: Option<i64>,
-    /// These three are only loaded with the payloads.
+    /// These four are only loaded with the payloads.
     pub(super) facts: RowFacts,
     pub(super) person: Person,
     pub(super) appointment: Option<DateTime>,
+    /// Only for a reminder that may have gone.
+    pub(super) name: Option<Box<str>>,
 }
 
 /// Hashes of what a sheet says about whose row it is.
@@ -124,6 +126,7 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
             facts: member.facts,
             person: Person::default(),
             appointment: None,
+            name: None,
         };
         match key.len() - list_row_key(&key).len() {
             0 => members.insert(row, known),
@@ -165,6 +168,9 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
         sheet_rows::visit(&*operator.read()?, query.batch_key, |key, row| {
             if let Some(known) = RowKey::parse(key).and_then(|key| members.get_mut(&key)) {
                 (known.person, known.appointment) = (Person::of(row), row.appointment());
+                let is_reminder = known.appointment.is_some() || known.timing.expires_at_ms.is_some();
+                known.name =
+                    row.name.as_deref().filter(|_| is_reminder && known.was_requested).map(Into::into);
             }
         })?;
     }

@@ -20,6 +20,7 @@ mod schedule;
 mod send;
 mod sheet_rows;
 mod single;
+mod summary;
 mod survey;
 mod unreadable;
 mod update;

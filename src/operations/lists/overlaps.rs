@@ -108,6 +108,7 @@ impl Plan<'_> {
             if overlap.left_out + overlap.uncovered > 0
                 || !overlap.rows.is_empty()
                 || !overlap.cancelled_rows.is_empty()
+                || !overlap.moved_rows.is_empty() && self.may_be_a_copy(&other, &overlap)
             {
                 self.report.overlaps.push(overlap);
             }
@@ -179,6 +180,15 @@ impl Plan<'_> {
             }
         }
         overlap
+    }
+
+    /// A customer at another time is usually a next visit, unless the lists have days in common or the file has nobody else.
+    fn may_be_a_copy(&self, other: &Other<'_>, overlap: &Overlap) -> bool {
+        let days = |times: Vec<DateTime>| Some((times.iter().min()?.date(), times.iter().max()?.date()));
+        let ours = days(self.in_file.values().filter_map(|row| Some(row.appointment?.at)).collect());
+        let theirs = days(other.members.values().filter_map(|known| known.appointment).collect());
+        overlap.moved_rows.len() == self.in_file.len()
+            || ours.zip(theirs).is_some_and(|(ours, theirs)| ours.0 <= theirs.1 && theirs.0 <= ours.1)
     }
 
     /// Whether the file has no row for this person at this time, and at the number of `key`.

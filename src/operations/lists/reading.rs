@@ -99,6 +99,7 @@ impl Plan<'_> {
             None => entry.key,
         };
         let values_of = &|entry: &Entry| composer.other_values(&self.row(entry.row));
+        let name_of = &|entry: &Entry| composer.sheet_row(&self.row(entry.row)).name;
         let (members, calendar, is_update) = (self.members, &self.calendar, self.update.is_some());
         Matcher {
             members,
@@ -108,6 +109,7 @@ impl Plan<'_> {
             shows_time: composer.shows_time(),
             key_for,
             values_of,
+            name_of,
         }
         .pair(entries)
     }

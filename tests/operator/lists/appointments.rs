@@ -490,3 +490,85 @@ fn a_name_outranks_an_equal_text() {
     world.exits(0, &["cancel", &key_of(&world, "Ga")]);
     assert_eq!(update(&world, &[("Na", 1, "4 14:00")], &text), ["update Na"]);
 }
+
+#[test]
+fn a_corrected_name_is_not_reminded_again() {
+    let spellings = [
+        ("김민수", "김민주"),
+        ("김민수", "김민수(보호자)"),
+        ("김민수", "Kim Minsu"),
+        ("Katherine Lee", "Catharine Lee"),
+        ("Ann Lee", "Lee, Ann"),
+        ("Jon", "John"),
+    ];
+    let world = clinic("");
+    let _agent = world.start();
+    let upload = |batch: &str, visits: &[Visit<'_>]| {
+        let csv = sheet(&world, visits).replace("Lee, Ann", "\"Lee, Ann\"");
+        let report = json(&run(&world, &csv, &["--batch", batch, "--update", "--yes", "--json"]));
+        messages(&world);
+        report
+    };
+    let each = |name: fn((&'static str, &'static str)) -> &'static str, time: &'static str| {
+        Vec::from_iter(spellings.into_iter().zip(1..).map(|(names, number)| (name(names), number, time)))
+    };
+    let all_left_out = Vec::from_iter((2..8).map(|row| format!("{row} ALREADY_REMINDED")));
+
+    // The rows are deleted, and return.
+    upload("one", &each(|(old, _)| old, "1 14:00"));
+    upload("one", &[("Ma", 9, "4 14:00")]);
+    for _ in 0..2 {
+        let report = upload("one", &[each(|(_, new)| new, "1 14:00"), vec![("Ma", 9, "4 14:00")]].concat());
+        assert_eq!((&report["new"], &codes(&report["left_out"])), (&json!(0), &all_left_out));
+    }
+
+    // The next visit is booked under the old spelling.
+    upload("two", &each(|(old, _)| old, "1 16:00"));
+    for new in [6, 0] {
+        let both = [each(|(_, new)| new, "1 16:00"), each(|(old, _)| old, "8 11:00")].concat();
+        let report = upload("two", &both);
+        assert_eq!((&report["new"], &codes(&report["left_out"])), (&json!(new), &all_left_out));
+    }
+    assert_eq!(world.vendor.ledger().totals().arrived, 12);
+}
+
+#[test]
+fn an_unlike_name_at_a_reminded_time_is_sent_with_a_warning() {
+    let world = clinic("");
+    let _agent = world.start();
+    send(&world, &[("김가람", 1, "1 14:00")], &[]);
+    messages(&world);
+    let report = send(&world, &[("김나래", 1, "1 14:00"), ("김가람", 1, "1 16:00")], &["--update"]);
+    assert!(codes(&report["warnings"]).contains(&"REMINDED_UNDER_OTHER_NAME".to_owned()), "{report}");
+    assert_eq!(messages(&world), ["김가람 14:00 SENT", "김가람 16:00 SENT", "김나래 14:00 SENT"]);
+}
+
+#[test]
+fn a_copy_that_shares_only_a_moved_customer_gets_a_warning_and_next_week_does_not() {
+    let world = clinic("");
+    send(&world, &[("Ga", 1, "3 14:00"), ("Na", 2, "5 14:00")], &[]);
+    let moved_rows = |visits: &[Visit<'_>]| {
+        let report = json(&run(&world, &sheet(&world, visits), &["--batch", "copy", "--json"]));
+        let is_warned = codes(&report["warnings"]).contains(&"OVERLAP".to_owned());
+        assert_eq!(is_warned, report["overlaps"][0]["batch"] == "week", "{report}");
+        report["overlaps"][0]["moved_rows"].clone()
+    };
+    assert_eq!(moved_rows(&[("Ga", 1, "9 14:00")]), json!([2]));
+    assert_eq!(moved_rows(&[("Da", 3, "4 14:00"), ("Ga", 1, "9 14:00")]), json!([3]));
+    assert_eq!(moved_rows(&[("Da", 3, "11 14:00"), ("Ga", 1, "10 14:00")]), Value::Null);
+}
+
+#[test]
+fn erasure_reaches_a_row_that_was_left_to_another_batch() {
+    let world = clinic("");
+    let visits = [("Ga", 1, "4 14:00"), ("Na", 2, "4 15:00"), ("Da", 3, "4 16:00")];
+    send(&world, &visits[..2], &[]);
+    assert_eq!(send(&world, &visits, &["--batch", "copy"])["duplicates"], 2);
+    let names =
+        || world.rows("inbox", "SELECT group_concat(name) FROM (SELECT name FROM sheet_row ORDER BY 1)");
+    assert_eq!(names(), "Da,Ga,Ga,Na,Na");
+    world.exits(0, &["cancel", "--batch", "week", "--to", "010-2000-0001"]);
+    world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+    assert_eq!(names(), "Da,Na,Na");
+    assert_eq!(send(&world, &visits, &["--batch", "copy"])["new"], 0);
+}

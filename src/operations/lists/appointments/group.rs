@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use jiff::civil::DateTime;
 
+use super::names::may_be_respelled;
 use super::{Entry, Pairing, Place};
+use crate::model::lifecycle::Status;
 use crate::operations::lists::key::RowKey;
 use crate::operations::lists::members::{Known, Person};
 
 /// More rows and messages than these are no household.
-const QUOTES_COMPARED_MAX: usize = 40;
+const HOUSEHOLD_MAX: usize = 40;
 
 #[derive(Clone, Copy)]
 pub(super) struct Earlier<'a> {
@@ -67,9 +69,7 @@ impl Group<'_> {
 
     /// Without names: pairs a row and a message of one time if that text alone quotes a cell that only this row has.
     pub(super) fn pair_by_quotes(&mut self, values_of: &dyn Fn(&Entry) -> Vec<String>) {
-        if self.earlier.is_empty()
-            || !(3..=QUOTES_COMPARED_MAX).contains(&(self.rows.len() + self.earlier.len()))
-        {
+        if self.earlier.is_empty() || !(3..=HOUSEHOLD_MAX).contains(&(self.rows.len() + self.earlier.len())) {
             return;
         }
         let rows = Vec::from_iter(
@@ -130,6 +130,35 @@ impl Group<'_> {
         for row in self.rows.extract_if(.., |row| contested.iter().any(|(_, one, _)| may_own(row, one))) {
             pairing.places.insert(row.row, Place::Unsure(None));
         }
+    }
+
+    /// A row at a reminded time that its customer has left is somebody else's only if the names are unlike. Otherwise it is not sent.
+    pub(super) fn set_respelled_apart(
+        &mut self,
+        pairing: &mut Pairing,
+        name_of: &dyn Fn(&Entry) -> Option<String>,
+    ) {
+        let moved = self.pairs.iter().filter(|(.., likeness)| *likeness == Likeness::Moved);
+        let mut reminded = BTreeMap::<DateTime, Vec<&str>>::new();
+        for one in self.earlier.iter().chain(moved.map(|(_, one, _)| one)) {
+            if let Some((at, name)) = one.at.zip(one.known.name.as_deref())
+                && one.known.was_requested
+                && one.known.status != Some(Status::Failed)
+            {
+                reminded.entry(at).or_default().push(name);
+            }
+        }
+        self.rows.retain(|row| {
+            let Some(names) = row.text.and(row.at()).and_then(|at| reminded.get(&at)) else { return true };
+            let is_alike = names.len() > HOUSEHOLD_MAX
+                || name_of(row).is_none_or(|own| names.iter().any(|name| may_be_respelled(&own, name)));
+            if is_alike {
+                pairing.places.insert(row.row, Place::Unsure(None));
+            } else {
+                pairing.takeovers.insert(row.row);
+            }
+            !is_alike
+        });
     }
 
     /// Takes out the rows that have the appointment of another row.

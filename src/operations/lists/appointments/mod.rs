@@ -2,6 +2,7 @@
 //! key cell only helps to tell which is which, because people edit both.
 
 mod group;
+mod names;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,6 +61,8 @@ pub(super) struct Pairing {
     pub(super) places: BTreeMap<u32, Place>,
     /// Messages that may have gone, and whose rows get a new one for their new time.
     pub(super) moved_from: BTreeSet<RowKey>,
+    /// New rows at a time of which their number may have been reminded under an unlike name.
+    pub(super) takeovers: BTreeSet<u32>,
 }
 
 pub(super) struct Matcher<'a> {
@@ -71,6 +74,7 @@ pub(super) struct Matcher<'a> {
     pub(super) shows_time: bool,
     /// The cells that a row's text quotes, other than its number and time.
     pub(super) values_of: &'a dyn Fn(&Entry) -> Vec<String>,
+    pub(super) name_of: &'a dyn Fn(&Entry) -> Option<String>,
     /// A row's `n`th choice of a key.
     pub(super) key_for: &'a dyn Fn(&Entry, u32) -> RowKey,
 }
@@ -194,6 +198,7 @@ impl Matcher<'_> {
         }
         group.pair_by(SameTime, Entry::at, |one| one.at.filter(|_| is_open(one) || one.known.may_return));
         group.pair_by(SameTime, |row| row.at().filter(|_| row.person.name.is_none()), |one| one.at);
+        group.set_respelled_apart(pairing, self.name_of);
         for rank in 0..3 {
             let may_move = |one: &Earlier<'_>| self.mobility(one) == Some(rank);
             let key_cell = |one: &Earlier<'_>| one.person.key_cell.filter(|_| may_move(one));
