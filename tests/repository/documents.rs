@@ -7,6 +7,7 @@ use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use onceward::config::Settings;
@@ -16,6 +17,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::support::{manual, ports};
 
 const REPOSITORY: &str = env!("CARGO_MANIFEST_DIR");
+/// Each page has an agent. All at once would starve each other, and the tests beside them.
+const PAGES_AT_ONCE: usize = 6;
 
 #[test]
 #[ignore = "needs sqlite3, curl, python3, PHP, Node.js 22 and Java with sqlite-jdbc"]
@@ -26,14 +29,24 @@ fn everything_that_the_documents_tell_works() {
     let mut pages: Vec<PathBuf> = manual::pages().into_iter().chain(others.map(manual::path)).collect();
     // The tutorial must work without the prepared machine: see `tutorial.rs`.
     pages.retain(|page| !page.ends_with("tutorial.md") && !page.ends_with("tutorial.ko.md"));
+    let (pages, failures) = (Mutex::new(pages), Mutex::new(String::new()));
+    let next = || pages.lock().expect("no panic").pop();
     std::thread::scope(|scope| {
-        let runs: Vec<_> = pages.iter().map(|page| (page, scope.spawn(|| run(page, &vendor)))).collect();
-        for (page, run) in runs {
-            let output = run.join().expect("no panic");
-            let said = String::from_utf8_lossy(&output.stdout);
-            assert!(output.status.success(), "{}: see the last lines\n{said}", page.display());
+        for _ in 0..PAGES_AT_ONCE {
+            scope.spawn(|| {
+                while let Some(page) = next() {
+                    let output = run(&page, &vendor);
+                    if !output.status.success() {
+                        let said = String::from_utf8_lossy(&output.stdout);
+                        *failures.lock().expect("no panic") +=
+                            &format!("{}: see the last lines\n{said}\n", page.display());
+                    }
+                }
+            });
         }
     });
+    let failures = failures.into_inner().expect("no panic");
+    assert!(failures.is_empty(), "{failures}");
 }
 
 fn run(page: &Path, vendor: &str) -> Output {

@@ -40,11 +40,13 @@ systemctl() {
   case $1 in
     enable | start | restart)
       : > log
-      onceward run >> log 2>&1 & agent=$!
+      "$PROGRAM" run >> log 2>&1 & agent=$!
       until grep -q 'is ready' log; do kill -0 "$agent"; sleep 0.1; done ;;
   esac
 }
 trap 'systemctl stop; kill $(jobs -p) 2> /dev/null || true; wait' EXIT
+# A page's own servers start late, as on a busy machine, so that a page which does not wait for them always fails.
+onceward() { if [[ $1 = run || $1 = sandbox ]]; then sleep 5 && exec "$PROGRAM" "$@"; else "$PROGRAM" "$@"; fi; }
 js() { node -; }
 java() {
   cat > PlaceOrder.java
