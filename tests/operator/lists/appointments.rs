@@ -495,8 +495,8 @@ fn a_name_outranks_an_equal_text() {
 fn a_corrected_name_is_not_reminded_again() {
     let spellings = [
         ("김민수", "김민주"),
-        ("김민수", "김민수(보호자)"),
-        ("김민수", "Kim Minsu"),
+        ("김민수(보호자)", "김민수 님"),
+        ("金民秀", "김민수"),
         ("Katherine Lee", "Catharine Lee"),
         ("Ann Lee", "Lee, Ann"),
         ("Jon", "John"),
@@ -530,6 +530,41 @@ fn a_corrected_name_is_not_reminded_again() {
         assert_eq!((&report["new"], &codes(&report["left_out"])), (&json!(new), &all_left_out));
     }
     assert_eq!(world.vendor.ledger().totals().arrived, 12);
+}
+
+#[test]
+fn a_corrected_name_does_not_take_the_reminder_of_its_next_visit() {
+    let (old, new, other) = (("Jon", 1, "1 14:00"), ("John", 1, "1 14:00"), ("Ma", 9, "4 14:00"));
+    let (next, later) = (("John", 1, "4 11:00"), ("John", 1, "6 12:00"));
+    let histories: [&[&[Visit<'_>]]; 4] = [
+        &[&[], &[new, next], &[new]],
+        &[&[], &[new, next], &[new, later]],
+        &[&[], &[new, ("John", 1, "1 16:00")], &[new]],
+        &[&[("Jon", 1, next.2), new], &[next, new], &[new]],
+    ];
+    for history in histories {
+        let world = clinic("");
+        let _agent = world.start();
+        send(&world, &[old, other], &[]);
+        for visits in history {
+            messages(&world);
+            update(&world, &[visits, &[other][..]].concat(), &[]);
+        }
+        let mut found = messages(&world);
+        found.retain(|message| message.starts_with("Jo") && message.contains("14:00"));
+        assert_eq!(found, ["Jon 14:00 SENT"], "{history:?}");
+    }
+}
+
+#[test]
+fn sisters_with_alike_names_can_change_places() {
+    let world = clinic("");
+    let _agent = world.start();
+    send(&world, &[("김서연", 1, "1 14:00"), ("김서윤", 1, "4 15:00")], &[]);
+    messages(&world);
+    let report = send(&world, &[("김서연", 1, "4 15:00"), ("김서윤", 1, "1 14:00")], &["--update"]);
+    assert!(codes(&report["warnings"]).contains(&"REMINDED_UNDER_OTHER_NAME".to_owned()), "{report}");
+    assert_eq!(messages(&world), ["김서연 14:00 SENT", "김서연 15:00 PENDING", "김서윤 14:00 SENT"]);
 }
 
 #[test]

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use jiff::civil::DateTime;
 
-use super::names::may_be_respelled;
 use super::{Entry, Pairing, Place};
 use crate::model::lifecycle::Status;
 use crate::operations::lists::key::RowKey;
@@ -132,32 +131,27 @@ impl Group<'_> {
         }
     }
 
-    /// A row at a reminded time that its customer has left is somebody else's only if the names are unlike. Otherwise it is not sent.
-    pub(super) fn set_respelled_apart(
+    /// For rows at a reminded time whose customer has moved or was removed. One that may be that customer is not sent.
+    pub(super) fn set_retaken_apart(
         &mut self,
         pairing: &mut Pairing,
-        name_of: &dyn Fn(&Entry) -> Option<String>,
+        may_be_the_same: impl Fn(&Entry, &Earlier<'_>) -> bool,
     ) {
-        let moved = self.pairs.iter().filter(|(.., likeness)| *likeness == Likeness::Moved);
-        let mut reminded = BTreeMap::<DateTime, Vec<&str>>::new();
-        for one in self.earlier.iter().chain(moved.map(|(_, one, _)| one)) {
-            if let Some((at, name)) = one.at.zip(one.known.name.as_deref())
-                && one.known.was_requested
-                && one.known.status != Some(Status::Failed)
-            {
-                reminded.entry(at).or_default().push(name);
+        let mut reminded = BTreeMap::<DateTime, Vec<&Earlier<'_>>>::new();
+        for one in self.earlier.iter().filter(|one| one.known.name.is_some()) {
+            if let Some(at) = one.at.filter(|_| one.known.status != Some(Status::Failed)) {
+                reminded.entry(at).or_default().push(one);
             }
         }
         self.rows.retain(|row| {
-            let Some(names) = row.text.and(row.at()).and_then(|at| reminded.get(&at)) else { return true };
-            let is_alike = names.len() > HOUSEHOLD_MAX
-                || name_of(row).is_none_or(|own| names.iter().any(|name| may_be_respelled(&own, name)));
-            if is_alike {
+            let Some(gone) = row.text.and(row.at()).and_then(|at| reminded.get(&at)) else { return true };
+            let is_unsure = gone.len() > HOUSEHOLD_MAX || gone.iter().any(|one| may_be_the_same(row, one));
+            if is_unsure {
                 pairing.places.insert(row.row, Place::Unsure(None));
             } else {
                 pairing.takeovers.insert(row.row);
             }
-            !is_alike
+            !is_unsure
         });
     }
 

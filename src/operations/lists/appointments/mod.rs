@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::civil::{DateTime, Time};
 
 use self::group::{Earlier, Group, Likeness};
+use self::names::may_be_respelled;
 use super::key::RowKey;
 use super::members::{Known, Members, Person};
 use super::schedule::{Appointment, Calendar, Timing};
@@ -61,7 +62,7 @@ pub(super) struct Pairing {
     pub(super) places: BTreeMap<u32, Place>,
     /// Messages that may have gone, and whose rows get a new one for their new time.
     pub(super) moved_from: BTreeSet<RowKey>,
-    /// New rows at a time of which their number may have been reminded under an unlike name.
+    /// Rows at a time of which somebody else at their number may have been reminded.
     pub(super) takeovers: BTreeSet<u32>,
 }
 
@@ -189,6 +190,14 @@ impl Matcher<'_> {
                     .appointment
                     .map_or_else(|| self.may_be_about(row, one.known), |at| row.at() == Some(at))
         });
+        // Before any row moves, or a row that was left out would later take the message of its customer's next visit.
+        group.set_retaken_apart(pairing, |row, one| {
+            let have_changed_places = !is_stranger(row) && is_elsewhere(one);
+            match (self.name_of)(row).zip(one.known.name.as_deref()) {
+                Some((own, reminded)) => !have_changed_places && may_be_respelled(&own, reminded),
+                None => is_elsewhere(one),
+            }
+        });
 
         let is_ahead =
             |row: &Entry| row.times.is_none_or(|(timing, _)| !timing.is_too_late(self.calendar.now_ms));
@@ -198,7 +207,6 @@ impl Matcher<'_> {
         }
         group.pair_by(SameTime, Entry::at, |one| one.at.filter(|_| is_open(one) || one.known.may_return));
         group.pair_by(SameTime, |row| row.at().filter(|_| row.person.name.is_none()), |one| one.at);
-        group.set_respelled_apart(pairing, self.name_of);
         for rank in 0..3 {
             let may_move = |one: &Earlier<'_>| self.mobility(one) == Some(rank);
             let key_cell = |one: &Earlier<'_>| one.person.key_cell.filter(|_| may_move(one));
