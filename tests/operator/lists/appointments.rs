@@ -535,12 +535,15 @@ fn a_corrected_name_is_not_reminded_again() {
 #[test]
 fn a_corrected_name_does_not_take_the_reminder_of_its_next_visit() {
     let (old, new, other) = (("Jon", 1, "1 14:00"), ("John", 1, "1 14:00"), ("Ma", 9, "4 14:00"));
-    let (next, later) = (("John", 1, "4 11:00"), ("John", 1, "6 12:00"));
-    let histories: [&[&[Visit<'_>]]; 4] = [
+    let (next, later, sister) = (("John", 1, "4 11:00"), ("John", 1, "6 12:00"), ("Beatrix", 1, "1 14:00"));
+    let histories: [&[&[Visit<'_>]]; 6] = [
         &[&[], &[new, next], &[new]],
         &[&[], &[new, next], &[new, later]],
         &[&[], &[new, ("John", 1, "1 16:00")], &[new]],
         &[&[("Jon", 1, next.2), new], &[next, new], &[new]],
+        &[&[old, next], &[("Jon", 1, later.2), new]],
+        // A sister has had the row meanwhile.
+        &[&[sister], &[sister, new], &[new]],
     ];
     for history in histories {
         let world = clinic("");

@@ -5,12 +5,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use jiff::civil::DateTime;
 
 use super::{Entry, Pairing, Place};
-use crate::model::lifecycle::Status;
 use crate::operations::lists::key::RowKey;
 use crate::operations::lists::members::{Known, Person};
 
 /// More rows and messages than these are no household.
-const HOUSEHOLD_MAX: usize = 40;
+pub(super) const HOUSEHOLD_MAX: usize = 40;
 
 #[derive(Clone, Copy)]
 pub(super) struct Earlier<'a> {
@@ -129,30 +128,6 @@ impl Group<'_> {
         for row in self.rows.extract_if(.., |row| contested.iter().any(|(_, one, _)| may_own(row, one))) {
             pairing.places.insert(row.row, Place::Unsure(None));
         }
-    }
-
-    /// For rows at a reminded time whose customer has moved or was removed. One that may be that customer is not sent.
-    pub(super) fn set_retaken_apart(
-        &mut self,
-        pairing: &mut Pairing,
-        may_be_the_same: impl Fn(&Entry, &Earlier<'_>) -> bool,
-    ) {
-        let mut reminded = BTreeMap::<DateTime, Vec<&Earlier<'_>>>::new();
-        for one in self.earlier.iter().filter(|one| one.known.name.is_some()) {
-            if let Some(at) = one.at.filter(|_| one.known.status != Some(Status::Failed)) {
-                reminded.entry(at).or_default().push(one);
-            }
-        }
-        self.rows.retain(|row| {
-            let Some(gone) = row.text.and(row.at()).and_then(|at| reminded.get(&at)) else { return true };
-            let is_unsure = gone.len() > HOUSEHOLD_MAX || gone.iter().any(|one| may_be_the_same(row, one));
-            if is_unsure {
-                pairing.places.insert(row.row, Place::Unsure(None));
-            } else {
-                pairing.takeovers.insert(row.row);
-            }
-            !is_unsure
-        });
     }
 
     /// Takes out the rows that have the appointment of another row.

@@ -3,13 +3,13 @@
 
 mod group;
 mod names;
+mod respelled;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::{DateTime, Time};
 
 use self::group::{Earlier, Group, Likeness};
-use self::names::may_be_respelled;
 use super::key::RowKey;
 use super::members::{Known, Members, Person};
 use super::schedule::{Appointment, Calendar, Timing};
@@ -172,6 +172,8 @@ impl Matcher<'_> {
                 || *was_requested && !facts.is_to_call && !facts.is_superseded
         };
         let is_stranger = |row: &Entry| row.person.name.is_none_or(|name| !names.contains(&name));
+        // Before any row moves, or a row that was left out would later take the message of its customer's next visit.
+        group.pair_respelled(pairing, self.name_of, is_open);
         let stranger_fits = |one: &Earlier<'_>| !one.known.may_return && is_open(one) && !is_elsewhere(one);
         group.pair_by(
             SameTime,
@@ -190,15 +192,6 @@ impl Matcher<'_> {
                     .appointment
                     .map_or_else(|| self.may_be_about(row, one.known), |at| row.at() == Some(at))
         });
-        // Before any row moves, or a row that was left out would later take the message of its customer's next visit.
-        group.set_retaken_apart(pairing, |row, one| {
-            let have_changed_places = !is_stranger(row) && is_elsewhere(one);
-            match (self.name_of)(row).zip(one.known.name.as_deref()) {
-                Some((own, reminded)) => !have_changed_places && may_be_respelled(&own, reminded),
-                None => is_elsewhere(one),
-            }
-        });
-
         let is_ahead =
             |row: &Entry| row.times.is_none_or(|(timing, _)| !timing.is_too_late(self.calendar.now_ms));
         for rank in 0..3 {

@@ -20,7 +20,21 @@ pub(super) fn may_be_respelled(one: &str, other: &str) -> bool {
         || other.contains(&one)
         || sorted(&one) == sorted(&other)
         || scripts(&one).is_disjoint(&scripts(&other))
-        || strsim::osa_distance(&one, &other) <= TYPOS_MAX.min(length / LETTERS_PER_TYPO)
+        || strsim::osa_distance(&one, &other) <= typos_allowed(length)
+}
+
+/// Whether a text has a name, perhaps with typos.
+pub(super) fn may_be_quoted(name: &str, text: &str) -> bool {
+    let name = letters(name);
+    let text = Vec::from_iter(text.to_lowercase().nfkd().filter(|letter| letter.is_alphanumeric()));
+    let length = name.chars().count();
+    let typos = typos_allowed(length);
+    let mut parts = ((length - typos).max(1)..=length + typos).flat_map(|size| text.windows(size));
+    parts.any(|part| strsim::osa_distance(&name, &String::from_iter(part)) <= typos)
+}
+
+fn typos_allowed(letters: usize) -> usize {
+    TYPOS_MAX.min(letters / LETTERS_PER_TYPO)
 }
 
 /// Without notes in brackets, and with Hangul syllables taken apart.
