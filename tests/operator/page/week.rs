@@ -46,6 +46,10 @@ impl Desk<'_> {
             (61 * 60_000 - self.world.now_ms() - 60_000).rem_euclid(DAY_MS) as u64 + 60_000,
         ));
         wait("the day's reminders are sent", || self.world.count("SENT") == sent);
+        // The next jump of the clock would make a result that is still on its way a day late.
+        self.world.hurry("their results are known", || {
+            self.world.ask("inbox", "SELECT count(*) FROM inbox WHERE delivery = 'DELIVERED'") == Some(sent)
+        });
     }
 }
 
