@@ -149,6 +149,26 @@ fn status_counts_what_waits_in_a_shared_outbox_and_says_first_if_it_cannot_be_us
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
+fn a_slow_claim_does_not_use_up_the_wait_for_the_agent() {
+    let server = Server::start();
+    let world = &agents(1, server.port, "")[0];
+    let agent = world.start();
+    wait("it is ready", || world.command(&["status"]).out.starts_with("Ready. Nothing queued."));
+    assert_eq!(world.command(&["pause"]).code, 0);
+    server.insert("order", 300);
+    // Longer than the five seconds for which the command waits for each message to reach the inbox.
+    server.sql(
+        "CREATE FUNCTION public.slowly() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(5.1); RETURN NULL; END';
+         CREATE TRIGGER slowly AFTER UPDATE ON onceward.outbox FOR EACH ROW
+           WHEN (OLD.status = 'PENDING' AND NEW.dedup_key = 'order:1') EXECUTE FUNCTION public.slowly()",
+    );
+    let done = world.command(&["hold", "--all"]);
+    assert!(done.code == 0 && done.out.starts_with("300 messages are on hold."), "{}", done.text());
+    agent.stop();
+}
+
+#[test]
 fn nobody_waits_long_for_a_server_that_does_not_answer() {
     let silent = TcpListener::bind("127.0.0.1:0").expect("a port"); // takes connections, and says nothing
     let port = silent.local_addr().expect("an address").port();

@@ -168,6 +168,7 @@ impl Operator {
                 }
                 continue; // it may have just started
             }
+            last = clock::mono(); // the search and the claim may have been slow, which says nothing about the agent
             for id in ids {
                 while !is_here(&id)? {
                     if waits_too_long(last) {
