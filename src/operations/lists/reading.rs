@@ -100,6 +100,7 @@ impl Plan<'_> {
         };
         let values_of = &|entry: &Entry| composer.other_values(&self.row(entry.row));
         let name_of = &|entry: &Entry| composer.sheet_row(&self.row(entry.row)).name;
+        let text_of = &|entry: &Entry| Some(composer.compose(&self.row(entry.row)).ok()?.1.payload);
         let (members, calendar, is_update) = (self.members, &self.calendar, self.update.is_some());
         Matcher {
             members,
@@ -110,6 +111,7 @@ impl Plan<'_> {
             key_for,
             values_of,
             name_of,
+            text_of,
         }
         .pair(entries)
     }

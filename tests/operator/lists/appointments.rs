@@ -560,6 +560,60 @@ fn a_corrected_name_does_not_take_the_reminder_of_its_next_visit() {
 }
 
 #[test]
+fn the_name_that_was_sent_counts_after_another_has_replaced_it() {
+    let spellings = [("Jon", "Jon Smith"), ("金民秀", "김민수"), ("Ann Lee", "Lee Ann"), ("Jon", "Tom")];
+    let each = |name: fn((&'static str, &'static str)) -> &'static str| {
+        Vec::from_iter(spellings.into_iter().zip(1..).map(|(names, number)| (name(names), number, "1 14:00")))
+    };
+    let (text, sisters) = (["--text", "#{Name}: tomorrow, #{Visit}"], each(|_| "Beatrix"));
+    let world = clinic("");
+    let _agent = world.start();
+    send(&world, &each(|(old, _)| old), &text);
+    messages(&world);
+    update(&world, &sisters, &text);
+    let both = [sisters, each(|(_, new)| new)].concat();
+    let upload = |text: [&str; 2]| {
+        let report = send(&world, &both, &[&text[..], &["--update"]].concat());
+        let mut left_out = codes(&report["left_out"]);
+        left_out.retain(|code| !code.ends_with("CHANGED"));
+        (report["new"].clone(), left_out)
+    };
+    let left_out = |rows: &[u32]| Vec::from_iter(rows.iter().map(|row| format!("{row} ALREADY_REMINDED")));
+    // In other words, nothing tells which part of the sent text was the name.
+    assert_eq!(upload(["--text", "Dear #{Name}: #{Visit}"]), (json!(0), left_out(&[6, 7, 8, 9])));
+    assert_eq!(upload(text), (json!(1), left_out(&[6, 7, 8])));
+    assert!(messages(&world).contains(&"Tom 14:00 SENT".to_owned()));
+    assert_eq!(world.vendor.ledger().totals().arrived, 5);
+}
+
+#[test]
+fn a_removed_spelling_does_not_return_after_the_other_was_reminded() {
+    let world = clinic("");
+    let _agent = world.start();
+    send(&world, &[("Jon", 1, "2 14:00"), ("John", 1, "2 14:00")], &[]);
+    assert_eq!(update(&world, &[("Jon", 1, "2 14:00")], &[]), ["remove John"]);
+    world.skip(Duration::from_secs(24 * 3_600));
+    for _ in 0..3 {
+        assert_eq!(messages(&world), ["John 14:00 CANCELLED", "Jon 14:00 SENT"]);
+        update(&world, &[("John", 1, "1 14:00")], &[]);
+    }
+}
+
+#[test]
+fn an_excluded_row_under_the_old_spelling_does_not_make_a_second_person() {
+    let world = clinic("");
+    let _agent = world.start();
+    let old = [("Jon", 1, "1 14:00"), ("Ga", 2, "1 14:00")];
+    send(&world, &old, &[]);
+    messages(&world);
+    let visits = [old, [("John", 1, "1 14:00"), ("Beatrix", 2, "1 14:00")]].concat();
+    let report = send(&world, &visits, &["--update", "--where", "No!=1", "--where", "No!=2"]);
+    assert!(codes(&report["left_out"]).contains(&"4 ALREADY_REMINDED".to_owned()), "{report}");
+    assert!(codes(&report["warnings"]).contains(&"REMINDED_UNDER_OTHER_NAME".to_owned()), "{report}");
+    assert_eq!(messages(&world), ["Beatrix 14:00 SENT", "Ga 14:00 SENT", "Jon 14:00 SENT"]);
+}
+
+#[test]
 fn sisters_with_alike_names_can_change_places() {
     let world = clinic("");
     let _agent = world.start();

@@ -76,6 +76,8 @@ pub(super) struct Matcher<'a> {
     /// The cells that a row's text quotes, other than its number and time.
     pub(super) values_of: &'a dyn Fn(&Entry) -> Vec<String>,
     pub(super) name_of: &'a dyn Fn(&Entry) -> Option<String>,
+    /// A row's payload.
+    pub(super) text_of: &'a dyn Fn(&Entry) -> Option<String>,
     /// A row's `n`th choice of a key.
     pub(super) key_for: &'a dyn Fn(&Entry, u32) -> RowKey,
 }
@@ -173,7 +175,7 @@ impl Matcher<'_> {
         };
         let is_stranger = |row: &Entry| row.person.name.is_none_or(|name| !names.contains(&name));
         // Before any row moves, or a row that was left out would later take the message of its customer's next visit.
-        group.pair_respelled(pairing, self.name_of, is_open);
+        group.pair_respelled(pairing, self, is_open);
         let stranger_fits = |one: &Earlier<'_>| !one.known.may_return && is_open(one) && !is_elsewhere(one);
         group.pair_by(
             SameTime,

@@ -23,8 +23,49 @@ pub(super) fn may_be_respelled(one: &str, other: &str) -> bool {
         || strsim::osa_distance(&one, &other) <= typos_allowed(length)
 }
 
+/// A name, and a text that may quote it or one of its words.
+#[derive(Clone, Copy)]
+pub(super) struct Named<'a> {
+    pub(super) name: &'a str,
+    pub(super) text: &'a str,
+}
+
+impl<'a> Named<'a> {
+    /// The whole name first, and then its words.
+    fn parts(self) -> impl Iterator<Item = &'a str> {
+        std::iter::once(self.name).chain(self.name.split_whitespace())
+    }
+
+    fn quotes_all(self) -> bool {
+        self.name.split_whitespace().all(|word| self.text.contains(word))
+    }
+
+    fn quotes_any(self) -> bool {
+        self.parts().any(|part| self.text.contains(part))
+    }
+
+    /// The quoted part of the name, and what `other` has in its place, if the texts are otherwise equal.
+    fn counterpart(self, other: &'a str) -> Option<(&'a str, &'a str)> {
+        self.parts().flat_map(|part| self.text.match_indices(part)).find_map(|(at, part)| {
+            let (before, after) = (&self.text[..at], &self.text[at + part.len()..]);
+            Some((part, other.strip_prefix(before)?.strip_suffix(after)?))
+        })
+    }
+}
+
+/// The stored name of a `sent` message is that of the latest upload. Tells whether its text had another name, which may be `own`.
+pub(super) fn may_have_had(sent: Named<'_>, own: Named<'_>) -> bool {
+    if let Some((own, had)) = own.counterpart(sent.text) {
+        sent.parts().all(|part| part != had) && may_be_respelled(own, had)
+    } else if own.quotes_all() {
+        !sent.quotes_all() // nothing tells which words were the name
+    } else {
+        !sent.quotes_any() && (own.quotes_any() || may_be_quoted(own.name, sent.text))
+    }
+}
+
 /// Whether a text has a name, perhaps with typos.
-pub(super) fn may_be_quoted(name: &str, text: &str) -> bool {
+fn may_be_quoted(name: &str, text: &str) -> bool {
     let name = letters(name);
     let text = Vec::from_iter(text.to_lowercase().nfkd().filter(|letter| letter.is_alphanumeric()));
     let length = name.chars().count();
@@ -48,4 +89,27 @@ fn letters(name: &str) -> String {
 fn scripts(letters: &str) -> BTreeSet<u32> {
     const FIRST_CHINESE: char = '\u{3400}';
     letters.chars().map(|letter| u32::from(letter.min(FIRST_CHINESE)) >> 8).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_sent_text_tells_a_name_that_is_no_longer_stored() {
+        for (stored, sent, name, text, expected) in [
+            ("Tom", "Tomorrow, Jon", "John", "Tomorrow, John", true),
+            ("Jon", "Tomorrow, Jon", "John", "Tomorrow, John", false), // both are in the sheet
+            ("John", "Tomorrow, Jon", "Tom", "Tomorrow, Tom", false),
+            ("김나래", "金民秀님", "김민수", "김민수님", true),
+            ("Beatrix Lee", "Hi Jon", "John Lee", "Hi John", true),
+            ("Jon Lee", "Hi Jon, room 1", "Ann Lee", "Hi Ann, room 2", false),
+            ("Beatrix", "Jon, dear Jon", "Jon Smith", "Jon Smith, dear Jon Smith", true),
+            ("Beatrix", "Hi Jon", "John", "Room 2", true),
+            ("Beatrix", "Room 1", "John", "Room 2", false),
+        ] {
+            let found = may_have_had(Named { name: stored, text: sent }, Named { name, text });
+            assert_eq!(found, expected, "{sent} and {text}");
+        }
+    }
 }

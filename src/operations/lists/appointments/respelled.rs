@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::civil::DateTime;
 
 use super::group::{Earlier, Group, HOUSEHOLD_MAX, Likeness};
-use super::{Entry, Pairing, Place, names};
+use super::names::{self, Named};
+use super::{Entry, Matcher, Pairing, Place};
 use crate::model::lifecycle::Status;
 
 /// The times that each name has.
@@ -19,24 +20,40 @@ fn times_by_name(all: impl Iterator<Item = (Option<u64>, Option<DateTime>)>) -> 
     times
 }
 
-impl Group<'_> {
-    /// A row that may be the customer who was reminded of its time gets that message if `is_open`, and otherwise none.
-    pub(super) fn pair_respelled(
-        &mut self,
-        pairing: &mut Pairing,
-        name_of: &dyn Fn(&Entry) -> Option<String>,
-        is_open: impl Fn(&Earlier<'_>) -> bool,
-    ) {
-        let unpaired = self.earlier.iter().map(|one| (*one, true));
-        let mut reminded = BTreeMap::<DateTime, Vec<(Earlier<'_>, bool)>>::new();
-        for (one, is_unpaired) in unpaired.chain(self.pairs.iter().map(|(_, one, _)| (*one, false))) {
+/// A reminder that may have gone.
+struct Reminded<'a> {
+    one: Earlier<'a>,
+    is_unpaired: bool,
+    /// It has no row, or only one that is hidden or excluded.
+    is_absent: bool,
+}
+
+impl<'a> Group<'a> {
+    fn reminded(&self) -> BTreeMap<DateTime, Vec<Reminded<'a>>> {
+        let unpaired = self.earlier.iter().map(|one| (*one, None));
+        let mut reminded = BTreeMap::<_, Vec<_>>::new();
+        for (one, row) in unpaired.chain(self.pairs.iter().map(|(row, one, _)| (*one, Some(row)))) {
             if let Some(at) = one.at
                 && one.known.name.is_some()
                 && one.known.status != Some(Status::Failed)
             {
-                reminded.entry(at).or_default().push((one, is_unpaired));
+                let is_absent = row.is_none_or(|row| row.text.is_none());
+                reminded.entry(at).or_default().push(Reminded { one, is_unpaired: row.is_none(), is_absent });
             }
         }
+        reminded
+    }
+
+    /// A row that may be the customer who was reminded of its time gets that message if `is_open`, and otherwise none.
+    pub(super) fn pair_respelled(
+        &mut self,
+        pairing: &mut Pairing,
+        matcher: &Matcher<'_>,
+        is_open: impl Fn(&Earlier<'_>) -> bool,
+    ) {
+        let reminded = self.reminded();
+        let gone =
+            |row: &Entry| row.text.and(row.at()).and_then(|at| reminded.get(&at)).into_iter().flatten();
         let stood = |one: &Earlier<'_>| is_open(one) && !one.known.may_return;
         let before =
             times_by_name(self.earlier.iter().filter(|one| stood(one)).map(|one| (one.person.name, one.at)));
@@ -46,35 +63,37 @@ impl Group<'_> {
             let came_from = row.person.name.and_then(|name| before.get(&name));
             stood(one) && came_from.zip(moved_to(one)).is_some_and(|(from, to)| !from.is_disjoint(to))
         };
+        let may_be_its = |row: &Entry, Reminded { one, is_unpaired, is_absent }: &Reminded<'_>| {
+            let (Some(own), Some(name)) = (&(matcher.name_of)(row), &one.known.name) else {
+                return *is_unpaired && moved_to(one).is_some();
+            };
+            *is_absent && !have_changed_places(row, one) && names::may_be_respelled(own, name)
+                || one.known.text.as_deref().zip((matcher.text_of)(row)).is_some_and(|(text, own_text)| {
+                    names::may_have_had(Named { name, text }, Named { name: own, text: &own_text })
+                })
+        };
+        let its =
+            |row: &Entry| Vec::from_iter(gone(row).take(HOUSEHOLD_MAX).filter(|one| may_be_its(row, one)));
+
+        // Bringing back a removed message sends something too.
+        let returns = |one: &Earlier<'_>| one.known.may_return && !one.known.was_requested;
+        for (row, one, _) in self.pairs.extract_if(.., |(row, one, _)| returns(one) && !its(row).is_empty()) {
+            self.rows.push(row);
+            self.earlier.push(one);
+        }
 
         let mut taken = BTreeSet::new();
         self.rows.retain(|row| {
-            let Some(gone) = row.text.and(row.at()).and_then(|at| reminded.get(&at)) else { return true };
-            let own = name_of(row);
-            let may_be_its = |(one, is_unpaired): &&(Earlier<'_>, bool)| {
-                let (Some(own), Some(name)) = (&own, &one.known.name) else {
-                    return *is_unpaired && moved_to(one).is_some();
-                };
-                // The stored name is that of the latest upload, and the text has the one that was sent.
-                let is_renamed = |text: &&str| !name.split_whitespace().all(|word| text.contains(word));
-                *is_unpaired && !have_changed_places(row, one) && names::may_be_respelled(own, name)
-                    || one
-                        .known
-                        .text
-                        .as_deref()
-                        .filter(is_renamed)
-                        .is_some_and(|text| names::may_be_quoted(own, text))
-            };
-            let its = Vec::from_iter(gone.iter().take(HOUSEHOLD_MAX).filter(may_be_its));
-            let is_free = |(one, is_unpaired): &&&(Earlier<'_>, bool)| {
+            let its = its(row);
+            let is_free = |Reminded { one, is_unpaired, .. }: &&&Reminded<'_>| {
                 *is_unpaired && is_open(one) && moved_to(one).is_none() && !taken.contains(&one.key)
             };
-            if let Some((one, _)) = its.iter().find(is_free) {
+            if let Some(Reminded { one, .. }) = its.iter().find(is_free) {
                 taken.insert(one.key);
                 self.pairs.push((row, *one, Likeness::SameTime));
             } else if !its.is_empty() {
                 pairing.places.insert(row.row, Place::Unsure(None));
-            } else if gone.iter().any(|(_, is_unpaired)| *is_unpaired) {
+            } else if gone(row).any(|one| one.is_absent) {
                 pairing.takeovers.insert(row.row);
             }
             its.is_empty()
