@@ -8,7 +8,7 @@ const TYPOS_MAX: usize = 2;
 const LETTERS_PER_TYPO: usize = 3;
 
 /// True if one name contains the other, has its letters in another order or in another script, or differs by typos.
-pub(super) fn may_be_respelled(one: &str, other: &str) -> bool {
+fn may_be_respelled(one: &str, other: &str) -> bool {
     let sorted = |name: &str| {
         let mut all = Vec::from_iter(name.chars());
         all.sort_unstable();
@@ -36,14 +36,6 @@ impl<'a> Named<'a> {
         std::iter::once(self.name).chain(self.name.split_whitespace())
     }
 
-    fn quotes_all(self) -> bool {
-        self.name.split_whitespace().all(|word| self.text.contains(word))
-    }
-
-    fn quotes_any(self) -> bool {
-        self.parts().any(|part| self.text.contains(part))
-    }
-
     /// The quoted part of the name, and what `other` has in its place, if the texts are otherwise equal.
     fn counterpart(self, other: &'a str) -> Option<(&'a str, &'a str)> {
         self.parts().flat_map(|part| self.text.match_indices(part)).find_map(|(at, part)| {
@@ -53,15 +45,32 @@ impl<'a> Named<'a> {
     }
 }
 
-/// The stored name of a `sent` message is that of the latest upload. Tells whether its text had another name, which may be `own`.
-pub(super) fn may_have_had(sent: Named<'_>, own: Named<'_>) -> bool {
-    if let Some((own, had)) = own.counterpart(sent.text) {
-        sent.parts().all(|part| part != had) && may_be_respelled(own, had)
-    } else if own.quotes_all() {
-        !sent.quotes_all() // nothing tells which words were the name
-    } else {
-        !sent.quotes_any() && (own.quotes_any() || may_be_quoted(own.name, sent.text))
+/// Whether `own` may be the customer of a `sent` message, whose stored name is only that of the latest upload. While `has_row`, the
+/// stored name is somebody else's, and only another one in the sent text counts.
+pub(super) fn may_be_its_customer(own: Named<'_>, sent: Named<'_>, has_row: bool) -> bool {
+    if !has_row && may_be_respelled(own.name, sent.name) {
+        return true;
     }
+    if sent.text.is_empty() {
+        return false; // not stored, so it shows no other name
+    }
+    if let Some((own, had)) = own.counterpart(sent.text) {
+        if sent.parts().any(|part| part == had) {
+            return !has_row && may_be_respelled(own, had);
+        }
+        // Each word too, because one beside the name may have been dropped from the text.
+        return Named { name: had, ..sent }.parts().any(|part| may_be_respelled(own, part));
+    }
+    // Nothing tells which words of the sent text were the name.
+    let template = own.text.replace(own.name, "");
+    let is_quoted = |word: &str| sent.text.matches(word).count() > template.matches(word).count();
+    let is_renamed = if own.name.split_whitespace().all(|word| own.text.contains(word)) {
+        !sent.name.split_whitespace().all(is_quoted)
+    } else {
+        !sent.name.split_whitespace().any(is_quoted)
+    };
+    is_renamed && own.parts().any(|part| own.text.contains(part))
+        || (is_renamed || !has_row) && may_be_quoted(own.name, sent.text)
 }
 
 /// Whether a text has a name, perhaps with typos.
@@ -107,8 +116,26 @@ mod tests {
             ("Beatrix", "Jon, dear Jon", "Jon Smith", "Jon Smith, dear Jon Smith", true),
             ("Beatrix", "Hi Jon", "John", "Room 2", true),
             ("Beatrix", "Room 1", "John", "Room 2", false),
+            ("Beatrix", "Dear Jon: 2 pm", "John", "John: 2 pm", true),
+            ("Tom", "Tomorrow, Jon, room 1", "John", "Tomorrow, John, room 2", true),
+            ("Jon", "Tomorrow, Jon, room 1", "Tom", "Tomorrow, Tom, room 2", false),
+            ("Ann Lee", "Ann Lee, room 1", "Beatrix Lee", "Beatrix Lee, room 2", false),
         ] {
-            let found = may_have_had(Named { name: stored, text: sent }, Named { name, text });
+            let found = may_be_its_customer(Named { name, text }, Named { name: stored, text: sent }, true);
+            assert_eq!(found, expected, "{sent} and {text}");
+        }
+    }
+
+    #[test]
+    fn without_a_row_both_the_stored_and_the_sent_name_count() {
+        for (stored, sent, name, text, expected) in [
+            ("Jon Smith", "Hi Jon", "John", "Hi John", true),
+            ("Jon", "Jon Smith, room 1", "John Smith", "John Smith, room 2", true),
+            ("Jon", "Room 1", "John", "Room 2", true),
+            ("Ann Lee", "Hi Ann Lee", "Beatrix Lee", "Hi Beatrix Lee", false),
+            ("Jon", "tomorrow, Jon", "Tom", "tomorrow, Tom", false),
+        ] {
+            let found = may_be_its_customer(Named { name, text }, Named { name: stored, text: sent }, false);
             assert_eq!(found, expected, "{sent} and {text}");
         }
     }

@@ -67,10 +67,10 @@ impl<'a> Group<'a> {
             let (Some(own), Some(name)) = (&(matcher.name_of)(row), &one.known.name) else {
                 return *is_unpaired && moved_to(one).is_some();
             };
-            *is_absent && !have_changed_places(row, one) && names::may_be_respelled(own, name)
-                || one.known.text.as_deref().zip((matcher.text_of)(row)).is_some_and(|(text, own_text)| {
-                    names::may_have_had(Named { name, text }, Named { name: own, text: &own_text })
-                })
+            let own_text = (matcher.text_of)(row).unwrap_or_default();
+            let sent = Named { name, text: one.known.text.as_deref().unwrap_or_default() };
+            let has_row = !is_absent || have_changed_places(row, one);
+            names::may_be_its_customer(Named { name: own, text: &own_text }, sent, has_row)
         };
         let its =
             |row: &Entry| Vec::from_iter(gone(row).take(HOUSEHOLD_MAX).filter(|one| may_be_its(row, one)));
