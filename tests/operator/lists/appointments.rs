@@ -614,6 +614,66 @@ fn an_excluded_row_under_the_old_spelling_does_not_make_a_second_person() {
 }
 
 #[test]
+fn two_rows_that_may_both_be_the_reminded_customer_stay_left_out_in_each_upload() {
+    let world = clinic("");
+    let _agent = world.start();
+    let flags = ["--text", "#{No}: #{Visit}", "--update"];
+    send(&world, &[("Ga", 2, "1 14:00"), ("Na", 3, "1 14:00"), ("Jon", 1, "1 14:00")], &flags);
+    let sent = messages(&world);
+    for _ in 0..2 {
+        let report = send(&world, &[("Don", 1, "1 14:00"), ("John", 1, "1 14:00")], &flags);
+        assert_eq!(messages(&world), sent);
+        assert_eq!(codes(&report["left_out"]), ["2 ALREADY_REMINDED", "3 ALREADY_REMINDED"]);
+    }
+}
+
+#[test]
+fn a_name_that_returns_in_another_order_and_spelling_is_not_reminded_again() {
+    let world = clinic("");
+    let _agent = world.start();
+    let other = ("Ga", 2, "1 14:00");
+    send(&world, &[other, ("Jon Baker", 1, "1 14:00")], &[]);
+    let sent = messages(&world);
+    update(&world, &[other], &[]);
+    let report = send(&world, &[other, ("Baker John", 1, "1 14:00")], &["--update"]);
+    assert_eq!(messages(&world), sent);
+    assert_eq!(codes(&report["left_out"]), ["3 ALREADY_REMINDED"]);
+}
+
+#[test]
+fn new_texts_do_not_give_a_reminded_customer_the_waiting_message_of_a_companion() {
+    // `Who` is not taken for a column of names. With `Name`, the inbox loses the companion's.
+    for heading in ["Name", "Who"] {
+        let world = clinic("");
+        let upload = |visits: &[Visit<'_>], text: &str| {
+            let flags = ["--text", text, "--update", "--cancel-most", "--yes", "--json"];
+            json(&run(&world, &sheet(&world, visits).replace("Name", heading), &flags))
+        };
+        let [jon, john, companion] = ["Jon", "John", "Beatrix"].map(|name| (name, 1, "1 14:00"));
+        let (text, backup) =
+            (format!("#{{{heading}}}: #{{Visit}}"), world.path("backup").display().to_string());
+        let agent = world.start();
+        upload(&[jon], &text);
+        messages(&world);
+        world.exits(0, &["pause"]);
+        world.exits(0, &["backup", &backup]);
+        upload(&[jon, companion], &text);
+        agent.stop();
+        if heading == "Name" {
+            std::fs::remove_dir_all(world.path("state/inbox")).expect("deleted");
+            for command in [&["init"][..], &["restore", &backup], &["adopt"]] {
+                world.exits(0, command);
+            }
+        }
+        for visits in [[john, companion], [companion, john]] {
+            let report = upload(&visits, "No. #{No}: #{Visit}");
+            assert_eq!(world.count("PENDING") + world.count("HELD"), 0, "{heading}: {report}");
+            assert_eq!(codes(&report["left_out"]), ["2 ALREADY_REMINDED", "3 ALREADY_REMINDED"], "{heading}");
+        }
+    }
+}
+
+#[test]
 fn sisters_with_alike_names_can_change_places() {
     let world = clinic("");
     let _agent = world.start();

@@ -98,6 +98,14 @@ impl Group<'_> {
         }
     }
 
+    /// The times of several unpaired rows, and those stored with an unpaired message that may have gone.
+    pub(super) fn shared_times(&self) -> BTreeSet<Option<DateTime>> {
+        let mut seen = BTreeSet::new();
+        let repeated = self.rows.iter().map(|row| row.at()).filter(|at| !seen.insert(*at));
+        let gone = self.earlier.iter().filter(|one| one.known.was_requested);
+        repeated.chain(gone.filter_map(|one| one.known.appointment).map(Some)).collect()
+    }
+
     /// Pairs rows with messages whose appointment is not stored.
     pub(super) fn pair_if(&mut self, likeness: Likeness, fits: impl Fn(&Entry, &Earlier<'_>) -> bool) {
         let mut unsure = Vec::from_iter(self.earlier.extract_if(.., |one| one.known.appointment.is_none()));
@@ -109,7 +117,8 @@ impl Group<'_> {
         self.earlier.extend(unsure);
     }
 
-    /// A message that may have gone, and that only its time has paired, may as well be about a row that is left over. Neither is sent.
+    /// A message that may have gone, and that only its time has paired, may as well be about a row that is left over, or that only its time
+    /// has given a message that can still go. Neither is sent.
     pub(super) fn set_rivals_apart(
         &mut self,
         pairing: &mut Pairing,
@@ -118,6 +127,17 @@ impl Group<'_> {
         let is_weak = |one: &Earlier<'_>, likeness| {
             likeness == Likeness::SameTime && one.known.was_requested && !one.known.is_changeable()
         };
+        let weak = self.pairs.iter().filter(|(_, one, likeness)| is_weak(one, *likeness));
+        let weak = Vec::from_iter(weak.map(|(_, one, _)| *one).take(HOUSEHOLD_MAX));
+        for (row, one, _) in self.pairs.extract_if(.., |(row, one, likeness)| {
+            *likeness == Likeness::SameTime
+                && (one.known.is_changeable() || one.known.may_return)
+                && row.text.is_some()
+                && weak.iter().any(|gone| gone.key != one.key && may_own(row, gone))
+        }) {
+            self.rows.push(row);
+            self.earlier.push(one);
+        }
         let rows = &self.rows;
         let contested = Vec::from_iter(self.pairs.extract_if(.., |(_, one, likeness)| {
             is_weak(one, *likeness) && rows.iter().any(|row| row.text.is_some() && may_own(row, one))

@@ -160,7 +160,11 @@ impl Matcher<'_> {
         let has_its_key = |row: &Entry, key| {
             (0..KEYS_TRIED).any(|choice| (self.key_for)(row, choice) == key && key != row.key)
         };
-        group.pair_if(Same, |row, one| self.may_be_about(row, one.known) && has_its_key(row, one.key));
+        let fits_key =
+            |row: &Entry, one: &Earlier<'_>| self.may_be_about(row, one.known) && has_its_key(row, one.key);
+        // A key tells the time, but not which of those who share it.
+        let shared = group.shared_times();
+        group.pair_if(Same, |row, one| !shared.contains(&row.at()) && fits_key(row, one));
 
         group.pair_by_quotes(self.values_of);
 
@@ -185,6 +189,7 @@ impl Matcher<'_> {
         group.pair_by(SameTime, Entry::at, |one| {
             one.at.filter(|_| one.known.was_requested && is_open(one) && !is_elsewhere(one))
         });
+        group.pair_if(SameTime, fits_key);
         group.pair_if(SameTime, |row, one| deadline(row) == one.known.timing.expires_at_ms);
         group.pair_if(SameTime, |row, one| self.may_be_about(row, one.known));
         group.set_rivals_apart(pairing, |row, one| {

@@ -7,20 +7,26 @@ use unicode_normalization::UnicodeNormalization;
 const TYPOS_MAX: usize = 2;
 const LETTERS_PER_TYPO: usize = 3;
 
-/// True if one name contains the other, has its letters in another order or in another script, or differs by typos.
+/// True if one name contains the other, has its letters in another order or in another script, or differs by typos. The
+/// family name may have changed ends as well.
 fn may_be_respelled(one: &str, other: &str) -> bool {
+    let is_like_any =
+        |one: &str, other: &str| word_orders(one).iter().any(|one| are_letters_alike(one, &letters(other)));
+    is_like_any(one, other) || is_like_any(other, one)
+}
+
+fn are_letters_alike(one: &str, other: &str) -> bool {
     let sorted = |name: &str| {
         let mut all = Vec::from_iter(name.chars());
         all.sort_unstable();
         all
     };
-    let (one, other) = (letters(one), letters(other));
     let length = one.chars().count().max(other.chars().count());
-    one.contains(&other)
-        || other.contains(&one)
-        || sorted(&one) == sorted(&other)
-        || scripts(&one).is_disjoint(&scripts(&other))
-        || strsim::osa_distance(&one, &other) <= typos_allowed(length)
+    one.contains(other)
+        || other.contains(one)
+        || sorted(one) == sorted(other)
+        || scripts(one).is_disjoint(&scripts(other))
+        || strsim::osa_distance(one, other) <= typos_allowed(length)
 }
 
 /// A name, and a text that may quote it or one of its words.
@@ -43,6 +49,16 @@ impl<'a> Named<'a> {
             Some((part, other.strip_prefix(before)?.strip_suffix(after)?))
         })
     }
+
+    /// `other` without the words that this text has beside the name, so that Tom is not found in "tomorrow".
+    fn without_wording(self, other: &str) -> String {
+        let is_wording = |word: &&str| !runs(self.name).any(|part| word.contains(part));
+        let mut wording = Vec::from_iter(runs(self.text).filter(is_wording));
+        let is_extra = |word: &&str| {
+            wording.iter().position(|known| known == word).map(|at| wording.swap_remove(at)).is_none()
+        };
+        runs(other).filter(is_extra).collect()
+    }
 }
 
 /// Whether `own` may be the customer of a `sent` message, whose stored name is only that of the latest upload. While `has_row`, the
@@ -59,7 +75,10 @@ pub(super) fn may_be_its_customer(own: Named<'_>, sent: Named<'_>, has_row: bool
             return !has_row && may_be_respelled(own, had);
         }
         // Each word too, because one beside the name may have been dropped from the text.
-        return Named { name: had, ..sent }.parts().any(|part| may_be_respelled(own, part));
+        let (quoted, stored) = (words(own), words(sent.name));
+        let is_family_name = |word| quoted.len() > 1 && quoted.contains(word) && stored.contains(word);
+        return may_be_respelled(own, had)
+            || words(had).iter().any(|word| !is_family_name(word) && may_be_respelled(own, word));
     }
     // Nothing tells which words of the sent text were the name.
     let template = own.text.replace(own.name, "");
@@ -70,28 +89,46 @@ pub(super) fn may_be_its_customer(own: Named<'_>, sent: Named<'_>, has_row: bool
         !sent.name.split_whitespace().any(is_quoted)
     };
     is_renamed && own.parts().any(|part| own.text.contains(part))
-        || (is_renamed || !has_row) && may_be_quoted(own.name, sent.text)
+        || (is_renamed || !has_row) && may_be_quoted(own.name, &own.without_wording(sent.text))
 }
 
 /// Whether a text has a name, perhaps with typos.
 fn may_be_quoted(name: &str, text: &str) -> bool {
-    let name = letters(name);
     let text = Vec::from_iter(text.to_lowercase().nfkd().filter(|letter| letter.is_alphanumeric()));
-    let length = name.chars().count();
-    let typos = typos_allowed(length);
-    let mut parts = ((length - typos).max(1)..=length + typos).flat_map(|size| text.windows(size));
-    parts.any(|part| strsim::osa_distance(&name, &String::from_iter(part)) <= typos)
+    word_orders(name).iter().any(|name| {
+        let length = name.chars().count();
+        let typos = typos_allowed(length);
+        let mut parts = ((length - typos).max(1)..=length + typos).flat_map(|size| text.windows(size));
+        parts.any(|part| strsim::osa_distance(name, &String::from_iter(part)) <= typos)
+    })
 }
 
 fn typos_allowed(letters: usize) -> usize {
     TYPOS_MAX.min(letters / LETTERS_PER_TYPO)
 }
 
-/// Without notes in brackets, and with Hangul syllables taken apart.
-fn letters(name: &str) -> String {
+/// The runs of letters and digits.
+fn runs(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|letter: char| !letter.is_alphanumeric()).filter(|run| !run.is_empty())
+}
+
+/// In lower case, without notes in brackets, and with Hangul syllables taken apart.
+fn words(name: &str) -> Vec<String> {
     let name = String::from_iter(name.to_lowercase().nfkd());
     let outside = name.split(['(', ')', '[', ']']).step_by(2);
-    outside.flat_map(str::chars).filter(|letter| letter.is_alphanumeric()).collect()
+    let words = outside.flat_map(|part| part.split([' ', ',']));
+    words.map(|word| String::from_iter(runs(word))).filter(|word| !word.is_empty()).collect()
+}
+
+fn letters(name: &str) -> String {
+    words(name).concat()
+}
+
+/// A name's letters as written, with its first word last, and with its last word first.
+fn word_orders(name: &str) -> BTreeSet<String> {
+    let words = words(name);
+    let from = |at: usize| words[at..].concat() + &words[..at].concat();
+    BTreeSet::from([0, words.len().min(1), words.len().saturating_sub(1)].map(from))
 }
 
 /// Once decomposed, an alphabet lies within one range of 256 characters. Chinese characters count as one.
@@ -120,6 +157,8 @@ mod tests {
             ("Tom", "Tomorrow, Jon, room 1", "John", "Tomorrow, John, room 2", true),
             ("Jon", "Tomorrow, Jon, room 1", "Tom", "Tomorrow, Tom, room 2", false),
             ("Ann Lee", "Ann Lee, room 1", "Beatrix Lee", "Beatrix Lee, room 2", false),
+            ("Ann", "Hi Ann (child)", "Christopher", "Hi Christopher", false),
+            ("Beatrix", "Jon Baker, room 1", "Baker John", "Room 2", true),
         ] {
             let found = may_be_its_customer(Named { name, text }, Named { name: stored, text: sent }, true);
             assert_eq!(found, expected, "{sent} and {text}");
@@ -134,6 +173,14 @@ mod tests {
             ("Jon", "Room 1", "John", "Room 2", true),
             ("Ann Lee", "Hi Ann Lee", "Beatrix Lee", "Hi Beatrix Lee", false),
             ("Jon", "tomorrow, Jon", "Tom", "tomorrow, Tom", false),
+            ("Jon Baker", "Room 1", "Baker, John", "Room 2", true),
+            ("Mary Ann Hall", "Room 1", "Hall Marie Ann", "Room 2", true),
+            ("민수 김", "Room 1", "김민슈", "Room 2", true),
+            ("Anne Lee", "Hi Ann Lee", "Beatrix Lee", "Hi Beatrix Lee", false),
+            ("Jon Smith", "Dear Jon: 2 pm", "John", "John: 2 pm", true),
+            ("Beatrix", "Beatrix, tomorrow in 1", "Tom", "Tom, tomorrow in 2", false),
+            ("Beatrix", "Tom, tomorrow in 1", "Tom", "tomorrow in 2", true),
+            ("Beatrix", r#"{"text":"Beatrix, 1"}"#, "Ted", r#"{"text":"Ted, 2"}"#, false),
         ] {
             let found = may_be_its_customer(Named { name, text }, Named { name: stored, text: sent }, false);
             assert_eq!(found, expected, "{sent} and {text}");

@@ -44,7 +44,8 @@ impl<'a> Group<'a> {
         reminded
     }
 
-    /// A row that may be the customer who was reminded of its time gets that message if `is_open`, and otherwise none.
+    /// A row that may be the customer who was reminded of its time gets that message if `is_open`, and otherwise none. If several
+    /// rows may be, it keeps its name, so that the next upload finds them all alike again.
     pub(super) fn pair_respelled(
         &mut self,
         pairing: &mut Pairing,
@@ -82,7 +83,9 @@ impl<'a> Group<'a> {
             self.earlier.push(one);
         }
 
-        let mut taken = BTreeSet::new();
+        let (mut claimed, mut taken) = (BTreeSet::new(), BTreeSet::new());
+        let claims = self.rows.iter().flat_map(|row| its(row)).map(|reminded| reminded.one.key);
+        let contested = BTreeSet::from_iter(claims.filter(|key| !claimed.insert(*key)));
         self.rows.retain(|row| {
             let its = its(row);
             let is_free = |Reminded { one, is_unpaired, .. }: &&&Reminded<'_>| {
@@ -90,7 +93,13 @@ impl<'a> Group<'a> {
             };
             if let Some(Reminded { one, .. }) = its.iter().find(is_free) {
                 taken.insert(one.key);
-                self.pairs.push((row, *one, Likeness::SameTime));
+                if contested.contains(&one.key) {
+                    // One that waits in doubt is removed, or it would go with an outdated text.
+                    let kept = (!one.known.is_changeable()).then_some(one.key);
+                    pairing.places.insert(row.row, Place::Unsure(kept));
+                } else {
+                    self.pairs.push((row, *one, Likeness::SameTime));
+                }
             } else if !its.is_empty() {
                 pairing.places.insert(row.row, Place::Unsure(None));
             } else if gone(row).any(|one| one.is_absent) {
