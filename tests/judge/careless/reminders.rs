@@ -5,6 +5,14 @@ use std::collections::BTreeSet;
 use super::Branch;
 use crate::support::wait;
 
+/// Each patient's name is spelled in these ways, which are alike. Two patients' names are not.
+const NAMES: [[&str; 3]; 4] = [
+    ["Jon Baker", "John Baker", "Baker John"],
+    ["Katherine", "Catherine", "Katherine (new)"],
+    ["Muhammad Ali", "Mohammad Ali", "mohammad ali"],
+    ["Zoe Whitfield", "Zoe Whitfeld", "Zoey Whitfield"],
+];
+
 #[derive(Default)]
 pub struct Sheet {
     /// A batch that has lost its secret is given up, with its patients.
@@ -19,6 +27,9 @@ struct Patient {
     /// Sisters share it, and so do the appointments of a patient who is moved or comes twice.
     household: u32,
     visit: jiff::Timestamp,
+    /// An index into [`NAMES`]. Some households' name cells are empty.
+    name: Option<usize>,
+    spelling: usize,
     /// The version that removed the row, and how many reminders the vendors had accepted by then.
     removed: Option<(u32, u32)>,
 }
@@ -30,6 +41,11 @@ impl Patient {
 
     fn event(&self) -> String {
         format!("reminder {}", self.number)
+    }
+
+    fn row(&self, version: u32) -> String {
+        let name = self.name.map_or("", |name| NAMES[name][self.spelling]);
+        format!("{},{},{name},{}: version {version} for {name}.\n", self.phone(), self.visit, self.event())
     }
 }
 
@@ -49,7 +65,8 @@ impl Branch {
         }
     }
 
-    /// Everybody gets a new text, some patients leave or return, and some are new, also on a known number. Each reminder is due at once.
+    /// Everybody gets a new text, and some patients leave, return or are respelled. Some are new, also on a known number and at a known
+    /// time. Each reminder is due at once.
     pub(super) fn edit_sheet(&mut self) {
         self.check_removals();
         self.sheet.version += 1;
@@ -57,6 +74,7 @@ impl Branch {
             if self.dice.bool() {
                 self.toggle(at);
             }
+            self.sheet.patients[at].spelling = self.dice.usize(..NAMES[0].len());
         }
         for _ in 0..3 {
             self.sheet.numbers += 1;
@@ -67,7 +85,12 @@ impl Branch {
             .expect("valid");
             let relative = self.dice.choice(&self.sheet.patients).filter(|_| self.dice.u8(..3) == 0);
             let household = relative.map_or(number, |relative| relative.household);
-            self.sheet.patients.push(Patient { number, household, visit, removed: None });
+            let members = self.sheet.patients.iter().filter(|one| one.household == household).count();
+            let name = (!household.is_multiple_of(3) && members < NAMES.len()).then_some(members);
+            // Only their names tell two patients apart who come together.
+            let companion = relative.filter(|one| one.name.and(name).is_some() && self.dice.bool());
+            let visit = companion.map_or(visit, |companion| companion.visit);
+            self.sheet.patients.push(Patient { number, household, visit, name, spelling: 0, removed: None });
         }
     }
 
@@ -116,9 +139,8 @@ impl Branch {
         if listed().next().is_none() {
             return;
         }
-        let rows =
-            listed().map(|one| format!("{},{},{}: version {version}\n", one.phone(), one.visit, one.event()));
-        self.world.write("week.csv", &format!("Phone,Visit,Text\n{}", rows.collect::<String>()));
+        let rows = String::from_iter(listed().map(|one| one.row(*version)));
+        self.world.write("week.csv", &format!("Phone,Visit,Name,Text\n{rows}"));
         let (file, batch) = (self.world.path("week.csv").display().to_string(), format!("week-{week}"));
         let options =
             "--text #{Text} --at-column Visit --before 1d --kind ORDER --update --cancel-most --yes";
@@ -131,9 +153,16 @@ impl Branch {
         }
         self.wait_for_outbox("outbox");
         let outdated =
-            format!("status IN ('PENDING', 'HELD') AND payload ->> 'text' NOT GLOB '*version {version}'");
+            format!("status IN ('PENDING', 'HELD') AND payload ->> 'text' NOT GLOB '*version {version} *'");
         let cancelled = &self.events("status = 'CANCELLED'") - &self.events("status <> 'CANCELLED'");
-        let lost = listed().filter(|one| cancelled.contains(&one.event()) && self.accepted(one) == 0);
+        // A respelled patient may be left out if a reminder of that time may have gone, but never silently.
+        let is_reported = |one: &Patient, row: u32| {
+            let is_about_row = |line: &&str| line.split([':', ',']).next() == Some(&format!("  row {row}"));
+            let mut lines = done.out.lines().filter(is_about_row);
+            one.name.is_some() && lines.any(|line| line.contains("reminded") || line.contains(". Call "))
+        };
+        let unreported = listed().zip(2..).filter(|(one, row)| !is_reported(one, *row)).map(|(one, _)| one);
+        let lost = unreported.filter(|one| cancelled.contains(&one.event()) && self.accepted(one) == 0);
         let mut found = Vec::from_iter(
             lost.map(|one| format!("{} is in the sheet, but was cancelled unsent", one.event())),
         );
