@@ -674,6 +674,35 @@ fn new_texts_do_not_give_a_reminded_customer_the_waiting_message_of_a_companion(
 }
 
 #[test]
+fn a_reminder_in_doubt_stays_with_its_customer_while_another_name_has_the_number() {
+    let (other, jon) = (("Ga", 2, "1 14:00"), ("Jon", 1, "1 14:00"));
+    for (time, is_removed_first) in [("1 14:00", false), ("1 14:00", true), ("1 16:00", false)] {
+        let world = clinic("");
+        let backup = world.path("backup").display().to_string();
+        send(&world, &[other, jon], &[]);
+        world.exits(0, &["backup", &backup]);
+        world.lose_disk();
+        for command in [&["restore", &backup][..], &["adopt"], &["adopt", "--accounted", "--yes"]] {
+            world.exits(0, command);
+        }
+        if is_removed_first {
+            update(&world, &[other], &[]);
+        }
+        let beatrix = ("Beatrix", 1, time);
+        for _ in 0..2 {
+            let report = send(&world, &[other, beatrix], &["--update", "--cancel-most"]);
+            let expected = Vec::from_iter((time == jon.2).then_some("3 ALREADY_REMINDED"));
+            assert_eq!(codes(&report["left_out"]), expected, "{report}");
+        }
+        update(&world, &[other, beatrix, jon], &[]);
+        let _agent = world.start();
+        let expected =
+            [format!("Beatrix {} SENT", &time[2..]), "Ga 14:00 HELD".into(), "Jon 14:00 HELD".into()];
+        assert_eq!(messages(&world), expected);
+    }
+}
+
+#[test]
 fn sisters_with_alike_names_can_change_places() {
     let world = clinic("");
     let _agent = world.start();

@@ -180,6 +180,7 @@ impl Matcher<'_> {
         let is_stranger = |row: &Entry| row.person.name.is_none_or(|name| !names.contains(&name));
         // Before any row moves, or a row that was left out would later take the message of its customer's next visit.
         group.pair_respelled(pairing, self, is_open);
+        group.keep_doubts_from_strangers(pairing, self);
         let stranger_fits = |one: &Earlier<'_>| !one.known.may_return && is_open(one) && !is_elsewhere(one);
         group.pair_by(
             SameTime,

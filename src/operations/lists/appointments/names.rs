@@ -9,7 +9,7 @@ const LETTERS_PER_TYPO: usize = 3;
 
 /// True if one name contains the other, has its letters in another order or in another script, or differs by typos. The
 /// family name may have changed ends as well.
-fn may_be_respelled(one: &str, other: &str) -> bool {
+pub(super) fn may_be_respelled(one: &str, other: &str) -> bool {
     let is_like_any =
         |one: &str, other: &str| word_orders(one).iter().any(|one| are_letters_alike(one, &letters(other)));
     is_like_any(one, other) || is_like_any(other, one)

@@ -109,4 +109,26 @@ impl<'a> Group<'a> {
         });
         self.earlier.retain(|one| !taken.contains(&one.key));
     }
+
+    /// A reminder in doubt that was due goes to no unlike name, or nothing would show who may have got it. A row at its time is left
+    /// out, because the name may be a correction.
+    pub(super) fn keep_doubts_from_strangers(&mut self, pairing: &mut Pairing, matcher: &Matcher<'_>) {
+        let is_unlike = |row: &Entry, name: &str| {
+            (matcher.name_of)(row).is_some_and(|own| !names::may_be_respelled(&own, name))
+        };
+        let rows = &self.rows;
+        let kept = self.earlier.extract_if(.., |Earlier { known, .. }| {
+            let Some(name) = &known.name else { return false };
+            (known.is_changeable() || known.may_return)
+                && known.timing.not_before_ms <= matcher.calendar.now_ms
+                && rows.len() <= HOUSEHOLD_MAX
+                && rows.iter().all(|row| is_unlike(row, name))
+        });
+        let times = BTreeSet::from_iter(kept.filter_map(|one| one.at));
+        for row in
+            self.rows.extract_if(.., |row| row.text.and(row.at()).is_some_and(|at| times.contains(&at)))
+        {
+            pairing.places.insert(row.row, Place::Unsure(None));
+        }
+    }
 }
