@@ -21,6 +21,7 @@ use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
+use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{By, Did, Turn};
 use crate::store::outbox::sqlite::batches;
 
@@ -71,6 +72,7 @@ enum Step {
         rendered: Rendered,
         appointment: Option<DateTime>,
         has_moved: bool,
+        returns: bool,
     },
 }
 
@@ -79,12 +81,15 @@ impl Step {
     fn apply(&self, turn: &Turn<'_>, key: &str, by: &By) -> rusqlite::Result<bool> {
         match self {
             Self::Remove => return turn.remove_row(key, by),
-            Self::Change { message, rendered, appointment, has_moved } => {
+            Self::Change { message, rendered, appointment, has_moved, returns } => {
                 if !turn.update_row(message, rendered, by)? {
                     return Ok(false);
                 }
                 turn.set_appointment(key, *appointment)?;
-                if *has_moved { turn.note_new_appointment(key) } else { Ok(()) }
+                // The inbox may have lost the sheet's row, and with it the sign that a returning message is a reminder.
+                let may_have_other_id =
+                    *returns && appointment.is_some() && MissingPeriod::read(turn)?.is_some();
+                if *has_moved || may_have_other_id { turn.note_new_appointment(key) } else { Ok(()) }
             }
             Self::Hold => turn.hold_row(key, by),
             Self::Call => turn.stop_row(key, by).and_then(|()| turn.set_to_call(key, true)),
@@ -367,6 +372,7 @@ impl Plan<'_> {
                     rendered,
                     appointment: row.appointment.map(|appointment| appointment.at),
                     has_moved: row.has_moved,
+                    returns: self.members.get(&row.key).is_some_and(|known| known.may_return),
                 },
             )
         };

@@ -57,6 +57,22 @@ fn a_row_that_returned_and_was_sent_in_lost_history_is_not_sent_again() {
 }
 
 #[test]
+fn no_lookup_clears_a_returning_reminder_that_only_the_outbox_knew() {
+    let world = clinic("");
+    let agent = world.start();
+    back_up(&world, "backup");
+    begin(&world, &ALL);
+    update(&world, &WITHOUT_2);
+    wait_for_write_back(&world);
+    agent.stop();
+    lose_inbox(&world);
+    restore(&world, "backup");
+    update(&world, &ALL);
+    let returned = "SELECT is_traceable FROM doubt JOIN inbox ON id = message WHERE recipient GLOB '*2'";
+    assert_eq!(world.rows("inbox", returned), "0");
+}
+
+#[test]
 fn a_removal_survives_in_whichever_file_has_it() {
     for order in [&["daily"][..], &["daily", "newer"], &["newer", "daily"], &["daily", "newer", "daily"]] {
         let world = clinic("");
