@@ -86,6 +86,12 @@ impl Known {
             && Holds::parse(self.reason.as_deref()).without(ReasonCode::RowInvalid).is_empty()
     }
 
+    /// Whether somebody has put it on hold, even if it was removed since.
+    pub(super) fn is_held_by_hand(&self) -> bool {
+        self.may_return && self.facts.was_removed_on_hold
+            || self.status == Some(Status::Held) && Holds::parse(self.reason.as_deref()).has(ReasonCode::Hold)
+    }
+
     pub(super) fn is_changeable(&self) -> bool {
         self.may_still_go() && !self.is_fixed
     }

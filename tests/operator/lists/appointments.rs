@@ -673,18 +673,23 @@ fn new_texts_do_not_give_a_reminded_customer_the_waiting_message_of_a_companion(
     }
 }
 
+/// Uploads the rows, and restores them after a dead disk.
+fn put_in_doubt(world: &World, visits: &[Visit<'_>]) {
+    let backup = world.path("backup").display().to_string();
+    send(world, visits, &[]);
+    world.exits(0, &["backup", &backup]);
+    world.lose_disk();
+    for command in [&["restore", &backup][..], &["adopt"], &["adopt", "--accounted", "--yes"]] {
+        world.exits(0, command);
+    }
+}
+
 #[test]
 fn a_reminder_in_doubt_stays_with_its_customer_while_another_name_has_the_number() {
     let (other, jon) = (("Ga", 2, "1 14:00"), ("Jon", 1, "1 14:00"));
     for (time, is_removed_first) in [("1 14:00", false), ("1 14:00", true), ("1 16:00", false)] {
         let world = clinic("");
-        let backup = world.path("backup").display().to_string();
-        send(&world, &[other, jon], &[]);
-        world.exits(0, &["backup", &backup]);
-        world.lose_disk();
-        for command in [&["restore", &backup][..], &["adopt"], &["adopt", "--accounted", "--yes"]] {
-            world.exits(0, command);
-        }
+        put_in_doubt(&world, &[other, jon]);
         if is_removed_first {
             update(&world, &[other], &[]);
         }
@@ -700,6 +705,36 @@ fn a_reminder_in_doubt_stays_with_its_customer_while_another_name_has_the_number
             [format!("Beatrix {} SENT", &time[2..]), "Ga 14:00 HELD".into(), "Jon 14:00 HELD".into()];
         assert_eq!(messages(&world), expected);
     }
+}
+
+#[test]
+fn an_alike_name_at_another_time_does_not_free_a_reminder_in_doubt() {
+    let world = clinic("");
+    let [jon, beatrix] = ["Jon", "Beatrix"].map(|name| (name, 1, "1 14:00"));
+    let ron = ("Ron", 1, "1 16:00");
+    put_in_doubt(&world, &[jon]);
+    let report = send(&world, &[beatrix, ron], &["--update", "--cancel-most"]);
+    assert_eq!(codes(&report["left_out"]), ["2 ALREADY_REMINDED"]);
+    update(&world, &[beatrix, ron, jon], &[]);
+    let _agent = world.start();
+    assert_eq!(messages(&world), ["Beatrix 14:00 SENT", "Jon 14:00 HELD", "Ron 16:00 SENT"]);
+}
+
+#[test]
+fn a_companion_who_was_left_out_and_then_moves_keeps_her_hold() {
+    let world = clinic("");
+    let _agent = world.start();
+    let [jon, john, beatrix, beatrice] =
+        ["Jon", "John", "Beatrix", "Beatrice"].map(|name| (name, 1, "1 14:00"));
+    send(&world, &[jon], &[]);
+    messages(&world);
+    world.exits(0, &["pause"]);
+    update(&world, &[jon, beatrix], &[]);
+    world.exits(0, &["hold", "--all"]);
+    world.exits(0, &["resume"]);
+    update(&world, &[john, beatrice], &[]);
+    update(&world, &[john, ("Beatrice", 1, "1 16:00")], &[]);
+    assert_eq!(messages(&world), ["Beatrice 16:00 HELD", "Jon 14:00 SENT"]);
 }
 
 #[test]

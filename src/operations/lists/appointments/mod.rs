@@ -180,7 +180,9 @@ impl Matcher<'_> {
         let is_stranger = |row: &Entry| row.person.name.is_none_or(|name| !names.contains(&name));
         // Before any row moves, or a row that was left out would later take the message of its customer's next visit.
         group.pair_respelled(pairing, self, is_open);
-        group.keep_doubts_from_strangers(pairing, self);
+        let is_ahead =
+            |row: &Entry| row.times.is_none_or(|(timing, _)| !timing.is_too_late(self.calendar.now_ms));
+        group.keep_doubts_from_strangers(pairing, self, is_ahead);
         let stranger_fits = |one: &Earlier<'_>| !one.known.may_return && is_open(one) && !is_elsewhere(one);
         group.pair_by(
             SameTime,
@@ -200,12 +202,12 @@ impl Matcher<'_> {
                     .appointment
                     .map_or_else(|| self.may_be_about(row, one.known), |at| row.at() == Some(at))
         });
-        let is_ahead =
-            |row: &Entry| row.times.is_none_or(|(timing, _)| !timing.is_too_late(self.calendar.now_ms));
         for rank in 0..3 {
             let name = |one: &Earlier<'_>| one.person.name.filter(|_| self.mobility(one) == Some(rank));
             group.pair_by(Moved, |row| row.person.name.filter(|_| is_ahead(row)), name);
         }
+        // Again, because a row with its name may have taken another message.
+        group.keep_doubts_from_strangers(pairing, self, is_ahead);
         group.pair_by(SameTime, Entry::at, |one| one.at.filter(|_| is_open(one) || one.known.may_return));
         group.pair_by(SameTime, |row| row.at().filter(|_| row.person.name.is_none()), |one| one.at);
         for rank in 0..3 {
@@ -217,6 +219,7 @@ impl Matcher<'_> {
             // A corrected name must not shed a hold or a doubt.
             let fits_anybody = |one: &Earlier<'_>| {
                 one.person.name.is_none()
+                    || one.known.is_held_by_hand()
                     || one.known.is_changeable()
                         && (one.known.status != Some(Status::Pending) || one.known.was_requested)
             };

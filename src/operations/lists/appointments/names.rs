@@ -76,7 +76,8 @@ pub(super) fn may_be_its_customer(own: Named<'_>, sent: Named<'_>, has_row: bool
         }
         // Each word too, because one beside the name may have been dropped from the text.
         let (quoted, stored) = (words(own), words(sent.name));
-        let is_family_name = |word| quoted.len() > 1 && quoted.contains(word) && stored.contains(word);
+        let is_whole_name = quoted.len() > 1 && may_be_respelled(had, sent.name);
+        let is_family_name = |word| is_whole_name && quoted.contains(word) && stored.contains(word);
         return may_be_respelled(own, had)
             || words(had).iter().any(|word| !is_family_name(word) && may_be_respelled(own, word));
     }
@@ -158,6 +159,7 @@ mod tests {
             ("Jon", "Tomorrow, Jon, room 1", "Tom", "Tomorrow, Tom, room 2", false),
             ("Ann Lee", "Ann Lee, room 1", "Beatrix Lee", "Beatrix Lee, room 2", false),
             ("Ann", "Hi Ann (child)", "Christopher", "Hi Christopher", false),
+            ("Beatrix Baker", "Hi Jon Baker tomorrow", "John Baker", "Hi John Baker", true),
             ("Beatrix", "Jon Baker, room 1", "Baker John", "Room 2", true),
         ] {
             let found = may_be_its_customer(Named { name, text }, Named { name: stored, text: sent }, true);

@@ -110,24 +110,32 @@ impl<'a> Group<'a> {
         self.earlier.retain(|one| !taken.contains(&one.key));
     }
 
-    /// A reminder in doubt that was due goes to no unlike name, or nothing would show who may have got it. A row at its time is left
-    /// out, because the name may be a correction.
-    pub(super) fn keep_doubts_from_strangers(&mut self, pairing: &mut Pairing, matcher: &Matcher<'_>) {
-        let is_unlike = |row: &Entry, name: &str| {
-            (matcher.name_of)(row).is_some_and(|own| !names::may_be_respelled(&own, name))
-        };
-        let rows = &self.rows;
-        let kept = self.earlier.extract_if(.., |Earlier { known, .. }| {
-            let Some(name) = &known.name else { return false };
-            (known.is_changeable() || known.may_return)
+    /// A reminder in doubt that was due keeps its name, or nothing would show who may have got it. Another name at its time is left out,
+    /// because it may be a correction. It still moves with a nameless row, and with an alike name that would otherwise shed a hold.
+    pub(super) fn keep_doubts_from_strangers(
+        &mut self,
+        pairing: &mut Pairing,
+        matcher: &Matcher<'_>,
+        is_ahead: impl Fn(&Entry) -> bool,
+    ) {
+        let (rows, mut times) = (&self.rows, BTreeSet::new());
+        self.earlier.retain(|Earlier { known, person, at, .. }| {
+            let Some(name) = &known.name else { return true };
+            let is_abandoned = (known.is_changeable() || known.may_return)
                 && known.timing.not_before_ms <= matcher.calendar.now_ms
                 && rows.len() <= HOUSEHOLD_MAX
-                && rows.iter().all(|row| is_unlike(row, name))
+                && !rows.iter().any(|row| row.person.name == person.name && is_ahead(row));
+            times.extend(at.filter(|_| is_abandoned));
+            let may_take = |row: &&Entry| {
+                (matcher.name_of)(row)
+                    .is_none_or(|own| known.is_held_by_hand() && names::may_be_respelled(&own, name))
+            };
+            !is_abandoned || rows.iter().any(may_take)
         });
-        let times = BTreeSet::from_iter(kept.filter_map(|one| one.at));
-        for row in
-            self.rows.extract_if(.., |row| row.text.and(row.at()).is_some_and(|at| times.contains(&at)))
-        {
+        let is_stranger = |row: &mut &Entry| {
+            row.person.name.and(row.text).and(row.at()).is_some_and(|at| times.contains(&at))
+        };
+        for row in self.rows.extract_if(.., is_stranger) {
             pairing.places.insert(row.row, Place::Unsure(None));
         }
     }
