@@ -41,7 +41,7 @@ pub(super) struct Known {
     pub(super) facts: RowFacts,
     pub(super) person: Person,
     pub(super) appointment: Option<DateTime>,
-    /// Only for a reminder that may have gone.
+    /// Only for a reminder that may have gone, or was removed while on hold.
     pub(super) name: Option<Box<str>>,
 }
 
@@ -175,8 +175,8 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
             if let Some(known) = RowKey::parse(key).and_then(|key| members.get_mut(&key)) {
                 (known.person, known.appointment) = (Person::of(row), row.appointment());
                 let is_reminder = known.appointment.is_some() || known.timing.expires_at_ms.is_some();
-                known.name =
-                    row.name.as_deref().filter(|_| is_reminder && known.was_requested).map(Into::into);
+                let is_compared = known.was_requested || known.facts.was_removed_on_hold;
+                known.name = row.name.as_deref().filter(|_| is_reminder && is_compared).map(Into::into);
             }
         })?;
     }

@@ -738,6 +738,19 @@ fn a_companion_who_was_left_out_and_then_moves_keeps_her_hold() {
 }
 
 #[test]
+fn a_new_customer_does_not_take_the_hold_of_a_removed_one() {
+    let world = clinic("");
+    let _agent = world.start();
+    let (other, jon, beatrix) = (("Ga", 2, "4 14:00"), ("Jon", 1, "4 14:00"), ("Beatrix", 1, "4 16:00"));
+    send(&world, &[other, jon], &[]);
+    world.exits(0, &["hold", &key_of(&world, "Jon")]);
+    for visits in [&[other][..], &[other, beatrix], &[other, beatrix, jon]] {
+        update(&world, visits, &[]);
+    }
+    assert_eq!(messages(&world), ["Beatrix 16:00 PENDING", "Ga 14:00 PENDING", "Jon 14:00 HELD"]);
+}
+
+#[test]
 fn sisters_with_alike_names_can_change_places() {
     let world = clinic("");
     let _agent = world.start();

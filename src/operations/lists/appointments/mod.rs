@@ -210,6 +210,7 @@ impl Matcher<'_> {
         group.keep_doubts_from_strangers(pairing, self, is_ahead);
         group.pair_by(SameTime, Entry::at, |one| one.at.filter(|_| is_open(one) || one.known.may_return));
         group.pair_by(SameTime, |row| row.at().filter(|_| row.person.name.is_none()), |one| one.at);
+        group.pair_removed_holds(self, is_ahead);
         for rank in 0..3 {
             let may_move = |one: &Earlier<'_>| self.mobility(one) == Some(rank);
             let key_cell = |one: &Earlier<'_>| one.person.key_cell.filter(|_| may_move(one));
@@ -219,7 +220,6 @@ impl Matcher<'_> {
             // A corrected name must not shed a hold or a doubt.
             let fits_anybody = |one: &Earlier<'_>| {
                 one.person.name.is_none()
-                    || one.known.is_held_by_hand()
                     || one.known.is_changeable()
                         && (one.known.status != Some(Status::Pending) || one.known.was_requested)
             };

@@ -34,6 +34,7 @@ impl<'a> Group<'a> {
         let mut reminded = BTreeMap::<_, Vec<_>>::new();
         for (one, row) in unpaired.chain(self.pairs.iter().map(|(row, one, _)| (*one, Some(row)))) {
             if let Some(at) = one.at
+                && one.known.was_requested
                 && one.known.name.is_some()
                 && one.known.status != Some(Status::Failed)
             {
@@ -110,6 +111,27 @@ impl<'a> Group<'a> {
         self.earlier.retain(|one| !taken.contains(&one.key));
     }
 
+    /// A reminder that was removed while on hold moves with an alike name. An unlike one would take the hold from its customer.
+    pub(super) fn pair_removed_holds(&mut self, matcher: &Matcher<'_>, is_ahead: impl Fn(&Entry) -> bool) {
+        if self.rows.len() > HOUSEHOLD_MAX {
+            return;
+        }
+        self.rows.retain(|row| {
+            let is_its = |one: &Earlier<'_>| {
+                one.known.may_return
+                    && one.known.is_held_by_hand()
+                    && is_ahead(row)
+                    && matcher.mobility(one).is_some()
+                    && (matcher.name_of)(row)
+                        .zip(one.known.name.as_deref())
+                        .is_some_and(|(own, name)| names::may_be_respelled(&own, name))
+            };
+            let found = self.earlier.iter().position(is_its).map(|at| self.earlier.remove(at));
+            self.pairs.extend(found.map(|one| (*row, one, Likeness::Moved)));
+            found.is_none()
+        });
+    }
+
     /// A reminder in doubt that was due keeps its name, or nothing would show who may have got it. Another name at its time is left out,
     /// because it may be a correction. It still moves with a nameless row, and with an alike name that would otherwise shed a hold.
     pub(super) fn keep_doubts_from_strangers(
@@ -121,7 +143,8 @@ impl<'a> Group<'a> {
         let (rows, mut times) = (&self.rows, BTreeSet::new());
         self.earlier.retain(|Earlier { known, person, at, .. }| {
             let Some(name) = &known.name else { return true };
-            let is_abandoned = (known.is_changeable() || known.may_return)
+            let is_abandoned = known.was_requested
+                && (known.is_changeable() || known.may_return)
                 && known.timing.not_before_ms <= matcher.calendar.now_ms
                 && rows.len() <= HOUSEHOLD_MAX
                 && !rows.iter().any(|row| row.person.name == person.name && is_ahead(row));
