@@ -360,6 +360,8 @@ fn long_lines_keep_no_others_back() {
     };
     insert("line", "'one customer'", "NULL", 20_000);
     server.insert("order", 10);
+    // As in a large table, the statistics do not notice the rows that claims set aside.
+    server.sql("ALTER TABLE onceward.outbox SET (autovacuum_enabled = false); ANALYZE onceward.outbox");
     let agent = worlds[0].start();
     wait("the others are sent", || sent("order") == Some(10));
     let goes_on = |count| {

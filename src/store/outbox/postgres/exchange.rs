@@ -2,7 +2,7 @@
 
 use tokio_postgres::types::Type;
 
-use super::{BEGIN, IS_KNOWN, MESSAGE, PostgresOutbox, patterns, read};
+use super::{BEGIN, IS_KNOWN, MESSAGE, PostgresOutbox, aside, patterns, read};
 use crate::model::message::MessageId;
 use crate::store::db::DbError;
 use crate::store::inbox::StatusChange;
@@ -40,7 +40,7 @@ impl PostgresOutbox {
                 return Ok(None);
             }
             let deferred = write_changes(client, agent, &to_write, cursor).await?;
-            let rows = if claims { claim(client, agent, wanted).await? } else { Vec::new() };
+            let rows = if claims { aside::bring_back_for(client, claim(client, agent, wanted)).await? } else { Vec::new() };
             client.batch_execute("COMMIT").await?;
             Ok(Some((rows, deferred)))
         })?;

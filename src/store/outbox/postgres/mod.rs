@@ -7,6 +7,7 @@
 //! To support PgBouncer in transaction mode, no state outlives a transaction, and statements are unnamed.
 
 mod agents;
+mod aside;
 mod batches;
 mod compare;
 mod drift;
