@@ -551,7 +551,9 @@ CREATE TABLE sheet_row (
   key_cell  TEXT,
   name      TEXT,
   due_ms    INTEGER NOT NULL,                 -- retention counts from here if the message never reaches this inbox
-  appointment TEXT                            -- the local time that the message reminds of, such as 2027-01-05T14:30:00; NULL if unknown
+  appointment TEXT,                           -- the local time that the message reminds of, such as 2027-01-05T14:30:00; NULL if unknown
+  former    TEXT,                             -- JSON: the earlier names and times under which it may have gone, or was held or cancelled
+  starts_held INTEGER NOT NULL DEFAULT 0      -- 1: the message is put on hold when it is ingested
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX sheet_row_due ON sheet_row (due_ms);
 
@@ -653,7 +655,7 @@ INSERT INTO opt_out_cursor VALUES (0, 0);
 
 -- src/store/inbox/meta_keys.rs lists the keys. They include schema (format version), agent (its id) and held (why it waits for `adopt`).
 CREATE TABLE meta (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
-INSERT INTO meta (key, value) VALUES ('schema', '19');
+INSERT INTO meta (key, value) VALUES ('schema', '20');
 
 -- The stable SQL interface, described in docs/operators/sql.md. These views must work in a stock sqlite3 3.37.
 

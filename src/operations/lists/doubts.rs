@@ -23,6 +23,8 @@ pub(super) enum Doubt {
     StaysQueued,
     /// Sent, although its number was reminded of its time under another name.
     Takeover,
+    /// Held, because a person may have stopped its customer's reminder.
+    HeldAgain,
     StruckElsewhere,
     SaysVoid,
     Short,
@@ -85,14 +87,16 @@ impl Plan<'_> {
         let time_ms = checked.timing.not_before_ms;
         let is_overdue = self.composer.row_times.is_some() && schedule::has_passed(time_ms, self.now_ms);
         let is_requested = !is_overdue && self.options.at.as_deref().is_some_and(time::names_its_hour);
+        let is_held = self.pairing.to_hold.contains(&checked.row);
         let doubts = [
-            (Doubt::Takeover, self.pairing.takeovers.contains(&checked.row)),
+            (Doubt::Takeover, !is_held && self.pairing.takeovers.contains(&checked.row)),
+            (Doubt::HeldAgain, is_held),
             (Doubt::Short, mailing.is_short(&row)),
             (
                 Doubt::Landline,
                 mailing.number(&row, self.settings.agent.region).is_ok_and(|number| number.is_landline()),
             ),
-            (Doubt::TimePassed, is_overdue),
+            (Doubt::TimePassed, is_overdue && !is_held),
             (
                 Doubt::EarlyAppointment,
                 checked.appointment.is_some_and(|appointment| (1..7).contains(&appointment.at.hour())),
@@ -148,6 +152,8 @@ impl Doubt {
                                   "숨겼거나 조건에서 제외한 행도 전에 등록한 메시지는 그대로 발송됩니다. 취소하려면 행을 지우고 다시 올려 주세요"),
             Self::Takeover => ("REMINDED_UNDER_OTHER_NAME", "these rows will be sent, although their numbers were reminded of the same time under another name. Check that it is another person",
                                "같은 번호, 같은 시각의 알림을 다른 이름으로 이미 보냈지만 또 발송합니다. 다른 사람이 맞는지 확인해 주세요"),
+            Self::HeldAgain => ("HELD_AGAIN", "these reminders are put on hold, because an earlier one to the same or an alike name was held or cancelled. Release those that should go",
+                                "같거나 비슷한 이름의 알림을 전에 보류했거나 취소해서 확인 대기 상태로 등록합니다. 보내야 하는 알림은 확인 후 발송해 주세요"),
             Self::StruckElsewhere => ("STRUCK_CELLS", "these rows will be sent, although they have a cell that is struck through", "취소선이 그어진 칸이 있지만 발송합니다"),
             Self::SaysVoid => ("MARKED_VOID", "these rows will be sent, although a cell says that they are cancelled", "취소나 삭제라고 적힌 칸이 있지만 발송합니다"),
             Self::Short => ("SHORT_ROWS", "these rows will be sent, although they have fewer cells than there are headings", "열 제목보다 칸이 적지만 발송합니다"),

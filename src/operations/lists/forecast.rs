@@ -54,8 +54,10 @@ impl Plan<'_> {
                 known.may_return && (known.was_requested || known.facts.was_removed_on_hold)
             })
         };
-        let mut held =
-            going.extract_if(.., |one| holds_additions && is_added(one) || returns_held(one)).count() as u32;
+        let is_held_again = |one: &Going| one.row.is_some_and(|row| self.pairing.to_hold.contains(&row.row));
+        let mut held = going
+            .extract_if(.., |one| holds_additions && is_added(one) || returns_held(one) || is_held_again(one))
+            .count() as u32;
         let (settings, mut excess, mut days) = (&self.settings.limits, Excess::default(), BTreeMap::new());
         let (mut texts, mut recipients, mut total) =
             (BTreeMap::new(), BTreeMap::<_, Counted>::new(), Counted::default());

@@ -13,6 +13,7 @@ use crate::model::reason::{self, Holds, ReasonCode};
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::actions::relation::list_row_key;
 use crate::store::inbox::admin::batches::{self, Member, MemberQuery, RowFacts};
+use crate::store::inbox::admin::former_rows::{self, FormerRow};
 use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
 use crate::store::outbox::OWN;
 
@@ -37,12 +38,13 @@ pub(super) struct Known {
     pub(super) is_undelivered: bool,
     pub(super) is_in_doubt: bool,
     pub(super) changed_at_ms: Option<i64>,
-    /// These four are only loaded with the payloads.
+    /// These five are only loaded with the payloads.
     pub(super) facts: RowFacts,
     pub(super) person: Person,
     pub(super) appointment: Option<DateTime>,
-    /// Only for a reminder that may have gone, or was removed while on hold.
+    /// Only for a reminder.
     pub(super) name: Option<Box<str>>,
+    pub(super) former: Box<[FormerRow]>,
 }
 
 /// Hashes of what a sheet says about whose row it is.
@@ -92,6 +94,18 @@ impl Known {
             || self.status == Some(Status::Held) && Holds::parse(self.reason.as_deref()).has(ReasonCode::Hold)
     }
 
+    pub(super) fn is_cancelled_by_hand(&self) -> bool {
+        self.status == Some(Status::Cancelled)
+            && reason::code(self.reason.as_deref()) == Some(ReasonCode::Cancel)
+    }
+
+    /// Whether it is held in doubt, or would return so.
+    pub(super) fn waits_in_doubt(&self) -> bool {
+        self.may_return && self.is_in_doubt
+            || self.status == Some(Status::Held)
+                && Holds::parse(self.reason.as_deref()).iter().any(|hold| hold.code.implies_doubt())
+    }
+
     pub(super) fn is_changeable(&self) -> bool {
         self.may_still_go() && !self.is_fixed
     }
@@ -133,6 +147,7 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
             person: Person::default(),
             appointment: None,
             name: None,
+            former: Box::default(),
         };
         match key.len() - list_row_key(&key).len() {
             0 => members.insert(row, known),
@@ -175,10 +190,14 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
             if let Some(known) = RowKey::parse(key).and_then(|key| members.get_mut(&key)) {
                 (known.person, known.appointment) = (Person::of(row), row.appointment());
                 let is_reminder = known.appointment.is_some() || known.timing.expires_at_ms.is_some();
-                let is_compared = known.was_requested || known.facts.was_removed_on_hold;
-                known.name = row.name.as_deref().filter(|_| is_reminder && is_compared).map(Into::into);
+                known.name = row.name.as_deref().filter(|_| is_reminder).map(Into::into);
             }
         })?;
+        for (key, former) in former_rows::of_batch(&*operator.read()?, query.batch_key)? {
+            if let Some(known) = RowKey::parse(&key).and_then(|key| members.get_mut(&key)) {
+                known.former = former.into();
+            }
+        }
     }
     Ok(members)
 }

@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use jiff::civil::DateTime;
 use ring::hmac;
 
+use super::appointments::Resemblance;
 use super::identity;
 use super::key::RowKey;
 use super::members::{self, Known, Members, Person};
@@ -21,6 +22,7 @@ use crate::operations::sources::store::OwnOutbox;
 use crate::operations::text::words;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::admin::batches::MemberQuery;
+use crate::store::inbox::admin::former_rows::Fate;
 use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
 use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
@@ -168,10 +170,15 @@ impl Plan<'_> {
                     && !known.person.is_other_than(person)
             };
             overlap.is_twin |= has_appointments && alike.iter().any(|known| self.has_same_day(row, known));
-            if has_appointments && alike.iter().any(|known| self.is_duplicate(row, known)) {
+            // The text that it had then is lost, so only the lead time can tell a second reminder from a copy.
+            let may_have_gone =
+                has_appointments && messages().any(|known| self.has_moved_in_doubt(other, row, known));
+            if has_appointments && alike.iter().any(|known| self.is_duplicate(row, known))
+                || may_have_gone && self.options.before == batch.written.before
+            {
                 duplicates.entry(row.row).or_insert_with(|| batch.name.clone());
                 overlap.left_out += 1;
-            } else if alike.iter().any(|known| is_live(known)) {
+            } else if may_have_gone || alike.iter().any(|known| is_live(known)) {
                 overlap.rows.push(row.row);
             } else if !alike.is_empty() {
                 overlap.cancelled_rows.push(row.row);
@@ -180,6 +187,17 @@ impl Plan<'_> {
             }
         }
         overlap
+    }
+
+    /// Whether a message was about the row's appointment while it was in doubt.
+    fn has_moved_in_doubt(&self, other: &Other<'_>, row: &Checked, known: &Known) -> bool {
+        known.former.iter().filter(|former| former.fate == Fate::InDoubt).any(|former| {
+            let name = self.composer.sheet_row(&self.row(row.row)).name;
+            Resemblance::of(name.as_deref(), former.name.as_deref()) > Resemblance::Unlike
+                && row.appointment.is_some_and(|own| {
+                    other.calendar.may_be_same(own, row.timing, former.appointment(), former.expires_at_ms)
+                })
+        })
     }
 
     /// A customer at another time is usually a next visit, unless the lists have days in common or the file has nobody else.

@@ -26,6 +26,7 @@ use crate::model::message::{Class, Message};
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::queue::limits::RecentTexts;
+use crate::store::outbox::OWN;
 
 const ROWS_MAX: usize = 200_000;
 const OPT_OUT_CHUNK: usize = 1_000;
@@ -162,7 +163,7 @@ impl<'a> Plan<'a> {
     fn keep(&mut self, row: &Row<'_>, remark: Remark) {
         self.report.skip(row.number, remark);
         let key = if self.composer.has_appointments() {
-            self.paired_key(row.number)
+            self.pairing.key_of(row.number)
         } else {
             self.composer.key_of(row)
         };
@@ -237,6 +238,15 @@ impl<'a> Plan<'a> {
             }
             _ if first.row != checked.row => self.reject_collision(first.row, row),
             None if self.is_too_late(&checked) => self.count_too_late(row.number),
+            // Another server may claim the row, and would not hold it.
+            None if self.pairing.to_hold.contains(&row.number) && self.calendar.batch.source != OWN => {
+                let remark = remark!(
+                    "CHANGED",
+                    "an earlier reminder to this customer may have been held or cancelled",
+                    "전에 알림을 보류했거나 취소한 고객일 수 있어 보내지 않습니다"
+                );
+                self.count_changed(row.number, remark);
+            }
             None => return Some((checked, outgoing)),
             Some(known) if self.update.is_some() => {
                 return self.follow(checked, known).then_some((checked, outgoing));
@@ -411,15 +421,7 @@ impl<'a> Plan<'a> {
 
     pub(super) fn message(&self, row: u32) -> Message {
         let (key, message, _) = self.composer.compose(&self.row(row)).expect("the row was checked before");
-        Message { dedup_key: self.composer.dedup_key(self.paired_key(row).unwrap_or(key)), ..message }
-    }
-
-    fn paired_key(&self, row: u32) -> Option<RowKey> {
-        match self.pairing.places.get(&row)? {
-            Place::Own(key) | Place::Moved(key) => Some(*key),
-            Place::Unsure(key) => *key,
-            Place::Repeats(_) | Place::Collides(_) => None,
-        }
+        Message { dedup_key: self.composer.dedup_key(self.pairing.key_of(row).unwrap_or(key)), ..message }
     }
 }
 

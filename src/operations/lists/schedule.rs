@@ -89,8 +89,26 @@ impl Calendar<'_> {
     }
 
     pub(super) fn is_over(&self, known: &Known) -> bool {
-        known.timing.has_expired(self.now_ms)
-            && known.appointment.is_none_or(|at| at <= self.local(self.now_ms))
+        self.has_passed(known.appointment, known.timing.expires_at_ms)
+    }
+
+    pub(super) fn has_passed(&self, appointment: Option<DateTime>, expires_at_ms: Option<i64>) -> bool {
+        expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= self.now_ms)
+            && appointment.is_none_or(|at| at <= self.local(self.now_ms))
+    }
+
+    /// Compares an appointment with a `stored` one, or else with the deadline of that one's reminder.
+    pub(super) fn may_be_same(
+        &self,
+        appointment: Appointment,
+        own: Timing,
+        stored: Option<DateTime>,
+        expires_at_ms: Option<i64>,
+    ) -> bool {
+        stored.map_or_else(
+            || self.fits_deadline(appointment, own, Timing { expires_at_ms, ..own }),
+            |at| at == appointment.at,
+        )
     }
 
     /// Whether a message with the times `earlier` can be about an appointment whose reminder would now have the times `own`.

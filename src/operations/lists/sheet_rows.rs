@@ -42,6 +42,12 @@ impl Plan<'_> {
                     .try_for_each(|(key, row, time_ms, at)| turn.store_sheet_row(key, row, *time_ms, *at))
             })?;
         }
+        let to_hold =
+            Vec::from_iter(self.additions.iter().filter(|row| self.pairing.to_hold.contains(&row.row)));
+        for chunk in to_hold.chunks(ROWS_PER_TURN) {
+            let keys = Vec::from_iter(chunk.iter().map(|row| self.composer.dedup_key(row.key)));
+            operator.write(move |turn| keys.iter().try_for_each(|key| turn.set_starts_held(key)))?;
+        }
         Ok(())
     }
 

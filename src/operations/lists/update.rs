@@ -70,9 +70,11 @@ enum Step {
     Change {
         message: Box<Message>,
         rendered: Rendered,
+        row: SheetRow,
         appointment: Option<DateTime>,
         has_moved: bool,
         returns: bool,
+        is_to_hold: bool,
     },
 }
 
@@ -81,12 +83,15 @@ impl Step {
     fn apply(&self, turn: &Turn<'_>, key: &str, by: &By) -> rusqlite::Result<bool> {
         match self {
             Self::Remove => return turn.remove_row(key, by),
-            Self::Change { message, rendered, appointment, has_moved, returns } => {
+            Self::Change { message, rendered, row, appointment, has_moved, returns, is_to_hold } => {
                 if !turn.update_row(message, rendered, by)? {
                     return Ok(false);
                 }
-                turn.set_appointment(key, *appointment)?;
-                // The inbox may have lost the sheet's row, and with it the sign that a returning message is a reminder.
+                turn.reassign_sheet_row(message, row, *appointment)?;
+                if *is_to_hold {
+                    turn.hold_again(key)?;
+                }
+                // The key of a reminder depends on the uploads before it, so a lost history may have sent it under another id.
                 let may_have_other_id =
                     *returns && appointment.is_some() && MissingPeriod::read(turn)?.is_some();
                 if *has_moved || may_have_other_id { turn.note_new_appointment(key) } else { Ok(()) }
@@ -120,6 +125,7 @@ impl Plan<'_> {
         let differs = is_outdated
             || self.update().becomes_advertising
             || known.is_held_for_its_row()
+            || self.pairing.to_hold.contains(&row.row)
             || !row.timing.is_like(known.timing, self.now_ms);
         // A reminder in other words still tells the customer what they need to know.
         let is_misleading = is_outdated
@@ -243,6 +249,7 @@ impl Plan<'_> {
                     || matches!(known.status, Some(Status::Pending | Status::Sending | Status::Sent))
             });
             goes && !opted_out.contains(key)
+                && !self.pairing.to_hold.contains(&row.row)
                 && Some(self.calendar.local(row.timing.not_before_ms))
                     < self.calendar.appointment_of(outdated)
                 && !outdated.person.is_other_than(self.composer.person(&self.row(row.row)))
@@ -371,6 +378,8 @@ impl Plan<'_> {
                     message: Box::new(message),
                     rendered,
                     appointment: row.appointment.map(|appointment| appointment.at),
+                    row: self.composer.sheet_row(&self.row(row.row)),
+                    is_to_hold: self.pairing.to_hold.contains(&row.row),
                     has_moved: row.has_moved,
                     returns: self.members.get(&row.key).is_some_and(|known| known.may_return),
                 },

@@ -33,6 +33,7 @@ pub(crate) const INBOX: Store = Store {
         include_str!("migrations/inbox/0017_followed_sources.sql"),
         DECLARED_STATE,
         include_str!("migrations/inbox/0019_appointments.sql"),
+        include_str!("migrations/inbox/0020_former_rows.sql"),
     ]),
 };
 

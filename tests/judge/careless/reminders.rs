@@ -90,6 +90,9 @@ impl Branch {
             // Only their names tell two patients apart who come together.
             let companion = relative.filter(|one| one.name.and(name).is_some() && self.dice.bool());
             let visit = companion.map_or(visit, |companion| companion.visit);
+            // With a relative's name, the patient moves whenever one of the two rows leaves and the other comes.
+            let name =
+                relative.filter(|_| companion.is_none() && self.dice.bool()).map_or(name, |one| one.name);
             self.sheet.patients.push(Patient { number, household, visit, name, spelling: 0, removed: None });
         }
     }

@@ -11,7 +11,7 @@ use crate::support::{Done, World, wait};
 const TEXT: &str = "#{Name}: #{Visit}";
 
 /// A name, the last digit of a number, and a time such as `3 14:30`, whose day counts from today. Tomorrow's reminders are due at once.
-type Visit<'a> = (&'a str, u32, &'a str);
+pub(super) type Visit<'a> = (&'a str, u32, &'a str);
 
 /// Its first column is a running number.
 fn sheet(world: &World, visits: &[Visit<'_>]) -> String {
@@ -24,7 +24,7 @@ fn sheet(world: &World, visits: &[Visit<'_>]) -> String {
 }
 
 /// `flags` can replace the batch, the text and the lead time.
-fn run(world: &World, csv: &str, flags: &[&str]) -> Done {
+pub(super) fn run(world: &World, csv: &str, flags: &[&str]) -> Done {
     world.write("week.csv", csv);
     let file = world.path("week.csv").display().to_string();
     let defaults = [
@@ -39,18 +39,18 @@ fn run(world: &World, csv: &str, flags: &[&str]) -> Done {
 }
 
 #[track_caller]
-fn send(world: &World, visits: &[Visit<'_>], flags: &[&str]) -> Value {
+pub(super) fn send(world: &World, visits: &[Visit<'_>], flags: &[&str]) -> Value {
     json(&run(world, &sheet(world, visits), &[flags, &["--yes", "--json"]].concat()))
 }
 
 #[track_caller]
-fn update(world: &World, visits: &[Visit<'_>], flags: &[&str]) -> Vec<String> {
+pub(super) fn update(world: &World, visits: &[Visit<'_>], flags: &[&str]) -> Vec<String> {
     changes(&send(world, visits, &[flags, &["--update", "--cancel-most"]].concat()))
 }
 
 /// Such as `Ga 14:30 SENT`, once the agent has done what is due.
 #[track_caller]
-fn messages(world: &World) -> Vec<String> {
+pub(super) fn messages(world: &World) -> Vec<String> {
     wait("all that is due has gone", || {
         let due = format!(
             "SELECT count(*) FROM inbox WHERE status = 'SENDING' OR status = 'PENDING' AND due_ms <= {}",
@@ -65,7 +65,7 @@ fn messages(world: &World) -> Vec<String> {
     world.rows("inbox", sql).lines().map(str::to_owned).collect()
 }
 
-fn key_of(world: &World, name: &str) -> String {
+pub(super) fn key_of(world: &World, name: &str) -> String {
     messages(world);
     world.ask("inbox", &format!("SELECT dedup_key FROM sheet_row WHERE name = '{name}'")).expect("stored")
 }
@@ -674,7 +674,7 @@ fn new_texts_do_not_give_a_reminded_customer_the_waiting_message_of_a_companion(
 }
 
 /// Uploads the rows, and restores them after a dead disk.
-fn put_in_doubt(world: &World, visits: &[Visit<'_>]) {
+pub(super) fn put_in_doubt(world: &World, visits: &[Visit<'_>]) {
     let backup = world.path("backup").display().to_string();
     send(world, visits, &[]);
     world.exits(0, &["backup", &backup]);
@@ -721,7 +721,7 @@ fn an_alike_name_at_another_time_does_not_free_a_reminder_in_doubt() {
 }
 
 #[test]
-fn a_companion_who_was_left_out_and_then_moves_keeps_her_hold() {
+fn a_companion_who_is_respelled_and_then_moves_keeps_her_hold() {
     let world = clinic("");
     let _agent = world.start();
     let [jon, john, beatrix, beatrice] =

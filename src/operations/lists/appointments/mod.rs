@@ -3,6 +3,7 @@
 
 mod group;
 mod names;
+mod precedents;
 mod respelled;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::civil::{DateTime, Time};
 
 use self::group::{Earlier, Group, Likeness};
+pub(super) use self::names::Resemblance;
 use super::key::RowKey;
 use super::members::{Known, Members, Person};
 use super::schedule::{Appointment, Calendar, Timing};
@@ -64,6 +66,18 @@ pub(super) struct Pairing {
     pub(super) moved_from: BTreeSet<RowKey>,
     /// Rows at a time of which somebody else at their number may have been reminded.
     pub(super) takeovers: BTreeSet<u32>,
+    /// Rows whose customer may be one whose reminder a person has held or cancelled.
+    pub(super) to_hold: BTreeSet<u32>,
+}
+
+impl Pairing {
+    pub(super) fn key_of(&self, row: u32) -> Option<RowKey> {
+        match self.places.get(&row)? {
+            Place::Own(key) | Place::Moved(key) => Some(*key),
+            Place::Unsure(key) => *key,
+            Place::Repeats(_) | Place::Collides(_) => None,
+        }
+    }
 }
 
 pub(super) struct Matcher<'a> {
@@ -90,6 +104,7 @@ impl Matcher<'_> {
             let mut group = self.group(rows);
             self.pair_group(&mut group, &mut pairing);
             self.place(rows[0].key, group, &mut pairing);
+            self.apply_precedents(rows, &mut pairing);
         }
         pairing
     }
@@ -180,6 +195,7 @@ impl Matcher<'_> {
         let is_stranger = |row: &Entry| row.person.name.is_none_or(|name| !names.contains(&name));
         // Before any row moves, or a row that was left out would later take the message of its customer's next visit.
         group.pair_respelled(pairing, self, is_open);
+        group.pair_respelled_unsent(self, is_elsewhere);
         let is_ahead =
             |row: &Entry| row.times.is_none_or(|(timing, _)| !timing.is_too_late(self.calendar.now_ms));
         group.keep_doubts_from_strangers(pairing, self, is_ahead);
@@ -210,7 +226,6 @@ impl Matcher<'_> {
         group.keep_doubts_from_strangers(pairing, self, is_ahead);
         group.pair_by(SameTime, Entry::at, |one| one.at.filter(|_| is_open(one) || one.known.may_return));
         group.pair_by(SameTime, |row| row.at().filter(|_| row.person.name.is_none()), |one| one.at);
-        group.pair_removed_holds(self, is_ahead);
         for rank in 0..3 {
             let may_move = |one: &Earlier<'_>| self.mobility(one) == Some(rank);
             let key_cell = |one: &Earlier<'_>| one.person.key_cell.filter(|_| may_move(one));

@@ -4,8 +4,28 @@ use std::collections::BTreeSet;
 
 use unicode_normalization::UnicodeNormalization;
 
+use crate::operations::lists::members::spelling_hash;
+
 const TYPOS_MAX: usize = 2;
 const LETTERS_PER_TYPO: usize = 3;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::operations::lists) enum Resemblance {
+    Unlike,
+    /// Also if only one of the names is known.
+    Alike,
+    Equal,
+}
+
+impl Resemblance {
+    pub(in crate::operations::lists) fn of(one: Option<&str>, other: Option<&str>) -> Self {
+        match one.zip(other) {
+            _ if one.map(spelling_hash) == other.map(spelling_hash) => Self::Equal,
+            Some((one, other)) if !may_be_respelled(one, other) => Self::Unlike,
+            _ => Self::Alike,
+        }
+    }
+}
 
 /// True if one name contains the other, has its letters in another order or in another script, or differs by typos. The
 /// family name may have changed ends as well.

@@ -111,23 +111,37 @@ impl<'a> Group<'a> {
         self.earlier.retain(|one| !taken.contains(&one.key));
     }
 
-    /// A reminder that was removed while on hold moves with an alike name. An unlike one would take the hold from its customer.
-    pub(super) fn pair_removed_holds(&mut self, matcher: &Matcher<'_>, is_ahead: impl Fn(&Entry) -> bool) {
-        if self.rows.len() > HOUSEHOLD_MAX {
+    /// An unsent reminder stays with an alike name at its time, unless somebody whose name is unknown may have been reminded.
+    pub(super) fn pair_respelled_unsent(
+        &mut self,
+        matcher: &Matcher<'_>,
+        is_elsewhere: impl Fn(&Earlier<'_>) -> bool,
+    ) {
+        if self.rows.len() > HOUSEHOLD_MAX
+            || self.earlier.iter().any(|one| {
+                one.known.was_requested && one.known.name.as_ref().and(one.known.appointment).is_none()
+            })
+        {
             return;
         }
         self.rows.retain(|row| {
             let is_its = |one: &Earlier<'_>| {
-                one.known.may_return
-                    && one.known.is_held_by_hand()
-                    && is_ahead(row)
-                    && matcher.mobility(one).is_some()
+                one.known.is_changeable()
+                    && !one.known.was_requested
+                    && !is_elsewhere(one)
+                    && one.at.is_some_and(|at| row.at() == Some(at))
                     && (matcher.name_of)(row)
                         .zip(one.known.name.as_deref())
                         .is_some_and(|(own, name)| names::may_be_respelled(&own, name))
             };
-            let found = self.earlier.iter().position(is_its).map(|at| self.earlier.remove(at));
-            self.pairs.extend(found.map(|one| (*row, one, Likeness::Moved)));
+            let is_stranger = self.earlier.iter().all(|one| one.person.name != row.person.name);
+            let found = self
+                .earlier
+                .iter()
+                .position(is_its)
+                .filter(|_| is_stranger)
+                .map(|at| self.earlier.remove(at));
+            self.pairs.extend(found.map(|one| (*row, one, Likeness::Same)));
             found.is_none()
         });
     }

@@ -167,6 +167,10 @@ pub(super) const INBOX: &[Table] = &[
         "INSERT OR IGNORE INTO main.sheet_row SELECT * FROM replaced.sheet_row;
          UPDATE main.sheet_row SET appointment = NULL FROM replaced.sheet_row AS r
           WHERE r.dedup_key = sheet_row.dedup_key AND r.appointment IS NOT sheet_row.appointment;
+         UPDATE main.sheet_row SET starts_held = sheet_row.starts_held OR r.starts_held,
+                former = (SELECT nullif(json_group_array(json(value)), '[]')
+                            FROM (SELECT value FROM json_each(sheet_row.former) UNION SELECT value FROM json_each(r.former)))
+           FROM replaced.sheet_row AS r WHERE r.dedup_key = sheet_row.dedup_key AND (r.former IS NOT NULL OR r.starts_held);
          DELETE FROM main.sheet_row WHERE dedup_key IN (SELECT dedup_key FROM main.inbox WHERE fingerprint IS NOT NULL AND dedup_key GLOB 'batch:*')",
         "UPDATE main.sheet_row SET (number, key_cell, name) = (r.number, r.key_cell, r.name)
            FROM replaced.sheet_row AS r WHERE r.dedup_key = sheet_row.dedup_key;

@@ -12,7 +12,7 @@ use crate::model::reason::{self, Holds, ReasonCode};
 use crate::model::revision::Edit;
 use crate::store::inbox::admin::sources::OWN;
 use crate::store::inbox::doubt::{Cause, trace};
-use crate::store::inbox::{Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key};
+use crate::store::inbox::{Arrival, By, Did, Fact, InitialStatus, Record, Turn, has_key, known_key, records};
 
 pub(crate) const REMOVED: &str = "ROW_REMOVED: an update of its list no longer has the row";
 
@@ -102,6 +102,13 @@ impl Turn<'_> {
             )?;
         }
         Ok(())
+    }
+
+    /// Holds a reminder for a customer whose earlier one a person has stopped.
+    pub(crate) fn hold_again(&self, key: &str) -> rusqlite::Result<()> {
+        let reason =
+            ReasonCode::Hold.with("an earlier reminder to this customer may have been held or cancelled");
+        known_key(self, OWN, key)?.map_or(Ok(()), |known| self.hold(&[known.id], &reason))
     }
 
     /// A lost history may have reminded of a message's new appointment under another id, which no lookup would ask for.
@@ -200,6 +207,7 @@ impl Turn<'_> {
         payload: &str,
         expires_at_ms: Option<i64>,
     ) -> rusqlite::Result<()> {
+        records(self, &[id])?.iter().try_for_each(|record| self.keep_former_row(record))?;
         self.revise(id, Edit::Content)?;
         self.prepare_cached("UPDATE sheet_row SET appointment = NULL WHERE dedup_key = (SELECT dedup_key FROM inbox WHERE id = ?1)")?
             .execute([id])?;

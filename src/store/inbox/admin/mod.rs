@@ -4,6 +4,7 @@ pub(super) mod alerts;
 pub(crate) mod batches;
 pub(super) mod destinations;
 pub(crate) mod drift;
+pub(crate) mod former_rows;
 pub(crate) mod inspection;
 pub(crate) mod logins;
 pub(crate) mod names;

@@ -5,10 +5,11 @@ use rusqlite::{Connection, OptionalExtension, params};
 use serde::{Deserialize, Serialize};
 
 use super::batches::PREFIX;
+use crate::model::message::Message;
 use crate::store::db::Lossy;
-use crate::store::inbox::Turn;
 use crate::store::inbox::actions::relation::list_row_key;
 use crate::store::inbox::queries::filter::SOURCES;
+use crate::store::inbox::{OWN, Turn, records};
 
 /// The row of a list from which a message was made.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, schemars::JsonSchema)]
@@ -107,19 +108,56 @@ impl Turn<'_> {
         send_time_ms: i64,
         appointment: Option<DateTime>,
     ) -> rusqlite::Result<()> {
+        let renamed: Option<i64> = self
+            .prepare_cached(
+                "SELECT id FROM sheet_row CROSS JOIN inbox USING (dedup_key)
+                  WHERE dedup_key = ?1 AND source = ?2 AND name IS NOT NULL AND name IS NOT ?3",
+            )?
+            .query_row(params![key, OWN, row.name], |row| row.get(0))
+            .optional()?;
+        if let Some(id) = renamed {
+            records(self, &[id])?.iter().try_for_each(|record| self.keep_former_row(record))?;
+        }
+        self.overwrite_sheet_row(key, row, send_time_ms, appointment)
+    }
+
+    /// Gives its new row to a message that [`Turn::update_row`] has just changed.
+    pub(crate) fn reassign_sheet_row(
+        &self,
+        message: &Message,
+        row: &SheetRow,
+        appointment: Option<DateTime>,
+    ) -> rusqlite::Result<()> {
+        self.overwrite_sheet_row(&message.dedup_key, row, message.not_before_ms, appointment)?;
+        self.resume_former_row(&message.dedup_key, message.expires_at_ms)
+    }
+
+    fn overwrite_sheet_row(
+        &self,
+        key: &str,
+        row: &SheetRow,
+        send_time_ms: i64,
+        appointment: Option<DateTime>,
+    ) -> rusqlite::Result<()> {
         self.prepare_cached(&format!(
-            "INSERT OR REPLACE INTO sheet_row (dedup_key, number, key_cell, name, due_ms, appointment)
-             SELECT ?1, ?2, ?3, ?4, ?5, ifnull(?6, (SELECT appointment FROM sheet_row WHERE dedup_key = ?1))
-              WHERE NOT EXISTS (SELECT 1 FROM inbox WHERE source IN ({SOURCES}) AND dedup_key = ?1 AND fingerprint IS NOT NULL)"
+            "INSERT INTO sheet_row (dedup_key, number, key_cell, name, due_ms, appointment)
+             SELECT ?1, ?2, ?3, ?4, ?5, ?6
+              WHERE NOT EXISTS (SELECT 1 FROM inbox WHERE source IN ({SOURCES}) AND dedup_key = ?1 AND fingerprint IS NOT NULL)
+             ON CONFLICT DO UPDATE SET number = ?2, key_cell = ?3, name = ?4, due_ms = ?5, appointment = ifnull(?6, appointment)"
         ))?
         .execute(params![key, row.number, row.key_cell, row.name, send_time_ms.max(self.now_ms), appointment.map(|at| at.to_string())])
         .map(drop)
     }
 
-    pub(crate) fn set_appointment(&self, key: &str, at: Option<DateTime>) -> rusqlite::Result<()> {
-        self.prepare_cached("UPDATE sheet_row SET appointment = ?2 WHERE dedup_key = ?1")?
-            .execute((key, at.map(|at| at.to_string())))
+    /// For a message that is about to be inserted, because an outbox row cannot ask for a hold.
+    pub(crate) fn set_starts_held(&self, key: &str) -> rusqlite::Result<()> {
+        self.prepare_cached("UPDATE sheet_row SET starts_held = 1 WHERE dedup_key = ?1")?
+            .execute([key])
             .map(drop)
+    }
+
+    pub(in crate::store::inbox) fn starts_held(&self, key: &str) -> rusqlite::Result<bool> {
+        self.prepare_cached("SELECT 1 FROM sheet_row WHERE dedup_key = ?1 AND starts_held")?.exists([key])
     }
 
     pub(crate) fn renumber_sheet_row(&self, key: &str, number: Option<u32>) -> rusqlite::Result<()> {

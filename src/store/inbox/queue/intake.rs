@@ -216,6 +216,9 @@ impl Turn<'_> {
         }
         let is_list_row =
             source == OWN && relation.is_none() && message.dedup_key.starts_with(batches::PREFIX);
+        if is_list_row && self.starts_held(&message.dedup_key)? {
+            self.hold_again(&message.dedup_key)?;
+        }
         if is_list_row && status.is_waiting() && self.hold_if_period_is_missing(id)? {
             // The lost upload may have had another secret, or have been made by a release with random ids.
             self.lose_trace(id)?;

@@ -84,12 +84,6 @@ impl Turn<'_> {
             .with("its row may have been uploaded and sent in a period that a restore has lost");
         self.add_holds(id, &Holds::parse(Some(&reason)))?;
         self.add_doubt(id, Cause::Unrecorded)?;
-        // The key of a reminder depends on the uploads before it, so the lost history may have sent it under another id.
-        let is_reminder =
-            "SELECT 1 FROM sheet_row JOIN inbox USING (dedup_key) WHERE id = ?1 AND appointment IS NOT NULL";
-        if self.prepare_cached(is_reminder)?.exists([id])? {
-            self.lose_trace(id)?;
-        }
         // Whatever the lost history did with that row is a fork.
         self.revise(id, Edit::Holds).map(|()| true)
     }

@@ -1,0 +1,2 @@
+ALTER TABLE sheet_row ADD COLUMN former TEXT;
+ALTER TABLE sheet_row ADD COLUMN starts_held INTEGER NOT NULL DEFAULT 0;

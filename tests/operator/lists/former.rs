@@ -1,0 +1,111 @@
+//! A reminder's hold, and that it may have gone, still count after it has got another name or time.
+
+use super::appointments::{Visit, key_of, messages, put_in_doubt, send, update};
+use super::reminders::wait_for_write_back;
+use super::{clinic, codes};
+use crate::support::World;
+
+const OTHER: Visit<'_> = ("Ga", 2, "4 14:00");
+
+fn restore(world: &World, backup: &str) {
+    for command in [&["restore", backup][..], &["adopt"]] {
+        world.exits(0, command);
+    }
+}
+
+#[test]
+fn a_reminder_in_doubt_that_has_moved_still_counts_for_its_first_time() {
+    for event in ["nothing", "release", "restore", "lost inbox"] {
+        let world = clinic("");
+        put_in_doubt(&world, &[OTHER, ("John", 1, "1 10:00")]);
+        let backup = world.path("second").display().to_string();
+        world.exits(0, &["backup", &backup]);
+        let agent = world.start();
+        update(&world, &[OTHER, ("John", 1, "1 12:00")], &[]);
+        wait_for_write_back(&world);
+        if event == "release" {
+            world.exits(0, &["release", &key_of(&world, "John"), "--yes"]);
+            assert!(messages(&world).contains(&"John 12:00 SENT".to_owned()));
+        }
+        agent.stop();
+        if event == "lost inbox" {
+            std::fs::remove_dir_all(world.path("state/inbox")).expect("deleted");
+            world.exits(0, &["init"]);
+        }
+        if matches!(event, "restore" | "lost inbox") {
+            restore(&world, &backup);
+        }
+        update(&world, &[OTHER], &[]);
+        for _ in 0..2 {
+            let report = send(&world, &[OTHER, ("Jon", 1, "1 10:00")], &["--update"]);
+            assert_eq!(codes(&report["left_out"]), ["3 ALREADY_REMINDED"], "{event}");
+        }
+        let copy = send(&world, &[("John", 1, "1 10:00")], &["--batch", "copy"]);
+        assert_eq!(codes(&copy["left_out"]), ["2 IN_OTHER_BATCH"], "{event}");
+    }
+}
+
+#[test]
+fn a_customer_whose_held_reminder_has_passed_to_another_name_returns_on_hold() {
+    for (name, time, flags) in
+        [("Jon", "4 10:00", &["--update"][..]), ("John", "1 12:00", &["--update"]), ("Jon", "4 10:00", &[])]
+    {
+        let (world, beatrice) = (clinic(""), ("Beatrice", 1, "4 10:00"));
+        let _agent = world.start();
+        send(&world, &[("Jon", 1, "4 10:00")], &[]);
+        world.exits(0, &["hold", &key_of(&world, "Jon")]);
+        update(&world, &[beatrice], &[]);
+        let report = send(&world, &[beatrice, (name, 1, time)], flags);
+        assert_eq!(
+            messages(&world),
+            ["Beatrice 10:00 HELD".to_owned(), format!("{name} {} HELD", &time[2..])]
+        );
+        assert_eq!(report["held"], 1);
+        assert!(codes(&report["warnings"]).contains(&"HELD_AGAIN".to_owned()), "{report}");
+
+        // A release is for one message. That moves if it still waits, and a further one is held again.
+        world.exits(0, &["release", &key_of(&world, name)]);
+        messages(&world);
+        update(&world, &[beatrice, (name, 1, "5 15:00")], &[]);
+        let status = if time.starts_with("4 ") { "PENDING" } else { "HELD" };
+        assert!(messages(&world).contains(&format!("{name} 15:00 {status}")), "{:?}", messages(&world));
+    }
+}
+
+#[test]
+fn a_respelled_name_does_not_undo_a_cancellation() {
+    let world = clinic("");
+    let _agent = world.start();
+    send(&world, &[("Jon", 1, "4 10:00")], &[]);
+    world.exits(0, &["cancel", &key_of(&world, "Jon")]);
+    update(&world, &[("John", 1, "4 10:00")], &[]);
+    assert_eq!(messages(&world), ["John 10:00 HELD", "Jon 10:00 CANCELLED"]);
+}
+
+#[test]
+fn the_reminded_name_counts_although_the_text_does_not_quote_it_and_is_erased() {
+    let (world, flags) = (clinic(""), ["--text", "#{No}: #{Visit}", "--update"]);
+    let _agent = world.start();
+    let [jon, john, beatrice] = ["Jon", "John", "Beatrice"].map(|name| (name, 1, "1 14:00"));
+    send(&world, &[jon, OTHER], &flags);
+    messages(&world);
+    send(&world, &[OTHER, beatrice], &flags);
+    let report = send(&world, &[OTHER, beatrice, john], &flags);
+    assert!(codes(&report["left_out"]).contains(&"4 ALREADY_REMINDED".to_owned()), "{report}");
+    let is_stored = || world.rows("inbox", "SELECT * FROM sheet_row").contains("Jon");
+    assert!(is_stored());
+    world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+    assert!(!is_stored());
+}
+
+#[test]
+fn a_respelled_customer_keeps_her_waiting_reminder_when_her_reminded_companion_leaves() {
+    let world = clinic("");
+    let _agent = world.start();
+    let [jon, katherine, catherine] = ["Jon", "Katherine", "Catherine"].map(|name| (name, 1, "1 14:00"));
+    send(&world, &[jon], &[]);
+    messages(&world);
+    world.exits(0, &["pause"]);
+    update(&world, &[jon, katherine], &[]);
+    assert_eq!(update(&world, &[catherine], &[]), ["call Jon", "update Catherine"]);
+}

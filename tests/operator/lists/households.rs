@@ -1,0 +1,199 @@
+//! Many households in one sheet, whose members come, go, move and are respelled at random, between holds and dead disks.
+//! `HOUSEHOLDS_SEED=N` repeats a run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::appointments::{messages, run};
+use super::reminders::day;
+use super::{clinic, json};
+use crate::support::{World, load};
+
+/// One person's spellings are alike, and two people's are not.
+const NAMES: [[&str; 3]; 3] = [
+    ["Jon Baker", "John Baker", "Baker John"],
+    ["Katherine", "Catherine", "Katherine (new)"],
+    ["Muhammad Ali", "Mohammad Ali", "mohammad ali"],
+];
+const HOURS: [u32; 3] = [14, 15, 16];
+/// Few enough for a report to list every row.
+const HOUSEHOLDS: usize = 30;
+const UPLOADS: u32 = 12;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct Visit {
+    household: usize,
+    person: usize,
+    hour: u32,
+}
+
+struct Desk {
+    world: World,
+    dice: fastrand::Rng,
+    /// Each visit with the spelling of its name.
+    sheet: Vec<(Visit, usize)>,
+    /// By household and text.
+    texts: BTreeMap<(usize, String), Visit>,
+    /// By message id.
+    requests: BTreeMap<String, u32>,
+    reminded: BTreeSet<Visit>,
+    in_doubt: BTreeSet<Visit>,
+    /// Households and people.
+    held: BTreeSet<(usize, usize)>,
+    stories: Vec<String>,
+}
+
+impl Desk {
+    fn edit(&mut self) {
+        let before = std::mem::take(&mut self.sheet);
+        for household in 0..HOUSEHOLDS {
+            for person in 0..if has_names(household) { NAMES.len() } else { 1 } {
+                let known = before.iter().find(|(one, _)| (one.household, one.person) == (household, person));
+                let visit = Visit { household, person, hour: HOURS[self.dice.usize(..HOURS.len())] };
+                let spelling = self.dice.usize(..NAMES[person].len());
+                self.sheet.extend(match (known, self.dice.u8(..6)) {
+                    (None, 0..4) | (Some(_), 0..2) => None,
+                    (Some(known), 2) => Some(*known),
+                    (Some(known), 3) => Some((known.0, spelling)),
+                    (Some(known), 4) => Some((visit, known.1)),
+                    _ => Some((visit, spelling)),
+                });
+            }
+        }
+        self.dice.shuffle(&mut self.sheet);
+    }
+
+    fn upload(&mut self, version: u32) {
+        self.tell_all("\nupload");
+        let mut csv = String::from("Name,Phone,Visit,Text\n");
+        for (visit @ Visit { household, person, hour }, spelling) in self.sheet.clone() {
+            let name = if has_names(household) { NAMES[person][spelling] } else { "" };
+            let text = match household % 3 {
+                0 => format!("Dear {name}: {hour}"),
+                1 => format!("Dear {name}: {hour}; room {version}"),
+                _ => format!("Ticket {version}{person}: {hour}"),
+            };
+            csv += &format!("{name},010-2000-{household:04},{} {hour}:00,{text}\n", day(&self.world, 1));
+            self.stories[household] += &format!(" [{name} {hour}]");
+            self.texts.insert((household, text), visit);
+        }
+        let flags = ["--text", "#{Text}", "--update", "--cancel-most", "--yes", "--json"];
+        let report = json(&run(&self.world, &csv, &flags));
+        self.world.exits(0, &["pause"]);
+        let agent = self.world.start();
+        self.wait_for_ingest();
+        agent.stop();
+        self.world.exits(0, &["resume"]);
+        self.check_omissions(&report);
+    }
+
+    fn wait_for_ingest(&self) {
+        let new = "SELECT count(*) FROM outbox WHERE status IN ('PENDING', 'PUBLISHING')";
+        crate::support::wait("the rows are ingested", || self.world.ask("outbox", new) == Some(0));
+    }
+
+    /// A visit goes without a reminder only if the report says so, and if its number may have been reminded of its time.
+    fn check_omissions(&self, report: &serde_json::Value) {
+        let all = |list: &serde_json::Value| list.as_array().expect("a list").clone();
+        let calls = all(&report["update"]["changes"]).into_iter().filter(|one| one["action"] == "call");
+        let left_out = all(&report["left_out"]).into_iter().map(|one| one["row"].as_u64());
+        let listed = BTreeSet::from_iter(left_out.chain(calls.map(|one| one["row"]["number"].as_u64())));
+        let waiting = BTreeSet::from_iter(self.find("status IN ('PENDING', 'HELD')").into_values());
+        for ((visit, _), row) in self.sheet.iter().zip(2..) {
+            let may_have_gone = self
+                .reminded
+                .union(&self.in_doubt)
+                .any(|one| (one.household, one.hour) == (visit.household, visit.hour));
+            let is_served = waiting.contains(visit) || self.reminded.contains(visit);
+            self.check(is_served || may_have_gone && listed.contains(&Some(row)), *visit, "has no reminder");
+        }
+        for visit in waiting {
+            self.check(self.sheet.iter().any(|(one, _)| *one == visit), visit, "waits without a row");
+        }
+    }
+
+    /// By message id.
+    fn find(&self, condition: &str) -> BTreeMap<String, Visit> {
+        let sql = format!(
+            "SELECT message_id, substr(recipient, -4), payload ->> 'text' FROM inbox WHERE {condition}"
+        );
+        let read = |line: &str| {
+            let [id, household, text] = line.split('|').collect::<Vec<_>>()[..] else { panic!("{line}") };
+            (id.to_owned(), self.texts[&(household.parse().expect("a number"), text.to_owned())])
+        };
+        self.world.rows("inbox", &sql).lines().map(read).collect()
+    }
+
+    fn hold_some(&mut self) {
+        let mut chosen = Vec::from_iter(self.find("status = 'PENDING'"));
+        chosen.sort_by_key(|(_, visit)| *visit); // the ids differ in each run
+        chosen.retain(|_| self.dice.u8(..8) == 0);
+        for (id, Visit { household, person, .. }) in chosen {
+            self.world.exits(0, &["hold", &id]);
+            self.held.insert((household, person));
+            self.stories[household] += &format!("; hold {person}");
+        }
+    }
+
+    fn send(&mut self) {
+        self.tell_all("; send");
+        let agent = self.world.start();
+        messages(&self.world);
+        agent.stop();
+        for (id, visit) in self.find("status = 'SENT'") {
+            let requests = self.world.requests(&id);
+            if self.requests.insert(id, requests) != Some(requests) {
+                let is_first = self.reminded.insert(visit);
+                self.check(is_first, visit, "was reminded twice");
+                self.check(!self.held.contains(&(visit.household, visit.person)), visit, "has lost its hold");
+            }
+        }
+    }
+
+    fn send_and_lose_disk(&mut self, version: u32) {
+        let backup = self.world.path(&format!("backup-{version}")).display().to_string();
+        self.world.exits(0, &["backup", &backup]);
+        self.send();
+        self.world.lose_disk();
+        for command in [&["restore", &backup][..], &["adopt"], &["adopt", "--accounted", "--yes"]] {
+            self.world.exits(0, command);
+        }
+        self.tell_all("; dead disk");
+    }
+
+    fn tell_all(&mut self, what: &str) {
+        self.stories.iter_mut().for_each(|story| *story += what);
+    }
+
+    #[track_caller]
+    fn check(&self, is_right: bool, visit: Visit, fault: &str) {
+        assert!(is_right, "{visit:?} {fault}:{}", self.stories[visit.household]);
+    }
+}
+
+fn has_names(household: usize) -> bool {
+    !household.is_multiple_of(10)
+}
+
+#[test]
+fn no_household_is_reminded_twice_or_loses_a_hold() {
+    let given = std::env::var("HOUSEHOLDS_SEED").ok().map(|seed| seed.parse().expect("a number"));
+    for seed in given.map_or(0..load::size(2, 12), |seed: u64| seed..seed + 1) {
+        println!("HOUSEHOLDS_SEED={seed}");
+        let (sheet, texts, requests, reminded, in_doubt, held) = Default::default();
+        let (dice, stories) = (fastrand::Rng::with_seed(seed), vec![String::new(); HOUSEHOLDS]);
+        let mut desk =
+            Desk { world: clinic(""), dice, sheet, texts, requests, reminded, in_doubt, held, stories };
+        for version in 0..UPLOADS {
+            desk.edit();
+            desk.upload(version);
+            desk.hold_some();
+            match desk.dice.u8(..6) {
+                0 => desk.send_and_lose_disk(version),
+                1..3 if version + 1 < UPLOADS => {}
+                _ => desk.send(),
+            }
+            desk.in_doubt.extend(desk.find("id IN (SELECT message FROM doubt)").into_values());
+        }
+        assert!(desk.reminded.len() > HOUSEHOLDS && !desk.held.is_empty());
+    }
+}
