@@ -209,7 +209,9 @@ fn print_changes(title: &str, changes: &[&RowChange], zone: &TimeZone) {
     if !changes.is_empty() {
         outln!("\n{title}:");
     }
-    for RowChange { action, row, recipient, status, from_ms, to_ms, has_new_text, .. } in changes {
+    for RowChange { action, row, recipient, status, from_ms, to_ms, has_new_text, is_held, dedup_key } in
+        changes
+    {
         let number = row.number.map(|number| format!("row {number}"));
         let who = Vec::from_iter(
             [&number, &row.name, &row.key_cell].into_iter().flatten().chain([recipient]).map(String::as_str),
@@ -245,10 +247,13 @@ fn print_changes(title: &str, changes: &[&RowChange], zone: &TimeZone) {
                 "new deadline or class, or no longer held for its row"
             })
             .to_owned(),
+            RowAction::Return if *is_held => "returns".to_owned(),
+            RowAction::Add if *is_held => "new".to_owned(),
             RowAction::Return => format!("returns, to be sent {to}"),
             RowAction::Add => format!("new, to be sent {to}"),
         };
-        outln!("  {}: {what}", who.join(", "));
+        let hold = if *is_held { format!("; on hold as {dedup_key}") } else { String::new() };
+        outln!("  {}: {what}{hold}", who.join(", "));
     }
 }
 

@@ -49,15 +49,9 @@ impl Plan<'_> {
     pub(super) fn forecast(&mut self, inbox: &Connection, holds_additions: bool) -> rusqlite::Result<Excess> {
         let mut going = self.going();
         let is_added = |one: &Going| self.members.get(&one.key).is_none_or(|known| known.may_return);
-        let returns_held = |one: &Going| {
-            self.members.get(&one.key).is_some_and(|known| {
-                known.may_return && (known.was_requested || known.facts.was_removed_on_hold)
-            })
-        };
-        let is_held_again = |one: &Going| one.row.is_some_and(|row| self.pairing.to_hold.contains(&row.row));
-        let mut held = going
-            .extract_if(.., |one| holds_additions && is_added(one) || returns_held(one) || is_held_again(one))
-            .count() as u32;
+        let is_held = |one: &Going| one.row.is_some_and(|row| self.is_held_afterwards(&row));
+        let mut held =
+            going.extract_if(.., |one| holds_additions && is_added(one) || is_held(one)).count() as u32;
         let (settings, mut excess, mut days) = (&self.settings.limits, Excess::default(), BTreeMap::new());
         let (mut texts, mut recipients, mut total) =
             (BTreeMap::new(), BTreeMap::<_, Counted>::new(), Counted::default());
@@ -101,6 +95,15 @@ impl Plan<'_> {
                 days.iter().map(|(day, (_, first, last))| (day.to_string(), (*first, *last))).collect();
         }
         Ok(excess)
+    }
+
+    /// Whether a row's message keeps or gets a hold, apart from those of the limits and of a missing period.
+    pub(super) fn is_held_afterwards(&self, row: &Checked) -> bool {
+        self.pairing.to_hold.contains(&row.row)
+            || self
+                .members
+                .get(&row.key)
+                .is_some_and(|known| known.is_held_by_hand() || known.waits_in_doubt())
     }
 
     /// The batch's messages that are queued after this upload, in the order in which they are due.

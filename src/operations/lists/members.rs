@@ -58,7 +58,7 @@ impl Person {
     pub(super) fn of(row: &SheetRow) -> Self {
         Self {
             name: row.name.as_deref().map(spelling_hash),
-            key_cell: row.key_cell.as_deref().map(|cell| content_hash(&fold_key_cell(cell))),
+            key_cell: row.key_cell.as_deref().map(key_cell_hash),
         }
     }
 
@@ -186,18 +186,16 @@ pub(super) fn load(operator: &Operator, source: &str, query: MemberQuery<'_>) ->
         });
     }
     if query.with_payloads {
+        let mut former = former_rows::of_batch(&*operator.read()?, query.batch_key)?;
         sheet_rows::visit(&*operator.read()?, query.batch_key, |key, row| {
             if let Some(known) = RowKey::parse(key).and_then(|key| members.get_mut(&key)) {
                 (known.person, known.appointment) = (Person::of(row), row.appointment());
                 let is_reminder = known.appointment.is_some() || known.timing.expires_at_ms.is_some();
                 known.name = row.name.as_deref().filter(|_| is_reminder).map(Into::into);
+                let stands = |one: &FormerRow| known.is_held_by_hand() || !one.is_hold_of(row);
+                known.former = former.remove(key).into_iter().flatten().filter(stands).collect();
             }
         })?;
-        for (key, former) in former_rows::of_batch(&*operator.read()?, query.batch_key)? {
-            if let Some(known) = RowKey::parse(&key).and_then(|key| members.get_mut(&key)) {
-                known.former = former.into();
-            }
-        }
     }
     Ok(members)
 }
@@ -207,6 +205,10 @@ pub(super) fn content_hash(payload: &str) -> u64 {
     let mut hasher = DefaultHasher::new();
     hasher.write(payload.as_bytes());
     hasher.finish()
+}
+
+pub(super) fn key_cell_hash(cell: &str) -> u64 {
+    content_hash(&fold_key_cell(cell))
 }
 
 /// Like [`content_hash`], but regardless of case and spaces.

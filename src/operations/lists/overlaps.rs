@@ -170,11 +170,12 @@ impl Plan<'_> {
                     && !known.person.is_other_than(person)
             };
             overlap.is_twin |= has_appointments && alike.iter().any(|known| self.has_same_day(row, known));
-            // The text that it had then is lost, so only the lead time can tell a second reminder from a copy.
+            // The text that it had then is lost, so only a later sending day can tell a second reminder from a copy.
             let may_have_gone =
                 has_appointments && messages().any(|known| self.has_moved_in_doubt(other, row, known));
             if has_appointments && alike.iter().any(|known| self.is_duplicate(row, known))
-                || may_have_gone && self.options.before == batch.written.before
+                || may_have_gone
+                    && self.calendar.day(row.timing.not_before_ms) <= self.calendar.day(self.now_ms)
             {
                 duplicates.entry(row.row).or_insert_with(|| batch.name.clone());
                 overlap.left_out += 1;

@@ -215,7 +215,7 @@ impl<'a> Plan<'a> {
                 let remark = remark!(
                     "ALREADY_REMINDED",
                     "this number may have been reminded of this time, and nothing tells for which of its rows. Tell the customer in another way",
-                    "이 번호로 이미 알림을 보냈는데 어느 행의 알림인지 알 수 없어 보내지 않습니다. 고객에게 따로 알려 주세요"
+                    "이 번호로 이미 알림을 보냈을 수 있는데 어느 행의 알림인지 알 수 없어 보내지 않습니다. 고객에게 따로 알려 주세요"
                 );
                 self.count_changed(row.number, remark);
                 return None;

@@ -34,19 +34,15 @@ impl Plan<'_> {
                     row.timing.not_before_ms,
                     // An earlier message gets its appointment in the turn that changes it.
                     row.appointment.filter(|_| written.contains(&row.key)).map(|appointment| appointment.at),
+                    written.contains(&row.key).then(|| self.pairing.to_hold.contains(&row.row)),
                 )
             }));
             operator.write(move |turn| {
-                chunk
-                    .iter()
-                    .try_for_each(|(key, row, time_ms, at)| turn.store_sheet_row(key, row, *time_ms, *at))
+                chunk.iter().try_for_each(|(key, row, time_ms, at, starts_held)| {
+                    turn.store_sheet_row(key, row, *time_ms, *at)?;
+                    starts_held.map_or(Ok(()), |is_held| turn.set_starts_held(key, is_held))
+                })
             })?;
-        }
-        let to_hold =
-            Vec::from_iter(self.additions.iter().filter(|row| self.pairing.to_hold.contains(&row.row)));
-        for chunk in to_hold.chunks(ROWS_PER_TURN) {
-            let keys = Vec::from_iter(chunk.iter().map(|row| self.composer.dedup_key(row.key)));
-            operator.write(move |turn| keys.iter().try_for_each(|key| turn.set_starts_held(key)))?;
         }
         Ok(())
     }

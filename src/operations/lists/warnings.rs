@@ -275,7 +275,9 @@ impl Plan<'_> {
     }
 
     fn on_hold(&self) -> Option<Remark> {
-        self.members.values().any(|known| known.status == Some(Status::Held)).then(|| {
+        let mut added = self.to_send().chain(self.update.iter().flat_map(|update| &update.returning));
+        let has_holds = self.members.values().any(|known| known.status == Some(Status::Held));
+        (has_holds && added.any(|row| !self.is_held_afterwards(row))).then(|| {
             remark!(
                 "ON_HOLD",
                 "this batch has messages on hold, but the new rows will be sent",

@@ -14,7 +14,7 @@ const TEXT: &str = "#{Name}: #{Visit}";
 pub(super) type Visit<'a> = (&'a str, u32, &'a str);
 
 /// Its first column is a running number.
-fn sheet(world: &World, visits: &[Visit<'_>]) -> String {
+pub(super) fn sheet(world: &World, visits: &[Visit<'_>]) -> String {
     let line = |(index, (name, number, time)): (usize, &Visit<'_>)| {
         let (days, hour) = time.split_once(' ').expect("a day and a time");
         let phone = if *number == 0 { "none".to_owned() } else { format!("010-2000-000{number}") };

@@ -1,8 +1,8 @@
 //! A reminder's hold, and that it may have gone, still count after it has got another name or time.
 
-use super::appointments::{Visit, key_of, messages, put_in_doubt, send, update};
+use super::appointments::{Visit, key_of, messages, put_in_doubt, run, send, sheet, update};
 use super::reminders::wait_for_write_back;
-use super::{clinic, codes};
+use super::{clinic, codes, says};
 use crate::support::World;
 
 const OTHER: Visit<'_> = ("Ga", 2, "4 14:00");
@@ -15,12 +15,15 @@ fn restore(world: &World, backup: &str) {
 
 #[test]
 fn a_reminder_in_doubt_that_has_moved_still_counts_for_its_first_time() {
-    for event in ["nothing", "release", "restore", "lost inbox"] {
+    for event in ["nothing", "release", "restore", "lost inbox", "later"] {
         let world = clinic("");
         put_in_doubt(&world, &[OTHER, ("John", 1, "1 10:00")]);
         let backup = world.path("second").display().to_string();
         world.exits(0, &["backup", &backup]);
         let agent = world.start();
+        if event == "later" {
+            update(&world, &[OTHER, ("John", 1, "1 10:00")], &["--at", "18:00"]);
+        }
         update(&world, &[OTHER, ("John", 1, "1 12:00")], &[]);
         wait_for_write_back(&world);
         if event == "release" {
@@ -40,7 +43,7 @@ fn a_reminder_in_doubt_that_has_moved_still_counts_for_its_first_time() {
             let report = send(&world, &[OTHER, ("Jon", 1, "1 10:00")], &["--update"]);
             assert_eq!(codes(&report["left_out"]), ["3 ALREADY_REMINDED"], "{event}");
         }
-        let copy = send(&world, &[("John", 1, "1 10:00")], &["--batch", "copy"]);
+        let copy = send(&world, &[("John", 1, "1 10:00")], &["--batch", "copy", "--before", "1 day"]);
         assert_eq!(codes(&copy["left_out"]), ["2 IN_OTHER_BATCH"], "{event}");
     }
 }
@@ -108,4 +111,69 @@ fn a_respelled_customer_keeps_her_waiting_reminder_when_her_reminded_companion_l
     world.exits(0, &["pause"]);
     update(&world, &[jon, katherine], &[]);
     assert_eq!(update(&world, &[catherine], &[]), ["call Jon", "update Catherine"]);
+}
+
+#[test]
+fn a_hold_follows_its_visit_and_every_name_that_may_be_its_customers() {
+    let (first, held, moved) = (("Jon", 1, "4 09:00"), ("Jon", 1, "6 10:00"), ("Jon", 1, "6 11:00"));
+    let joan = ("Joan", 1, held.2);
+    let cases: [(&[&[Visit<'_>]], &str); 4] = [
+        (&[&[first, held], &[moved]], "Jon 11:00 HELD"),
+        (&[&[first, held], &[("Jon", 1, "7 11:00")]], "Jon 11:00 HELD"),
+        (&[&[first, held], &[("Jon", 1, "7 09:00"), moved]], "Jon 11:00 HELD"),
+        (&[&[joan], &[joan, ("John", 1, "1 12:00")]], "John 12:00 HELD"),
+    ];
+    for (uploads, expected) in cases {
+        let world = clinic("");
+        let _agent = world.start();
+        send(&world, &[held], &[]);
+        world.exits(0, &["hold", &key_of(&world, "Jon")]);
+        for visits in uploads {
+            update(&world, visits, &[]);
+        }
+        assert!(messages(&world).contains(&expected.to_owned()), "{uploads:?}");
+    }
+}
+
+#[test]
+fn a_hold_survives_in_a_sheet_without_names_and_the_preview_shows_it() {
+    for flags in [&[][..], &["--key-column", "Who"]] {
+        let world = clinic("");
+        let _agent = world.start();
+        let flags = [flags, &["--text", "#{Who}: #{Visit}", "--update", "--yes"]].concat();
+        let upload =
+            |visits: &[Visit<'_>]| run(&world, &sheet(&world, visits).replace("Name", "Who"), &flags);
+        let beatrice = ("Beatrice", 1, "4 10:00");
+        upload(&[("Jon", 1, "4 10:00")]);
+        world.exits(0, &["hold", "--batch", "week"]);
+        says(&upload(&[beatrice]), 0, "new text; on hold as batch:week:");
+        says(&upload(&[beatrice, ("Jon", 1, "1 12:00")]), 0, "new; on hold as batch:week:");
+        assert_eq!(messages(&world), ["Beatrice 10:00 HELD", "Jon 12:00 HELD"]);
+    }
+}
+
+#[test]
+fn a_hold_that_was_released_for_its_customer_does_not_come_back() {
+    let world = clinic("");
+    let _agent = world.start();
+    let [jon, moved, beatrice] = [("Jon", 1, "4 10:00"), ("Jon", 1, "4 11:00"), ("Beatrice", 1, "4 11:00")];
+    send(&world, &[jon], &[]);
+    world.exits(0, &["hold", &key_of(&world, "Jon")]);
+    update(&world, &[moved], &[]);
+    world.exits(0, &["release", &key_of(&world, "Jon")]);
+    for visits in [&[moved, jon][..], &[beatrice], &[beatrice, jon]] {
+        update(&world, visits, &[]);
+    }
+    assert_eq!(messages(&world), ["Beatrice 11:00 PENDING", "Jon 10:00 PENDING"]);
+}
+
+#[test]
+fn a_reminder_that_was_released_from_its_doubt_is_not_announced_as_held() {
+    let (world, jon) = (clinic(""), ("Jon", 1, "4 10:00"));
+    put_in_doubt(&world, &[OTHER, jon]);
+    let _agent = world.start();
+    world.exits(0, &["release", &key_of(&world, "Jon"), "--yes"]);
+    update(&world, &[OTHER], &[]);
+    assert_eq!(send(&world, &[OTHER, jon], &["--update"])["held"], 0);
+    assert_eq!(messages(&world), ["Ga 14:00 HELD", "Jon 10:00 PENDING"]);
 }

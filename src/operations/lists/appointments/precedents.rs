@@ -10,13 +10,14 @@ use super::names::Resemblance;
 use super::{Entry, Matcher, Pairing, Place};
 use crate::model::lifecycle::Status;
 use crate::operations::lists::key::RowKey;
-use crate::operations::lists::members::Known;
+use crate::operations::lists::members::{Known, key_cell_hash};
 use crate::store::inbox::admin::former_rows::Fate;
 
 /// What happened to a message while it had this name and time.
 struct Precedent<'a> {
     fate: Fate,
     name: Option<&'a str>,
+    key_cell: Option<u64>,
     appointment: Option<DateTime>,
     expires_at_ms: Option<i64>,
     key: RowKey,
@@ -32,6 +33,24 @@ struct Candidate<'a> {
     key: RowKey,
     message: Option<&'a Known>,
     has_moved: bool,
+}
+
+/// For holds, where a key cell counts too: a needless hold costs less than a needless omission.
+#[derive(Clone, Copy)]
+struct Customer<'a> {
+    name: Option<&'a str>,
+    key_cell: Option<u64>,
+}
+
+impl Customer<'_> {
+    fn resemblance(self, other: Customer<'_>) -> Resemblance {
+        let has_same_key = self.key_cell.is_some() && self.key_cell == other.key_cell;
+        match Resemblance::of(self.name, other.name) {
+            Resemblance::Equal if self.name.is_none() && !has_same_key => Resemblance::Alike,
+            Resemblance::Unlike if has_same_key => Resemblance::Alike,
+            by_name => by_name,
+        }
+    }
 }
 
 impl Matcher<'_> {
@@ -64,6 +83,7 @@ impl Matcher<'_> {
             let present = |fate| Precedent {
                 fate,
                 name: message.name.as_deref(),
+                key_cell: message.person.key_cell,
                 appointment: message.appointment,
                 expires_at_ms: message.timing.expires_at_ms,
                 key: *key,
@@ -74,6 +94,7 @@ impl Matcher<'_> {
             all.extend(message.is_cancelled_by_hand().then(|| present(Fate::Cancelled)));
             all.extend(message.former.iter().map(|former| Precedent {
                 name: former.name.as_deref(),
+                key_cell: former.key_cell.as_deref().map(key_cell_hash),
                 appointment: former.appointment(),
                 expires_at_ms: former.expires_at_ms,
                 ..present(former.fate)
@@ -112,45 +133,59 @@ impl Matcher<'_> {
         // The message itself still waits for a person's decision, or a person has decided about this very time.
         let is_left_to_a_person =
             candidate.key == one.key && (!candidate.has_moved || one.message.waits_in_doubt());
-        may_have_gone
-            && !is_left_to_a_person
-            && self.has_time_of(candidate.row, one)
-            && Resemblance::of(candidate.name.as_deref(), one.name) > Resemblance::Unlike
-            && !self.is_companion(candidate, one)
+        may_have_gone && !is_left_to_a_person && self.may_have_appointment_of(candidate, one)
     }
 
     /// Whether the candidate may be the customer for whom a person has held or cancelled a reminder.
     fn may_evade(&self, candidate: &Candidate<'_>, one: &Precedent<'_>) -> bool {
-        let resemblance = Resemblance::of(candidate.name.as_deref(), one.name);
-        if !matches!(one.fate, Fate::Held | Fate::Cancelled)
-            || resemblance == Resemblance::Unlike
-            || candidate.message.is_some_and(Known::is_held_by_hand)
-        {
-            return false;
+        match one.fate {
+            _ if candidate.message.is_some_and(Known::is_held_by_hand) => false,
+            Fate::Held => self.may_evade_hold(candidate, one),
+            Fate::Cancelled => self.may_have_appointment_of(candidate, one),
+            Fate::Requested | Fate::InDoubt => false,
         }
-        if candidate.key != one.key && self.has_time_of(candidate.row, one) {
-            return !self.is_companion(candidate, one);
-        }
-        // Only a hold follows its customer to another time. It is used up if the message is with as likely a name, or was released for one.
-        let has_only_moved = candidate
-            .message
-            .is_some_and(|known| known.may_still_go() && known.person.name == candidate.row.person.name);
-        let owner = one.owner.filter(|_| candidate.key != one.key).map(self.name_of);
-        let released = (!one.message.is_held_by_hand()).then_some(one.message.name.as_deref());
-        let mut rivals = owner.iter().map(Option::as_deref).chain(released);
-        one.fate == Fate::Held
-            && !has_only_moved
-            && rivals.all(|name| Resemblance::of(name, one.name) < resemblance)
     }
 
-    /// Whether another row has the message under exactly that name and time.
-    fn is_companion(&self, candidate: &Candidate<'_>, one: &Precedent<'_>) -> bool {
-        one.owner.is_some_and(|owner| {
+    /// Unlike a cancellation, a hold follows its customer to another time.
+    fn may_evade_hold(&self, candidate: &Candidate<'_>, one: &Precedent<'_>) -> bool {
+        let held = Customer { name: one.name, key_cell: one.key_cell };
+        let own = Customer { name: candidate.name.as_deref(), key_cell: candidate.row.person.key_cell };
+        if own.resemblance(held) == Resemblance::Unlike {
+            return false;
+        }
+        let is_either =
+            |other: Customer<'_>| [held, own].iter().any(|one| other.resemblance(*one) == Resemblance::Equal);
+        let stays_with = |owner: &Entry| {
+            is_either(Customer { name: (self.name_of)(owner).as_deref(), key_cell: owner.person.key_cell })
+        };
+        let keeper = one.owner.filter(|owner| candidate.key != one.key && stays_with(owner));
+        if candidate.key != one.key && self.has_time_of(candidate.row, one) {
+            return keeper.is_none_or(|keeper| keeper.text.is_none() || !self.has_time_of(keeper, one));
+        }
+        let was_released = !one.message.is_held_by_hand()
+            && is_either(Customer {
+                name: one.message.name.as_deref(),
+                key_cell: one.message.person.key_cell,
+            });
+        // The customer's other visit is free to move, unless this upload leaves open which of the two has moved.
+        let is_other_visit = candidate
+            .message
+            .is_some_and(|known| known.may_still_go() && known.person.name == candidate.row.person.name)
+            && (one.owner.is_some() || !one.message.may_still_go());
+        keeper.is_none() && !was_released && !is_other_visit
+    }
+
+    /// False for the companion of a row that has the message under exactly that name and time.
+    fn may_have_appointment_of(&self, candidate: &Candidate<'_>, one: &Precedent<'_>) -> bool {
+        let is_exact = |owner: &Entry| {
             candidate.key != one.key
                 && owner.text.is_some()
                 && self.has_time_of(owner, one)
                 && Resemblance::of((self.name_of)(owner).as_deref(), one.name) == Resemblance::Equal
-        })
+        };
+        self.has_time_of(candidate.row, one)
+            && Resemblance::of(candidate.name.as_deref(), one.name) > Resemblance::Unlike
+            && !one.owner.is_some_and(is_exact)
     }
 
     fn has_time_of(&self, row: &Entry, one: &Precedent<'_>) -> bool {

@@ -1,12 +1,15 @@
 //! The names and times that a reminder had when it may have gone, or was stopped by a person. An update can give the message to another
 //! row, and these stay in `sheet_row.former`.
 
+use std::collections::BTreeMap;
+
 use jiff::civil::DateTime;
 use rusqlite::{Connection, OptionalExtension, Result, params};
 use serde::{Deserialize, Serialize};
 
-use super::sheet_rows;
+use super::sheet_rows::{self, SheetRow};
 use crate::model::lifecycle::Status;
+use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
@@ -27,6 +30,7 @@ pub(crate) enum Fate {
 pub(crate) struct FormerRow {
     pub(crate) fate: Fate,
     pub(crate) name: Option<String>,
+    pub(crate) key_cell: Option<String>,
     appointment: Option<String>,
     /// Stands in for an appointment that was not stored.
     pub(crate) expires_at_ms: Option<i64>,
@@ -35,6 +39,16 @@ pub(crate) struct FormerRow {
 impl FormerRow {
     pub(crate) fn appointment(&self) -> Option<DateTime> {
         self.appointment.as_deref()?.parse().ok()
+    }
+
+    /// Whether this is a hold of the customer in `row`. It then ends with the message's own hold.
+    pub(crate) fn is_hold_of(&self, row: &SheetRow) -> bool {
+        self.fate == Fate::Held && self.has_customer_of(row)
+    }
+
+    /// A key cell counts only without a name, because it may be a running number.
+    fn has_customer_of(&self, row: &SheetRow) -> bool {
+        self.name == row.name && (self.name.is_some() || self.key_cell == row.key_cell)
     }
 }
 
@@ -45,9 +59,9 @@ fn read(row: &rusqlite::Row<'_>) -> Result<Vec<FormerRow>> {
 }
 
 /// By the keys of a batch's messages.
-pub(crate) fn of_batch(inbox: &Connection, batch_key: &str) -> Result<Vec<(String, Vec<FormerRow>)>> {
+pub(crate) fn of_batch(inbox: &Connection, batch_key: &str) -> Result<BTreeMap<String, Vec<FormerRow>>> {
     if INBOX.version(inbox)? < 20 {
-        return Ok(Vec::new());
+        return Ok(BTreeMap::new());
     }
     inbox
         .prepare_cached(
@@ -58,32 +72,38 @@ pub(crate) fn of_batch(inbox: &Connection, batch_key: &str) -> Result<Vec<(Strin
 }
 
 impl Turn<'_> {
-    /// Call this before a message of a list loses its name or its time.
+    /// Call this before an update or a restore gives a message of a list another name, appointment or send time.
     pub(in crate::store::inbox) fn keep_former_row(&self, record: &Record) -> Result<()> {
         let (key, expires_at_ms) = (&record.message.dedup_key, record.message.expires_at_ms);
         // Every reminder has a deadline.
-        if record.wiped || expires_at_ms.is_none() || !key.starts_with(super::batches::PREFIX) {
+        if record.wiped
+            || expires_at_ms.is_none()
+            || record.relation.is_some()
+            || !key.starts_with(super::batches::PREFIX)
+        {
             return Ok(());
         }
-        for fate in self.fates(record)? {
-            let row = sheet_rows::of_key(self, key)?.unwrap_or_default();
-            let new = FormerRow { fate, name: row.name, appointment: row.appointment, expires_at_ms };
-            let mut all = self.former_rows(key)?;
+        let (fates, mut all) = (self.fates(record)?, self.former_rows(key)?);
+        if fates.is_empty() && all.is_empty() {
+            return Ok(());
+        }
+        let row = sheet_rows::of_key(self, key)?.unwrap_or_default();
+        all.retain(|former| fates.contains(&Fate::Held) || !former.is_hold_of(&row));
+        for fate in fates {
+            let SheetRow { name, key_cell, appointment, .. } = row.clone();
+            let new = FormerRow { fate, name, key_cell, appointment, expires_at_ms };
             // A name that the message got after its request was never sent.
             if !all.iter().any(|known| *known == new || fate == Fate::Requested && known.fate == fate) {
                 all.push(new);
-                self.set_former_rows(key, &all)?;
             }
         }
-        Ok(())
+        self.set_former_rows(key, &all)
     }
 
-    /// Forgets the former rows that are a waiting message's row again, so that their hold or doubt ends with the message's own.
-    pub(in crate::store::inbox) fn resume_former_row(
-        &self,
-        key: &str,
-        expires_at_ms: Option<i64>,
-    ) -> Result<()> {
+    /// Forgets the former rows that are a waiting message's row again, so that their hold or doubt ends with the message's own. One that
+    /// is no longer due would not show that it may have gone.
+    pub(in crate::store::inbox) fn resume_former_row(&self, message: &Message) -> Result<()> {
+        let key = &message.dedup_key;
         let mut all = self.former_rows(key)?;
         if all.is_empty() {
             return Ok(());
@@ -92,9 +112,10 @@ impl Turn<'_> {
         all.retain(|former| {
             let has_its_time = match former.appointment {
                 Some(_) => former.appointment == row.appointment,
-                None => former.expires_at_ms == expires_at_ms,
+                None => former.expires_at_ms == message.expires_at_ms,
             };
-            former.name != row.name || !has_its_time
+            let is_postponed = former.fate == Fate::InDoubt && message.not_before_ms > self.now_ms;
+            !former.has_customer_of(&row) || !has_its_time || is_postponed
         });
         self.set_former_rows(key, &all)
     }

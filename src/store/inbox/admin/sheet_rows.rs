@@ -111,9 +111,9 @@ impl Turn<'_> {
         let renamed: Option<i64> = self
             .prepare_cached(
                 "SELECT id FROM sheet_row CROSS JOIN inbox USING (dedup_key)
-                  WHERE dedup_key = ?1 AND source = ?2 AND name IS NOT NULL AND name IS NOT ?3",
+                  WHERE dedup_key = ?1 AND source = ?2 AND iif(name IS NULL, status = 'HELD' AND key_cell IS NOT ?4, name IS NOT ?3)",
             )?
-            .query_row(params![key, OWN, row.name], |row| row.get(0))
+            .query_row(params![key, OWN, row.name, row.key_cell], |row| row.get(0))
             .optional()?;
         if let Some(id) = renamed {
             records(self, &[id])?.iter().try_for_each(|record| self.keep_former_row(record))?;
@@ -129,7 +129,7 @@ impl Turn<'_> {
         appointment: Option<DateTime>,
     ) -> rusqlite::Result<()> {
         self.overwrite_sheet_row(&message.dedup_key, row, message.not_before_ms, appointment)?;
-        self.resume_former_row(&message.dedup_key, message.expires_at_ms)
+        self.resume_former_row(message)
     }
 
     fn overwrite_sheet_row(
@@ -150,10 +150,12 @@ impl Turn<'_> {
     }
 
     /// For a message that is about to be inserted, because an outbox row cannot ask for a hold.
-    pub(crate) fn set_starts_held(&self, key: &str) -> rusqlite::Result<()> {
-        self.prepare_cached("UPDATE sheet_row SET starts_held = 1 WHERE dedup_key = ?1")?
-            .execute([key])
-            .map(drop)
+    pub(crate) fn set_starts_held(&self, key: &str, is_held: bool) -> rusqlite::Result<()> {
+        self.prepare_cached(
+            "UPDATE sheet_row SET starts_held = ?2 WHERE dedup_key = ?1 AND starts_held <> ?2",
+        )?
+        .execute((key, is_held))
+        .map(drop)
     }
 
     pub(in crate::store::inbox) fn starts_held(&self, key: &str) -> rusqlite::Result<bool> {

@@ -202,6 +202,8 @@ impl Turn<'_> {
             self.undo_removal(record)?;
             if has_other_content {
                 self.take_content(id, theirs)?;
+            } else if has_other_time {
+                self.keep_former_row(record)?;
             }
             if has_other_time {
                 self.set_send_time(id, theirs.not_before_ms)?;
