@@ -119,6 +119,7 @@ impl Branch {
     /// Nothing is sent during a review, whatever the backup says.
     fn put_back(&mut self, backup: &Backup) {
         println!("  restore {:?} of scene {}, version {}", backup.name, backup.scene, backup.sheet_version);
+        self.sheet.note_restore();
         self.world
             .exits(0, &Vec::from_iter(["restore"].into_iter().chain(backup.name.iter().map(String::as_str))));
         let shop = self.world.path("shop.db");

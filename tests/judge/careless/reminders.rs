@@ -19,7 +19,15 @@ pub struct Sheet {
     week: u32,
     pub version: u32,
     numbers: u32,
+    /// The patients up to this number were known before a restore, so their reminders may be in doubt.
+    restored: u32,
     patients: Vec<Patient>,
+}
+
+impl Sheet {
+    pub fn note_restore(&mut self) {
+        self.restored = self.numbers;
+    }
 }
 
 struct Patient {
@@ -157,18 +165,25 @@ impl Branch {
         self.wait_for_outbox("outbox");
         let outdated =
             format!("status IN ('PENDING', 'HELD') AND payload ->> 'text' NOT GLOB '*version {version} *'");
+        let requested = self.events("(attempts > 0 OR status IN ('SENT', 'FAILED', 'ERROR'))");
         let cancelled = &self.events("status = 'CANCELLED'") - &self.events("status <> 'CANCELLED'");
-        // A respelled patient may be left out if a reminder of that time may have gone, but never silently.
+        // A patient who can be taken for another may be left out if a reminder of that time may have gone, but never silently.
         let is_reported = |one: &Patient, row: u32| {
             let is_about_row = |line: &&str| line.split([':', ',']).next() == Some(&format!("  row {row}"));
             let mut lines = done.out.lines().filter(is_about_row);
-            one.name.is_some() && lines.any(|line| line.contains("reminded") || line.contains(". Call "))
+            let household = || patients.iter().filter(|other| other.household == one.household);
+            let may_have_gone =
+                |other: &Patient| other.number <= self.sheet.restored || requested.contains(&other.event());
+            (one.name.is_some() || household().count() > 1)
+                && household().any(|other| other.visit == one.visit && may_have_gone(other))
+                && lines.any(|line| line.contains("reminded") || line.contains(". Call "))
         };
         let unreported = listed().zip(2..).filter(|(one, row)| !is_reported(one, *row)).map(|(one, _)| one);
         let lost = unreported.filter(|one| cancelled.contains(&one.event()) && self.accepted(one) == 0);
-        let mut found = Vec::from_iter(
-            lost.map(|one| format!("{} is in the sheet, but was cancelled unsent", one.event())),
-        );
+        let mut found =
+            Vec::from_iter(lost.map(|one| {
+                format!("{} is in the sheet, but was cancelled unsent:\n{}", one.event(), done.out)
+            }));
         found.extend(
             self.reminders("payload ->> 'text'", &outdated)
                 .iter()
