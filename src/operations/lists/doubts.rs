@@ -87,10 +87,10 @@ impl Plan<'_> {
         let time_ms = checked.timing.not_before_ms;
         let is_overdue = self.composer.row_times.is_some() && schedule::has_passed(time_ms, self.now_ms);
         let is_requested = !is_overdue && self.options.at.as_deref().is_some_and(time::names_its_hour);
-        let is_held = self.pairing.to_hold.contains(&checked.row);
+        let is_held = self.is_held_afterwards(checked);
         let doubts = [
             (Doubt::Takeover, !is_held && self.pairing.takeovers.contains(&checked.row)),
-            (Doubt::HeldAgain, is_held),
+            (Doubt::HeldAgain, self.pairing.to_hold.contains(&checked.row)),
             (Doubt::Short, mailing.is_short(&row)),
             (
                 Doubt::Landline,

@@ -62,6 +62,11 @@ impl Person {
         }
     }
 
+    /// By name, or without names by key cell.
+    pub(super) fn is_like(self, other: Self) -> bool {
+        self.name == other.name && (self.name.is_some() || self.key_cell == other.key_cell)
+    }
+
     pub(super) fn is_other_than(self, other: Self) -> bool {
         self.name.zip(other.name).is_some_and(|(one, other)| one != other)
     }

@@ -117,7 +117,10 @@ fn a_respelled_customer_keeps_her_waiting_reminder_when_her_reminded_companion_l
 fn a_hold_follows_its_visit_and_every_name_that_may_be_its_customers() {
     let (first, held, moved) = (("Jon", 1, "4 09:00"), ("Jon", 1, "6 10:00"), ("Jon", 1, "6 11:00"));
     let joan = ("Joan", 1, held.2);
-    let cases: [(&[&[Visit<'_>]], &str); 4] = [
+    let cases: [(&[&[Visit<'_>]], &str); 7] = [
+        (&[&[first, held], &[("Beatrice", 1, held.2), moved]], "Jon 11:00 HELD"),
+        (&[&[first, held], &[moved, ("Jon", 1, "8 12:00")]], "Jon 12:00 HELD"),
+        (&[&[held, ("Joan", 1, "7 09:00")], &[("Joan", 1, "7 12:00")]], "Joan 12:00 PENDING"),
         (&[&[first, held], &[moved]], "Jon 11:00 HELD"),
         (&[&[first, held], &[("Jon", 1, "7 11:00")]], "Jon 11:00 HELD"),
         (&[&[first, held], &[("Jon", 1, "7 09:00"), moved]], "Jon 11:00 HELD"),

@@ -46,10 +46,11 @@ impl Desk {
     fn edit(&mut self) {
         let before = std::mem::take(&mut self.sheet);
         for household in 0..HOUSEHOLDS {
-            for person in 0..if has_names(household) { NAMES.len() } else { 1 } {
+            let people = if has_names(household) { NAMES.len() } else { 1 };
+            for (person, spellings) in NAMES.iter().enumerate().take(people) {
                 let known = before.iter().find(|(one, _)| (one.household, one.person) == (household, person));
                 let visit = Visit { household, person, hour: HOURS[self.dice.usize(..HOURS.len())] };
-                let spelling = self.dice.usize(..NAMES[person].len());
+                let spelling = self.dice.usize(..spellings.len());
                 self.sheet.extend(match (known, self.dice.u8(..6)) {
                     (None, 0..4) | (Some(_), 0..2) => None,
                     (Some(known), 2) => Some(*known),

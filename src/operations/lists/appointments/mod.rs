@@ -218,12 +218,6 @@ impl Matcher<'_> {
                     .appointment
                     .map_or_else(|| self.may_be_about(row, one.known), |at| row.at() == Some(at))
         });
-        // Of a customer's waiting reminders, that of the same day is the likeliest to have moved.
-        group.pair_by(
-            Moved,
-            |row| Some((row.person, row.at()?.date())).filter(|_| row.person.name.is_some() && is_ahead(row)),
-            |one| Some((one.person, one.at?.date())).filter(|_| self.mobility(one) == Some(0)),
-        );
         for rank in 0..3 {
             let name = |one: &Earlier<'_>| one.person.name.filter(|_| self.mobility(one) == Some(rank));
             group.pair_by(Moved, |row| row.person.name.filter(|_| is_ahead(row)), name);

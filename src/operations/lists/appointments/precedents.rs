@@ -162,17 +162,22 @@ impl Matcher<'_> {
         if candidate.key != one.key && self.has_time_of(candidate.row, one) {
             return keeper.is_none_or(|keeper| keeper.text.is_none() || !self.has_time_of(keeper, one));
         }
+        // A reminder that its customer already had is free to move, unless that leaves open which of their visits was held.
+        let person = candidate.row.person;
+        if candidate.message.is_some_and(|known| known.may_still_go() && known.person.is_like(person)) {
+            return one.message.may_still_go()
+                && one.message.is_held_by_hand()
+                && one.message.person.is_like(person)
+                && one.owner.is_none_or(|owner| {
+                    !owner.person.is_like(person) || owner.at() != self.calendar.appointment_of(one.message)
+                });
+        }
         let was_released = !one.message.is_held_by_hand()
             && is_either(Customer {
                 name: one.message.name.as_deref(),
                 key_cell: one.message.person.key_cell,
             });
-        // The customer's other visit is free to move, unless this upload leaves open which of the two has moved.
-        let is_other_visit = candidate
-            .message
-            .is_some_and(|known| known.may_still_go() && known.person.name == candidate.row.person.name)
-            && (one.owner.is_some() || !one.message.may_still_go());
-        keeper.is_none() && !was_released && !is_other_visit
+        keeper.is_none() && !was_released
     }
 
     /// False for the companion of a row that has the message under exactly that name and time.
