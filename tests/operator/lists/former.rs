@@ -180,3 +180,25 @@ fn a_reminder_that_was_released_from_its_doubt_is_not_announced_as_held() {
     assert_eq!(send(&world, &[OTHER, jon], &["--update"])["held"], 0);
     assert_eq!(messages(&world), ["Ga 14:00 HELD", "Jon 10:00 PENDING"]);
 }
+
+#[test]
+fn more_customers_than_are_compared_are_neither_reminded_twice_nor_released() {
+    for (time, status) in [("1 10:00", "SENT"), ("4 10:00", "HELD")] {
+        let (world, mut dice) = (clinic(""), fastrand::Rng::with_seed(1));
+        let _agent = world.start();
+        let names = Vec::from_iter((0..50).map(|_| String::from_iter((0..10).map(|_| dice.lowercase()))));
+        send(&world, &Vec::from_iter(names.iter().map(|name| (&name[1..], 1, time))), &[]);
+        messages(&world);
+        let new_time = if status == "HELD" {
+            world.exits(0, &["hold", "--batch", "week"]);
+            "5 10:00"
+        } else {
+            time
+        };
+        assert_eq!(world.count(status), 50);
+        update(&world, &[OTHER], &[]);
+        update(&world, &Vec::from_iter(names.iter().map(|name| (name.as_str(), 1, new_time))), &[]);
+        messages(&world);
+        assert_eq!((world.count(status), world.count("PENDING")), (50, 0), "{status}");
+    }
+}

@@ -64,12 +64,12 @@ impl Matcher<'_> {
         all.iter().for_each(|one| by_time.entry(one.appointment).or_default().push(one));
         for row in rows {
             let Some(candidate) = self.candidate(row, pairing) else { continue };
-            // Bounded, because one number can have a whole list.
+            // Bounded, because one number can have a whole list. A row that is not compared with them all is held.
             let of_its_time = by_time.get(&row.at()).into_iter().flatten().copied().take(HOUSEHOLD_MAX);
             let mut relevant = of_its_time.chain(all.iter().take(HOUSEHOLD_MAX));
             if relevant.clone().any(|one| self.may_repeat(&candidate, one)) {
                 pairing.places.insert(row.row, Place::Unsure(None));
-            } else if relevant.any(|one| self.may_evade(&candidate, one)) {
+            } else if all.len() > HOUSEHOLD_MAX || relevant.any(|one| self.may_evade(&candidate, one)) {
                 pairing.to_hold.insert(row.row);
             }
         }

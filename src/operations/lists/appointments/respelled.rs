@@ -74,8 +74,11 @@ impl<'a> Group<'a> {
             let has_row = !is_absent || have_changed_places(row, one);
             names::may_be_its_customer(Named { name: own, text: &own_text }, sent, has_row)
         };
-        let its =
-            |row: &Entry| Vec::from_iter(gone(row).take(HOUSEHOLD_MAX).filter(|one| may_be_its(row, one)));
+        // One that is not compared may be the row's.
+        let its = |row: &Entry| {
+            let alike = gone(row).take(HOUSEHOLD_MAX).filter(|one| may_be_its(row, one));
+            Vec::from_iter(alike.chain(gone(row).nth(HOUSEHOLD_MAX)))
+        };
 
         // Bringing back a removed message sends something too.
         let returns = |one: &Earlier<'_>| one.known.may_return && !one.known.was_requested;
