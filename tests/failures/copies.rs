@@ -423,12 +423,11 @@ fn an_inbox_that_is_replaced_and_put_back_leaves_the_agent_its_locks() {
     std::fs::rename(&aside, &inbox).unwrap();
     wait("it recovers", || agent.log().contains("writable again"));
     world.exits(0, &["status"]);
-    let locks = std::fs::read_to_string("/proc/locks").unwrap();
-    assert!(
-        locks
-            .lines()
-            .any(|line| line.contains(&format!(" {} ", agent.pid())) && line.contains(&format!(":{shm} "))),
-        "{locks}"
-    );
+    // One read can skip a lock. SQLite takes this one only when it opens the file, so a lost one would not come back.
+    wait("the agent still has its lock", || {
+        let (pid, byte) = (format!(" {} ", agent.pid()), format!(":{shm} 128 128"));
+        let locks = std::fs::read_to_string("/proc/locks").unwrap();
+        locks.lines().any(|line| line.contains(&pid) && line.ends_with(&byte))
+    });
     world.ends(&world.insert("K:1"), "SENT", 1);
 }

@@ -5,11 +5,11 @@
 
 use std::path::Path;
 
-use super::{beside, place};
+use super::{beside, lock_list, place};
 
 /// Describes the other processes that lock the database, as `; held by pid 12 [sqlite3] (write lock)`. Empty if none is visible.
 pub fn in_words(path: &Path) -> String {
-    let list = std::fs::read_to_string("/proc/locks").unwrap_or_default();
+    let list = lock_list::read();
     let mut holders = parse(&list, place(path), place(&beside(path, "-shm")));
     holders.retain(|(pid, _)| *pid != std::process::id());
     let named: Vec<String> =
@@ -19,7 +19,7 @@ pub fn in_words(path: &Path) -> String {
 
 /// The other processes that have a reader's lock on the database, but no lock on its `-shm` file. In WAL mode, a connection has both.
 pub(super) fn without_index(path: &Path) -> Vec<u32> {
-    let list = std::fs::read_to_string("/proc/locks").unwrap_or_default();
+    let list = lock_list::read();
     let holders = |file: Id| {
         Vec::from_iter(list.lines().filter_map(|line| {
             match line.split_whitespace().collect::<Vec<_>>().as_slice() {
@@ -39,7 +39,7 @@ pub(super) fn without_index(path: &Path) -> Vec<u32> {
 
 /// The process that holds a `flock` on a directory, such as `pid 12 [onceward]`.
 pub fn of_folder(path: &Path) -> Option<String> {
-    let list = std::fs::read_to_string("/proc/locks").ok()?;
+    let list = lock_list::read();
     let place = Some(place(path)?);
     list.lines().find_map(|line| match line.split_whitespace().collect::<Vec<_>>().as_slice() {
         &[_, "FLOCK", _, _, pid, id, ..] if file_id(id) == place => pid.parse().ok().map(process),

@@ -7,6 +7,7 @@ pub(crate) mod descriptors;
 pub(crate) mod guard;
 pub mod holder;
 pub(crate) mod location;
+mod lock_list;
 mod lossy;
 pub(crate) mod migrate;
 mod named_row;

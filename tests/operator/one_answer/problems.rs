@@ -73,7 +73,7 @@ fn a_large_wal_that_has_restarted_is_not_blocked() {
     let (replicator, read) = (world.open("outbox"), "BEGIN; SELECT count(*) FROM outbox");
     replicator.execute_batch(read).expect("begun");
     add_megabytes(&world, 33);
-    slowly("it is reported", is_blocked); // a read of /proc/locks can skip a lock while others come and go
+    assert!(is_blocked());
 
     let restart = "COMMIT; PRAGMA wal_checkpoint(PASSIVE); CREATE TABLE sequence (number)";
     replicator.execute_batch(&format!("{restart}; {read}")).expect("restarted");
