@@ -1,0 +1,186 @@
+//! Decides about one row of the file: it is skipped, invalid, known or new.
+
+use super::{Checked, Plan};
+use crate::base::text::remark::{Remark, remark};
+use crate::ingest::table::Row;
+use crate::model::message::Message;
+use crate::operations::lists::RowRemark;
+use crate::operations::lists::appointments::Place;
+use crate::operations::lists::doubts::Doubt;
+use crate::operations::lists::reading::{Skip, not_a_customer};
+use crate::operations::lists::schedule::Timing;
+use crate::store::outbox::OWN;
+
+impl Plan<'_> {
+    /// Counts a row that is no customer to send to. False for any other.
+    fn skips(&mut self, row: &Row<'_>) -> bool {
+        match self.skip_of(row) {
+            Some(Skip::Struck) => {
+                self.doubts.note(Doubt::Struck, row.number);
+                self.report.skip(
+                    row.number,
+                    remark!("STRUCK", "the row is struck through", "취소선이 있는 행입니다"),
+                );
+            }
+            Some(Skip::Footer) => self.report.skip(row.number, not_a_customer()),
+            Some(Skip::Excluded { column, keeps_message }) => {
+                let name = self.composer.mailing.describe(column);
+                let remark = remark!(
+                    "EXCLUDED",
+                    "column {name} does not meet the condition",
+                    "{name} 열이 조건에 맞지 않습니다"
+                );
+                if keeps_message { self.keep(row, remark) } else { self.report.skip(row.number, remark) }
+            }
+            None => return false,
+        }
+        true
+    }
+
+    pub(super) fn keep(&mut self, row: &Row<'_>, remark: Remark) {
+        self.report.skip(row.number, remark);
+        let key = if self.composer.has_appointments() {
+            self.pairing.key_of(row.number)
+        } else {
+            self.composer.key_of(row)
+        };
+        let Some((key, known)) = key.and_then(|key| Some((key, self.members.get(&key)?))) else { return };
+        self.kept.insert(key, row.number);
+        if known.may_still_go() && !self.in_file.contains_key(&key) {
+            self.doubts.note(Doubt::StaysQueued, row.number);
+        }
+    }
+
+    /// Counts a row, or returns it with its rendered message if it is to be queued.
+    pub(super) fn read(&mut self, row: &Row<'_>) -> Option<(Checked, Message)> {
+        if self.skips(row) {
+            return None;
+        }
+        let result = self.check(row);
+        if result.is_err() && self.composer.mailing.is_annotation(row) {
+            self.report.skip(row.number, not_a_customer());
+            return None;
+        }
+        self.report.rows += 1;
+        let (mut checked, outgoing) = result.map_err(|problems| self.reject(row, problems)).ok()?;
+        if self.composer.row_times.is_some() {
+            let Timing { not_before_ms, expires_at_ms } = checked.timing;
+            self.digest.update(
+                format!("{not_before_ms} {expires_at_ms:?} {}", self.is_too_late(&checked)).as_bytes(),
+            );
+        }
+        let key_cell = &self.composer.key_cells(row).join("\0");
+        for part in [
+            &outgoing.recipient,
+            key_cell,
+            &outgoing.payload,
+            outgoing.class.as_str(),
+            outgoing.destination.as_str(),
+        ] {
+            self.digest.update(part.as_bytes());
+            self.digest.update(&[0]);
+        }
+        match self.pairing.places.get(&row.number).copied() {
+            Some(Place::Own(key)) => checked.key = key,
+            Some(Place::Moved(key)) => (checked.key, checked.has_moved) = (key, true),
+            Some(Place::Repeats(first)) => {
+                self.count_repeat(first, row.number);
+                return None;
+            }
+            Some(Place::Unsure(key)) => {
+                self.kept.extend(key.map(|key| (key, row.number)));
+                let remark = remark!(
+                    "ALREADY_REMINDED",
+                    "this number may have been reminded of this time, and nothing tells for which of its rows. Tell the customer in another way",
+                    "이 번호로 이미 알림을 보냈을 수 있는데 어느 행의 알림인지 알 수 없어 보내지 않습니다. 고객에게 따로 알려 주세요"
+                );
+                self.count_changed(row.number, remark);
+                return None;
+            }
+            Some(Place::Collides(first)) => {
+                self.reject_collision(first, row);
+                return None;
+            }
+            None => {}
+        }
+        let first = *self.in_file.entry(checked.key).or_insert(checked);
+        if self.members.get(&checked.key).is_none_or(|known| known.may_still_go() || known.may_return) {
+            self.doubt_marks(row);
+        }
+        match self.members.get(&checked.key) {
+            _ if first.row != checked.row
+                && (first.content, first.timing) == (checked.content, checked.timing) =>
+            {
+                self.count_repeat(first.row, row.number)
+            }
+            _ if first.row != checked.row => self.reject_collision(first.row, row),
+            None if self.is_too_late(&checked) => self.count_too_late(row.number),
+            // Another server may claim the row, and would not hold it.
+            None if self.pairing.to_hold.contains(&row.number) && self.calendar.batch.source != OWN => {
+                let remark = remark!(
+                    "CHANGED",
+                    "an earlier reminder to this customer may have been held or cancelled",
+                    "전에 알림을 보류했거나 취소한 고객일 수 있어 보내지 않습니다"
+                );
+                self.count_changed(row.number, remark);
+            }
+            None => return Some((checked, outgoing)),
+            Some(known) if self.update.is_some() => {
+                return self.follow(checked, known).then_some((checked, outgoing));
+            }
+            Some(known) if known.may_return => {
+                let remark = remark!(
+                    "ROW_REMOVED",
+                    "an update has removed this row, and only another update brings it back",
+                    "전에 명단에서 빼서 취소한 행입니다. 다시 보내려면 ‘바뀐 내용 반영’을 선택해 주세요"
+                );
+                self.count_changed(row.number, remark);
+            }
+            Some(known) if !self.is_outdated(&checked, known) => self.report.known.add(known),
+            Some(_) => {
+                let remark = remark!(
+                    "CHANGED",
+                    "the row differs from the earlier upload. Without an update, the earlier message stays as it is",
+                    "전에 올린 내용과 다릅니다. ‘바뀐 내용 반영’을 선택하지 않으면 먼저 등록한 메시지가 그대로 유지됩니다"
+                );
+                self.count_changed(row.number, remark);
+            }
+        }
+        None
+    }
+
+    fn reject(&mut self, row: &Row<'_>, problems: Vec<RowRemark>) {
+        self.digest.update(format!("invalid {}", row.number).as_bytes());
+        self.unreadable.add(self.composer, row);
+        self.report.reject(problems);
+    }
+
+    fn count_repeat(&mut self, row: u32, repeat: u32) {
+        self.report.repeated += 1;
+        self.report.leave_out(
+            repeat,
+            remark!("REPEATED", "the row repeats row {row}", "{row}행과 같아 한 번만 보냅니다"),
+        );
+    }
+
+    fn reject_collision(&mut self, row: u32, repeat: &Row<'_>) {
+        let remark = match self.composer.key_columns.first() {
+            _ if self.composer.has_appointments() => remark!(
+                "COLLISION",
+                "row {row} has the same customer and time, and a different text. Remove one",
+                "{row}행과 고객, 예약 시각은 같고 내용이 다릅니다. 한 행을 지워 주세요"
+            ),
+            None => remark!(
+                "COLLISION",
+                "row {row} has the same number and a different text or time. Remove one, or choose a key column that tells them apart",
+                "{row}행과 번호는 같고 내용이나 시각이 다릅니다. 한 행을 지우거나 구분 열을 지정해 주세요"
+            ),
+            Some(_) => remark!(
+                "COLLISION",
+                "row {row} has the same number and key, and a different text or time. Remove one, or correct its key",
+                "{row}행과 번호, 구분 값은 같고 내용이나 시각이 다릅니다. 한 행을 지우거나 구분 값을 고쳐 주세요"
+            ),
+        };
+        self.reject(repeat, vec![RowRemark::new(repeat.number, remark)]);
+    }
+}

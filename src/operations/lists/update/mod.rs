@@ -1,0 +1,199 @@
+//! `--update`: makes the messages of earlier uploads follow the file. The plan is made from what is stored, and the inbox decides again
+//! for each message when it is changed, because it may have been claimed meanwhile.
+
+mod apply;
+mod changes;
+
+use std::collections::BTreeSet;
+
+use super::key::RowKey;
+use super::members::Known;
+use super::plan::{Checked, Plan};
+use super::report::RowRemark;
+use crate::base::text::remark::remark;
+use crate::model::lifecycle::Status;
+
+#[derive(Default)]
+pub(super) struct Update {
+    /// The batch was not advertising until now, so every waiting text needs its marks.
+    becomes_advertising: bool,
+    /// The conditions are those of every earlier upload, so a row that fails them has changed.
+    pub(super) removes_excluded_rows: bool,
+    pub(super) changed: Vec<Checked>,
+    pub(super) returning: Vec<Checked>,
+    pub(super) removed: Vec<RowKey>,
+    /// Their rows may be among the invalid ones.
+    held: Vec<RowKey>,
+    /// Beyond changing, and put right by a reminder of the new time.
+    superseded: Vec<RowKey>,
+    /// Out of date until now.
+    restored: Vec<RowKey>,
+    /// Out of date, and beyond changing.
+    to_call: Vec<RowKey>,
+    /// Changed or removed, but the customer may have the earlier text.
+    maybe_reached: Vec<RowKey>,
+}
+
+impl Update {
+    pub(super) fn new(becomes_advertising: bool, removes_excluded_rows: bool) -> Self {
+        Self { becomes_advertising, removes_excluded_rows, ..Self::default() }
+    }
+
+    /// The messages that no longer go, if they were waiting.
+    pub(super) fn stopped(&self) -> impl Iterator<Item = &RowKey> {
+        [&self.removed, &self.held, &self.superseded, &self.to_call].into_iter().flatten()
+    }
+}
+
+impl Plan<'_> {
+    fn update(&mut self) -> &mut Update {
+        self.update.as_mut().expect("only an update follows its rows")
+    }
+
+    /// Decides about a row that the batch has. Returns true if it is to be queued again, which needs the checks of a new row.
+    pub(super) fn follow(&mut self, mut row: Checked, known: &Known) -> bool {
+        // Without a time of its own or a given one, a message keeps the time that it has.
+        if self.composer.row_times.is_none() && self.options.at.is_none() {
+            row.timing.not_before_ms = known.timing.not_before_ms;
+        }
+        let is_outdated = self.is_outdated(&row, known);
+        let is_too_late = self.is_too_late(&row) || row.timing.is_too_late(self.now_ms);
+        let differs = is_outdated
+            || self.update().becomes_advertising
+            || known.is_held_for_its_row()
+            || self.pairing.to_hold.contains(&row.row)
+            || !row.timing.is_like(known.timing, self.now_ms);
+        // A reminder in other words still tells the customer what they need to know.
+        let is_misleading = is_outdated
+            && (row.appointment.is_none()
+                || row.has_moved
+                || known.person.is_other_than(self.composer.person(&self.row(row.row))));
+        if is_misleading {
+            self.note_if_reached(row.key, known);
+        } else if known.facts.is_superseded || known.facts.is_to_call && !is_outdated && !known.may_still_go()
+        {
+            self.update().restored.push(row.key);
+        }
+        let has_arrived = known.status == Some(Status::Sent) && !known.is_undelivered;
+        if known.may_return && is_too_late {
+            self.count_too_late(row.row);
+        } else if known.may_return {
+            return true;
+        } else if known.is_changeable() && differs && is_too_late {
+            self.count_too_late(row.row);
+            self.update().removed.push(row.key);
+        } else if known.is_changeable()
+            && is_outdated
+            && row.appointment.is_none()
+            && self.was_sent_under_another_key(&row)
+        {
+            let remark = remark!(
+                "COLLISION",
+                "this text was already sent to this number under another key. A key must stay with its booking when the sheet is sorted",
+                "같은 번호에 같은 내용을 다른 구분 값으로 이미 보냈습니다. 정렬해도 구분 값이 예약을 따라가야 합니다"
+            );
+            self.report.reject(vec![RowRemark::new(row.row, remark)]);
+        } else if known.is_changeable() && differs {
+            self.doubt(&row);
+            self.update().changed.push(row);
+        } else if row.timing.has_expired(self.now_ms) && self.calendar.is_over(known) {
+            self.report.known.add(known); // the appointment is over, so there is nothing to call about
+        } else if is_outdated && has_arrived && !is_misleading {
+            let remark = remark!(
+                "CHANGED",
+                "the text has changed, but the customer was already reminded of this appointment",
+                "내용이 바뀌었지만 이미 알림을 보낸 예약이어서 다시 보내지 않습니다"
+            );
+            self.count_changed(row.row, remark);
+        } else if is_outdated && known.facts.was_called {
+            let remark = remark!(
+                "CHANGED",
+                "the row differs from its message, about which the customer was called. Call again if it has changed since",
+                "전화로 알린 고객입니다. 그 뒤에 또 바뀌었다면 다시 연락해 주세요"
+            );
+            self.count_changed(row.row, remark);
+        } else if is_outdated && (known.was_requested || known.status == Some(Status::Expired)) {
+            self.report.changed += 1;
+            self.update().to_call.push(row.key);
+        } else if is_outdated || known.was_removed() {
+            let remark = remark!(
+                "CHANGED",
+                "the row has changed or returned, but its message was cancelled or blocked, and is not sent again",
+                "내용이 바뀌었지만 취소했거나 수신 거부된 메시지여서 다시 보내지 않습니다"
+            );
+            self.count_changed(row.row, remark);
+        } else {
+            self.report.known.add(known);
+        }
+        false
+    }
+
+    /// A message in doubt can have been sent only once it was due.
+    fn note_if_reached(&mut self, key: RowKey, known: &Known) {
+        if known.is_changeable()
+            && known.was_requested
+            && known.timing.not_before_ms <= self.now_ms
+            && !self.calendar.is_over(known)
+        {
+            self.update().maybe_reached.push(key);
+        }
+    }
+
+    fn was_sent_under_another_key(&self, row: &Checked) -> bool {
+        self.members.range(row.key.siblings()).any(|(key, known)| {
+            *key != row.key
+                && known.was_requested
+                && (known.content, known.timing.expires_at_ms)
+                    == (Some(row.content), row.timing.expires_at_ms)
+        })
+    }
+
+    pub(super) fn find_removed_rows(&mut self) {
+        if self.update.is_none() || self.report.is_stopped_by_rows() {
+            return;
+        }
+        let opted_out =
+            BTreeSet::from_iter(self.additions.iter().filter(|row| row.is_opted_out).map(|row| row.key));
+        for (key, known) in Vec::from_iter(self.missing()) {
+            if self.may_be_invalid(*key, known) {
+                self.update()
+                    .held
+                    .extend((known.may_still_go() && !known.is_held_for_its_row()).then_some(*key));
+            } else if known.is_changeable() {
+                self.update().removed.push(*key);
+                self.note_if_reached(*key, known);
+            } else if known.was_requested
+                && !known.may_return
+                && known.content.is_some()
+                && !self.calendar.is_over(known)
+            {
+                let has_moved = known.facts.is_superseded || self.pairing.moved_from.contains(key);
+                if has_moved && self.is_put_right(*key, known, &opted_out) {
+                    self.update().superseded.extend((!known.facts.is_superseded).then_some(*key));
+                } else if !known.facts.was_called {
+                    self.update().to_call.push(*key);
+                }
+            }
+        }
+    }
+
+    /// Whether another reminder to the same person goes before the appointment of an outdated one.
+    fn is_put_right(&self, key: RowKey, outdated: &Known, opted_out: &BTreeSet<RowKey>) -> bool {
+        self.in_file.range(key.siblings()).any(|(key, row)| {
+            let goes = self.members.get(key).map_or(!self.is_too_late(row), |known| {
+                known.may_return
+                    || matches!(known.status, Some(Status::Pending | Status::Sending | Status::Sent))
+            });
+            goes && !opted_out.contains(key)
+                && !self.pairing.to_hold.contains(&row.row)
+                && Some(self.calendar.local(row.timing.not_before_ms))
+                    < self.calendar.appointment_of(outdated)
+                && !outdated.person.is_other_than(self.composer.person(&self.row(row.row)))
+        })
+    }
+
+    pub(super) fn set_returning_rows_apart(&mut self) {
+        let Some(update) = &mut self.update else { return };
+        update.returning.extend(self.additions.extract_if(.., |row| self.members.contains_key(&row.key)));
+    }
+}
