@@ -249,8 +249,9 @@ impl Run<'_> {
         }
         if outdated > 0 {
             let skipped = words::count(outdated, "message was", "messages were");
-            changed.text +=
-                &format!(" {skipped} skipped, because of a cancellation or a released correction.");
+            changed.text += &format!(
+                " {skipped} skipped, because of a cancellation, a released correction, or a change in its list."
+            );
         }
         if already_copied > 0 {
             changed.text +=
