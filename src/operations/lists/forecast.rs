@@ -45,13 +45,11 @@ impl Counted {
 }
 
 impl Plan<'_> {
-    /// Fills in `days` and `held`. With `holds_additions`, a restore holds every new and returning row.
-    pub(super) fn forecast(&mut self, inbox: &Connection, holds_additions: bool) -> rusqlite::Result<Excess> {
+    /// Fills in `days` and `held`.
+    pub(super) fn forecast(&mut self, inbox: &Connection) -> rusqlite::Result<Excess> {
         let mut going = self.going();
-        let is_added = |one: &Going| self.members.get(&one.key).is_none_or(|known| known.may_return);
-        let is_held = |one: &Going| one.row.is_some_and(|row| self.is_held_afterwards(&row));
-        let mut held =
-            going.extract_if(.., |one| holds_additions && is_added(one) || is_held(one)).count() as u32;
+        let is_held = |one: &mut Going| one.row.is_some_and(|row| self.is_held_afterwards(&row));
+        let mut held = going.extract_if(.., is_held).count() as u32;
         let (settings, mut excess, mut days) = (&self.settings.limits, Excess::default(), BTreeMap::new());
         let (mut texts, mut recipients, mut total) =
             (BTreeMap::new(), BTreeMap::<_, Counted>::new(), Counted::default());
@@ -97,13 +95,12 @@ impl Plan<'_> {
         Ok(excess)
     }
 
-    /// Whether a row's message keeps or gets a hold, apart from those of the limits and of a missing period.
+    /// Whether a row's message keeps or gets a hold, apart from those of the limits.
     pub(super) fn is_held_afterwards(&self, row: &Checked) -> bool {
+        let known = self.members.get(&row.key);
         self.pairing.to_hold.contains(&row.row)
-            || self
-                .members
-                .get(&row.key)
-                .is_some_and(|known| known.is_held_by_hand() || known.waits_in_doubt())
+            || self.may_lack_rows && known.is_none_or(|known| known.may_return)
+            || known.is_some_and(|known| known.is_held_by_hand() || known.waits_in_doubt())
     }
 
     /// The batch's messages that are queued after this upload, in the order in which they are due.

@@ -131,9 +131,8 @@ impl ListOptions {
                 "이 파일은 대기 중인 메시지 대부분({count}건)을 취소합니다. 아무것도 바꾸지 않았습니다. 맞는 파일이면 확인란을 선택해 주세요"
             )));
         }
-        let excess = plan.forecast(&*operator.read()?, batch.may_lack_rows).map_err(Refusal::from)?;
-        plan.report.warnings =
-            plan.warnings(&*operator.read()?, batch.may_lack_rows, &excess).map_err(Refusal::from)?;
+        let excess = plan.forecast(&*operator.read()?).map_err(Refusal::from)?;
+        plan.report.warnings = plan.warnings(&*operator.read()?, &excess).map_err(Refusal::from)?;
         let dropped = plan.dropped_condition(&batch.definition.written);
         plan.report.warnings.extend(dropped);
         if self.update && batch.is_new {

@@ -21,12 +21,7 @@ const HALF_A_YEAR_MS: i64 = 183 * 86_400_000;
 const RESTORE_WARNING_MS: i64 = 30 * 86_400_000;
 
 impl Plan<'_> {
-    pub(super) fn warnings(
-        &self,
-        inbox: &Connection,
-        may_lack_rows: bool,
-        excess: &Excess,
-    ) -> rusqlite::Result<Vec<Remark>> {
+    pub(super) fn warnings(&self, inbox: &Connection, excess: &Excess) -> rusqlite::Result<Vec<Remark>> {
         let mut all = vec![self.hidden_rows(), self.earlier_year()];
         if self.update.is_none() {
             all.extend([self.missing_rows(), self.other_time()]);
@@ -42,12 +37,13 @@ impl Plan<'_> {
             let adds_rows =
                 self.report.new > 0 || self.update.iter().any(|update| !update.returning.is_empty());
             all.push(
-                if may_lack_rows { Some(held_after_restore()) } else { self.on_hold() }.filter(|_| adds_rows),
+                if self.may_lack_rows { Some(held_after_restore()) } else { self.on_hold() }
+                    .filter(|_| adds_rows),
             );
             all.extend(self.limit_warnings(excess));
             all.extend([self.wrong_day(), self.relative_day()]);
             all.push(self.policy());
-            if self.members.is_empty() && !may_lack_rows {
+            if self.members.is_empty() && !self.may_lack_rows {
                 all.push(restored(inbox)?);
             }
         }

@@ -1,9 +1,12 @@
 //! A reminder's hold, and that it may have gone, still count after it has got another name or time.
 
+use serde_json::Value;
+
 use super::appointments::{Visit, key_of, messages, put_in_doubt, run, send, sheet, update};
 use super::reminders::wait_for_write_back;
-use super::{clinic, codes, says};
-use crate::support::World;
+use super::{clinic, codes, json, says};
+use crate::postgres::Server;
+use crate::support::{World, wait};
 
 const OTHER: Visit<'_> = ("Ga", 2, "4 14:00");
 
@@ -200,5 +203,98 @@ fn more_customers_than_are_compared_are_neither_reminded_twice_nor_released() {
         update(&world, &Vec::from_iter(names.iter().map(|name| (name.as_str(), 1, new_time))), &[]);
         messages(&world);
         assert_eq!((world.count(status), world.count("PENDING")), (50, 0), "{status}");
+    }
+}
+
+/// Uploads a sheet whose names are in a column that is not known as theirs.
+fn update_nameless(world: &World, visits: &[Visit<'_>]) -> Value {
+    let flags = ["--text", "#{Who}: #{Visit}", "--update", "--cancel-most", "--yes", "--json"];
+    json(&run(world, &sheet(world, visits).replace("Name", "Who"), &flags))
+}
+
+#[test]
+fn a_nameless_companion_cannot_take_the_doubt_from_a_customer() {
+    let [jon, john, beatrice] = ["Jon", "John", "Beatrice"].map(|name| (name, 1, "1 10:00"));
+    for uploads in [&[&[beatrice, john][..]][..], &[&[beatrice], &[beatrice, jon]]] {
+        let world = clinic("");
+        update_nameless(&world, &[jon]);
+        let backup = world.path("backup").display().to_string();
+        world.exits(0, &["backup", &backup]);
+        world.lose_disk();
+        restore(&world, &backup);
+        world.exits(0, &["adopt", "--accounted", "--yes"]);
+        let _agent = world.start();
+        let reports = Vec::from_iter(uploads.iter().map(|visits| update_nameless(&world, visits)));
+        assert_eq!(messages(&world), ["Beatrice 10:00 HELD"]);
+        assert_eq!(codes(&reports[uploads.len() - 1]["left_out"]), ["3 ALREADY_REMINDED"]);
+    }
+}
+
+#[test]
+fn nameless_customers_who_may_have_changed_places_are_both_held() {
+    let [jon, beatrice] = [("Jon", 1, "4 10:00"), ("Beatrice", 1, "4 11:00")];
+    for (visits, expected) in [
+        ([("Jon", 1, beatrice.2), ("Beatrice", 1, jon.2)], ["Beatrice 10:00 HELD", "Jon 11:00 HELD"]),
+        ([jon, ("Beatrice", 1, "4 12:00")], ["Beatrice 12:00 PENDING", "Jon 10:00 HELD"]),
+    ] {
+        let world = clinic("");
+        let _agent = world.start();
+        update_nameless(&world, &[jon, beatrice]);
+        messages(&world);
+        let id = world.rows("inbox", "SELECT message_id FROM inbox WHERE payload LIKE '%Jon:%'");
+        world.exits(0, &["hold", &id]);
+        update_nameless(&world, &visits);
+        assert_eq!(messages(&world), expected);
+    }
+}
+
+#[test]
+fn many_other_reminders_of_a_number_do_not_hide_one_that_has_gone() {
+    let world = clinic("");
+    let _agent = world.start();
+    let times = Vec::from_iter((10..60).map(|minute| format!("1 10:{minute}")));
+    let upload = |other: &str, names: &[&str]| {
+        let others = times.iter().map(|time| (other, 1, time.as_str()));
+        let last = names.iter().map(|name| (*name, 1, "1 14:00"));
+        update_nameless(&world, &Vec::from_iter(others.chain(last)))
+    };
+    upload("Ga", &["Jon"]);
+    messages(&world);
+    world.exits(0, &["pause"]);
+    upload("Ga", &["Jon", "Katherine"]);
+    let report = upload("Na", &["Catherine", "John"]);
+    world.exits(0, &["resume"]);
+    assert_eq!(messages(&world)[times.len()..], ["Jon 14:00 SENT", "Katherine 14:00 CANCELLED"]);
+    assert_eq!(codes(&report["left_out"])[times.len()..], ["52 ALREADY_REMINDED", "53 ALREADY_REMINDED"]);
+}
+
+#[test]
+fn the_preview_shows_that_a_missing_period_holds_a_new_row() {
+    let world = clinic("");
+    send(&world, &[OTHER], &[]);
+    let backup = world.path("backup").display().to_string();
+    world.exits(0, &["backup", &backup]);
+    world.lose_disk();
+    restore(&world, &backup);
+    let csv = sheet(&world, &[OTHER, ("Jon", 1, "1 10:00")]);
+    says(&run(&world, &csv, &["--update", "--yes"]), 0, "new; on hold");
+    let _agent = world.start();
+    assert_eq!(messages(&world), ["Ga 14:00 HELD", "Jon 10:00 HELD"]);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_respelled_name_undoes_neither_a_hold_nor_a_cancellation_in_a_shared_outbox() {
+    for action in ["hold", "cancel"] {
+        let server = Server::start();
+        let world = clinic(&Server::settings(server.port));
+        world.set_clock_off(0); // as the database's
+        let _agent = world.start();
+        let csv = sheet(&world, &[("Jon", 1, "4 10:00")]);
+        wait("the list is queued", || run(&world, &csv, &["--yes"]).code == 0);
+        world.exits(0, &[action, &server.sql("SELECT dedup_key FROM onceward.outbox")]);
+        let report = send(&world, &[("John", 1, "4 10:00")], &[]);
+        assert_eq!(codes(&report["left_out"]), ["2 CHANGED"], "{action}");
+        assert_eq!(server.sql("SELECT count(*) FROM onceward.outbox"), "1");
     }
 }

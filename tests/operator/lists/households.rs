@@ -46,7 +46,7 @@ impl Desk {
     fn edit(&mut self) {
         let before = std::mem::take(&mut self.sheet);
         for household in 0..HOUSEHOLDS {
-            let people = if has_names(household) { NAMES.len() } else { 1 };
+            let people = if lives_alone(household) { 1 } else { NAMES.len() };
             for (person, spellings) in NAMES.iter().enumerate().take(people) {
                 let known = before.iter().find(|(one, _)| (one.household, one.person) == (household, person));
                 let visit = Visit { household, person, hour: HOURS[self.dice.usize(..HOURS.len())] };
@@ -68,13 +68,14 @@ impl Desk {
         let mut csv = String::from("Name,Phone,Visit,Text\n");
         for (visit @ Visit { household, person, hour }, spelling) in self.sheet.clone() {
             let name = if has_names(household) { NAMES[person][spelling] } else { "" };
+            let quoted = if lives_alone(household) { "" } else { NAMES[person][spelling] };
             let text = match household % 3 {
-                0 => format!("Dear {name}: {hour}"),
-                1 => format!("Dear {name}: {hour}; room {version}"),
+                0 => format!("Dear {quoted}: {hour}"),
+                1 => format!("Dear {quoted}: {hour}; room {version}"),
                 _ => format!("Ticket {version}{person}: {hour}"),
             };
             csv += &format!("{name},010-2000-{household:04},{} {hour}:00,{text}\n", day(&self.world, 1));
-            self.stories[household] += &format!(" [{name} {hour}]");
+            self.stories[household] += &format!(" [{quoted} {hour}]");
             self.texts.insert((household, text), visit);
         }
         let flags = ["--text", "#{Text}", "--update", "--cancel-most", "--yes", "--json"];
@@ -171,8 +172,13 @@ impl Desk {
     }
 }
 
+fn lives_alone(household: usize) -> bool {
+    household.is_multiple_of(10)
+}
+
+/// In the column for names. A text may still quote them.
 fn has_names(household: usize) -> bool {
-    !household.is_multiple_of(10)
+    !household.is_multiple_of(5)
 }
 
 #[test]

@@ -8,7 +8,7 @@ use super::{Entry, Pairing, Place};
 use crate::operations::lists::key::RowKey;
 use crate::operations::lists::members::{Known, Person};
 
-/// More rows and messages than these are no household.
+/// Bounds the slow comparisons of names and texts, because one number can have a whole list. Skipping one must never send anything.
 pub(super) const HOUSEHOLD_MAX: usize = 40;
 
 #[derive(Clone, Copy)]
@@ -128,7 +128,7 @@ impl Group<'_> {
             likeness == Likeness::SameTime && one.known.was_requested && !one.known.is_changeable()
         };
         let weak = self.pairs.iter().filter(|(_, one, likeness)| is_weak(one, *likeness));
-        let weak = Vec::from_iter(weak.map(|(_, one, _)| *one).take(HOUSEHOLD_MAX));
+        let weak = Vec::from_iter(weak.map(|(_, one, _)| *one));
         for (row, one, _) in self.pairs.extract_if(.., |(row, one, likeness)| {
             *likeness == Likeness::SameTime
                 && (one.known.is_changeable() || one.known.may_return)

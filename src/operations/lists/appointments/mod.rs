@@ -68,6 +68,8 @@ pub(super) struct Pairing {
     pub(super) takeovers: BTreeSet<u32>,
     /// Rows whose customer may be one whose reminder a person has held or cancelled.
     pub(super) to_hold: BTreeSet<u32>,
+    /// Rows that have moved, or that only their time has paired. Without names, their message may have been a companion's.
+    guessed: BTreeSet<u32>,
 }
 
 impl Pairing {
@@ -270,6 +272,7 @@ impl Matcher<'_> {
 
     fn place(&self, number: RowKey, mut group: Group<'_>, pairing: &mut Pairing) {
         for (row, Earlier { key, known, .. }, likeness) in group.pairs {
+            pairing.guessed.extend((likeness != Likeness::Same).then_some(row.row));
             let stays = row.text.is_none() || known.is_changeable() || known.content.is_none();
             let stays = stays || if self.is_update { known.may_return } else { known.was_requested };
             if likeness != Likeness::Moved {

@@ -10,7 +10,7 @@ use super::names::Resemblance;
 use super::{Entry, Matcher, Pairing, Place};
 use crate::model::lifecycle::Status;
 use crate::operations::lists::key::RowKey;
-use crate::operations::lists::members::{Known, key_cell_hash};
+use crate::operations::lists::members::{Known, Person, key_cell_hash};
 use crate::store::inbox::admin::former_rows::Fate;
 
 /// What happened to a message while it had this name and time.
@@ -24,15 +24,17 @@ struct Precedent<'a> {
     message: &'a Known,
     /// The row that has the message now.
     owner: Option<&'a Entry>,
+    is_owner_guessed: bool,
 }
 
-/// A row with a message that is new, returns, or gets another name or time.
+/// A row with a message that is new, returns, or may get another customer or time.
 struct Candidate<'a> {
     row: &'a Entry,
     name: Option<String>,
     key: RowKey,
     message: Option<&'a Known>,
     has_moved: bool,
+    is_guessed: bool,
 }
 
 /// For holds, where a key cell counts too: a needless hold costs less than a needless omission.
@@ -75,7 +77,7 @@ impl Matcher<'_> {
         }
     }
 
-    /// Pairing has already compared the rows with the present names and times of the messages that may have gone.
+    /// Pairing has already compared the rows with the present names and times of the other messages that may have gone.
     fn precedents<'a>(&'a self, rows: &'a [Entry], pairing: &Pairing) -> Vec<Precedent<'a>> {
         let owners = BTreeMap::from_iter(rows.iter().filter_map(|row| Some((pairing.key_of(row.row)?, row))));
         let mut all = Vec::new();
@@ -89,7 +91,12 @@ impl Matcher<'_> {
                 key: *key,
                 message,
                 owner: owners.get(key).copied(),
+                is_owner_guessed: owners.get(key).is_some_and(|owner| pairing.guessed.contains(&owner.row)),
             };
+            let is_nameless_doubt = message.name.is_none()
+                && message.waits_in_doubt()
+                && message.timing.not_before_ms <= self.calendar.now_ms;
+            all.extend(is_nameless_doubt.then(|| present(Fate::InDoubt)));
             all.extend(message.is_held_by_hand().then(|| present(Fate::Held)));
             all.extend(message.is_cancelled_by_hand().then(|| present(Fate::Cancelled)));
             all.extend(message.former.iter().map(|former| Precedent {
@@ -110,9 +117,9 @@ impl Matcher<'_> {
             Place::Moved(key) => (*key, true),
             Place::Repeats(_) | Place::Collides(_) | Place::Unsure(_) => return None,
         };
-        let message = self.members.get(&key);
+        let (message, is_guessed) = (self.members.get(&key), pairing.guessed.contains(&row.row));
         let is_reassigned = |known: &Known| {
-            known.may_return || known.is_changeable() && (has_moved || known.person.name != row.person.name)
+            known.may_return || known.is_changeable() && (is_guessed || known.person.name != row.person.name)
         };
         message.is_none_or(|known| self.is_update && is_reassigned(known)).then(|| Candidate {
             row,
@@ -120,6 +127,7 @@ impl Matcher<'_> {
             key,
             message,
             has_moved,
+            is_guessed,
         })
     }
 
@@ -133,7 +141,15 @@ impl Matcher<'_> {
         // The message itself still waits for a person's decision, or a person has decided about this very time.
         let is_left_to_a_person =
             candidate.key == one.key && (!candidate.has_moved || one.message.waits_in_doubt());
-        may_have_gone && !is_left_to_a_person && self.may_have_appointment_of(candidate, one)
+        // Companions who are both in doubt keep their messages, if it is clear whose is which.
+        let stays_in_doubt = one.name.is_none()
+            && one.message.waits_in_doubt()
+            && !candidate.is_guessed
+            && candidate.message.is_some_and(Known::waits_in_doubt);
+        may_have_gone
+            && !is_left_to_a_person
+            && !stays_in_doubt
+            && self.may_have_appointment_of(candidate, one)
     }
 
     /// Whether the candidate may be the customer for whom a person has held or cancelled a reminder.
@@ -153,31 +169,34 @@ impl Matcher<'_> {
         if own.resemblance(held) == Resemblance::Unlike {
             return false;
         }
-        let is_either =
-            |other: Customer<'_>| [held, own].iter().any(|one| other.resemblance(*one) == Resemblance::Equal);
-        let stays_with = |owner: &Entry| {
-            is_either(Customer { name: (self.name_of)(owner).as_deref(), key_cell: owner.person.key_cell })
+        let is_either = |name: Option<&str>, person: Person| {
+            let other = Customer { name, key_cell: person.key_cell };
+            [held, own].iter().any(|one| other.resemblance(*one) == Resemblance::Equal)
         };
-        let keeper = one.owner.filter(|owner| candidate.key != one.key && stays_with(owner));
-        if candidate.key != one.key && self.has_time_of(candidate.row, one) {
-            return keeper.is_none_or(|keeper| keeper.text.is_none() || !self.has_time_of(keeper, one));
-        }
-        // A reminder that its customer already had is free to move, unless that leaves open which of their visits was held.
+        let is_other_message = candidate.key != one.key;
+        // Another row of the same customer, with which the hold stays.
+        let keeper = one
+            .owner
+            .filter(|owner| is_other_message && is_either((self.name_of)(owner).as_deref(), owner.person));
         let person = candidate.row.person;
-        if candidate.message.is_some_and(|known| known.may_still_go() && known.person.is_like(person)) {
-            return one.message.may_still_go()
-                && one.message.is_held_by_hand()
-                && one.message.person.is_like(person)
-                && one.owner.is_none_or(|owner| {
-                    !owner.person.is_like(person) || owner.at() != self.calendar.appointment_of(one.message)
-                });
+        if is_other_message && self.has_time_of(candidate.row, one) {
+            !keeper.is_some_and(|keeper| keeper.text.is_some() && self.has_time_of(keeper, one))
+        } else if candidate.message.is_some_and(|known| known.may_still_go() && known.person.is_like(person))
+        {
+            // A reminder that its customer already had is otherwise free to move.
+            self.may_have_moved_held_visit(person, one)
+        } else {
+            let was_released =
+                !one.message.is_held_by_hand() && is_either(one.message.name.as_deref(), one.message.person);
+            keeper.is_none() && !was_released
         }
-        let was_released = !one.message.is_held_by_hand()
-            && is_either(Customer {
-                name: one.message.name.as_deref(),
-                key_cell: one.message.person.key_cell,
-            });
-        keeper.is_none() && !was_released
+    }
+
+    /// Whether a person has a held reminder whose row is not certain to be in its place.
+    fn may_have_moved_held_visit(&self, person: Person, one: &Precedent<'_>) -> bool {
+        let Precedent { message, owner, is_owner_guessed, .. } = *one;
+        let is_in_place = !is_owner_guessed && owner.is_some_and(|owner| owner.person.is_like(person));
+        message.may_still_go() && message.is_held_by_hand() && message.person.is_like(person) && !is_in_place
     }
 
     /// False for the companion of a row that has the message under exactly that name and time.
@@ -187,6 +206,8 @@ impl Matcher<'_> {
                 && owner.text.is_some()
                 && self.has_time_of(owner, one)
                 && Resemblance::of((self.name_of)(owner).as_deref(), one.name) == Resemblance::Equal
+                // An update replaces the text of a message in doubt, so that it no longer tells who may have got it.
+                && (one.name.is_some() || !one.is_owner_guessed && one.fate != Fate::InDoubt)
         };
         self.has_time_of(candidate.row, one)
             && Resemblance::of(candidate.name.as_deref(), one.name) > Resemblance::Unlike

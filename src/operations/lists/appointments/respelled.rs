@@ -158,19 +158,19 @@ impl<'a> Group<'a> {
         is_ahead: impl Fn(&Entry) -> bool,
     ) {
         let (rows, mut times) = (&self.rows, BTreeSet::new());
+        let names = BTreeSet::from_iter(rows.iter().filter(|row| is_ahead(row)).map(|row| row.person.name));
         self.earlier.retain(|Earlier { known, person, at, .. }| {
             let Some(name) = &known.name else { return true };
             let is_abandoned = known.was_requested
                 && (known.is_changeable() || known.may_return)
                 && known.timing.not_before_ms <= matcher.calendar.now_ms
-                && rows.len() <= HOUSEHOLD_MAX
-                && !rows.iter().any(|row| row.person.name == person.name && is_ahead(row));
+                && !names.contains(&person.name);
             times.extend(at.filter(|_| is_abandoned));
             let may_take = |row: &&Entry| {
                 (matcher.name_of)(row)
                     .is_none_or(|own| known.is_held_by_hand() && names::may_be_respelled(&own, name))
             };
-            !is_abandoned || rows.iter().any(may_take)
+            !is_abandoned || rows.iter().take(HOUSEHOLD_MAX).any(may_take)
         });
         let is_stranger = |row: &mut &Entry| {
             row.person.name.and(row.text).and(row.at()).is_some_and(|at| times.contains(&at))

@@ -52,6 +52,8 @@ pub(super) struct Checked {
 pub(super) struct Plan<'a> {
     pub(super) composer: &'a Composer<'a>,
     pub(super) members: &'a Members,
+    /// After a restore, which holds every new and returning row.
+    pub(super) may_lack_rows: bool,
     pub(super) settings: &'a Settings,
     pub(super) report: ListReport,
     pub(super) in_file: BTreeMap<RowKey, Checked>,
@@ -94,6 +96,7 @@ impl<'a> Plan<'a> {
         let mut plan = Self {
             composer,
             members: &batch.members,
+            may_lack_rows: batch.may_lack_rows,
             pairing,
             unreadable,
             claims,
