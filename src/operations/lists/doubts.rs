@@ -152,7 +152,7 @@ impl Doubt {
                                   "숨겼거나 조건에서 제외한 행도 전에 등록한 메시지는 그대로 발송됩니다. 취소하려면 행을 지우고 다시 올려 주세요"),
             Self::Takeover => ("REMINDED_UNDER_OTHER_NAME", "these rows will be sent, although their numbers were reminded of the same time under another name. Check that it is another person",
                                "같은 번호, 같은 시각의 알림을 다른 이름으로 이미 보냈지만 또 발송합니다. 다른 사람이 맞는지 확인해 주세요"),
-            Self::HeldAgain => ("HELD_AGAIN", "these reminders are put on hold, because an earlier one that was held or cancelled may be for the same customer. Release those that should go",
+            Self::HeldAgain => ("HELD_AGAIN", "an earlier reminder that was held or cancelled may be for the same customer, so these are on hold until you release them",
                                 "전에 알림을 보류했거나 취소한 고객일 수 있어 확인 대기 상태로 등록합니다. 보내야 하는 알림은 확인 후 발송해 주세요"),
             Self::StruckElsewhere => ("STRUCK_CELLS", "these rows will be sent, although they have a cell that is struck through", "취소선이 그어진 칸이 있지만 발송합니다"),
             Self::SaysVoid => ("MARKED_VOID", "these rows will be sent, although a cell says that they are cancelled", "취소나 삭제라고 적힌 칸이 있지만 발송합니다"),

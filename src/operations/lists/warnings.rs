@@ -276,8 +276,8 @@ impl Plan<'_> {
         (has_holds && added.any(|row| !self.is_held_afterwards(row))).then(|| {
             remark!(
                 "ON_HOLD",
-                "this batch has messages on hold, but the new rows will be sent",
-                "이 발송에 확인 대기 중인 메시지가 있지만, 새 행은 그대로 발송됩니다"
+                "this batch has messages on hold, but new rows will be sent unless they are shown as held",
+                "이 발송에 확인 대기 중인 메시지가 있지만, 확인 대기로 표시되지 않은 새 행은 그대로 발송됩니다"
             )
         })
     }

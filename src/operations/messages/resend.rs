@@ -250,7 +250,7 @@ impl Run<'_> {
         if outdated > 0 {
             let skipped = words::count(outdated, "message was", "messages were");
             changed.text += &format!(
-                " {skipped} skipped, because of a cancellation, a released correction, or a change in its list."
+                " {skipped} skipped, because of a cancellation, a released correction, or a changed row."
             );
         }
         if already_copied > 0 {

@@ -11,7 +11,7 @@ pub(super) fn read() -> String {
     read_from(|| File::open("/proc/locks")).unwrap_or_default()
 }
 
-/// A long list is read three times, with its pages ending at different places.
+/// A long list is read three times, with its pages ending at different places. That makes a miss unlikely, though not impossible.
 fn read_from<R: Read>(mut open: impl FnMut() -> Result<R>) -> Result<String> {
     let (mut list, mut page) = (Vec::new(), [0; PAGE]);
     for first_bytes in [PAGE, PAGE / 3, 2 * PAGE / 3] {
@@ -22,7 +22,7 @@ fn read_from<R: Read>(mut open: impl FnMut() -> Result<R>) -> Result<String> {
             bytes = file.read(&mut page)?;
         }
         if list.len() < PAGE / 2 {
-            break;
+            break; // one read had it all
         }
     }
     Ok(String::from_utf8_lossy(&list).into_owned())
