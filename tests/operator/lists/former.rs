@@ -120,7 +120,8 @@ fn a_respelled_customer_keeps_her_waiting_reminder_when_her_reminded_companion_l
 fn a_hold_follows_its_visit_and_every_name_that_may_be_its_customers() {
     let (first, held, moved) = (("Jon", 1, "4 09:00"), ("Jon", 1, "6 10:00"), ("Jon", 1, "6 11:00"));
     let joan = ("Joan", 1, held.2);
-    let cases: [(&[&[Visit<'_>]], &str); 7] = [
+    let cases: [(&[&[Visit<'_>]], &str); 8] = [
+        (&[&[first, held], &[first], &[("Jon", 1, "4 12:00"), moved]], "Jon 12:00 HELD"),
         (&[&[first, held], &[("Beatrice", 1, held.2), moved]], "Jon 11:00 HELD"),
         (&[&[first, held], &[moved, ("Jon", 1, "8 12:00")]], "Jon 12:00 HELD"),
         (&[&[held, ("Joan", 1, "7 09:00")], &[("Joan", 1, "7 12:00")]], "Joan 12:00 PENDING"),
@@ -206,6 +207,11 @@ fn more_customers_than_are_compared_are_neither_reminded_twice_nor_released() {
     }
 }
 
+fn id_with(world: &World, text: &str) -> String {
+    messages(world);
+    world.rows("inbox", &format!("SELECT message_id FROM inbox WHERE instr(payload, '{text}')"))
+}
+
 /// Uploads a sheet whose names are in a column that is not known as theirs.
 fn update_nameless(world: &World, visits: &[Visit<'_>]) -> Value {
     let flags = ["--text", "#{Who}: #{Visit}", "--update", "--cancel-most", "--yes", "--json"];
@@ -227,6 +233,11 @@ fn a_nameless_companion_cannot_take_the_doubt_from_a_customer() {
         let reports = Vec::from_iter(uploads.iter().map(|visits| update_nameless(&world, visits)));
         assert_eq!(messages(&world), ["Beatrice 10:00 HELD"]);
         assert_eq!(codes(&reports[uploads.len() - 1]["left_out"]), ["3 ALREADY_REMINDED"]);
+
+        world.exits(0, &["release", "--restored", "--yes"]);
+        messages(&world);
+        update_nameless(&world, &[beatrice, jon]);
+        assert_eq!(messages(&world), ["Beatrice 10:00 SENT"]);
     }
 }
 
@@ -240,9 +251,7 @@ fn nameless_customers_who_may_have_changed_places_are_both_held() {
         let world = clinic("");
         let _agent = world.start();
         update_nameless(&world, &[jon, beatrice]);
-        messages(&world);
-        let id = world.rows("inbox", "SELECT message_id FROM inbox WHERE payload LIKE '%Jon:%'");
-        world.exits(0, &["hold", &id]);
+        world.exits(0, &["hold", &id_with(&world, "Jon:")]);
         update_nameless(&world, &visits);
         assert_eq!(messages(&world), expected);
     }
@@ -297,4 +306,76 @@ fn a_respelled_name_undoes_neither_a_hold_nor_a_cancellation_in_a_shared_outbox(
         assert_eq!(codes(&report["left_out"]), ["2 CHANGED"], "{action}");
         assert_eq!(server.sql("SELECT count(*) FROM onceward.outbox"), "1");
     }
+}
+
+#[test]
+fn a_doubt_outlasts_the_heading_of_the_names() {
+    let world = clinic("");
+    let [jon, john, beatrice] = ["Jon", "John", "Beatrice"].map(|name| (name, 1, "1 10:00"));
+    put_in_doubt(&world, &[jon]);
+    let _agent = world.start();
+    update_nameless(&world, &[beatrice, john]);
+    assert_eq!(messages(&world), ["Beatrice 10:00 HELD"]);
+}
+
+#[test]
+fn a_nameless_customer_stays_on_hold_in_a_companions_place() {
+    let (ann, anna, moved) = (("Ann", 1, "4 10:00"), ("Anna", 1, "4 11:00"), ("Ann", 1, "4 11:00"));
+    for uploads in [&[&[moved, ("Anna", 1, ann.2)][..]][..], &[&[anna], &[moved]]] {
+        let world = clinic("");
+        let _agent = world.start();
+        update_nameless(&world, &[ann]);
+        world.exits(0, &["hold", "--batch", "week"]);
+        update_nameless(&world, &[ann, anna]);
+        world.exits(0, &["release", &id_with(&world, "Anna:")]);
+        for visits in uploads {
+            update_nameless(&world, visits);
+        }
+        assert!(messages(&world).contains(&"Ann 11:00 HELD".to_owned()), "{uploads:?}");
+    }
+}
+
+#[test]
+fn if_a_text_quotes_only_the_time_a_hold_follows_its_key_cell_and_no_new_wording() {
+    let world = clinic("");
+    let _agent = world.start();
+    let upload = |text, visits: &[Visit<'_>]| {
+        let flags = ["--text", text, "--key-column", "Who", "--update", "--yes"];
+        run(&world, &sheet(&world, visits).replace("Name", "Who"), &flags);
+        messages(&world)
+    };
+    let visits = [("Jon", 1, "4 10:00"), ("Jon", 1, "5 12:00"), ("Beatrice", 1, "4 11:00")];
+    upload("At: #{Visit}", &visits);
+    world.exits(0, &["hold", &id_with(&world, "10:00")]);
+    assert_eq!(upload("On: #{Visit}", &visits), ["On 10:00 HELD", "On 11:00 PENDING", "On 12:00 PENDING"]);
+    let exchanged = [("Jon", 1, "4 11:00"), visits[1], ("Beatrice", 1, "4 10:00")];
+    assert_eq!(upload("On: #{Visit}", &exchanged), ["On 10:00 HELD", "On 11:00 HELD", "On 12:00 PENDING"]);
+}
+
+#[test]
+fn a_removed_reminder_in_doubt_does_not_return_to_a_customer_who_got_another() {
+    for name in ["Jon", "Jon B"] {
+        let world = clinic("");
+        let [jon, john, katherine] = ["Jon", "Jonn", "Katherine"].map(|name| (name, 1, "1 10:00"));
+        send(&world, &[OTHER, jon, katherine], &[]);
+        update(&world, &[OTHER, katherine], &[]);
+        update(&world, &[OTHER, john], &[]);
+        put_in_doubt(&world, &[OTHER, john]);
+        let _agent = world.start();
+        world.exits(0, &["release", "--restored", "--yes"]);
+        let before = messages(&world);
+        assert_eq!(before, ["Ga 14:00 PENDING", "Jon 10:00 CANCELLED", "Jonn 10:00 SENT"]);
+        update(&world, &[OTHER], &[]);
+        let report = send(&world, &[OTHER, (name, 1, jon.2)], &["--update"]);
+        assert_eq!(messages(&world), before);
+        assert_eq!(codes(&report["left_out"]), ["3 ALREADY_REMINDED"]);
+    }
+}
+
+#[test]
+fn no_lookup_clears_a_due_reminder_whose_list_may_have_been_updated_in_a_lost_period() {
+    let world = clinic("");
+    put_in_doubt(&world, &[OTHER, ("Jon", 1, "1 10:00")]);
+    let sql = "SELECT name FROM doubt JOIN inbox ON id = message JOIN sheet_row USING (dedup_key) WHERE NOT is_traceable";
+    assert_eq!(world.rows("inbox", sql), "Jon");
 }

@@ -136,6 +136,22 @@ impl Desk {
         }
     }
 
+    /// A release does not prove to the program that a message was not sent.
+    fn note_doubts(&mut self) {
+        let released = "message_id IN (SELECT subject FROM fact WHERE kind = 'OVERRULED')";
+        self.in_doubt
+            .extend(self.find(&format!("id IN (SELECT message FROM doubt) OR {released}")).into_values());
+    }
+
+    /// As somebody would who has looked up each message in doubt at the vendor.
+    fn release_unsent(&mut self) {
+        self.tell_all("; release");
+        let held = self.find("status = 'HELD' AND reason GLOB 'ADOPTED:*' AND reason NOT GLOB '*HOLD:*'");
+        for id in held.keys().filter(|id| self.world.requests(id) == 0) {
+            self.world.exits(0, &["release", id, "--yes"]);
+        }
+    }
+
     fn send(&mut self) {
         self.tell_all("; send");
         let agent = self.world.start();
@@ -151,10 +167,12 @@ impl Desk {
         }
     }
 
-    fn send_and_lose_disk(&mut self, version: u32) {
+    fn lose_disk(&mut self, version: u32) {
         let backup = self.world.path(&format!("backup-{version}")).display().to_string();
         self.world.exits(0, &["backup", &backup]);
-        self.send();
+        if self.dice.u8(..3) > 0 {
+            self.send();
+        }
         self.world.lose_disk();
         for command in [&["restore", &backup][..], &["adopt"], &["adopt", "--accounted", "--yes"]] {
             self.world.exits(0, command);
@@ -193,13 +211,16 @@ fn no_household_is_reminded_twice_or_loses_a_hold() {
         for version in 0..UPLOADS {
             desk.edit();
             desk.upload(version);
+            if desk.dice.u8(..3) == 0 {
+                desk.release_unsent();
+            }
             desk.hold_some();
             match desk.dice.u8(..6) {
-                0 => desk.send_and_lose_disk(version),
+                0 => desk.lose_disk(version),
                 1..3 if version + 1 < UPLOADS => {}
                 _ => desk.send(),
             }
-            desk.in_doubt.extend(desk.find("id IN (SELECT message FROM doubt)").into_values());
+            desk.note_doubts();
         }
         assert!(desk.reminded.len() > HOUSEHOLDS && !desk.held.is_empty());
     }

@@ -77,7 +77,10 @@ impl Group<'_> {
         for (row, values) in &rows {
             let is_own = |value: &&String| {
                 rows.iter().all(|(other, values)| {
-                    other.row == row.row || other.at() != row.at() || !values.contains(value)
+                    // Mary Ann's text has "Ann" too. An equal cell at another time is the same customer's next visit.
+                    let is_confusable =
+                        |its: &String| its.contains(*value) && (its != *value || other.at() == row.at());
+                    other.row == row.row || !values.iter().any(is_confusable)
                 })
             };
             let is_quoted = |one: &&Earlier<'_>| {
@@ -85,7 +88,7 @@ impl Group<'_> {
                 values
                     .iter()
                     .filter(is_own)
-                    .any(|value| value.contains(char::is_alphabetic) && text.contains(value.as_str()))
+                    .any(|value| value.contains(char::is_alphabetic) && quotes(text, value))
             };
             found.extend(self.earlier.iter().filter(is_quoted).map(|one| (*row, *one)));
         }
@@ -171,4 +174,11 @@ impl Group<'_> {
             found.is_none()
         });
     }
+}
+
+/// Not as the beginning of a longer word. A script without case, such as Hangul, joins titles to a name.
+fn quotes(text: &str, value: &str) -> bool {
+    text.split(value)
+        .skip(1)
+        .any(|rest| !rest.starts_with(|next: char| next.is_lowercase() || next.is_uppercase()))
 }

@@ -272,7 +272,13 @@ impl Matcher<'_> {
 
     fn place(&self, number: RowKey, mut group: Group<'_>, pairing: &mut Pairing) {
         for (row, Earlier { key, known, .. }, likeness) in group.pairs {
-            pairing.guessed.extend((likeness != Likeness::Same).then_some(row.row));
+            let is_guessed = match likeness {
+                Likeness::Same => false,
+                // A text that quotes only the time is the same for any companion.
+                Likeness::SameTime => !(self.values_of)(row).is_empty(),
+                Likeness::Moved => true,
+            };
+            pairing.guessed.extend(is_guessed.then_some(row.row));
             let stays = row.text.is_none() || known.is_changeable() || known.content.is_none();
             let stays = stays || if self.is_update { known.may_return } else { known.was_requested };
             if likeness != Likeness::Moved {

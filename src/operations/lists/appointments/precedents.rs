@@ -1,7 +1,7 @@
 //! The last check of each row that gets a reminder, however it was paired: its customer may have been reminded, or stopped by a person,
 //! through a message that is no longer theirs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::DateTime;
 
@@ -62,24 +62,27 @@ impl Matcher<'_> {
         if all.is_empty() {
             return;
         }
-        let mut by_time = BTreeMap::<_, Vec<_>>::new();
-        all.iter().for_each(|one| by_time.entry(one.appointment).or_default().push(one));
+        let (stopped, gone): (Vec<_>, Vec<_>) =
+            all.iter().partition(|one| matches!(one.fate, Fate::Held | Fate::Cancelled));
+        let stopped_keys = BTreeSet::from_iter(stopped.iter().filter_map(|one| one.key_cell));
         for row in rows {
-            let Some(candidate) = self.candidate(row, pairing) else { continue };
-            // Bounded, because one number can have a whole list. A row that is not compared with them all is held.
-            let of_its_time = by_time.get(&row.at()).into_iter().flatten().copied().take(HOUSEHOLD_MAX);
-            let mut relevant = of_its_time.chain(all.iter().take(HOUSEHOLD_MAX));
-            if relevant.clone().any(|one| self.may_repeat(&candidate, one)) {
+            let Some(candidate) = self.candidate(row, pairing, &stopped_keys) else { continue };
+            // One that is not compared may be the row's.
+            let mut of_its_time = gone.iter().filter(|one| self.has_time_of(row, one)).enumerate();
+            if of_its_time.any(|(index, one)| index == HOUSEHOLD_MAX || self.may_repeat(&candidate, one)) {
                 pairing.places.insert(row.row, Place::Unsure(None));
-            } else if all.len() > HOUSEHOLD_MAX || relevant.any(|one| self.may_evade(&candidate, one)) {
+            } else if stopped.len() > HOUSEHOLD_MAX
+                || stopped.iter().any(|one| self.may_evade(&candidate, one))
+            {
                 pairing.to_hold.insert(row.row);
             }
         }
     }
 
-    /// Pairing has already compared the rows with the present names and times of the other messages that may have gone.
+    /// Pairing has already compared the rows with the messages that may have gone, as they are now. For those in doubt, it needs names.
     fn precedents<'a>(&'a self, rows: &'a [Entry], pairing: &Pairing) -> Vec<Precedent<'a>> {
         let owners = BTreeMap::from_iter(rows.iter().filter_map(|row| Some((pairing.key_of(row.row)?, row))));
+        let lacks_names = rows.iter().any(|row| row.person.name.is_none());
         let mut all = Vec::new();
         for (key, message) in self.members.range(rows[0].key.siblings()) {
             let present = |fate| Precedent {
@@ -93,7 +96,7 @@ impl Matcher<'_> {
                 owner: owners.get(key).copied(),
                 is_owner_guessed: owners.get(key).is_some_and(|owner| pairing.guessed.contains(&owner.row)),
             };
-            let is_nameless_doubt = message.name.is_none()
+            let is_nameless_doubt = (lacks_names || message.name.is_none())
                 && message.waits_in_doubt()
                 && message.timing.not_before_ms <= self.calendar.now_ms;
             all.extend(is_nameless_doubt.then(|| present(Fate::InDoubt)));
@@ -111,15 +114,24 @@ impl Matcher<'_> {
         all
     }
 
-    fn candidate<'a>(&'a self, row: &'a Entry, pairing: &Pairing) -> Option<Candidate<'a>> {
+    fn candidate<'a>(
+        &'a self,
+        row: &'a Entry,
+        pairing: &Pairing,
+        stopped_keys: &BTreeSet<u64>,
+    ) -> Option<Candidate<'a>> {
         let (key, has_moved) = match row.text.and(pairing.places.get(&row.row))? {
             Place::Own(key) => (*key, false),
             Place::Moved(key) => (*key, true),
             Place::Repeats(_) | Place::Collides(_) | Place::Unsure(_) => return None,
         };
         let (message, is_guessed) = (self.members.get(&key), pairing.guessed.contains(&row.row));
+        // Any other change of a key cell is taken for a running number.
+        let has_stopped_key = row.person.key_cell.is_some_and(|cell| stopped_keys.contains(&cell));
         let is_reassigned = |known: &Known| {
-            known.may_return || known.is_changeable() && (is_guessed || known.person.name != row.person.name)
+            let is_anothers =
+                known.person.name != row.person.name || has_stopped_key && !known.person.is_like(row.person);
+            known.may_return || known.is_changeable() && (is_guessed || is_anothers)
         };
         message.is_none_or(|known| self.is_update && is_reassigned(known)).then(|| Candidate {
             row,
@@ -142,7 +154,7 @@ impl Matcher<'_> {
         let is_left_to_a_person =
             candidate.key == one.key && (!candidate.has_moved || one.message.waits_in_doubt());
         // Companions who are both in doubt keep their messages, if it is clear whose is which.
-        let stays_in_doubt = one.name.is_none()
+        let stays_in_doubt = (one.name.is_none() || candidate.name.is_none())
             && one.message.waits_in_doubt()
             && !candidate.is_guessed
             && candidate.message.is_some_and(Known::waits_in_doubt);
@@ -192,11 +204,11 @@ impl Matcher<'_> {
         }
     }
 
-    /// Whether a person has a held reminder whose row is not certain to be in its place.
+    /// Whether a customer has a held reminder whose row is not certain to be in its place.
     fn may_have_moved_held_visit(&self, person: Person, one: &Precedent<'_>) -> bool {
         let Precedent { message, owner, is_owner_guessed, .. } = *one;
         let is_in_place = !is_owner_guessed && owner.is_some_and(|owner| owner.person.is_like(person));
-        message.may_still_go() && message.is_held_by_hand() && message.person.is_like(person) && !is_in_place
+        message.is_held_by_hand() && message.person.is_like(person) && !is_in_place
     }
 
     /// False for the companion of a row that has the message under exactly that name and time.
@@ -206,8 +218,8 @@ impl Matcher<'_> {
                 && owner.text.is_some()
                 && self.has_time_of(owner, one)
                 && Resemblance::of((self.name_of)(owner).as_deref(), one.name) == Resemblance::Equal
-                // An update replaces the text of a message in doubt, so that it no longer tells who may have got it.
-                && (one.name.is_some() || !one.is_owner_guessed && one.fate != Fate::InDoubt)
+                // Without names, only a text that was sent tells whose it was. An update may have replaced any other.
+                && (one.name.is_some() || !one.is_owner_guessed && one.fate == Fate::Requested)
         };
         self.has_time_of(candidate.row, one)
             && Resemblance::of(candidate.name.as_deref(), one.name) > Resemblance::Unlike

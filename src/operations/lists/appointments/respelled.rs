@@ -81,8 +81,11 @@ impl<'a> Group<'a> {
         };
 
         // Bringing back a removed message sends something too.
-        let returns = |one: &Earlier<'_>| one.known.may_return && !one.known.was_requested;
-        for (row, one, _) in self.pairs.extract_if(.., |(row, one, _)| returns(one) && !its(row).is_empty()) {
+        let has_another =
+            |row: &Entry, own: &Earlier<'_>| its(row).iter().any(|gone| gone.one.key != own.key);
+        for (row, one, _) in
+            self.pairs.extract_if(.., |(row, one, _)| one.known.may_return && has_another(row, one))
+        {
             self.rows.push(row);
             self.earlier.push(one);
         }
@@ -93,7 +96,13 @@ impl<'a> Group<'a> {
         self.rows.retain(|row| {
             let its = its(row);
             let is_free = |Reminded { one, is_unpaired, .. }: &&&Reminded<'_>| {
-                *is_unpaired && is_open(one) && moved_to(one).is_none() && !taken.contains(&one.key)
+                // A doubt that is lifted from this message says nothing about the others.
+                let may_repeat_another = (one.known.is_changeable() || one.known.may_return) && its.len() > 1;
+                *is_unpaired
+                    && !may_repeat_another
+                    && is_open(one)
+                    && moved_to(one).is_none()
+                    && !taken.contains(&one.key)
             };
             if let Some(Reminded { one, .. }) = its.iter().find(is_free) {
                 taken.insert(one.key);

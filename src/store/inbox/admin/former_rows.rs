@@ -100,8 +100,8 @@ impl Turn<'_> {
         self.set_former_rows(key, &all)
     }
 
-    /// Forgets the former rows that are a waiting message's row again, so that their hold or doubt ends with the message's own. One that
-    /// is no longer due would not show that it may have gone.
+    /// Forgets the former rows that are a waiting message's row again, so that their hold or doubt ends with the message's own. A doubt
+    /// stays if the message is no longer due, or has no name: it would not show that it may have gone, or to whom.
     pub(in crate::store::inbox) fn resume_former_row(&self, message: &Message) -> Result<()> {
         let key = &message.dedup_key;
         let mut all = self.former_rows(key)?;
@@ -114,8 +114,9 @@ impl Turn<'_> {
                 Some(_) => former.appointment == row.appointment,
                 None => former.expires_at_ms == message.expires_at_ms,
             };
-            let is_postponed = former.fate == Fate::InDoubt && message.not_before_ms > self.now_ms;
-            !former.has_customer_of(&row) || !has_its_time || is_postponed
+            let doubt_stays = former.fate == Fate::InDoubt
+                && (message.not_before_ms > self.now_ms || former.name.is_none());
+            !former.has_customer_of(&row) || !has_its_time || doubt_stays
         });
         self.set_former_rows(key, &all)
     }

@@ -1,12 +1,14 @@
 //! Tracks whether a lookup can find a message in doubt, which is then *traceable*. A lookup can miss the message if its event was inserted
-//! again under a new id, or if an account or route has changed.
+//! again under a new id, if a lost update may have given its appointment to another message, or if an account or route has changed.
 
 use rusqlite::Connection;
 
+use crate::base::clock;
 use crate::config::{Route, Settings};
 use crate::model::message::MessageId;
 use crate::store::db::migrate::INBOX;
 use crate::store::inbox::admin::batches;
+use crate::store::inbox::recovery::missing::MissingPeriod;
 use crate::store::inbox::{By, Did, Fact, Meta, Turn, is_retained, meta, needs_adopt, remove_meta, set_meta};
 
 /// A key in `meta`, kept from a restore until `adopt`. Its value is the last row id in the backup's `outbox.db`. Outbox rows up to that id
@@ -84,13 +86,28 @@ impl Turn<'_> {
         set_meta(self, ROUTES, &routes)
     }
 
-    /// The last step of `adopt`, after the suspension is lifted: marks messages in doubt as untraceable if the settings have changed, and
-    /// deletes this module's temporary keys from `meta`.
+    /// The last step of `adopt`, after the suspension is lifted: marks messages in doubt as untraceable if the settings have changed or
+    /// their ids may have, and deletes this module's temporary keys from `meta`.
     pub(crate) fn finish_tracing(&self) -> rusqlite::Result<()> {
         if meta(self, SETTINGS_CHANGED)?.is_some() {
             self.lose_all_traces()?;
         }
+        if MissingPeriod::read(self)?.is_some() {
+            self.lose_traces_of_reminders()?;
+        }
         remove_meta(self, BACKUP_ROWS).and(remove_meta(self, SETTINGS_CHANGED)).map(drop)
+    }
+
+    /// A lost update of a list may have given an appointment to another message, which went once it was due.
+    fn lose_traces_of_reminders(&self) -> rusqlite::Result<()> {
+        let due_by_ms = if clock::now().trusted { self.now_ms } else { i64::MAX };
+        self.execute(
+            "UPDATE doubt SET is_traceable = 0 WHERE cause <> 'RETRY' AND EXISTS (
+               SELECT 1 FROM inbox CROSS JOIN sheet_row USING (dedup_key)
+                WHERE id = message AND appointment IS NOT NULL AND ifnull(not_before_ms, 0) <= ?1)",
+            [due_by_ms],
+        )
+        .map(drop)
     }
 
     /// Records that a vendor may know the message `kept` as `former`.
