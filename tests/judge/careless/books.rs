@@ -147,13 +147,16 @@ impl Books {
         self.events.retain(|event| event.scene <= scene || event.source != "outbox");
     }
 
-    /// The events of the HELD messages that no lookup can find: their vendor cannot be asked, or they are rows of a list that was uploaded
-    /// again, perhaps with a new secret. For the others, no warning excuses a duplicate.
+    /// The events of the HELD messages that no lookup can find: their vendor cannot be asked, or they are rows of a list that may have
+    /// gone only under another id. For the others, no warning excuses a duplicate.
     pub fn held(&self, world: &World) -> BTreeSet<String> {
-        let sql = "SELECT dedup_key FROM inbox WHERE status = 'HELD' AND destination = 'gateway'
-                   UNION SELECT substr(payload ->> 'text', 1, instr(payload ->> 'text', ':') - 1) FROM inbox JOIN doubt ON message = id
+        let sql = "SELECT dedup_key, '' FROM inbox WHERE status = 'HELD' AND destination = 'gateway'
+                   UNION SELECT substr(payload ->> 'text', 1, instr(payload ->> 'text', ':') - 1), message_id
+                           FROM inbox JOIN doubt ON message = id
                           WHERE status = 'HELD' AND dedup_key GLOB 'batch:*' AND NOT is_traceable";
-        rows_as_text(&world.open("inbox"), sql).expect("read").lines().map(str::to_owned).collect()
+        let rows = rows_as_text(&world.open("inbox"), sql).expect("read");
+        let held = rows.lines().filter_map(|row| row.rsplit_once('|'));
+        held.filter(|(_, id)| world.requests(id) == 0).map(|(event, _)| event.to_owned()).collect()
     }
 
     pub fn excuse_duplicates(&mut self, keys: impl Iterator<Item = String>) {

@@ -217,8 +217,10 @@ impl Branch {
     fn send(&mut self) {
         self.world.exits(0, &["resume"]);
         self.wait_until_sent();
-        let awaited = "SELECT count(*) FROM awaited_report";
-        self.wait_for("the reports have come", || self.world.ask("inbox", awaited) == Some(0));
+        // After a long outage, a request that the vendor refused is repeated only hours later.
+        let awaited =
+            format!("SELECT count(*) FROM awaited_report WHERE due_ms < {}", self.world.now_ms() + 3_600_000);
+        self.wait_for("the reports have come", || self.world.ask("inbox", &awaited) == Some(0));
     }
 
     fn wait_until_sent(&self) {

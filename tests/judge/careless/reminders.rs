@@ -95,8 +95,7 @@ impl Branch {
             let household = relative.map_or(number, |relative| relative.household);
             let members = self.sheet.patients.iter().filter(|one| one.household == household).count();
             let name = (!household.is_multiple_of(3) && members < NAMES.len()).then_some(members);
-            // Only their names tell two patients apart who come together.
-            let companion = relative.filter(|one| one.name.and(name).is_some() && self.dice.bool());
+            let companion = relative.filter(|_| self.dice.bool());
             let visit = companion.map_or(visit, |companion| companion.visit);
             // With a relative's name, the patient moves whenever one of the two rows leaves and the other comes.
             let name =
