@@ -356,11 +356,9 @@ fn if_a_text_quotes_only_the_time_a_hold_follows_its_key_cell_and_no_new_wording
 fn a_removed_reminder_in_doubt_does_not_return_to_a_customer_who_got_another() {
     for name in ["Jon", "Jon B"] {
         let world = clinic("");
-        let [jon, john, katherine] = ["Jon", "Jonn", "Katherine"].map(|name| (name, 1, "1 10:00"));
-        send(&world, &[OTHER, jon, katherine], &[]);
-        update(&world, &[OTHER, katherine], &[]);
-        update(&world, &[OTHER, john], &[]);
-        put_in_doubt(&world, &[OTHER, john]);
+        let [jon, jonn] = ["Jon", "Jonn"].map(|name| (name, 1, "1 10:00"));
+        put_in_doubt(&world, &[OTHER, jon, jonn]);
+        update(&world, &[OTHER, jonn], &[]);
         let _agent = world.start();
         world.exits(0, &["release", "--restored", "--yes"]);
         let before = messages(&world);
