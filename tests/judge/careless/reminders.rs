@@ -21,6 +21,7 @@ pub struct Sheet {
     numbers: u32,
     /// The patients up to this number were known before a restore, so their reminders may be in doubt.
     restored: u32,
+    in_doubt: BTreeSet<String>,
     patients: Vec<Patient>,
 }
 
@@ -144,6 +145,10 @@ impl Branch {
 
     fn upload_rows(&mut self, is_listed: fn(&&Patient) -> bool) {
         self.sheet.version += 1;
+        // A doubt moves with its message, also to a patient who is newer than the restore.
+        self.sheet.in_doubt.extend(self.events(
+            "(id IN (SELECT message FROM doubt) OR message_id IN (SELECT subject FROM fact WHERE kind = 'OVERRULED'))",
+        ));
         let Sheet { week, version, patients, .. } = &self.sheet;
         let listed = || patients.iter().filter(is_listed);
         if listed().next().is_none() {
@@ -158,7 +163,8 @@ impl Branch {
             .run(&Vec::from_iter(["send", &file, "--batch", &batch].into_iter().chain(options.split(' '))));
         if done.code != 0 {
             assert!(done.error.contains("history is missing"), "{}", done.text());
-            self.sheet = Sheet { week: week + 1, patients: Vec::new(), ..self.sheet };
+            self.sheet =
+                Sheet { week: week + 1, patients: Vec::new(), in_doubt: BTreeSet::new(), ..self.sheet };
             return;
         }
         self.wait_for_outbox("outbox");
@@ -171,8 +177,11 @@ impl Branch {
             let is_about_row = |line: &&str| line.split([':', ',']).next() == Some(&format!("  row {row}"));
             let mut lines = done.out.lines().filter(is_about_row);
             let household = || patients.iter().filter(|other| other.household == one.household);
-            let may_have_gone =
-                |other: &Patient| other.number <= self.sheet.restored || requested.contains(&other.event());
+            let may_have_gone = |other: &Patient| {
+                other.number <= self.sheet.restored
+                    || requested.contains(&other.event())
+                    || self.sheet.in_doubt.contains(&other.event())
+            };
             (one.name.is_some() || household().count() > 1)
                 && household().any(|other| other.visit == one.visit && may_have_gone(other))
                 && lines.any(|line| line.contains("reminded") || line.contains(". Call "))
