@@ -8,12 +8,14 @@ const PAGE: usize = 4096;
 
 /// A line for each lock on this machine, some of them several times. Empty if the list is hidden.
 pub(super) fn read() -> String {
-    read_from(|| File::open("/proc/locks")).unwrap_or_default()
+    let mut list = Vec::new();
+    let _ = read_into(&mut list, || File::open("/proc/locks")); // what was read before an error still counts
+    String::from_utf8_lossy(&list).into_owned()
 }
 
 /// A long list is read three times, with its pages ending at different places. That makes a miss unlikely, though not impossible.
-fn read_from<R: Read>(mut open: impl FnMut() -> Result<R>) -> Result<String> {
-    let (mut list, mut page) = (Vec::new(), [0; PAGE]);
+fn read_into<R: Read>(list: &mut Vec<u8>, mut open: impl FnMut() -> Result<R>) -> Result<()> {
+    let mut page = [0; PAGE];
     for first_bytes in [PAGE, PAGE / 3, 2 * PAGE / 3] {
         let mut file = open()?;
         let mut bytes = file.read(&mut page[..first_bytes])?;
@@ -25,7 +27,7 @@ fn read_from<R: Read>(mut open: impl FnMut() -> Result<R>) -> Result<String> {
             break; // one read had it all
         }
     }
-    Ok(String::from_utf8_lossy(&list).into_owned())
+    Ok(())
 }
 
 #[cfg(test)]
@@ -51,7 +53,8 @@ mod tests {
 
     #[test]
     fn no_lock_is_missed_while_others_end() {
-        let list = read_from(|| Ok(Busy(0))).expect("read");
-        assert_eq!(BTreeSet::from_iter(list.lines()).len(), LOCKS);
+        let mut list = Vec::new();
+        read_into(&mut list, || Ok(Busy(0))).expect("read");
+        assert_eq!(BTreeSet::from_iter(list.chunks(LINE)).len(), LOCKS);
     }
 }
