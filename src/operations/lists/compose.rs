@@ -24,6 +24,7 @@ use crate::operations::Refusal;
 use crate::policy::route;
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::admin::sheet_rows::SheetRow;
+use crate::store::outbox::OWN;
 use crate::store::outbox::batches::Definition;
 
 pub(crate) const DEFAULT_KIND: &str = "LIST";
@@ -47,6 +48,7 @@ pub(super) struct Composer<'a> {
     secret: hmac::Key,
     region: Region,
     first_region: Region,
+    is_shared: bool,
 }
 
 impl<'a> Composer<'a> {
@@ -110,6 +112,7 @@ impl<'a> Composer<'a> {
             used,
             secret: hmac::Key::new(hmac::HMAC_SHA256, batch.secret.as_bytes()),
             region: settings.agent.region,
+            is_shared: batch.source != OWN,
             first_region: batch.region.parse().unwrap_or_default(),
             mailing,
             template,
@@ -149,7 +152,7 @@ impl<'a> Composer<'a> {
         format!("{}:{key}", self.blank.dedup_key)
     }
 
-    /// The key of a row that is not sent, whatever its other cells have.
+    /// The key from a row's number and key cells, whatever its other cells have.
     pub(super) fn key_of(&self, row: &Row<'_>) -> Option<RowKey> {
         Some(RowKey::new(&self.secret, self.number(row).ok()?.e164(), &self.key_cells(row)))
     }
@@ -163,11 +166,17 @@ impl<'a> Composer<'a> {
         RowKey::of_appointment(&self.secret, number.e164(), at, person.name.unwrap_or(0) as u32 | 1 << 31)
     }
 
-    /// A key for a row's appointment. The first choice is that of its key cells, which stays the same if the appointment moves.
+    /// A key for a row's appointment. The first choice is made from its key cells, if it has any.
+    ///
+    /// In `outbox.db` it includes the time. Otherwise a visit whose record a restore has lost would share its key and id with the
+    /// customer's next one. A shared outbox has random ids, and its other servers may run release 0.3.0, which knows only the cells.
     pub(super) fn appointment_key(&self, row: &Row<'_>, at: DateTime, choice: u32) -> RowKey {
         let number = self.number(row).expect("the row was checked before");
         match choice.checked_sub(u32::from(!self.key_columns.is_empty())) {
-            None => RowKey::new(&self.secret, number.e164(), &self.key_cells(row)),
+            None => {
+                let key = RowKey::new(&self.secret, number.e164(), &self.key_cells(row));
+                if self.is_shared { key } else { key.at_time(&self.secret, at) }
+            }
             Some(choice) => RowKey::of_appointment(&self.secret, number.e164(), at, choice),
         }
     }

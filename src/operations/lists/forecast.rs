@@ -99,7 +99,7 @@ impl Plan<'_> {
     pub(super) fn is_held_afterwards(&self, row: &Checked) -> bool {
         let known = self.members.get(&row.key);
         self.pairing.to_hold.contains(&row.row)
-            || self.may_lack_rows && known.is_none_or(|known| known.may_return)
+            || self.may_lack_rows && known.is_none_or(|known| known.may_return || row.has_moved)
             || known.is_some_and(|known| known.is_held_by_hand() || known.waits_in_doubt())
     }
 

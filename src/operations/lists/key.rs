@@ -86,6 +86,18 @@ impl RowKey {
         Self { recipient: digest(secret, e164), row: Some(digest(secret, &format!("{e164}\n{at} {choice}"))) }
     }
 
+    /// Changes the part that is in the message id. The rest still tells the key cells, after the message has moved or was erased.
+    pub(super) fn at_time(self, secret: &hmac::Key, at: DateTime) -> Self {
+        let mut row = self.row.unwrap_or_default();
+        row[..3].copy_from_slice(&digest::<3>(secret, &format!("{self}\n{at}")));
+        Self { row: Some(row), ..self }
+    }
+
+    /// The part that [`Self::at_time`] keeps.
+    pub(super) fn of_cells(self) -> [u8; 3] {
+        *self.row.unwrap_or_default().last_chunk().expect("it has 6 bytes")
+    }
+
     /// The part after the recipient's that is also in the message id.
     pub(super) fn in_id(self) -> [u8; 3] {
         *self.row.unwrap_or_default().first_chunk().expect("it has 6 bytes")

@@ -13,7 +13,7 @@ use crate::model::reason::{self, Holds, ReasonCode};
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::actions::relation::list_row_key;
 use crate::store::inbox::admin::batches::{self, Member, MemberQuery, RowFacts};
-use crate::store::inbox::admin::former_rows::{self, FormerRow};
+use crate::store::inbox::admin::former_rows::{self, Fate, FormerRow};
 use crate::store::inbox::admin::sheet_rows::{self, SheetRow};
 use crate::store::outbox::OWN;
 
@@ -109,6 +109,19 @@ impl Known {
         self.may_return && self.is_in_doubt
             || self.status == Some(Status::Held)
                 && Holds::parse(self.reason.as_deref()).iter().any(|hold| hold.code.implies_doubt())
+    }
+
+    /// Whether it has moved while in doubt. A vendor's record of its id does not show which time the customer was told.
+    pub(super) fn may_have_told_another_time(&self) -> bool {
+        self.former
+            .iter()
+            .any(|former| former.fate == Fate::InDoubt && former.appointment() != self.appointment)
+    }
+
+    /// Whether it became SENT before it was due. It then went in a lost history, in which it had another time.
+    pub(super) fn was_found_early(&self) -> bool {
+        self.status == Some(Status::Sent)
+            && self.changed_at_ms.is_some_and(|ms| ms < self.timing.not_before_ms)
     }
 
     pub(super) fn is_changeable(&self) -> bool {

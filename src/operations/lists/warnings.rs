@@ -36,10 +36,11 @@ impl Plan<'_> {
         if self.report.new > 0 || self.to_change().next().is_some() {
             let adds_rows =
                 self.report.new > 0 || self.update.iter().any(|update| !update.returning.is_empty());
-            all.push(
-                if self.may_lack_rows { Some(held_after_restore()) } else { self.on_hold() }
-                    .filter(|_| adds_rows),
-            );
+            all.push(if self.may_lack_rows {
+                (adds_rows || self.to_change().any(|row| row.has_moved)).then(held_after_restore)
+            } else {
+                self.on_hold().filter(|_| adds_rows)
+            });
             all.extend(self.limit_warnings(excess));
             all.extend([self.wrong_day(), self.relative_day()]);
             all.push(self.policy());
@@ -353,8 +354,8 @@ pub(super) fn foreign_placeholder(text: &str, is_heading: impl Fn(&str) -> bool)
 fn held_after_restore() -> Remark {
     remark!(
         "RESTORED",
-        "new and returning rows are put on hold, because they may have been sent in a period that a restore has lost. See `onceward status`",
-        "복원으로 기록이 빠진 기간에 이미 발송되었을 수 있어 새 행과 되살린 행은 확인 대기로 등록됩니다. 서버 담당자에게 알려 주세요"
+        "new, moved and returning rows are put on hold, because they may have been sent in a period that a restore has lost. See `onceward status`",
+        "복원으로 기록이 빠진 기간에 이미 발송되었을 수 있어 새 행, 시간이 바뀐 행, 되살린 행은 확인 대기로 등록됩니다. 서버 담당자에게 알려 주세요"
     )
 }
 

@@ -252,7 +252,7 @@ fn an_update_names_the_other_batchs_reminders_and_can_cancel_them() {
     let early = "SELECT group_concat(name) FROM (SELECT name FROM sheet_row JOIN inbox USING (dedup_key)
                   WHERE dedup_key GLOB 'batch:early:*' AND status = 'CANCELLED' ORDER BY name)";
     assert_eq!(world.rows("inbox", early), "Da,Na,Ra");
-    assert_eq!(update(&world, &changed, &["--batch", "early", "--before", "3d"]), ["return Da", "add Ra"]);
+    assert_eq!(update(&world, &changed, &["--batch", "early", "--before", "3d"]), ["add Da", "add Ra"]);
 }
 
 #[test]
@@ -785,6 +785,25 @@ fn a_copy_that_shares_only_a_moved_customer_gets_a_warning_and_next_week_does_no
     assert_eq!(moved_rows(&[("Ga", 1, "9 14:00")]), json!([2]));
     assert_eq!(moved_rows(&[("Da", 3, "4 14:00"), ("Ga", 1, "9 14:00")]), json!([3]));
     assert_eq!(moved_rows(&[("Da", 3, "11 14:00"), ("Ga", 1, "10 14:00")]), Value::Null);
+}
+
+#[test]
+fn a_key_cell_tells_an_erased_customer_who_has_moved_from_a_companion() {
+    for (time, status) in [("3 10:00", "CANCELLED"), ("1 10:00", "SENT")] {
+        let world = clinic("");
+        let _agent = world.start();
+        send(&world, &[("Jon", 1, "6 10:00")], &["--key-column", "Name"]);
+        update(&world, &[("Jon", 1, time)], &[]);
+        messages(&world);
+        world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+        let report = send(&world, &[("Mary", 1, "4 11:00"), ("Jon", 1, "4 12:00")], &["--update"]);
+        let is_listed =
+            codes(&report["left_out"]) == ["3 CHANGED"] || changes(&report) == ["call Jon", "add Mary"];
+        assert!(is_listed, "{report}");
+        wait("Mary's reminder is queued", || world.count("PENDING") == 1);
+        assert_eq!(world.rows("inbox", "SELECT name FROM sheet_row"), "Mary");
+        assert_eq!(world.count(status), 1);
+    }
 }
 
 #[test]

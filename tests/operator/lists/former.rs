@@ -175,6 +175,22 @@ fn a_hold_that_was_released_for_its_customer_does_not_come_back() {
 }
 
 #[test]
+fn a_removed_reminder_holds_its_customers_others_until_it_is_cancelled() {
+    let world = clinic("");
+    let _agent = world.start();
+    send(&world, &[OTHER, ("Jon", 1, "4 10:00")], &[]);
+    let removed = key_of(&world, "Jon");
+    world.exits(0, &["hold", &removed]);
+    update(&world, &[OTHER], &[]);
+    update(&world, &[OTHER, ("Jon", 1, "5 11:00")], &[]);
+    assert_eq!(messages(&world)[1..], ["Jon 10:00 CANCELLED", "Jon 11:00 HELD"]);
+    world.exits(0, &["release", &id_with(&world, "11:00")]);
+    world.exits(0, &["cancel", &removed]);
+    update(&world, &[OTHER, ("Jon", 1, "5 12:00")], &[]);
+    assert_eq!(messages(&world)[1..], ["Jon 10:00 CANCELLED", "Jon 12:00 PENDING"]);
+}
+
+#[test]
 fn a_reminder_that_was_released_from_its_doubt_is_not_announced_as_held() {
     let (world, jon) = (clinic(""), ("Jon", 1, "4 10:00"));
     put_in_doubt(&world, &[OTHER, jon]);
@@ -320,18 +336,20 @@ fn a_doubt_outlasts_the_heading_of_the_names() {
 
 #[test]
 fn a_nameless_customer_stays_on_hold_in_a_companions_place() {
-    let (ann, anna, moved) = (("Ann", 1, "4 10:00"), ("Anna", 1, "4 11:00"), ("Ann", 1, "4 11:00"));
-    for uploads in [&[&[moved, ("Anna", 1, ann.2)][..]][..], &[&[anna], &[moved]]] {
-        let world = clinic("");
-        let _agent = world.start();
-        update_nameless(&world, &[ann]);
-        world.exits(0, &["hold", "--batch", "week"]);
-        update_nameless(&world, &[ann, anna]);
-        world.exits(0, &["release", &id_with(&world, "Anna:")]);
-        for visits in uploads {
-            update_nameless(&world, visits);
+    for (short, long) in [("Ann", "Anna"), ("Ann", "Mary Ann"), ("김민", "김민수")] {
+        let (held, other, moved) = ((short, 1, "4 10:00"), (long, 1, "4 11:00"), (short, 1, "4 11:00"));
+        for uploads in [&[&[moved, (long, 1, held.2)][..]][..], &[&[other], &[moved]], &[&[moved]]] {
+            let world = clinic("");
+            let _agent = world.start();
+            update_nameless(&world, &[held]);
+            world.exits(0, &["hold", "--batch", "week"]);
+            update_nameless(&world, &[held, other]);
+            world.exits(0, &["release", &id_with(&world, long)]);
+            for visits in uploads {
+                update_nameless(&world, visits);
+            }
+            assert!(messages(&world).contains(&format!("{short} 11:00 HELD")), "{uploads:?}");
         }
-        assert!(messages(&world).contains(&"Ann 11:00 HELD".to_owned()), "{uploads:?}");
     }
 }
 
@@ -368,12 +386,4 @@ fn a_removed_reminder_in_doubt_does_not_return_to_a_customer_who_got_another() {
         assert_eq!(messages(&world), before);
         assert_eq!(codes(&report["left_out"]), ["3 ALREADY_REMINDED"]);
     }
-}
-
-#[test]
-fn no_lookup_clears_a_due_reminder_whose_list_may_have_been_updated_in_a_lost_period() {
-    let world = clinic("");
-    put_in_doubt(&world, &[OTHER, ("Jon", 1, "1 10:00")]);
-    let sql = "SELECT name FROM doubt JOIN inbox ON id = message JOIN sheet_row USING (dedup_key) WHERE NOT is_traceable";
-    assert_eq!(world.rows("inbox", sql), "Jon");
 }

@@ -7,6 +7,7 @@ mod formats;
 mod former;
 mod guesses;
 mod households;
+mod lookups;
 mod mistakes;
 mod reminders;
 mod restores;

@@ -176,9 +176,10 @@ fn the_batch_follows_the_sheet_whether_the_agent_runs_or_not() {
         assert_eq!(changes(&update(&world, &second)), ["remove Patient2", "update Patient1", "add Patient6"]);
         assert_eq!((changes(&update(&world, &second)), key_of(&world, "Patient1")), (vec![], keys));
         assert_eq!(
-            changes(&update(&world, &[(6, 2), (1, 3), (2, 4), (4, 2), (5, 2)])),
+            changes(&update(&world, &[(6, 2), (1, 3), (2, 2), (4, 2), (5, 2)])),
             ["remove Patient3", "return Patient2"]
         );
+        assert_eq!(changes(&update(&world, &[(6, 2), (1, 3), (2, 4), (4, 2), (5, 2)])), ["update Patient2"]);
 
         let expected = [(1, 3), (2, 4), (4, 2), (5, 2), (6, 2)]
             .map(|(number, days)| format!("Patient{number}: {} 14:30", day(&world, days)));

@@ -1,5 +1,6 @@
 //! A list through restores: of two backups, of files that have forked, and after a period that is lost.
 
+use super::appointments::messages;
 use super::reminders::{begin, changes, sheet, update, upload, wait_for_write_back};
 use super::{clinic, codes, json, says};
 use crate::support::{World, wait};
@@ -8,16 +9,16 @@ const ALL: [(u32, i64); 3] = [(1, 5), (2, 5), (3, 5)];
 const WITHOUT_2: [(u32, i64); 2] = [(1, 5), (3, 5)];
 const WITH_2_DUE: [(u32, i64); 3] = [(1, 5), (2, 0), (3, 5)];
 
-fn back_up(world: &World, name: &str) {
+pub(super) fn back_up(world: &World, name: &str) {
     world.exits(0, &["backup", world.path(name).to_str().expect("UTF-8")]);
 }
 
 /// Returns what `restore` and `adopt` say.
-fn restore(world: &World, name: &str) -> String {
+pub(super) fn restore(world: &World, name: &str) -> String {
     world.exits(0, &["restore", world.path(name).to_str().expect("UTF-8")]) + &world.exits(0, &["adopt"])
 }
 
-fn lose_inbox(world: &World) {
+pub(super) fn lose_inbox(world: &World) {
     std::fs::remove_dir_all(world.path("state/inbox")).expect("deleted");
     world.exits(0, &["init"]);
 }
@@ -28,7 +29,7 @@ fn release(world: &World) {
 
 /// The status of each patient's reminder.
 fn states(world: &World) -> String {
-    world.rows("inbox", "SELECT status FROM inbox ORDER BY recipient").replace('\n', " ")
+    world.rows("inbox", "SELECT status FROM inbox ORDER BY recipient, id").replace('\n', " ")
 }
 
 #[test]
@@ -40,6 +41,7 @@ fn a_row_that_returned_and_was_sent_in_lost_history_is_not_sent_again() {
         update(&world, &WITHOUT_2);
         wait_for_write_back(&world);
         back_up(&world, "backup");
+        update(&world, &ALL);
         update(&world, &WITH_2_DUE);
         wait("it is sent", || {
             world.rows("outbox", "SELECT count(*) FROM outbox WHERE status = 'SENT'") == "1"
@@ -52,7 +54,9 @@ fn a_row_that_returned_and_was_sent_in_lost_history_is_not_sent_again() {
         }
         restore(&world, "backup");
         update(&world, &WITH_2_DUE);
-        assert_eq!(states(&world), if loses_disk { "HELD HELD HELD" } else { "HELD SENT HELD" });
+        let _agent = world.start();
+        messages(&world);
+        assert_eq!(states(&world), if loses_disk { "HELD CANCELLED HELD HELD" } else { "HELD SENT HELD" });
     }
 }
 

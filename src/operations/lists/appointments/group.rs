@@ -66,7 +66,11 @@ impl Group<'_> {
     }
 
     /// Without names: pairs a row and a message of one time if that text alone quotes a cell that only this row has.
-    pub(super) fn pair_by_quotes(&mut self, values_of: &dyn Fn(&Entry) -> Vec<String>) {
+    pub(super) fn pair_by_quotes(
+        &mut self,
+        pairing: &mut Pairing,
+        values_of: &dyn Fn(&Entry) -> Vec<String>,
+    ) {
         if self.earlier.is_empty() || !(3..=HOUSEHOLD_MAX).contains(&(self.rows.len() + self.earlier.len())) {
             return;
         }
@@ -84,13 +88,20 @@ impl Group<'_> {
                 })
             };
             let is_quoted = |one: &&Earlier<'_>| {
-                let text = one.known.text.as_deref().filter(|_| one.at == row.at()).unwrap_or_default();
+                let text = one.known.text.as_deref().unwrap_or_default();
                 values
                     .iter()
                     .filter(is_own)
                     .any(|value| value.contains(char::is_alphabetic) && quotes(text, value))
             };
-            found.extend(self.earlier.iter().filter(is_quoted).map(|one| (*row, *one)));
+            let (at_its_time, elsewhere): (Vec<&Earlier<'_>>, _) =
+                self.earlier.iter().filter(is_quoted).partition(|one| one.at == row.at());
+            // Ann, whose reminder is held, may have taken the time of Mary Ann, whose row is gone.
+            let is_held = |one: &&Earlier<'_>| one.known.is_held_by_hand();
+            if elsewhere.iter().any(is_held) && !at_its_time.iter().all(is_held) {
+                pairing.guessed.insert(row.row);
+            }
+            found.extend(at_its_time.into_iter().map(|one| (*row, *one)));
         }
         for (row, one) in &found {
             if found.iter().filter(|(other, its)| other.row == row.row || its.key == one.key).count() == 1 {

@@ -68,7 +68,7 @@ pub(super) struct Pairing {
     pub(super) takeovers: BTreeSet<u32>,
     /// Rows whose customer may be one whose reminder a person has held or cancelled.
     pub(super) to_hold: BTreeSet<u32>,
-    /// Rows that have moved, or that only their time has paired. Without names, their message may have been a companion's.
+    /// Rows that have moved, or that only their time or an unclear quote has paired. Without names, their message may have been a companion's.
     guessed: BTreeSet<u32>,
 }
 
@@ -112,9 +112,10 @@ impl Matcher<'_> {
     }
 
     fn group<'a>(&'a self, rows: &'a [Entry]) -> Group<'a> {
-        let key_cells = BTreeMap::from_iter(rows.iter().map(|entry| (entry.key, entry.person.key_cell)));
+        let key_cells =
+            BTreeMap::from_iter(rows.iter().map(|entry| (entry.key.of_cells(), entry.person.key_cell)));
         let mut earlier = Vec::from_iter(self.members.range(rows[0].key.siblings()).map(|(key, known)| {
-            let key_cell = known.person.key_cell.or_else(|| *key_cells.get(key)?);
+            let key_cell = known.person.key_cell.or_else(|| *key_cells.get(&key.of_cells())?);
             // A deadline at midnight may also end a sending day, or an appointment without a time.
             let at = self
                 .calendar
@@ -183,7 +184,7 @@ impl Matcher<'_> {
         let shared = group.shared_times();
         group.pair_if(Same, |row, one| !shared.contains(&row.at()) && fits_key(row, one));
 
-        group.pair_by_quotes(self.values_of);
+        group.pair_by_quotes(pairing, self.values_of);
 
         // Whoever takes over the time of somebody who has cancelled or moved needs a reminder of their own.
         let unpaired = BTreeSet::from_iter(group.rows.iter().filter_map(|row| row.person.name));
@@ -220,7 +221,7 @@ impl Matcher<'_> {
                     .appointment
                     .map_or_else(|| self.may_be_about(row, one.known), |at| row.at() == Some(at))
         });
-        for rank in 0..3 {
+        for rank in 0..2 {
             let name = |one: &Earlier<'_>| one.person.name.filter(|_| self.mobility(one) == Some(rank));
             group.pair_by(Moved, |row| row.person.name.filter(|_| is_ahead(row)), name);
         }
@@ -228,7 +229,7 @@ impl Matcher<'_> {
         group.keep_doubts_from_strangers(pairing, self, is_ahead);
         group.pair_by(SameTime, Entry::at, |one| one.at.filter(|_| is_open(one) || one.known.may_return));
         group.pair_by(SameTime, |row| row.at().filter(|_| row.person.name.is_none()), |one| one.at);
-        for rank in 0..3 {
+        for rank in 0..2 {
             let may_move = |one: &Earlier<'_>| self.mobility(one) == Some(rank);
             let key_cell = |one: &Earlier<'_>| one.person.key_cell.filter(|_| may_move(one));
             group.pair_by(Moved, |row| row.person.key_cell.filter(|_| is_ahead(row)), key_cell);
@@ -248,17 +249,17 @@ impl Matcher<'_> {
         }
     }
 
-    /// In which order messages are taken for those from which a row has moved.
+    /// In which order messages are taken for those from which a row has moved. One that can return never is: it may have gone in a
+    /// history that a restore has lost, and the vendor's record of its id would then pass for that of the new appointment.
     fn mobility(&self, one: &Earlier<'_>) -> Option<u8> {
         let known = one.known;
-        if self.calendar.is_over(known) || self.unreadable.may_own(one.key, known, one.at) {
+        if known.may_return || self.calendar.is_over(known) || self.unreadable.may_own(one.key, known, one.at)
+        {
             None
         } else if known.is_changeable() {
             Some(0)
-        } else if known.may_return {
-            Some(1)
         } else {
-            (known.was_requested || known.content.is_none()).then_some(2)
+            (known.was_requested || known.content.is_none()).then_some(1)
         }
     }
 
@@ -280,7 +281,7 @@ impl Matcher<'_> {
             };
             pairing.guessed.extend(is_guessed.then_some(row.row));
             let stays = row.text.is_none() || known.is_changeable() || known.content.is_none();
-            let stays = stays || if self.is_update { known.may_return } else { known.was_requested };
+            let stays = stays || !self.is_update && known.was_requested;
             if likeness != Likeness::Moved {
                 pairing.places.insert(row.row, Place::Own(key));
             } else if stays {

@@ -159,7 +159,7 @@ impl<'a> Group<'a> {
     }
 
     /// A reminder in doubt that was due keeps its name, or nothing would show who may have got it. Another name at its time is left out,
-    /// because it may be a correction. It still moves with a nameless row, and with an alike name that would otherwise shed a hold.
+    /// because it may be a correction. It is still offered to a nameless row, and to an alike name that would otherwise shed a hold.
     pub(super) fn keep_doubts_from_strangers(
         &mut self,
         pairing: &mut Pairing,

@@ -52,7 +52,7 @@ pub(super) struct Checked {
 pub(super) struct Plan<'a> {
     pub(super) composer: &'a Composer<'a>,
     pub(super) members: &'a Members,
-    /// After a restore, which holds every new and returning row.
+    /// After a restore, which holds every new, moved and returning row.
     pub(super) may_lack_rows: bool,
     pub(super) settings: &'a Settings,
     pub(super) report: ListReport,

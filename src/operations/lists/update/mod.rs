@@ -30,7 +30,7 @@ pub(super) struct Update {
     restored: Vec<RowKey>,
     /// Out of date, and beyond changing.
     to_call: Vec<RowKey>,
-    /// Changed or removed, but the customer may have the earlier text.
+    /// The customer may have another text than the stored one.
     maybe_reached: Vec<RowKey>,
 }
 
@@ -70,7 +70,14 @@ impl Plan<'_> {
                 || known.person.is_other_than(self.composer.person(&self.row(row.row))));
         if is_misleading {
             self.note_if_reached(row.key, known);
-        } else if known.facts.is_superseded || known.facts.is_to_call && !is_outdated && !known.may_still_go()
+        } else if known.appointment.is_some() && known.was_found_early() && !self.calendar.is_over(known) {
+            self.update().restored.extend(known.facts.is_superseded.then_some(row.key));
+            self.update().maybe_reached.extend((!known.facts.was_called).then_some(row.key));
+        } else if known.facts.is_superseded
+            || known.facts.is_to_call
+                && !is_outdated
+                && !known.may_still_go()
+                && !known.may_have_told_another_time()
         {
             self.update().restored.push(row.key);
         }
@@ -168,7 +175,10 @@ impl Plan<'_> {
                 && !self.calendar.is_over(known)
             {
                 let has_moved = known.facts.is_superseded || self.pairing.moved_from.contains(key);
-                if has_moved && self.is_put_right(*key, known, &opted_out) {
+                if has_moved
+                    && !known.may_have_told_another_time()
+                    && self.is_put_right(*key, known, &opted_out)
+                {
                     self.update().superseded.extend((!known.facts.is_superseded).then_some(*key));
                 } else if !known.facts.was_called {
                     self.update().to_call.push(*key);

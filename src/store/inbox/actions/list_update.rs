@@ -113,7 +113,13 @@ impl Turn<'_> {
 
     /// A lost history may have reminded of a message's new appointment under another id, which no lookup would ask for.
     pub(crate) fn note_new_appointment(&self, key: &str) -> rusqlite::Result<()> {
-        event_group::members(self, OWN, key)?.iter().try_for_each(|record| self.lose_trace(record.id))
+        for record in event_group::members(self, OWN, key)? {
+            if record.status.is_waiting() && record.doubt.is_none() {
+                self.hold_if_period_is_missing(record.id)?;
+            }
+            self.lose_trace(record.id)?;
+        }
+        Ok(())
     }
 
     pub(crate) fn set_superseded(&self, key: &str, is_superseded: bool) -> rusqlite::Result<()> {

@@ -98,14 +98,18 @@ impl Turn<'_> {
         remove_meta(self, BACKUP_ROWS).and(remove_meta(self, SETTINGS_CHANGED)).map(drop)
     }
 
-    /// A lost update of a list may have given an appointment to another message, which went once it was due.
+    /// A lost update of a list may have given an appointment to another message, which went once it was due. A reminder does not always
+    /// have a stored appointment, so every row with a deadline counts, unless its list is known to have no lead time.
     fn lose_traces_of_reminders(&self) -> rusqlite::Result<()> {
         let due_by_ms = if clock::now().trusted { self.now_ms } else { i64::MAX };
         self.execute(
             "UPDATE doubt SET is_traceable = 0 WHERE cause <> 'RETRY' AND EXISTS (
-               SELECT 1 FROM inbox CROSS JOIN sheet_row USING (dedup_key)
-                WHERE id = message AND appointment IS NOT NULL AND ifnull(not_before_ms, 0) <= ?1)",
-            [due_by_ms],
+               SELECT 1 FROM inbox
+                WHERE id = message AND dedup_key GLOB ?2 || '*' AND expires_at_ms IS NOT NULL AND ifnull(not_before_ms, 0) <= ?1
+                  AND NOT EXISTS (SELECT 1 FROM meta
+                                   WHERE key = substr(dedup_key, 1, length(?2) + instr(substr(dedup_key, length(?2) + 1), ':') - 1)
+                                     AND iif(json_valid(value), value ->> '$.written.before' IS NULL, FALSE)))",
+            (due_by_ms, batches::PREFIX),
         )
         .map(drop)
     }

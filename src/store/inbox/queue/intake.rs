@@ -220,7 +220,7 @@ impl Turn<'_> {
             self.hold_again(&message.dedup_key)?;
         }
         if is_list_row && status.is_waiting() && self.hold_if_period_is_missing(id)? {
-            // The lost upload may have had another secret, or have been made by a release with random ids.
+            // The lost upload may have had another secret or appointment, or have been made by a release with random ids.
             self.lose_trace(id)?;
             self.apply_reports(id)?;
         }

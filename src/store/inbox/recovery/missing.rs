@@ -75,7 +75,7 @@ impl Turn<'_> {
         self.set_missing_period(MissingPeriod::read(self)?.or(Some(until_now)))
     }
 
-    /// Holds a new or returning row of a list in doubt, if a period is missing. Returns whether one is.
+    /// Holds a new, moved or returning row of a list in doubt, if a period is missing. Returns whether one is.
     pub(in crate::store::inbox) fn hold_if_period_is_missing(&self, id: i64) -> Result<bool> {
         if MissingPeriod::read(self)?.is_none() || needs_adopt(self)?.is_some() {
             return Ok(false);

@@ -1,0 +1,156 @@
+//! What a vendor's records say about a reminder, after a restore has lost a period.
+
+use super::appointments::{Visit, messages, put_in_doubt, send, update};
+use super::reminders::wait_for_write_back;
+use super::restores::{back_up, lose_inbox, restore};
+use super::{clinic, codes};
+use crate::support::World;
+
+const LOOKUP: &str =
+    "lookup = { url = 'http://VENDOR/messages/{message_id}', accepted = { status = [200] } }";
+const BY_NAME: &[&str] = &["--key-column", "Name"];
+const OTHER: Visit<'_> = ("Ga", 2, "4 14:00");
+const UNTRACEABLE: &str =
+    "SELECT substr(payload ->> 'text', 1, 3) FROM doubt JOIN inbox ON id = message WHERE NOT is_traceable";
+
+fn clinic_with_lookups() -> World {
+    let world = clinic("");
+    world.configure(&format!("{LOOKUP}{}", super::SETTINGS));
+    world
+}
+
+/// Jon is reminded of 10:00, between the backups "older" and "newer". The older one is restored.
+fn remind_and_lose_disk(world: &World, first: impl FnOnce()) {
+    back_up(world, "older");
+    let agent = world.start();
+    first();
+    book(world, "1 10:00");
+    back_up(world, "newer");
+    agent.stop();
+    world.lose_disk();
+    restore(world, "older");
+}
+
+/// Returns Jon's messages.
+fn book(world: &World, time: &str) -> Vec<String> {
+    update(world, &[OTHER, ("Jon", 1, time)], &[]);
+    messages(world).split_off(1)
+}
+
+/// Returns Jon's messages. The exit code depends on whether the agent's lookup or the command's comes first.
+fn release(world: &World) -> Vec<String> {
+    let done = world.command(&["release", "--restored", "--yes"]);
+    assert_eq!(world.count("HELD"), 0, "{}", done.text());
+    messages(world).split_off(1)
+}
+
+#[test]
+fn a_lost_reminder_is_found_for_its_own_appointment_and_not_for_a_new_booking() {
+    for (flags, was_removed) in [(&[][..], true), (BY_NAME, false), (BY_NAME, true)] {
+        for (time, sent) in [("1 10:00", 1), ("1 12:00", 2)] {
+            let world = clinic_with_lookups();
+            send(&world, &[OTHER], flags);
+            if was_removed {
+                update(&world, &[OTHER, ("Jon", 1, "5 09:00")], &[]);
+                update(&world, &[OTHER], &[]);
+            }
+            remind_and_lose_disk(&world, || ());
+            let _agent = world.start();
+            book(&world, time);
+            assert_eq!(release(&world).last(), Some(&format!("Jon {} SENT", &time[2..])));
+            assert_eq!(world.vendor.ledger().totals().accepted, sent, "{flags:?} {time}");
+        }
+    }
+}
+
+#[test]
+fn a_restore_keeps_both_appointments_that_one_key_cell_had_in_two_histories() {
+    for (time, status, sent) in [("1 12:00", "SENT", 2), ("4 12:00", "PENDING", 1)] {
+        for loses_inbox in [false, true] {
+            let world = clinic_with_lookups();
+            send(&world, &[OTHER], BY_NAME);
+            remind_and_lose_disk(&world, || ());
+            let agent = world.start();
+            book(&world, time);
+            release(&world);
+            wait_for_write_back(&world);
+            agent.stop();
+            if loses_inbox {
+                lose_inbox(&world);
+            }
+            restore(&world, "newer");
+            let _agent = world.start();
+            let expected = ["Jon 10:00 SENT".to_owned(), format!("Jon 12:00 {status}")];
+            assert_eq!(release(&world), expected);
+            assert_eq!(book(&world, time), expected);
+            assert_eq!(world.vendor.ledger().totals().accepted, sent);
+        }
+    }
+}
+
+#[test]
+fn a_released_reminder_that_moves_while_a_period_is_missing_is_held_again() {
+    let world = clinic_with_lookups();
+    send(&world, &[OTHER, ("Jon", 1, "4 09:00")], &[]);
+    remind_and_lose_disk(&world, || drop(update(&world, &[OTHER], &[])));
+    let _agent = world.start();
+    assert_eq!(release(&world), ["Jon 09:00 PENDING"]);
+    let report = send(&world, &[OTHER, ("Jon", 1, "1 10:00")], &["--update"]);
+    assert_eq!(report["held"], 1);
+    assert!(codes(&report["warnings"]).contains(&"RESTORED".to_owned()), "{report}");
+    assert_eq!(messages(&world)[1..], ["Jon 10:00 HELD"]);
+    assert_eq!(world.rows("inbox", UNTRACEABLE), "Jon");
+}
+
+#[test]
+fn a_customer_is_to_be_called_if_a_reminder_moves_before_a_lookup_finds_it() {
+    let world = clinic_with_lookups();
+    send(&world, &[OTHER], &[]);
+    remind_and_lose_disk(&world, || ());
+    world.vendor.refuse(true).expect("it obeys");
+    let _agent = world.start();
+    book(&world, "1 10:00");
+    assert!(update(&world, &[OTHER, ("Jon", 1, "1 12:00")], &[]).contains(&"call Jon".to_owned()));
+    world.vendor.refuse(false).expect("open");
+    assert_eq!(release(&world), ["Jon 12:00 SENT"]);
+    for time in ["1 12:00", "2 14:00"] {
+        book(&world, time);
+        assert_eq!(world.rows("inbox", "SELECT count(*) FROM fact WHERE kind = 'TO_CALL'"), "1");
+    }
+}
+
+#[test]
+fn a_customer_is_to_be_called_if_a_lookup_finds_a_reminder_before_it_is_due() {
+    let (world, visits) = (clinic_with_lookups(), [OTHER, ("Jon", 1, "4 09:00")]);
+    send(&world, &visits, &[]);
+    remind_and_lose_disk(&world, || ());
+    let _agent = world.start();
+    assert_eq!(release(&world), ["Jon 09:00 SENT"]);
+    for _ in 0..2 {
+        assert_eq!(update(&world, &visits, &[]), ["call Jon"]);
+    }
+    assert_eq!(world.vendor.ledger().totals().accepted, 1);
+}
+
+#[test]
+fn no_lookup_clears_a_due_reminder_whose_list_may_have_been_updated_in_a_lost_period() {
+    let world = clinic("");
+    let plain = super::send(&world, &super::patients(5..6), &["--expires", "2h"]);
+    assert_eq!(plain["new"], 1);
+    put_in_doubt(&world, &[OTHER, ("Jon", 1, "1 10:00")]);
+    assert_eq!(world.rows("inbox", UNTRACEABLE), "Jon");
+}
+
+#[test]
+fn no_lookup_clears_a_due_reminder_whose_appointment_is_not_stored() {
+    let world = clinic("");
+    send(&world, &[OTHER, ("Jon", 1, "1 10:00")], &[]);
+    // As release 0.3.0 leaves it.
+    rusqlite::Connection::open(world.path("state/inbox/inbox.db"))
+        .and_then(|inbox| inbox.execute("UPDATE sheet_row SET appointment = NULL", []))
+        .expect("written");
+    back_up(&world, "backup");
+    world.lose_disk();
+    restore(&world, "backup");
+    assert_eq!(world.rows("inbox", UNTRACEABLE), "Jon");
+}
