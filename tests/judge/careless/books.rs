@@ -74,8 +74,6 @@ pub struct Books {
     numbers: usize,
     events: Vec<Event>,
     stops: Vec<Stop>,
-    /// The reminder that each id carried before a loss. The id may carry another afterwards, and the vendor keeps only its last text.
-    first_reminders: BTreeMap<String, String>,
     /// For each text: how often the operator has released it after a warning.
     excused: BTreeMap<String, u32>,
     noted: BTreeSet<String>,
@@ -93,23 +91,21 @@ fn count(world: &World, fallback: &Sandbox) -> BTreeMap<String, Count> {
     for (vendor, has_faults) in [(&world.vendor, true), (fallback, false)] {
         for (id, requests) in vendor.ledger().all().into_iter().filter(|(_, requests)| requests.accepted > 0)
         {
-            let count = texts.entry(last_text(vendor, &id)).or_default();
+            let text = match id.strip_prefix("unverifiable-") {
+                Some(number) => format!("event:{number}"),
+                None => vendor.last_request(&id).expect("a request").fields()["messages"][0]["text"]
+                    .as_str()
+                    .expect("a text")
+                    .to_owned(),
+            };
+            // All versions of a reminder are one event.
+            let count = texts.entry(text.split(": version").next().expect("a text").to_owned()).or_default();
             count.accepted += requests.accepted;
             count.delivered +=
                 if has_faults && id.starts_with("undelivered") { 0 } else { requests.accepted };
         }
     }
     texts
-}
-
-fn last_text(vendor: &Sandbox, id: &str) -> String {
-    if let Some(number) = id.strip_prefix("unverifiable-") {
-        return format!("event:{number}");
-    }
-    let fields = vendor.last_request(id).expect("a request").fields();
-    let text = fields["messages"][0]["text"].as_str().expect("a text");
-    // All versions of a reminder are one event.
-    text.split(": version").next().expect("a text").to_owned()
 }
 
 pub fn accepted(world: &World, fallback: &Sandbox, text: &str) -> u32 {
@@ -163,25 +159,12 @@ impl Books {
         held.filter(|(_, id)| world.requests(id) == 0).map(|(event, _)| event.to_owned()).collect()
     }
 
-    pub fn note_reminders(&mut self, vendor: &Sandbox) {
-        for (id, _) in vendor.ledger().all().into_iter().filter(|(_, requests)| requests.accepted > 0) {
-            let text = last_text(vendor, &id);
-            if text.starts_with("reminder") {
-                self.first_reminders.entry(id).or_insert(text);
-            }
-        }
-    }
-
     pub fn excuse_duplicates(&mut self, keys: impl Iterator<Item = String>) {
         keys.for_each(|key| *self.excused.entry(key).or_default() += 1);
     }
 
     pub fn violations(&self, world: &World, fallback: &Sandbox) -> Vec<String> {
-        let (mut texts, mut found) = (count(world, fallback), Vec::from_iter(self.noted.iter().cloned()));
-        for (id, first) in &self.first_reminders {
-            texts.entry(last_text(&world.vendor, id)).or_default().delivered -= 1;
-            texts.entry(first.clone()).or_default().delivered += 1;
-        }
+        let (texts, mut found) = (count(world, fallback), Vec::from_iter(self.noted.iter().cloned()));
         for (text, count) in &texts {
             if count.delivered > 1 + self.excused.get(text).copied().unwrap_or(0) {
                 found.push(format!("{text} reached its customer {} times", count.delivered));

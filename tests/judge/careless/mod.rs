@@ -112,6 +112,7 @@ impl Branch {
         world.write("onceward.toml", &settings.replace("[[route]]", route));
         world.faults(FAULTS);
         let clinic = followed::Clinic::new(&world);
+        let has_key_column = dice.clone().bool();
         let agent = Some(world.start());
         Self {
             clinic,
@@ -123,7 +124,7 @@ impl Branch {
             backups: Vec::new(),
             repository: None,
             has_shop: false,
-            sheet: reminders::Sheet::default(),
+            sheet: reminders::Sheet::new(has_key_column),
         }
     }
 

@@ -66,7 +66,6 @@ impl Branch {
             self.pause();
         }
         self.wait_for_outbox("outbox");
-        self.books.note_reminders(&self.world.vendor);
         self.suffer(loss);
         // Mostly recent ones, which know the list.
         let count = self.backups.len();

@@ -18,6 +18,7 @@ pub struct Sheet {
     /// A batch that has lost its secret is given up, with its patients.
     week: u32,
     pub version: u32,
+    has_key_column: bool,
     numbers: u32,
     /// The patients up to this number were known before a restore, so their reminders may be in doubt.
     restored: u32,
@@ -26,6 +27,10 @@ pub struct Sheet {
 }
 
 impl Sheet {
+    pub fn new(has_key_column: bool) -> Self {
+        Self { has_key_column, ..Self::default() }
+    }
+
     pub fn note_restore(&mut self) {
         self.restored = self.numbers;
     }
@@ -54,7 +59,15 @@ impl Patient {
 
     fn row(&self, version: u32) -> String {
         let name = self.name.map_or("", |name| NAMES[name][self.spelling]);
-        format!("{},{},{name},{}: version {version} for {name}.\n", self.phone(), self.visit, self.event())
+        // A patient with a name has the same chart at each visit.
+        let chart =
+            self.name.map_or(format!("V{}", self.number), |name| format!("H{}-{name}", self.household));
+        format!(
+            "{chart},{},{},{name},{}: version {version} for {name}.\n",
+            self.phone(),
+            self.visit,
+            self.event()
+        )
     }
 }
 
@@ -155,10 +168,12 @@ impl Branch {
             return;
         }
         let rows = String::from_iter(listed().map(|one| one.row(*version)));
-        self.world.write("week.csv", &format!("Phone,Visit,Name,Text\n{rows}"));
+        self.world.write("week.csv", &format!("Chart,Phone,Visit,Name,Text\n{rows}"));
         let (file, batch) = (self.world.path("week.csv").display().to_string(), format!("week-{week}"));
-        let options =
-            "--text #{Text} --at-column Visit --before 1d --kind ORDER --update --cancel-most --yes";
+        let key = if self.sheet.has_key_column { " --key-column Chart" } else { "" };
+        let options = format!(
+            "--text #{{Text}} --at-column Visit --before 1d --kind ORDER --update --cancel-most --yes{key}"
+        );
         let done = self
             .run(&Vec::from_iter(["send", &file, "--batch", &batch].into_iter().chain(options.split(' '))));
         if done.code != 0 {
