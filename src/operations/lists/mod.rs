@@ -15,6 +15,7 @@ mod overlaps;
 mod plan;
 mod progress;
 mod reading;
+mod repeated;
 mod report;
 mod schedule;
 mod send;

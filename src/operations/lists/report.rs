@@ -61,6 +61,9 @@ pub(crate) struct ListReport {
     /// Those of them that an existing batch has yet to note, so that an update of the other batch can warn of them.
     #[serde(default)]
     pub(crate) new_duplicates: u32,
+    /// Rows without a message of their own that the batch has yet to note as possibly sent in a missing period.
+    #[serde(default)]
+    pub(crate) new_doubts: u32,
     #[serde(default)]
     pub(crate) too_late: u32,
     pub(crate) invalid: u32,
@@ -209,7 +212,7 @@ impl ListReport {
     pub(crate) fn has_work(&self) -> bool {
         self.new + self.opted_out + self.update.as_ref().map_or(0, UpdateReport::total) > 0
             || self.cancels_related && !self.related.is_empty()
-            || self.new_duplicates > 0
+            || self.new_duplicates + self.new_doubts > 0
     }
 
     pub(crate) fn is_stopped_by_rows(&self) -> bool {

@@ -178,7 +178,10 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
         serde_json::json!([batch.name, options.kind, options.at, times.not_before_ms]).to_string().as_bytes(),
     );
     if options.update {
-        plan.kept.keys().for_each(|key| digest.update(key.to_string().as_bytes()));
+        // The digest has the text of an unclear row. Whether it keeps a message changes when the agent settles one.
+        for (key, _) in plan.kept.iter().filter(|(_, row)| !plan.unclear.contains(row)) {
+            digest.update(key.to_string().as_bytes());
+        }
     }
     let revision = options.update.then(|| confirmation::revision(given_code, batch));
     report.confirmation = (!report.is_stopped_by_rows()).then(|| confirmation::code(times, digest, revision));
@@ -234,6 +237,7 @@ fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> 
     operator.write(move |turn| turn.audit(&by, &target, None, None))?;
     let mut write = || -> Result<u32, ListError> {
         plan.store_dropped_appointments(operator)?;
+        plan.store_repeated_rows(operator)?;
         plan.apply_update(operator, who)?;
         plan.store_sheet_rows(operator)?;
         let inserted = insert(operator, plan, &definition.source)?;

@@ -1,9 +1,9 @@
 //! What a vendor's records say about a reminder, after a restore has lost a period.
 
-use super::appointments::{Visit, messages, put_in_doubt, send, update};
+use super::appointments::{Visit, key_of, messages, put_in_doubt, run, send, sheet, update};
 use super::reminders::wait_for_write_back;
 use super::restores::{back_up, lose_inbox, restore};
-use super::{clinic, codes};
+use super::{clinic, codes, json};
 use crate::support::World;
 
 const LOOKUP: &str =
@@ -56,7 +56,8 @@ fn a_lost_reminder_is_found_for_its_own_appointment_and_not_for_a_new_booking() 
             }
             remind_and_lose_disk(&world, || ());
             let _agent = world.start();
-            book(&world, time);
+            let booked = book(&world, time);
+            assert!(sent == 1 || booked.contains(&"Jon 12:00 HELD".to_owned()), "{booked:?}");
             assert_eq!(release(&world).last(), Some(&format!("Jon {} SENT", &time[2..])));
             assert_eq!(world.vendor.ledger().totals().accepted, sent, "{flags:?} {time}");
         }
@@ -153,4 +154,46 @@ fn no_lookup_clears_a_due_reminder_whose_appointment_is_not_stored() {
     world.lose_disk();
     restore(&world, "backup");
     assert_eq!(world.rows("inbox", UNTRACEABLE), "Jon");
+}
+
+#[test]
+fn a_row_that_a_repeated_upload_leaves_out_counts_as_reminded() {
+    let [jon, john, beatrice] = ["Jon", "John", "Beatrice"].map(|name| (name, 1, "1 10:00"));
+    for lost in [&[john, beatrice][..], &[beatrice]] {
+        let world = clinic_with_lookups();
+        send(&world, &[jon], &[]);
+        back_up(&world, "backup");
+        let flags = ["--text", "#{Name}: come on #{Visit}"];
+        update(&world, lost, &flags);
+        let agent = world.start();
+        messages(&world);
+        agent.stop();
+        world.lose_disk();
+        restore(&world, "backup");
+        let _agent = world.start();
+        release(&world);
+        update(&world, lost, &flags);
+        world.exits(0, &["adopt", "--accounted", "--yes"]);
+        update(&world, &[jon], &[]);
+        let report = send(&world, &[jon, beatrice], &["--update"]);
+        assert_eq!(codes(&report["left_out"]), ["3 ALREADY_REMINDED"], "{lost:?}");
+        assert_eq!(messages(&world), ["Jon 10:00 SENT"]);
+        world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+        assert_eq!(world.rows("inbox", "SELECT * FROM sheet_row"), "");
+    }
+}
+
+#[test]
+fn a_preview_stays_valid_when_a_reminder_in_doubt_is_settled() {
+    let world = clinic("");
+    let [jon, john, beatrice] = ["Jon", "John", "Beatrice"].map(|name| (name, 1, "1 10:00"));
+    put_in_doubt(&world, &[jon]);
+    let csv = sheet(&world, &[john, beatrice]).replace("Name", "Who");
+    let flags = ["--text", "#{Who}: come on #{Visit}", "--update", "--json"];
+    let preview = json(&run(&world, &csv, &flags));
+    world.exits(0, &["settle", &key_of(&world, "Jon"), "--sent"]);
+    let code = preview["confirmation"].as_str().expect("a code");
+    let report = json(&run(&world, &csv, &[&flags[..], &["--confirm", code]].concat()));
+    assert_eq!(report["queued"], 0, "{report}");
+    assert_eq!(codes(&report["left_out"]), ["2 ALREADY_REMINDED", "3 ALREADY_REMINDED"]);
 }

@@ -53,10 +53,14 @@ fn a_row_that_returned_and_was_sent_in_lost_history_is_not_sent_again() {
             lose_inbox(&world)
         }
         restore(&world, "backup");
+        if loses_disk {
+            update(&world, &ALL);
+            assert_eq!(states(&world), "HELD HELD HELD");
+        }
         update(&world, &WITH_2_DUE);
         let _agent = world.start();
         messages(&world);
-        assert_eq!(states(&world), if loses_disk { "HELD CANCELLED HELD HELD" } else { "HELD SENT HELD" });
+        assert_eq!(states(&world), if loses_disk { "HELD HELD HELD" } else { "HELD SENT HELD" });
     }
 }
 

@@ -26,6 +26,7 @@ use crate::model::content::MessageType;
 use crate::model::message::{Class, Message};
 use crate::operations::opt_outs::verdict;
 use crate::operations::{Operator, Refusal};
+use crate::store::inbox::admin::former_rows::FormerRow;
 use crate::store::inbox::queue::limits::RecentTexts;
 
 const ROWS_MAX: usize = 200_000;
@@ -61,6 +62,10 @@ pub(super) struct Plan<'a> {
     pub(super) additions: Vec<Checked>,
     /// The numbers of the rows that are hidden, or excluded by another condition than the batch's. Their earlier messages stay as they are.
     pub(super) kept: BTreeMap<RowKey, u32>,
+    /// The numbers of the rows that are left out because they may have been reminded.
+    pub(super) unclear: BTreeSet<u32>,
+    /// Rows that may have gone in a missing period, each with the message that is to remember it.
+    pub(super) repeated: Vec<(RowKey, FormerRow)>,
     pub(super) update: Option<Update>,
     pub(super) doubts: Doubts,
     /// Empty unless the rows are appointments.
@@ -106,6 +111,8 @@ impl<'a> Plan<'a> {
             in_file,
             additions,
             kept,
+            unclear: BTreeSet::new(),
+            repeated: Vec::new(),
             update,
             doubts,
             options,

@@ -81,13 +81,20 @@ impl Plan<'_> {
             self.digest.update(&[0]);
         }
         match self.pairing.places.get(&row.number).copied() {
-            Some(Place::Own(key)) => checked.key = key,
+            Some(Place::Own(key)) => {
+                checked.key = key;
+                if self.may_lack_rows && self.has_anothers_reminder(&checked) {
+                    self.note_if_repeated(&checked);
+                }
+            }
             Some(Place::Moved(key)) => (checked.key, checked.has_moved) = (key, true),
             Some(Place::Repeats(first)) => {
                 self.count_repeat(first, row.number);
                 return None;
             }
             Some(Place::Unsure(key)) => {
+                self.note_if_repeated(&checked);
+                self.unclear.insert(row.number);
                 self.kept.extend(key.map(|key| (key, row.number)));
                 let remark = remark!(
                     "ALREADY_REMINDED",

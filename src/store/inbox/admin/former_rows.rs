@@ -13,7 +13,7 @@ use crate::model::message::Message;
 use crate::model::reason::ReasonCode;
 use crate::store::db::Lossy;
 use crate::store::db::migrate::INBOX;
-use crate::store::inbox::{Fact, Record, Turn};
+use crate::store::inbox::{Fact, OWN, Record, Turn};
 
 #[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
@@ -37,6 +37,11 @@ pub(crate) struct FormerRow {
 }
 
 impl FormerRow {
+    pub(crate) fn in_doubt(row: SheetRow, at: DateTime, expires_at_ms: Option<i64>) -> Self {
+        let SheetRow { name, key_cell, .. } = row;
+        Self { fate: Fate::InDoubt, name, key_cell, appointment: Some(at.to_string()), expires_at_ms }
+    }
+
     pub(crate) fn appointment(&self) -> Option<DateTime> {
         self.appointment.as_deref()?.parse().ok()
     }
@@ -118,6 +123,17 @@ impl Turn<'_> {
                 && (message.not_before_ms > self.now_ms || former.name.is_none());
             !former.has_customer_of(&row) || !has_its_time || doubt_stays
         });
+        self.set_former_rows(key, &all)
+    }
+
+    /// Does nothing for a message that is wiped, so that an upload cannot undo an erasure.
+    pub(crate) fn add_former_row(&self, key: &str, former: &FormerRow) -> Result<()> {
+        let mut all = self.former_rows(key)?;
+        let is_wiped = "SELECT 1 FROM inbox WHERE source = ?1 AND dedup_key = ?2 AND fingerprint IS NOT NULL";
+        if all.contains(former) || self.prepare_cached(is_wiped)?.exists([OWN, key])? {
+            return Ok(());
+        }
+        all.push(former.clone());
         self.set_former_rows(key, &all)
     }
 
