@@ -113,7 +113,8 @@ fn review(
         return Ok(Some(code.clone()));
     }
     if has_additions {
-        errln!("Nothing was queued. To send, add --yes, or --confirm {code} for exactly this preview.");
+        let aim = if report.changes_messages() { "send" } else { "remember the rows left out" };
+        errln!("Nothing was queued. To {aim}, add --yes, or --confirm {code} for exactly this preview.");
     }
     // A script that forgot --yes must not appear to have sent the list.
     if has_additions && !args.dry_run { Err(Refusal::new(Kind::No, "")) } else { Ok(None) }
@@ -121,6 +122,9 @@ fn review(
 
 fn agrees(report: &ListReport) -> Result<bool, Refusal> {
     match &report.update {
+        _ if !report.changes_messages() => {
+            outln!("Nothing new to send. Save the list, so that it remembers the rows left out? [y/N]");
+        }
         None => outln!("Queue {}? [y/N]", words::count(report.new, "message", "messages")),
         Some(update) => {
             if update.cancels_most {

@@ -210,9 +210,12 @@ impl UpdateReport {
 impl ListReport {
     /// Whether confirming it would write anything.
     pub(crate) fn has_work(&self) -> bool {
+        self.changes_messages() || self.new_duplicates + self.new_doubts > 0
+    }
+
+    pub(crate) fn changes_messages(&self) -> bool {
         self.new + self.opted_out + self.update.as_ref().map_or(0, UpdateReport::total) > 0
             || self.cancels_related && !self.related.is_empty()
-            || self.new_duplicates + self.new_doubts > 0
     }
 
     pub(crate) fn is_stopped_by_rows(&self) -> bool {

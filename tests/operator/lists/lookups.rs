@@ -172,6 +172,10 @@ fn a_row_that_a_repeated_upload_leaves_out_counts_as_reminded() {
         restore(&world, "backup");
         let _agent = world.start();
         release(&world);
+        if lost.len() > 1 {
+            let preview = run(&world, &sheet(&world, lost), &[&flags[..], &["--update"]].concat());
+            assert!(preview.error.contains("To remember the rows left out, add --yes"), "{}", preview.text());
+        }
         update(&world, lost, &flags);
         world.exits(0, &["adopt", "--accounted", "--yes"]);
         update(&world, &[jon], &[]);
