@@ -14,8 +14,11 @@ impl Plan<'_> {
     pub(super) fn has_anothers_reminder(&self, row: &Checked) -> bool {
         let has_gone = |known: &&Known| known.was_requested && !known.is_changeable() && !known.may_return;
         self.members.get(&row.key).filter(has_gone).is_some_and(|known| {
-            let name = self.composer.person(&self.row(row.row)).name;
-            name != known.person.name || name.is_none() && self.is_outdated(row, known)
+            match known.person.name {
+                Some(name) => self.composer.person(&self.row(row.row)).name != Some(name),
+                // Also one that was erased, or recovered from an outbox.
+                None => self.is_outdated(row, known),
+            }
         })
     }
 
@@ -24,11 +27,17 @@ impl Plan<'_> {
             && row.timing.not_before_ms <= self.now_ms
             && !row.timing.has_expired(self.now_ms);
         let Some(appointment) = row.appointment.filter(|_| may_have_gone) else { return };
-        let former = FormerRow::in_doubt(
+        let mut former = FormerRow::in_doubt(
             self.composer.sheet_row(&self.row(row.row)),
             appointment.at,
             row.timing.expires_at_ms,
         );
+        let may_be_erased = self.members.range(row.key.siblings()).any(|(_, known)| {
+            known.content.is_none() && self.calendar.fits_deadline(appointment, row.timing, known.timing)
+        });
+        if may_be_erased {
+            former = former.anonymous();
+        }
         // Best is one that no update can change any more. An erased one must get no name.
         let keeper =
             self.members.range(row.key.siblings()).filter(|(_, known)| known.content.is_some()).min_by_key(

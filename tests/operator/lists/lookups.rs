@@ -4,7 +4,7 @@ use super::appointments::{Visit, key_of, messages, put_in_doubt, run, send, shee
 use super::reminders::wait_for_write_back;
 use super::restores::{back_up, lose_inbox, restore};
 use super::{clinic, codes, json};
-use crate::support::World;
+use crate::support::{World, wait};
 
 const LOOKUP: &str =
     "lookup = { url = 'http://VENDOR/messages/{message_id}', accepted = { status = [200] } }";
@@ -130,6 +130,9 @@ fn a_customer_is_to_be_called_if_a_lookup_finds_a_reminder_before_it_is_due() {
     for _ in 0..2 {
         assert_eq!(update(&world, &visits, &[]), ["call Jon"]);
     }
+    world.exits(0, &["adopt", "--accounted", "--yes"]);
+    book(&world, "4 15:00");
+    assert_eq!(world.rows("inbox", "SELECT count(*) FROM fact WHERE kind = 'TO_CALL'"), "1");
     assert_eq!(world.vendor.ledger().totals().accepted, 1);
 }
 
@@ -185,6 +188,41 @@ fn a_row_that_a_repeated_upload_leaves_out_counts_as_reminded() {
         world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
         assert_eq!(world.rows("inbox", "SELECT * FROM sheet_row"), "");
     }
+}
+
+#[test]
+fn a_repeated_row_is_not_in_doubt_if_an_outbox_has_kept_its_reminder() {
+    let world = clinic_with_lookups();
+    send(&world, &[OTHER], &[]);
+    back_up(&world, "backup");
+    let agent = world.start();
+    book(&world, "1 10:00");
+    wait_for_write_back(&world);
+    agent.stop();
+    lose_inbox(&world);
+    restore(&world, "backup");
+    let report = send(&world, &[OTHER, ("Jon", 1, "1 10:00")], &["--update"]);
+    assert_eq!([&report["new"], &report["new_doubts"]], [0, 0]);
+}
+
+#[test]
+fn a_repeated_upload_stores_no_erased_name() {
+    let (world, visits) = (clinic_with_lookups(), [("Jon", 1, "1 10:00"), ("Beatrice", 1, "4 11:00")]);
+    let agent = world.start();
+    send(&world, &visits[..1], &[]);
+    messages(&world);
+    world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+    update(&world, &visits, &[]);
+    wait("it is ingested", || world.count("PENDING") == 1);
+    agent.stop();
+    back_up(&world, "backup");
+    world.lose_disk();
+    restore(&world, "backup");
+    update(&world, &visits, &[]);
+    let report = send(&world, &[visits[0], visits[1], ("John", 1, "1 10:00")], &["--update"]);
+    assert_ne!(report["new_doubts"], 0, "{report}");
+    let stored = world.rows("inbox", "SELECT * FROM sheet_row");
+    assert!(stored.contains("Beatrice") && !stored.contains("Jon"), "{stored}");
 }
 
 #[test]

@@ -177,6 +177,7 @@ impl Plan<'_> {
                 let has_moved = known.facts.is_superseded || self.pairing.moved_from.contains(key);
                 if has_moved
                     && !known.may_have_told_another_time()
+                    && !known.was_found_early()
                     && self.is_put_right(*key, known, &opted_out)
                 {
                     self.update().superseded.extend((!known.facts.is_superseded).then_some(*key));

@@ -42,6 +42,11 @@ impl FormerRow {
         Self { fate: Fate::InDoubt, name, key_cell, appointment: Some(at.to_string()), expires_at_ms }
     }
 
+    /// It then stands for any row of its number that fits its deadline.
+    pub(crate) fn anonymous(self) -> Self {
+        Self { name: None, key_cell: None, appointment: None, ..self }
+    }
+
     pub(crate) fn appointment(&self) -> Option<DateTime> {
         self.appointment.as_deref()?.parse().ok()
     }
