@@ -220,7 +220,7 @@ fn a_repeated_upload_stores_no_erased_name() {
     restore(&world, "backup");
     update(&world, &visits, &[]);
     let report = send(&world, &[visits[0], visits[1], ("John", 1, "1 10:00")], &["--update"]);
-    assert_ne!(report["new_doubts"], 0, "{report}");
+    assert!(report["new_doubts"].as_u64() > Some(0), "{report}");
     let stored = world.rows("inbox", "SELECT * FROM sheet_row");
     assert!(stored.contains("Beatrice") && !stored.contains("Jon"), "{stored}");
 }

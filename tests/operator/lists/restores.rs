@@ -34,7 +34,11 @@ fn states(world: &World) -> String {
 
 #[test]
 fn a_row_that_returned_and_was_sent_in_lost_history_is_not_sent_again() {
-    for loses_disk in [false, true] {
+    for (loses_disk, repeats_return, expected) in [
+        (false, false, "HELD SENT HELD"),
+        (true, false, "HELD CANCELLED HELD HELD"),
+        (true, true, "HELD HELD HELD"),
+    ] {
         let world = clinic("");
         let agent = world.start();
         begin(&world, &ALL);
@@ -53,14 +57,14 @@ fn a_row_that_returned_and_was_sent_in_lost_history_is_not_sent_again() {
             lose_inbox(&world)
         }
         restore(&world, "backup");
-        if loses_disk {
+        if repeats_return {
             update(&world, &ALL);
             assert_eq!(states(&world), "HELD HELD HELD");
         }
         update(&world, &WITH_2_DUE);
         let _agent = world.start();
         messages(&world);
-        assert_eq!(states(&world), if loses_disk { "HELD HELD HELD" } else { "HELD SENT HELD" });
+        assert_eq!(states(&world), expected);
     }
 }
 
