@@ -4,6 +4,7 @@
 use super::key::RowKey;
 use super::members::Known;
 use super::plan::{Checked, Plan};
+use super::schedule::Timing;
 use crate::operations::{Operator, Refusal};
 use crate::store::inbox::admin::former_rows::FormerRow;
 
@@ -22,11 +23,17 @@ impl Plan<'_> {
         })
     }
 
+    /// Whether a lost upload may have reminded the row. That matters after its deadline too, which an update can extend.
+    pub(super) fn may_have_lost_reminder(&self, row: &Checked) -> bool {
+        let Timing { not_before_ms, expires_at_ms } = row.timing;
+        self.may_lack_rows
+            && not_before_ms <= self.now_ms
+            && !row.timing.has_expired(not_before_ms)
+            && row.appointment.is_some_and(|own| !self.calendar.has_passed(Some(own.at), expires_at_ms))
+    }
+
     pub(super) fn note_if_repeated(&mut self, row: &Checked) {
-        let may_have_gone = self.may_lack_rows
-            && row.timing.not_before_ms <= self.now_ms
-            && !row.timing.has_expired(self.now_ms);
-        let Some(appointment) = row.appointment.filter(|_| may_have_gone) else { return };
+        let Some(appointment) = row.appointment.filter(|_| self.may_have_lost_reminder(row)) else { return };
         let mut former = FormerRow::in_doubt(
             self.composer.sheet_row(&self.row(row.row)),
             appointment.at,

@@ -177,6 +177,25 @@ fn a_reminder_whose_appointment_is_not_stored_is_not_repeated() {
 }
 
 #[test]
+fn a_reminder_that_has_lost_its_name_may_be_that_of_a_customer_with_a_next_visit() {
+    let visits = [("Beatrice", 1, "1 10:00"), ("Beatrice", 1, "4 11:00"), ("Jon", 1, "1 10:00")];
+    let new = [true, false].map(|is_erased| {
+        let world = clinic("");
+        let agent = world.start();
+        send(&world, &visits[..1], &[]);
+        messages(&world);
+        agent.stop();
+        if is_erased {
+            world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+        }
+        assert_eq!(update(&world, &visits[..2], &[]), ["add Beatrice"]);
+        world.open("inbox").execute("DELETE FROM sheet_row WHERE number = 2", []).expect("deleted");
+        send(&world, &visits, &["--update", "--text", "#{Name}: come on #{Visit}"])["new"].clone()
+    });
+    assert_eq!(new, [0, 0]);
+}
+
+#[test]
 fn the_same_sheet_under_another_name_repeats_nothing() {
     let world = clinic("");
     world.faults(&["recipient=0002,reset", "recipient=0006,status=400"]);
@@ -363,11 +382,10 @@ fn a_sister_who_is_added_does_not_take_over_a_reminder_that_has_gone() {
         }
         agent.stop();
         world.open("inbox").execute("DELETE FROM sheet_row", []).expect("deleted");
-        assert_eq!(
-            update(&world, &[("Na", 1, "1 09:30"), ("Ga", 1, "1 14:00")], &text),
-            ["add Na"],
-            "{loss}"
-        );
+        let visits = [("Na", 1, "1 09:30"), ("Ga", 1, "1 14:00")];
+        let report = send(&world, &visits, &[&text[..], &["--update"]].concat());
+        let expected = if loss == "erasure" { "2 ALREADY_REMINDED" } else { "add Na" };
+        assert_eq!([changes(&report), codes(&report["left_out"])].concat(), [expected]);
     }
 
     // Without a column of names, only the text tells them apart.

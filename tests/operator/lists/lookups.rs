@@ -1,5 +1,7 @@
 //! What a vendor's records say about a reminder, after a restore has lost a period.
 
+use std::time::Duration;
+
 use super::appointments::{Visit, key_of, messages, put_in_doubt, run, send, sheet, update};
 use super::reminders::wait_for_write_back;
 use super::restores::{back_up, lose_inbox, restore};
@@ -188,6 +190,73 @@ fn a_row_that_a_repeated_upload_leaves_out_counts_as_reminded() {
         world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
         assert_eq!(world.rows("inbox", "SELECT * FROM sheet_row"), "");
     }
+}
+
+/// Tomorrow's reminders expire tonight. The update to `lost` is sent, is lost, and is repeated after midnight. With `was_removed`,
+/// its last row is one that returns.
+fn repeat_after_the_deadline(first: &[Visit<'_>], lost: &[Visit<'_>], was_removed: bool) {
+    let world = clinic_with_lookups();
+    let [first, lost] = [first, lost].map(|visits| sheet(&world, visits));
+    let upload = |csv: &str, flags: &[&str]| json(&run(&world, csv, &[flags, &["--yes", "--json"]].concat()));
+    let reworded = ["--update", "--cancel-most", "--text", "#{Name}: come on #{Visit}"];
+    upload(if was_removed { &lost } else { &first }, &["--expires", "sending-day"]);
+    upload(&first, &["--update", "--cancel-most"]);
+    back_up(&world, "backup");
+    upload(&lost, &reworded);
+    let agent = world.start();
+    messages(&world);
+    agent.stop();
+    let accepted = world.vendor.ledger().totals().accepted;
+    world.lose_disk();
+    restore(&world, "backup");
+    let _agent = world.start();
+    release(&world);
+    world.skip(Duration::from_secs(20 * 3_600));
+    upload(&lost, &reworded);
+    wait("the period is accounted for", || world.command(&["adopt", "--accounted", "--yes"]).code == 0);
+    let extended = ["--update", "--cancel-most", "--expires", "none"];
+    upload(&first, &extended);
+    let last_row = lost.lines().last().expect("a row");
+    let report = upload(&format!("{first}{last_row}\n"), &extended);
+    assert_eq!(report["too_late"], 0, "{report}");
+    messages(&world);
+    assert_eq!(world.vendor.ledger().totals().accepted, accepted);
+}
+
+#[test]
+fn a_longer_deadline_does_not_remind_a_row_that_a_repeated_upload_left_out() {
+    let [jon, john, beatrice] = ["Jon", "John", "Beatrice"].map(|name| (name, 1, "1 19:00"));
+    repeat_after_the_deadline(&[jon], &[john, beatrice], false);
+}
+
+#[test]
+fn a_longer_deadline_does_not_remind_a_row_whose_upload_was_repeated_too_late() {
+    let lost = [OTHER, ("Jon", 1, "1 19:00")];
+    repeat_after_the_deadline(&[OTHER], &lost, false);
+    repeat_after_the_deadline(&[OTHER], &lost, true);
+    repeat_after_the_deadline(&[OTHER, ("Jon", 1, "4 09:00")], &lost, false);
+}
+
+#[test]
+fn an_erased_reminder_stands_for_the_rows_that_a_repeated_upload_left_out() {
+    let [jon, john, beatrice] = ["Jon", "John", "Beatrice"].map(|name| (name, 1, "1 10:00"));
+    let (world, carl) = (clinic_with_lookups(), ("Carl", 1, "1 12:00"));
+    send(&world, &[jon], &["--expires", "sending-day"]);
+    back_up(&world, "backup");
+    update(&world, &[john, beatrice, carl], &[]);
+    let agent = world.start();
+    messages(&world);
+    agent.stop();
+    world.lose_disk();
+    restore(&world, "backup");
+    let _agent = world.start();
+    release(&world);
+    world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+    update(&world, &[john, beatrice, carl], &[]);
+    world.exits(0, &["adopt", "--accounted", "--yes"]);
+    let report = send(&world, &[jon, carl], &["--update"]);
+    assert_eq!(report["new"], 0);
+    assert_eq!(codes(&report["left_out"]), ["3 ALREADY_REMINDED"]);
 }
 
 #[test]

@@ -215,7 +215,7 @@ impl Matcher<'_> {
         group.pair_if(SameTime, |row, one| deadline(row) == one.known.timing.expires_at_ms);
         group.pair_if(SameTime, |row, one| self.may_be_about(row, one.known));
         group.set_rivals_apart(pairing, |row, one| {
-            is_stranger(row)
+            (is_stranger(row) || one.person.name.is_none())
                 && one
                     .known
                     .appointment

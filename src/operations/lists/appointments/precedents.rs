@@ -99,7 +99,10 @@ impl Matcher<'_> {
             let is_nameless_doubt = (lacks_names || message.name.is_none())
                 && message.waits_in_doubt()
                 && message.timing.not_before_ms <= self.calendar.now_ms;
-            all.extend(is_nameless_doubt.then(|| present(Fate::InDoubt)));
+            // An erasure has also deleted its former rows, so it may stand for several customers.
+            let is_erased =
+                message.content.is_none() && message.was_requested && message.timing.expires_at_ms.is_some();
+            all.extend((is_nameless_doubt || is_erased).then(|| present(Fate::InDoubt)));
             all.extend(message.is_held_by_hand().then(|| present(Fate::Held)));
             all.extend(message.is_cancelled_by_hand().then(|| present(Fate::Cancelled)));
             all.extend(message.former.iter().map(|former| Precedent {

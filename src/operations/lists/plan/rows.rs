@@ -121,7 +121,10 @@ impl Plan<'_> {
                 self.count_repeat(first.row, row.number)
             }
             _ if first.row != checked.row => self.reject_collision(first.row, row),
-            None if self.is_too_late(&checked) => self.count_too_late(row.number),
+            // A row that a lost upload may have reminded gets a message all the same, to keep that doubt.
+            None if self.is_too_late(&checked) && !self.may_have_lost_reminder(&checked) => {
+                self.count_too_late(row.number)
+            }
             // Another server may claim the row, and would not hold it.
             None if self.pairing.to_hold.contains(&row.number) && self.calendar.batch.source != OWN => {
                 let remark = remark!(

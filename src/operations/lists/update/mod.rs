@@ -82,7 +82,7 @@ impl Plan<'_> {
             self.update().restored.push(row.key);
         }
         let has_arrived = known.status == Some(Status::Sent) && !known.is_undelivered;
-        if known.may_return && is_too_late {
+        if known.may_return && is_too_late && !self.may_have_lost_reminder(&row) {
             self.count_too_late(row.row);
         } else if known.may_return {
             return true;
