@@ -42,7 +42,7 @@ impl Plan<'_> {
                 self.on_hold().filter(|_| adds_rows)
             });
             all.extend(self.limit_warnings(excess));
-            all.extend([self.wrong_day(), self.relative_day()]);
+            all.extend([self.past_deadline(), self.wrong_day(), self.relative_day()]);
             all.push(self.policy());
             if self.members.is_empty() && !self.may_lack_rows {
                 all.push(restored(inbox)?);
@@ -103,6 +103,18 @@ impl Plan<'_> {
                 "숨겨졌거나 필터로 가려진 {count}개 행은 보내지 않습니다"
             )
         })
+    }
+
+    /// Such a row has a message only to record that a lost upload may have reminded it.
+    fn past_deadline(&self) -> Option<Remark> {
+        let late =
+            || self.to_send().chain(self.to_change()).filter(|row| row.timing.has_expired(self.now_ms));
+        let (row, count) = (late().map(|row| row.row).min()?, late().count());
+        Some(remark!(
+            "PAST_DEADLINE",
+            "rows past their deadline: {count}, such as row {row}. They cannot go, and are held because they may have been reminded. Settle or cancel them",
+            "{row}행 등 {count}건은 발송 기한이 지나 보낼 수 없습니다. 이미 알림을 보냈을 수 있어 보류합니다"
+        ))
     }
 
     /// Excel adds the current year to `1/5`, even in December, and may not show it.

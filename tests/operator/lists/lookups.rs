@@ -254,9 +254,33 @@ fn an_erased_reminder_stands_for_the_rows_that_a_repeated_upload_left_out() {
     world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
     update(&world, &[john, beatrice, carl], &[]);
     world.exits(0, &["adopt", "--accounted", "--yes"]);
-    let report = send(&world, &[jon, carl], &["--update"]);
-    assert_eq!(report["new"], 0);
-    assert_eq!(codes(&report["left_out"]), ["3 ALREADY_REMINDED"]);
+    assert_eq!(update(&world, &[jon, OTHER, ("Carl", 1, "4 12:00")], &[]), ["add Ga", "add Carl"]);
+    let csv = sheet(&world, &[jon, OTHER, ("Carl", 1, "4 12:00"), carl]);
+    for (hours, expires) in [(0, "sending-day"), (0, "none"), (0, "none"), (20, "none")] {
+        world.skip(Duration::from_secs(hours * 3_600));
+        let report = json(&run(&world, &csv, &["--update", "--expires", expires, "--yes", "--json"]));
+        assert_eq!(report["new"], 0, "{hours} {expires}");
+        assert!(codes(&report["left_out"]).contains(&"5 ALREADY_REMINDED".to_owned()), "{report}");
+    }
+}
+
+#[test]
+fn a_row_that_is_held_past_its_deadline_says_so_and_can_be_settled() {
+    let (world, visits) = (clinic(""), [OTHER, ("Jon", 1, "0 19:00")]);
+    send(&world, &[OTHER], &["--expires", "sending-day"]);
+    back_up(&world, "backup");
+    world.lose_disk();
+    restore(&world, "backup");
+    let _agent = world.start();
+    let report = send(&world, &visits, &["--update"]);
+    assert!(codes(&report["warnings"]).contains(&"PAST_DEADLINE".to_owned()), "{report}");
+    let key = key_of(&world, "Jon");
+    update(&world, &visits, &["--text", "#{Name}: come on #{Visit}"]);
+    assert_eq!(messages(&world)[1..], ["Jon 19:00 HELD"]);
+    let refusal = world.command(&["release", "--restored", "--yes"]).text();
+    assert!(refusal.contains("settle or cancel it"), "{refusal}");
+    world.exits(0, &["settle", &key, "--sent"]);
+    assert_eq!(world.vendor.ledger().totals().accepted, 0);
 }
 
 #[test]

@@ -59,7 +59,8 @@ impl Matcher<'_> {
     /// `rows` are those of one number.
     pub(super) fn apply_precedents(&self, rows: &[Entry], pairing: &mut Pairing) {
         let all = self.precedents(rows, pairing);
-        if all.is_empty() {
+        let wiped_deadline_ms = self.last_wiped_deadline(rows[0].key);
+        if all.is_empty() && wiped_deadline_ms.is_none() {
             return;
         }
         let (stopped, gone): (Vec<_>, Vec<_>) =
@@ -69,7 +70,9 @@ impl Matcher<'_> {
             let Some(candidate) = self.candidate(row, pairing, &stopped_keys) else { continue };
             // One that is not compared may be the row's.
             let mut of_its_time = gone.iter().filter(|one| self.has_time_of(row, one)).enumerate();
-            if of_its_time.any(|(index, one)| index == HOUSEHOLD_MAX || self.may_repeat(&candidate, one)) {
+            if of_its_time.any(|(index, one)| index == HOUSEHOLD_MAX || self.may_repeat(&candidate, one))
+                || wiped_deadline_ms.is_some_and(|deadline_ms| self.was_due_before(row, deadline_ms))
+            {
                 pairing.places.insert(row.row, Place::Unsure(None));
             } else if stopped.len() > HOUSEHOLD_MAX
                 || stopped.iter().any(|one| self.may_evade(&candidate, one))
@@ -77,6 +80,27 @@ impl Matcher<'_> {
                 pairing.to_hold.insert(row.row);
             }
         }
+    }
+
+    /// Of a number's erased or wiped reminders, if one may have gone. They have lost their appointments and former rows. Once a batch has
+    /// had a deadline of its own, theirs does not tell the appointment either.
+    fn last_wiped_deadline(&self, number: RowKey) -> Option<i64> {
+        self.calendar.batch.written.expires.as_ref()?;
+        let messages = || self.members.range(number.siblings()).map(|(_, known)| known);
+        let may_have_gone =
+            messages().any(|known| known.was_requested && known.status != Some(Status::Failed));
+        let wiped = messages().filter(|known| may_have_gone && known.content.is_none());
+        wiped.filter_map(|known| known.timing.expires_at_ms).max()
+    }
+
+    /// False for a row that is too late anyway.
+    fn was_due_before(&self, row: &Entry, deadline_ms: i64) -> bool {
+        let now_ms = self.calendar.now_ms;
+        row.times.is_some_and(|(timing, _)| {
+            timing.not_before_ms <= now_ms
+                && timing.not_before_ms < deadline_ms
+                && !timing.is_too_late(now_ms)
+        })
     }
 
     /// Pairing has already compared the rows with the messages that may have gone, as they are now. For those in doubt, it needs names.
@@ -99,10 +123,7 @@ impl Matcher<'_> {
             let is_nameless_doubt = (lacks_names || message.name.is_none())
                 && message.waits_in_doubt()
                 && message.timing.not_before_ms <= self.calendar.now_ms;
-            // An erasure has also deleted its former rows, so it may stand for several customers.
-            let is_erased =
-                message.content.is_none() && message.was_requested && message.timing.expires_at_ms.is_some();
-            all.extend((is_nameless_doubt || is_erased).then(|| present(Fate::InDoubt)));
+            all.extend(is_nameless_doubt.then(|| present(Fate::InDoubt)));
             all.extend(message.is_held_by_hand().then(|| present(Fate::Held)));
             all.extend(message.is_cancelled_by_hand().then(|| present(Fate::Cancelled)));
             all.extend(message.former.iter().map(|former| Precedent {

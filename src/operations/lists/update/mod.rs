@@ -57,7 +57,8 @@ impl Plan<'_> {
             row.timing.not_before_ms = known.timing.not_before_ms;
         }
         let is_outdated = self.is_outdated(&row, known);
-        let is_too_late = self.is_too_late(&row) || row.timing.is_too_late(self.now_ms);
+        let keeps_doubt = (known.may_return || known.waits_in_doubt()) && self.may_have_lost_reminder(&row);
+        let is_too_late = !keeps_doubt && (self.is_too_late(&row) || row.timing.is_too_late(self.now_ms));
         let differs = is_outdated
             || self.update().becomes_advertising
             || known.is_held_for_its_row()
@@ -82,7 +83,7 @@ impl Plan<'_> {
             self.update().restored.push(row.key);
         }
         let has_arrived = known.status == Some(Status::Sent) && !known.is_undelivered;
-        if known.may_return && is_too_late && !self.may_have_lost_reminder(&row) {
+        if known.may_return && is_too_late {
             self.count_too_late(row.row);
         } else if known.may_return {
             return true;
