@@ -33,11 +33,20 @@ fn ids(world: &World, condition: &str) -> BTreeSet<String> {
         .collect()
 }
 
+/// Litestream 0.5.10 can miss the commits that meet its checkpoint, whichever program writes them. Its replica then cannot be fetched.
+fn turn_off_checkpoints(world: &World) {
+    let never = "    min-checkpoint-page-count: 100000000\n    truncate-page-n: 100000000\n    replica:";
+    let settings = litestream::settings(world).replace("    replica:", never);
+    assert_eq!(settings.matches(never).count(), 2);
+    world.write("litestream.yml", &settings);
+}
+
 #[test]
 #[ignore = "needs Litestream"]
 fn what_the_replica_knows_and_the_vendor_has_is_settled_without_a_person() {
     let world = World::with(SOLAPI);
     let _storage = litestream::mount(&world);
+    turn_off_checkpoints(&world);
     // Slower than the producer, so that the replica always has a backlog.
     world.faults(&["delay=20ms"]);
     let agent = world.start();
