@@ -21,6 +21,8 @@ pub(super) struct Batch {
     pub(super) is_new: bool,
     /// Rows that are new here may have been uploaded and sent in a history that is lost.
     pub(super) may_lack_rows: bool,
+    /// This server's data was restored or moved at some time.
+    pub(super) was_restored: bool,
 }
 
 impl Batch {
@@ -41,7 +43,8 @@ impl Batch {
             &definition.source,
             MemberQuery { batch_key: &name.key(), with_payloads: true },
         )?;
-        let mut batch = Self { definition, members, is_new, may_lack_rows: false };
+        let was_restored = was_restored(&*operator.read()?).map_err(Refusal::from)?;
+        let mut batch = Self { definition, members, is_new, may_lack_rows: false, was_restored };
         let is_confirmed = Witness::confirms(operator, &batch)?;
         if is_new && !is_confirmed || with_two_secrets(operator)?.contains(&name.key()) {
             return Err(ListError::Conflict(remark!(
@@ -56,6 +59,10 @@ impl Batch {
         batch.may_lack_rows = batch.definition.source == OWN && (is_period_missing || !is_confirmed);
         Ok(batch)
     }
+}
+
+fn was_restored(inbox: &rusqlite::Connection) -> rusqlite::Result<bool> {
+    Ok(inbox::last_adoption_ms(inbox)?.is_some() || inbox::needs_adopt(inbox)?.is_some())
 }
 
 /// Stores the next revision everywhere. The shared outbox is first, because it decides between two servers that start the same batch.

@@ -40,7 +40,9 @@ impl Plan<'_> {
             row.timing.expires_at_ms,
         );
         let may_be_erased = self.members.range(row.key.siblings()).any(|(_, known)| {
-            known.content.is_none() && self.calendar.fits_deadline(appointment, row.timing, known.timing)
+            known.content.is_none()
+                && (!known.timing.has_expired(row.timing.not_before_ms)
+                    || self.calendar.fits_deadline(appointment, row.timing, known.timing))
         });
         if may_be_erased {
             former = former.anonymous();

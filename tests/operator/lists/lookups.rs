@@ -319,6 +319,35 @@ fn a_repeated_upload_stores_no_erased_name() {
 }
 
 #[test]
+fn a_repeated_upload_stores_no_erased_name_after_the_deadline_has_changed() {
+    let (world, jon, beatrice) = (clinic(""), ("Jon", 1, "1 18:00"), ("Beatrice", 1, "4 11:00"));
+    let agent = world.start();
+    send(&world, &[jon], &["--expires", "sending-day"]);
+    messages(&world);
+    agent.stop();
+    world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+    update(&world, &[jon, beatrice], &["--expires", "none"]);
+    back_up(&world, "backup");
+    world.lose_disk();
+    restore(&world, "backup");
+    let report = send(&world, &[jon, beatrice, ("Al", 1, "1 09:00")], &["--update"]);
+    assert_eq!(report["new_doubts"], 1, "{report}");
+    let stored = world.rows("inbox", "SELECT * FROM sheet_row");
+    assert!(stored.contains("Beatrice") && !stored.contains("Jon"), "{stored}");
+}
+
+#[test]
+fn the_time_from_which_a_reminder_moved_in_doubt_is_not_reminded_after_an_erasure() {
+    let (world, first, moved) = (clinic(""), ("Jon", 1, "1 18:00"), ("Jon", 1, "4 12:00"));
+    put_in_doubt(&world, &[OTHER, first]);
+    update(&world, &[OTHER, moved], &[]);
+    world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+    let report = send(&world, &[OTHER, moved, first], &["--update"]);
+    assert_eq!(report["new"], 0);
+    assert_eq!(codes(&report["left_out"]), ["4 ALREADY_REMINDED"]);
+}
+
+#[test]
 fn a_preview_stays_valid_when_a_reminder_in_doubt_is_settled() {
     let world = clinic("");
     let [jon, john, beatrice] = ["Jon", "John", "Beatrice"].map(|name| (name, 1, "1 10:00"));

@@ -87,6 +87,7 @@ pub(super) struct Matcher<'a> {
     pub(super) unreadable: &'a Unreadable,
     pub(super) calendar: &'a Calendar<'a>,
     pub(super) is_update: bool,
+    pub(super) was_restored: bool,
     /// The text quotes the cells of the appointment.
     pub(super) shows_time: bool,
     /// The cells that a row's text quotes, other than its number and time.

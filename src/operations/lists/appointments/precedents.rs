@@ -82,14 +82,15 @@ impl Matcher<'_> {
         }
     }
 
-    /// Of a number's erased or wiped reminders, if one may have gone. They have lost their appointments and former rows. Once a batch has
-    /// had a deadline of its own, theirs does not tell the appointment either.
+    /// The latest deadline of a number's erased or wiped reminders, if they may have reminded of a time that is no longer known. After a
+    /// restore, any of them may have moved while in doubt. With `--expires`, a deadline does not show the appointment.
     fn last_wiped_deadline(&self, number: RowKey) -> Option<i64> {
-        self.calendar.batch.written.expires.as_ref()?;
         let messages = || self.members.range(number.siblings()).map(|(_, known)| known);
         let may_have_gone =
             messages().any(|known| known.was_requested && known.status != Some(Status::Failed));
-        let wiped = messages().filter(|known| may_have_gone && known.content.is_none());
+        let may_hide_a_time =
+            self.was_restored || may_have_gone && self.calendar.batch.written.expires.is_some();
+        let wiped = messages().filter(|known| may_hide_a_time && known.content.is_none());
         wiped.filter_map(|known| known.timing.expires_at_ms).max()
     }
 

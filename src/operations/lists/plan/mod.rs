@@ -55,6 +55,7 @@ pub(super) struct Plan<'a> {
     pub(super) members: &'a Members,
     /// After a restore, which holds every new, moved and returning row.
     pub(super) may_lack_rows: bool,
+    pub(super) was_restored: bool,
     pub(super) settings: &'a Settings,
     pub(super) report: ListReport,
     pub(super) in_file: BTreeMap<RowKey, Checked>,
@@ -102,6 +103,7 @@ impl<'a> Plan<'a> {
             composer,
             members: &batch.members,
             may_lack_rows: batch.may_lack_rows,
+            was_restored: batch.was_restored,
             pairing,
             unreadable,
             claims,
