@@ -21,8 +21,8 @@ pub(super) struct Batch {
     pub(super) is_new: bool,
     /// Rows that are new here may have been uploaded and sent in a history that is lost.
     pub(super) may_lack_rows: bool,
-    /// This server's data was restored or moved at some time.
-    pub(super) was_restored: bool,
+    /// If this server's data was ever restored or moved: until when messages may have gone without a record.
+    pub(super) restored_at_ms: Option<i64>,
 }
 
 impl Batch {
@@ -43,8 +43,8 @@ impl Batch {
             &definition.source,
             MemberQuery { batch_key: &name.key(), with_payloads: true },
         )?;
-        let was_restored = was_restored(&*operator.read()?).map_err(Refusal::from)?;
-        let mut batch = Self { definition, members, is_new, may_lack_rows: false, was_restored };
+        let restored_at_ms = restored_at_ms(&*operator.read()?).map_err(Refusal::from)?;
+        let mut batch = Self { definition, members, is_new, may_lack_rows: false, restored_at_ms };
         let is_confirmed = Witness::confirms(operator, &batch)?;
         if is_new && !is_confirmed || with_two_secrets(operator)?.contains(&name.key()) {
             return Err(ListError::Conflict(remark!(
@@ -61,8 +61,8 @@ impl Batch {
     }
 }
 
-fn was_restored(inbox: &rusqlite::Connection) -> rusqlite::Result<bool> {
-    Ok(inbox::last_adoption_ms(inbox)?.is_some() || inbox::needs_adopt(inbox)?.is_some())
+fn restored_at_ms(inbox: &rusqlite::Connection) -> rusqlite::Result<Option<i64>> {
+    Ok(inbox::last_adoption_ms(inbox)?.max(inbox::needs_adopt(inbox)?.map(|_| clock::wall_ms())))
 }
 
 /// Stores the next revision everywhere. The shared outbox is first, because it decides between two servers that start the same batch.
@@ -188,6 +188,7 @@ fn new_definition(operator: &Operator, name: &BatchName, options: &ListOptions) 
         last_update: None,
         has_lost_secret: false,
         last_time_ms: None,
+        leads: BTreeSet::new(),
     }
 }
 

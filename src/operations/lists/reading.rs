@@ -107,7 +107,7 @@ impl Plan<'_> {
             unreadable: &unreadable,
             calendar,
             is_update,
-            was_restored: self.was_restored,
+            restored_at_ms: self.restored_at_ms,
             shows_time: composer.shows_time(),
             key_for,
             values_of,

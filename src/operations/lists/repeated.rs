@@ -41,7 +41,7 @@ impl Plan<'_> {
         );
         let may_be_erased = self.members.range(row.key.siblings()).any(|(_, known)| {
             known.content.is_none()
-                && (!known.timing.has_expired(row.timing.not_before_ms)
+                && (!known.timing.has_expired(self.calendar.first_due_ms(appointment, row.timing))
                     || self.calendar.fits_deadline(appointment, row.timing, known.timing))
         });
         if may_be_erased {

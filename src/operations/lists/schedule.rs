@@ -12,7 +12,7 @@ use crate::base::text::remark::{Remark, remark};
 use crate::base::text::time::{self, DateOrder, Towards};
 use crate::ingest::list::mailing::{self, Mailing};
 use crate::ingest::table::Row;
-use crate::store::outbox::batches::Definition;
+use crate::store::outbox::batches::{Definition, Lead};
 
 /// A send time may pass while somebody reads the preview.
 const GRACE_MS: i64 = 5 * 60_000;
@@ -97,6 +97,16 @@ impl Calendar<'_> {
             && appointment.is_none_or(|at| at <= self.local(self.now_ms))
     }
 
+    /// The earliest send time that this upload, with the times `own`, or any earlier one would give an appointment.
+    pub(super) fn first_due_ms(&self, appointment: Appointment, own: Timing) -> i64 {
+        let due_ms = |lead: &Lead| {
+            let time_of_day = lead.at.as_deref().and_then(time::time_of_day);
+            let due = send_time(appointment.at, time::lead_time(&lead.before)?, time_of_day).ok()?;
+            Some(due.to_zoned_datetime(self.zone.clone()).ok()?.timestamp().as_millisecond())
+        };
+        self.batch.all_leads().iter().filter_map(due_ms).fold(own.not_before_ms, i64::min)
+    }
+
     /// Compares an appointment with a `stored` one, or else with the deadline of that one's reminder.
     pub(super) fn may_be_same(
         &self,
@@ -123,6 +133,11 @@ impl Calendar<'_> {
             .contains(&Some(deadline_ms))
             || was_cut_short && appointment.starts_ms >= deadline_ms
     }
+}
+
+fn send_time(written: DateTime, before: Span, time_of_day: Option<Time>) -> Result<DateTime, jiff::Error> {
+    let earlier = written.checked_sub(before)?;
+    Ok(time_of_day.map_or(earlier, |time| earlier.date().to_datetime(time)))
 }
 
 /// The midnight after a time.
@@ -337,8 +352,7 @@ impl RowTimes {
         let ms = |time: DateTime| {
             Ok::<_, jiff::Error>(time.to_zoned_datetime(zone.clone())?.timestamp().as_millisecond())
         };
-        let earlier = written.checked_sub(self.before.unwrap_or_default())?;
-        let send_time = self.time_of_day.map_or(earlier, |time| earlier.date().to_datetime(time));
+        let send_time = send_time(written, self.before.unwrap_or_default(), self.time_of_day)?;
         // An appointment without a time may begin at any hour, so only a reminder that is meant for its day may go on that day.
         let is_open_all_day = !has_time && send_time.date() == written.date();
         let deadline = if is_open_all_day { written.checked_add(1.day())? } else { written };

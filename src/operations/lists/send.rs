@@ -25,7 +25,7 @@ use crate::operations::text::file::FileBytes;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::{By, Did};
-use crate::store::outbox::batches::{Definition, Written};
+use crate::store::outbox::batches::{Definition, Lead, Written};
 
 /// Rows per transaction. Applications wait for its lock.
 const CHUNK: usize = 200;
@@ -202,6 +202,8 @@ fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
     let times =
         plan.in_file.values().map(|row| row.timing).chain(plan.members.values().map(|known| known.timing));
     definition.last_time_ms = times.map(|timing| timing.not_before_ms).chain([plan.now_ms]).max();
+    definition.leads = definition.all_leads();
+    definition.leads.extend(options.before.clone().map(|before| Lead { before, at: options.at.clone() }));
     if batch.is_new || options.update {
         definition.is_advertising = plan.composer.blank.class == Class::Advertising;
         definition.template.clone_from(&options.template);

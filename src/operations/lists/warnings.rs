@@ -113,7 +113,7 @@ impl Plan<'_> {
         Some(remark!(
             "PAST_DEADLINE",
             "rows past their deadline: {count}, such as row {row}. They cannot go, and are held because they may have been reminded. Settle or cancel them",
-            "{row}행 등 {count}건은 발송 기한이 지나 보낼 수 없습니다. 이미 알림을 보냈을 수 있어 보류합니다"
+            "{row}행 등 {count}건은 발송 기한이 지나 보낼 수 없습니다. 이미 알림을 보냈을 수 있어 보류합니다. 확인한 뒤 ‘보내지 않기’를 눌러 주세요"
         ))
     }
 

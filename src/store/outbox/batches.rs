@@ -1,6 +1,7 @@
 //! How batches are stored. A batch's messages are ordinary rows with the keys `batch:NAME:DIGEST`. The keys derive from the batch's
 //! definition, so every database that has them also stores the definition, under `batch:NAME`. Backups and replicas then have both.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use rusqlite::Connection;
@@ -48,6 +49,16 @@ pub(crate) struct Definition {
     /// Its latest send time, as of the last upload. Releases before 0.4.0 do not record it.
     #[serde(default)]
     pub(crate) last_time_ms: Option<i64>,
+    /// Those of all its uploads. Releases before 0.4.0 do not record them.
+    #[serde(default)]
+    pub(crate) leads: BTreeSet<Lead>,
+}
+
+/// When reminders are due: `--before` and `--at`, as they were written.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Lead {
+    pub(crate) before: String,
+    pub(crate) at: Option<String>,
 }
 
 /// Further options as they were written, for the next upload.
@@ -78,6 +89,12 @@ impl Definition {
 
     pub(crate) fn key_columns(&self) -> Vec<String> {
         self.key_column.iter().chain(&self.further_key_columns).cloned().collect()
+    }
+
+    /// Includes the current one, which is all that an earlier release has stored.
+    pub(crate) fn all_leads(&self) -> BTreeSet<Lead> {
+        let current = self.written.before.clone().map(|before| Lead { before, at: self.at.clone() });
+        self.leads.iter().cloned().chain(current).collect()
     }
 
     /// The conditions that every upload has had, if they are all stored. Otherwise empty.

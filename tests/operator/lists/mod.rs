@@ -14,6 +14,7 @@ mod restores;
 mod results;
 mod shared;
 mod uploads;
+mod wiped;
 mod workbooks;
 mod xlsx;
 

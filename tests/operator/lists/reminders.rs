@@ -462,7 +462,7 @@ fn names_are_wiped_with_their_texts() {
     wait("the first is sent", || world.count("SENT") == 1);
     wait("its name is wiped", || {
         world.skip(3 * HOUR);
-        world.command(&["purge", "--yes"]);
+        world.exits(0, &["purge"]);
         world.ask("inbox", "SELECT group_concat(name) FROM sheet_row") == Some("Patient2".to_owned())
     });
 }

@@ -87,7 +87,7 @@ pub(super) struct Matcher<'a> {
     pub(super) unreadable: &'a Unreadable,
     pub(super) calendar: &'a Calendar<'a>,
     pub(super) is_update: bool,
-    pub(super) was_restored: bool,
+    pub(super) restored_at_ms: Option<i64>,
     /// The text quotes the cells of the appointment.
     pub(super) shows_time: bool,
     /// The cells that a row's text quotes, other than its number and time.
@@ -254,7 +254,12 @@ impl Matcher<'_> {
     /// history that a restore has lost, and the vendor's record of its id would then pass for that of the new appointment.
     fn mobility(&self, one: &Earlier<'_>) -> Option<u8> {
         let known = one.known;
-        if known.may_return || self.calendar.is_over(known) || self.unreadable.may_own(one.key, known, one.at)
+        // Even if it was wiped since, when it would fit any new booking of its number.
+        let is_only_removed = known.was_removed() && !known.was_requested && !known.facts.was_removed_on_hold;
+        if known.may_return
+            || is_only_removed
+            || self.calendar.is_over(known)
+            || self.unreadable.may_own(one.key, known, one.at)
         {
             None
         } else if known.is_changeable() {

@@ -59,8 +59,8 @@ impl Matcher<'_> {
     /// `rows` are those of one number.
     pub(super) fn apply_precedents(&self, rows: &[Entry], pairing: &mut Pairing) {
         let all = self.precedents(rows, pairing);
-        let wiped_deadline_ms = self.last_wiped_deadline(rows[0].key);
-        if all.is_empty() && wiped_deadline_ms.is_none() {
+        let hidden_send_ms = self.last_hidden_send_ms(rows[0].key);
+        if all.is_empty() && hidden_send_ms.is_none() {
             return;
         }
         let (stopped, gone): (Vec<_>, Vec<_>) =
@@ -71,7 +71,7 @@ impl Matcher<'_> {
             // One that is not compared may be the row's.
             let mut of_its_time = gone.iter().filter(|one| self.has_time_of(row, one)).enumerate();
             if of_its_time.any(|(index, one)| index == HOUSEHOLD_MAX || self.may_repeat(&candidate, one))
-                || wiped_deadline_ms.is_some_and(|deadline_ms| self.was_due_before(row, deadline_ms))
+                || hidden_send_ms.is_some_and(|time_ms| self.was_due_by(row, time_ms))
             {
                 pairing.places.insert(row.row, Place::Unsure(None));
             } else if stopped.len() > HOUSEHOLD_MAX
@@ -82,25 +82,28 @@ impl Matcher<'_> {
         }
     }
 
-    /// The latest deadline of a number's erased or wiped reminders, if they may have reminded of a time that is no longer known. After a
+    /// The last moment at which a number's erased or wiped reminders may have reminded of a time that is no longer known. After a
     /// restore, any of them may have moved while in doubt. With `--expires`, a deadline does not show the appointment.
-    fn last_wiped_deadline(&self, number: RowKey) -> Option<i64> {
+    fn last_hidden_send_ms(&self, number: RowKey) -> Option<i64> {
         let messages = || self.members.range(number.siblings()).map(|(_, known)| known);
         let may_have_gone =
             messages().any(|known| known.was_requested && known.status != Some(Status::Failed));
         let may_hide_a_time =
-            self.was_restored || may_have_gone && self.calendar.batch.written.expires.is_some();
-        let wiped = messages().filter(|known| may_hide_a_time && known.content.is_none());
-        wiped.filter_map(|known| known.timing.expires_at_ms).max()
+            self.restored_at_ms.is_some() || may_have_gone && self.calendar.batch.written.expires.is_some();
+        let last_send_ms = |known: &Known| {
+            // One that ended unsent stands only for what went before its end, or in a lost history.
+            let ended_ms = known.changed_at_ms.filter(|_| !known.was_requested).unwrap_or(i64::MAX);
+            Some(ended_ms.max(self.restored_at_ms.unwrap_or(0)).min(known.timing.expires_at_ms? - 1))
+        };
+        messages().filter(|known| may_hide_a_time && known.content.is_none()).filter_map(last_send_ms).max()
     }
 
-    /// False for a row that is too late anyway.
-    fn was_due_before(&self, row: &Entry, deadline_ms: i64) -> bool {
+    /// Under any lead time that the batch has had. False for a row that is too late anyway.
+    fn was_due_by(&self, row: &Entry, time_ms: i64) -> bool {
         let now_ms = self.calendar.now_ms;
-        row.times.is_some_and(|(timing, _)| {
-            timing.not_before_ms <= now_ms
-                && timing.not_before_ms < deadline_ms
-                && !timing.is_too_late(now_ms)
+        row.times.is_some_and(|(timing, appointment)| {
+            !timing.is_too_late(now_ms)
+                && self.calendar.first_due_ms(appointment, timing) <= time_ms.min(now_ms)
         })
     }
 

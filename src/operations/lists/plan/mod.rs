@@ -55,7 +55,7 @@ pub(super) struct Plan<'a> {
     pub(super) members: &'a Members,
     /// After a restore, which holds every new, moved and returning row.
     pub(super) may_lack_rows: bool,
-    pub(super) was_restored: bool,
+    pub(super) restored_at_ms: Option<i64>,
     pub(super) settings: &'a Settings,
     pub(super) report: ListReport,
     pub(super) in_file: BTreeMap<RowKey, Checked>,
@@ -103,7 +103,7 @@ impl<'a> Plan<'a> {
             composer,
             members: &batch.members,
             may_lack_rows: batch.may_lack_rows,
-            was_restored: batch.was_restored,
+            restored_at_ms: batch.restored_at_ms,
             pairing,
             unreadable,
             claims,

@@ -1,0 +1,96 @@
+//! Which rows a reminder stands for once it has lost its text, name and appointment.
+
+use std::time::Duration;
+
+use super::appointments::{Visit, messages, put_in_doubt, send, update};
+use super::restores::{back_up, restore};
+use super::{clinic, codes};
+use crate::support::{World, wait};
+
+const OTHER: Visit<'static> = ("Ga", 2, "20 14:00");
+
+fn erase(world: &World) {
+    world.exits(0, &["erase", "--to", "010-2000-0001", "--yes"]);
+}
+
+/// The last row was due at 9:00 today. Each second update no longer finds that time in the batch's options.
+#[track_caller]
+fn assert_left_out_at_later_send_times(world: &World, visits: &[Visit<'_>]) {
+    for flags in [["--at", "17:00"], ["--at", "17:00"], ["--before", "0d"], ["--before", "0d"]] {
+        let report = send(world, visits, &[&flags[..], &["--update"]].concat());
+        assert_eq!(report["new"], 0, "{flags:?}");
+        assert!(codes(&report["left_out"]).contains(&"4 ALREADY_REMINDED".to_owned()), "{report}");
+    }
+}
+
+#[test]
+fn a_later_send_time_does_not_repeat_a_lost_reminder_at_an_erased_number() {
+    let (world, visits) = (clinic(""), [OTHER, ("Jon", 1, "1 18:00"), ("Carl", 1, "1 19:00")]);
+    let agent = world.start();
+    send(&world, &visits[..2], &["--expires", "sending-day"]);
+    messages(&world);
+    back_up(&world, "backup");
+    update(&world, &visits, &[]);
+    assert_eq!(messages(&world)[0], "Carl 19:00 SENT");
+    agent.stop();
+    world.lose_disk();
+    restore(&world, "backup");
+    erase(&world);
+    update(&world, &visits, &[]);
+    world.exits(0, &["adopt", "--accounted", "--yes"]);
+    assert_left_out_at_later_send_times(&world, &visits);
+}
+
+#[test]
+fn a_later_send_time_does_not_repeat_a_reminder_that_moved_in_doubt_and_was_erased() {
+    for is_released_and_removed in [false, true] {
+        let (world, first, moved) = (clinic(""), ("Jon", 1, "1 18:00"), ("Jon", 1, "4 12:00"));
+        put_in_doubt(&world, &[OTHER, first]);
+        update(&world, &[OTHER, moved], &[]);
+        if is_released_and_removed {
+            world.exits(0, &["release", "--restored", "--yes"]);
+            update(&world, &[OTHER], &[]);
+        }
+        erase(&world);
+        assert_left_out_at_later_send_times(&world, &[OTHER, moved, first]);
+    }
+}
+
+/// Jon's booking of the 15th day is removed, and retention wipes its message while that day is still ahead.
+fn with_a_wiped_booking(was_restored: bool, kept: &[Visit<'_>], flags: &[&str]) -> World {
+    let world = clinic("[retention]\nbodies = '1d'");
+    if was_restored {
+        back_up(&world, "backup");
+        world.lose_disk();
+        restore(&world, "backup");
+        world.exits(0, &["adopt", "--accounted", "--yes"]);
+    }
+    let agent = world.start();
+    send(&world, &[kept, &[("Jon", 1, "15 10:00")]].concat(), flags);
+    messages(&world);
+    update(&world, kept, &[]);
+    for _ in 0..3 {
+        world.skip(Duration::from_secs(86_400));
+        world.exits(0, &["purge"]);
+    }
+    assert_eq!(world.rows("inbox", "SELECT length(payload) FROM inbox WHERE status = 'CANCELLED'"), "0");
+    agent.stop();
+    world
+}
+
+#[test]
+fn a_customer_who_books_again_long_after_a_removal_is_reminded() {
+    let world = with_a_wiped_booking(false, &[OTHER], &[]);
+    assert_eq!(update(&world, &[("Ga", 2, "17 14:00"), ("Jon", 1, "5 11:00")], &[]), ["add Jon"]);
+}
+
+#[test]
+fn a_removal_of_long_ago_does_not_stop_a_reminder_that_moves_to_tomorrow() {
+    for (was_restored, flags) in [(false, &["--expires", "sending-day"][..]), (true, &[])] {
+        let world =
+            with_a_wiped_booking(was_restored, &[("Jon", 1, "1 18:00"), ("Jon", 1, "9 10:00")], flags);
+        let _agent = world.start();
+        assert_eq!(update(&world, &[("Jon", 1, "1 15:00")], &[]), ["update Jon"]);
+        wait("it is sent", || world.count("SENT") == 2);
+    }
+}
