@@ -37,6 +37,7 @@ const SCENES: &[Scene] = &[
     ("resend, then cancel", Branch::resend_and_cancel),
     ("handled, then resend", Branch::handle_and_resend),
     ("erase", Branch::erase),
+    ("erase a household of the sheet", Branch::erase_household),
     ("rename", Branch::rename),
     ("backup", Branch::back_up),
     ("restore", Branch::restore),

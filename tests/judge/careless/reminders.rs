@@ -23,6 +23,7 @@ pub struct Sheet {
     /// The patients up to this number were known before a restore, so their reminders may be in doubt.
     restored: u32,
     in_doubt: BTreeSet<String>,
+    erased_households: BTreeSet<u32>,
     patients: Vec<Patient>,
 }
 
@@ -125,6 +126,16 @@ impl Branch {
         self.upload();
     }
 
+    /// Its rows stay in the sheet.
+    pub(super) fn erase_household(&mut self) {
+        self.work_at_the_desk();
+        let Some(patient) = self.dice.choice(&self.sheet.patients) else { return };
+        self.run(&["erase", "--to", &patient.phone(), "--yes"]);
+        self.sheet.erased_households.insert(patient.household);
+        self.edit_sheet();
+        self.upload();
+    }
+
     fn toggle(&mut self, at: usize) {
         let accepted = self.accepted(&self.sheet.patients[at]);
         let patient = &mut self.sheet.patients[at];
@@ -178,8 +189,13 @@ impl Branch {
             .run(&Vec::from_iter(["send", &file, "--batch", &batch].into_iter().chain(options.split(' '))));
         if done.code != 0 {
             assert!(done.error.contains("history is missing"), "{}", done.text());
-            self.sheet =
-                Sheet { week: week + 1, patients: Vec::new(), in_doubt: BTreeSet::new(), ..self.sheet };
+            self.sheet = Sheet {
+                week: week + 1,
+                patients: Vec::new(),
+                in_doubt: BTreeSet::new(),
+                erased_households: BTreeSet::new(),
+                ..self.sheet
+            };
             return;
         }
         self.wait_for_outbox("outbox");
@@ -197,8 +213,9 @@ impl Branch {
                     || requested.contains(&other.event())
                     || self.sheet.in_doubt.contains(&other.event())
             };
-            (one.name.is_some() || household().count() > 1)
-                && household().any(|other| other.visit == one.visit && may_have_gone(other))
+            let can_be_mistaken = (one.name.is_some() || household().count() > 1)
+                && household().any(|other| other.visit == one.visit && may_have_gone(other));
+            (can_be_mistaken || self.sheet.erased_households.contains(&one.household))
                 && lines.any(|line| line.contains("reminded") || line.contains(". Call "))
         };
         let unreported = listed().zip(2..).filter(|(one, row)| !is_reported(one, *row)).map(|(one, _)| one);
