@@ -70,6 +70,9 @@ pub(super) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> {
         print_changes("Call these customers", &to_call, zone);
         outln!("Updated {}, brought back {}, cancelled {}.", update.updated, update.returned, update.removed);
     }
+    if report.has_new_options && report.update.is_some() {
+        outln!("Saved the new options for later uploads.");
+    }
     if report.cancels_related {
         outln!("Cancelled in other batches: {}.", report.related.len());
     }
@@ -113,17 +116,26 @@ fn review(
         return Ok(Some(code.clone()));
     }
     if has_additions {
-        let aim = if report.changes_messages() { "send" } else { "remember the rows left out" };
+        let aim = if report.changes_messages() {
+            "send".to_owned()
+        } else {
+            format!("remember {}", to_remember(report))
+        };
         errln!("Nothing was queued. To {aim}, add --yes, or --confirm {code} for exactly this preview.");
     }
     // A script that forgot --yes must not appear to have sent the list.
     if has_additions && !args.dry_run { Err(Refusal::new(Kind::No, "")) } else { Ok(None) }
 }
 
+/// For an upload that changes no message.
+fn to_remember(report: &ListReport) -> &'static str {
+    if report.has_new_options { "the new options" } else { "the rows left out" }
+}
+
 fn agrees(report: &ListReport) -> Result<bool, Refusal> {
     match &report.update {
         _ if !report.changes_messages() => {
-            outln!("Nothing new to send. Save the list, so that it remembers the rows left out? [y/N]");
+            outln!("Nothing new to send. Save the list, so that it remembers {}? [y/N]", to_remember(report));
         }
         None => outln!("Queue {}? [y/N]", words::count(report.new, "message", "messages")),
         Some(update) => {

@@ -189,6 +189,8 @@ fn new_definition(operator: &Operator, name: &BatchName, options: &ListOptions) 
         has_lost_secret: false,
         last_time_ms: None,
         leads: BTreeSet::new(),
+        deadlines_ms: BTreeSet::new(),
+        has_had_sending_day: false,
     }
 }
 

@@ -5,6 +5,7 @@
 mod appointments;
 mod compose;
 mod confirmation;
+mod definition;
 mod doubts;
 mod forecast;
 mod identity;

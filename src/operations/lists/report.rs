@@ -64,6 +64,9 @@ pub(crate) struct ListReport {
     /// Rows without a message of their own that the batch has yet to note as possibly sent in a missing period.
     #[serde(default)]
     pub(crate) new_doubts: u32,
+    /// The upload changes options of the batch that later uploads depend on.
+    #[serde(default)]
+    pub(crate) has_new_options: bool,
     #[serde(default)]
     pub(crate) too_late: u32,
     pub(crate) invalid: u32,
@@ -210,7 +213,7 @@ impl UpdateReport {
 impl ListReport {
     /// Whether confirming it would write anything.
     pub(crate) fn has_work(&self) -> bool {
-        self.changes_messages() || self.new_duplicates + self.new_doubts > 0
+        self.changes_messages() || self.has_new_options || self.new_duplicates + self.new_doubts > 0
     }
 
     pub(crate) fn changes_messages(&self) -> bool {

@@ -99,12 +99,17 @@ impl Calendar<'_> {
 
     /// The earliest send time that this upload, with the times `own`, or any earlier one would give an appointment.
     pub(super) fn first_due_ms(&self, appointment: Appointment, own: Timing) -> i64 {
-        let due_ms = |lead: &Lead| {
+        self.due_times_ms(appointment).fold(own.not_before_ms, i64::min)
+    }
+
+    /// One for each lead time that the batch has had.
+    fn due_times_ms(&self, appointment: Appointment) -> impl Iterator<Item = i64> {
+        let due_ms = move |lead: Lead| {
             let time_of_day = lead.at.as_deref().and_then(time::time_of_day);
             let due = send_time(appointment.at, time::lead_time(&lead.before)?, time_of_day).ok()?;
             Some(due.to_zoned_datetime(self.zone.clone()).ok()?.timestamp().as_millisecond())
         };
-        self.batch.all_leads().iter().filter_map(due_ms).fold(own.not_before_ms, i64::min)
+        self.batch.all_leads().into_iter().filter_map(due_ms)
     }
 
     /// Compares an appointment with a `stored` one, or else with the deadline of that one's reminder.
@@ -124,14 +129,20 @@ impl Calendar<'_> {
     /// Whether a message with the times `earlier` can be about an appointment whose reminder would now have the times `own`.
     pub(super) fn fits_deadline(&self, appointment: Appointment, own: Timing, earlier: Timing) -> bool {
         let Some(deadline_ms) = earlier.expires_at_ms else { return true };
-        let written = &self.batch.written;
-        let lead = written.before.as_deref().and_then(time::lead_time).unwrap_or_default();
-        let was_cut_short = self.batch.expires_at_ms == Some(deadline_ms)
-            || written.expires.as_deref() == Some(SENDING_DAY)
-                && appointment.at.checked_sub(lead).is_ok_and(|due| due.date() == self.day(deadline_ms - 1));
         [Some(appointment.starts_ms), Some(appointment.ends_ms), own.expires_at_ms]
             .contains(&Some(deadline_ms))
-            || was_cut_short && appointment.starts_ms >= deadline_ms
+            || appointment.starts_ms >= deadline_ms && self.may_have_cut_short(appointment, own, deadline_ms)
+    }
+
+    /// Whether some `--expires` that the batch has had would give an appointment's reminder this deadline.
+    fn may_have_cut_short(&self, appointment: Appointment, own: Timing, deadline_ms: i64) -> bool {
+        let batch = self.batch;
+        let has_had_sending_day =
+            batch.has_had_sending_day || batch.written.expires.as_deref() == Some(SENDING_DAY);
+        batch.expires_at_ms == Some(deadline_ms)
+            || batch.deadlines_ms.contains(&deadline_ms) && self.first_due_ms(appointment, own) < deadline_ms
+            || has_had_sending_day
+                && self.due_times_ms(appointment).any(|due_ms| end_of_day(due_ms, self.zone) == deadline_ms)
     }
 }
 

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::compose::Composer;
+use super::definition::{has_new_options, key_names, redefine};
 use super::identity::{self, Batch};
 use super::plan::Plan;
 use super::report::ColumnRoles;
@@ -25,7 +26,7 @@ use crate::operations::text::file::FileBytes;
 use crate::operations::{Operator, Refusal, Request};
 use crate::store::inbox::admin::names::Names;
 use crate::store::inbox::{By, Did};
-use crate::store::outbox::batches::{Definition, Lead, Written};
+use crate::store::outbox::batches::Definition;
 
 /// Rows per transaction. Applications wait for its lock.
 const CHUNK: usize = 200;
@@ -105,6 +106,7 @@ impl ListOptions {
             .then(|| Update::new(becomes_advertising, options.has_conditions_of(&batch.definition)));
         let mut plan = Plan::new(operator, &composer, &batch, options, update)?;
         plan.report_update(operator)?;
+        plan.report.has_new_options = has_new_options(&plan, &batch);
         describe(&mut plan, &batch.definition, times, confirmation);
         if confirmation.is_some() && confirmation != plan.report.confirmation.as_deref() {
             return Err(ListError::Conflict(remark!(
@@ -114,12 +116,16 @@ impl ListOptions {
             )));
         }
         let update = plan.report.update.as_ref();
+        let has_only_new_options =
+            self.update && plan.report.has_new_options && !plan.report.changes_messages();
         if !plan.additions.is_empty()
             || update.is_some_and(|update| {
                 update.returned > 0 || update.updated > 0 && (self.at.is_some() || self.expires.is_some())
             })
         {
             times.require_upcoming(&agent.timezone)?;
+        } else if has_only_new_options && times.expires_at_ms != batch.definition.expires_at_ms {
+            Common { not_before_ms: None, ..times }.require_upcoming(&agent.timezone)?;
         }
         if let Some(update) =
             update.filter(|update| confirmation.is_some() && update.cancels_most && !self.cancel_most)
@@ -185,40 +191,6 @@ fn describe(plan: &mut Plan<'_>, batch: &Definition, times: Common, given_code: 
     }
     let revision = options.update.then(|| confirmation::revision(given_code, batch));
     report.confirmation = (!report.is_stopped_by_rows()).then(|| confirmation::code(times, digest, revision));
-}
-
-fn key_names(composer: &Composer<'_>) -> Vec<String> {
-    composer.key_columns.iter().map(|column| composer.mailing.name_of(*column)).collect()
-}
-
-/// The batch's definition after this upload.
-fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
-    let (mut definition, options) = (batch.definition.clone(), plan.options);
-    definition.last_update = plan.report.confirmation.clone().filter(|_| options.update);
-    if batch.is_new {
-        let mut names = key_names(plan.composer).into_iter();
-        (definition.key_column, definition.further_key_columns) = (names.next(), names.collect());
-    }
-    let times =
-        plan.in_file.values().map(|row| row.timing).chain(plan.members.values().map(|known| known.timing));
-    definition.last_time_ms = times.map(|timing| timing.not_before_ms).chain([plan.now_ms]).max();
-    definition.leads = definition.all_leads();
-    definition.leads.extend(options.before.clone().map(|before| Lead { before, at: options.at.clone() }));
-    if batch.is_new || options.update {
-        definition.is_advertising = plan.composer.blank.class == Class::Advertising;
-        definition.template.clone_from(&options.template);
-        definition.expires_at_ms = plan.report.expires_at_ms;
-        let mut numbers = plan.in_file.keys().map(|key| key.recipient);
-        let has_several_numbers =
-            numbers.next().zip(numbers.next_back()).is_some_and(|(first, last)| first != last);
-        let expires = options.expires.clone().or(definition.written.expires);
-        definition.written = Written { expires, ..options.to_remember(plan.composer, has_several_numbers) };
-        if batch.is_new || options.at.is_some() || !options.at_columns.is_empty() {
-            (definition.at, definition.not_before_ms) = (options.at.clone(), plan.report.not_before_ms);
-        }
-    }
-    definition.written.has_varied = Some(!batch.is_new && !options.has_conditions_of(&batch.definition));
-    definition
 }
 
 fn queue(operator: &Operator, plan: &mut Plan<'_>, batch: &Batch, who: &str) -> Result<u32, ListError> {

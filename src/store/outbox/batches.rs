@@ -49,9 +49,13 @@ pub(crate) struct Definition {
     /// Its latest send time, as of the last upload. Releases before 0.4.0 do not record it.
     #[serde(default)]
     pub(crate) last_time_ms: Option<i64>,
-    /// Those of all its uploads. Releases before 0.4.0 do not record them.
+    /// These three cover all saved uploads of reminders. Releases before 0.4.0 do not record them.
     #[serde(default)]
     pub(crate) leads: BTreeSet<Lead>,
+    #[serde(default)]
+    pub(crate) deadlines_ms: BTreeSet<i64>,
+    #[serde(default)]
+    pub(crate) has_had_sending_day: bool,
 }
 
 /// When reminders are due: `--before` and `--at`, as they were written.
@@ -95,6 +99,10 @@ impl Definition {
     pub(crate) fn all_leads(&self) -> BTreeSet<Lead> {
         let current = self.written.before.clone().map(|before| Lead { before, at: self.at.clone() });
         self.leads.iter().cloned().chain(current).collect()
+    }
+
+    pub(crate) fn has_had_expires(&self) -> bool {
+        self.written.expires.is_some() || self.has_had_sending_day || !self.deadlines_ms.is_empty()
     }
 
     /// The conditions that every upload has had, if they are all stored. Otherwise empty.

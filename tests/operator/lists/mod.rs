@@ -9,6 +9,7 @@ mod guesses;
 mod households;
 mod lookups;
 mod mistakes;
+mod options;
 mod reminders;
 mod restores;
 mod results;

@@ -94,3 +94,41 @@ fn a_removal_of_long_ago_does_not_stop_a_reminder_that_moves_to_tomorrow() {
         wait("it is sent", || world.count("SENT") == 2);
     }
 }
+
+#[test]
+fn a_reminder_without_its_appointment_is_recognised_under_former_options() {
+    for (first, then) in [
+        ("sending-day", ["--expires", "none"]),
+        ("sending-day", ["--before", "0d"]),
+        ("6h", ["--expires", "none"]),
+    ] {
+        // An upload without an update gives its deadline only to its own rows.
+        for is_first_upload in [true, false] {
+            let (world, jon) = (clinic(""), ("Jon", 1, "1 18:00"));
+            let agent = world.start();
+            if !is_first_upload {
+                send(&world, &[OTHER], &[]);
+            }
+            send(&world, &[jon], &["--expires", first]);
+            messages(&world);
+            agent.stop();
+            world.open("inbox").execute("DELETE FROM sheet_row", []).expect("deleted");
+            for _ in 0..2 {
+                let flags = [&then[..], &["--text", "#{Name}: come on #{Visit}"]].concat();
+                let changes = update(&world, &[OTHER, jon], &flags);
+                assert!(!changes.contains(&"add Jon".to_owned()), "{first} {then:?} {is_first_upload}");
+            }
+            assert!(update(&world, &[OTHER, ("Jon", 1, "9 18:00")], &then).contains(&"add Jon".to_owned()));
+        }
+    }
+}
+
+#[test]
+fn a_removed_and_erased_row_does_not_return_under_another_deadline() {
+    let (world, visits) = (clinic(""), [OTHER, ("Jon", 1, "4 12:00")]);
+    send(&world, &visits, &["--expires", "sending-day"]);
+    update(&world, &[OTHER], &["--expires", "none"]);
+    erase(&world);
+    assert_eq!(update(&world, &visits, &[]), [""; 0]);
+    assert_eq!(world.rows("inbox", "SELECT name FROM sheet_row"), "Ga");
+}

@@ -236,6 +236,14 @@ fn a_week_of_appointments_changes_and_each_patient_gets_one_current_reminder() {
     assert_eq!(world.vendor.ledger().totals().arrived, 203);
     browser.open(&batch_page);
     picture(&browser, "5-results");
+
+    go(&browser, "[href^='/send']", &["명단 파일"]);
+    upload("week-changed.csv", &visits);
+    go(&browser, "main .main", &[]);
+    browser.ask("document.querySelector('[name=time_of_day]').value = '11:00'");
+    go(&browser, "main .main", &["새로 보낼 메시지가 없습니다", "명단 저장"]);
+    go(&browser, "[name=confirm]", &[]);
+    assert_eq!(world.rows("inbox", "SELECT value ->> 'at' FROM meta WHERE key GLOB 'batch:*'"), "11:00");
 }
 
 #[test]

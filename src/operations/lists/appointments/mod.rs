@@ -254,7 +254,7 @@ impl Matcher<'_> {
     /// history that a restore has lost, and the vendor's record of its id would then pass for that of the new appointment.
     fn mobility(&self, one: &Earlier<'_>) -> Option<u8> {
         let known = one.known;
-        // Even if it was wiped since, when it would fit any new booking of its number.
+        // Once wiped, a removed message would otherwise fit any new booking of its number.
         let is_only_removed = known.was_removed() && !known.was_requested && !known.facts.was_removed_on_hold;
         if known.may_return
             || is_only_removed

@@ -89,7 +89,7 @@ impl Matcher<'_> {
         let may_have_gone =
             messages().any(|known| known.was_requested && known.status != Some(Status::Failed));
         let may_hide_a_time =
-            self.restored_at_ms.is_some() || may_have_gone && self.calendar.batch.written.expires.is_some();
+            self.restored_at_ms.is_some() || may_have_gone && self.calendar.batch.has_had_expires();
         let last_send_ms = |known: &Known| {
             // One that ended unsent stands only for what went before its end, or in a lost history.
             let ended_ms = known.changed_at_ms.filter(|_| !known.was_requested).unwrap_or(i64::MAX);

@@ -1,0 +1,76 @@
+//! What a batch remembers of an upload's options.
+
+use jiff::Span;
+
+use super::compose::Composer;
+use super::identity::Batch;
+use super::plan::Plan;
+use super::schedule::RowTimes;
+use super::{ListOptions, SENDING_DAY};
+use crate::base::text::time;
+use crate::model::message::Class;
+use crate::store::outbox::batches::{Definition, Lead, Written};
+
+pub(super) fn key_names(composer: &Composer<'_>) -> Vec<String> {
+    composer.key_columns.iter().map(|column| composer.mailing.name_of(*column)).collect()
+}
+
+/// The batch's definition after this upload.
+pub(super) fn redefine(plan: &Plan<'_>, batch: &Batch) -> Definition {
+    let (mut definition, options) = (batch.definition.clone(), plan.options);
+    definition.last_update = plan.report.confirmation.clone().filter(|_| options.update);
+    if batch.is_new {
+        let mut names = key_names(plan.composer).into_iter();
+        (definition.key_column, definition.further_key_columns) = (names.next(), names.collect());
+    }
+    let times =
+        plan.in_file.values().map(|row| row.timing).chain(plan.members.values().map(|known| known.timing));
+    definition.last_time_ms = times.map(|timing| timing.not_before_ms).chain([plan.now_ms]).max();
+    if let Some(before) = options.before.clone() {
+        definition.leads = definition.all_leads();
+        definition.leads.insert(Lead { before, at: options.at.clone() });
+        definition.deadlines_ms.extend(definition.expires_at_ms.into_iter().chain(plan.report.expires_at_ms));
+        definition.has_had_sending_day |= [&definition.written.expires, &options.expires]
+            .iter()
+            .any(|text| text.as_deref() == Some(SENDING_DAY));
+    }
+    if batch.is_new || options.update {
+        definition.is_advertising = plan.composer.blank.class == Class::Advertising;
+        definition.template.clone_from(&options.template);
+        definition.expires_at_ms = plan.report.expires_at_ms;
+        let mut numbers = plan.in_file.keys().map(|key| key.recipient);
+        let has_several_numbers =
+            numbers.next().zip(numbers.next_back()).is_some_and(|(first, last)| first != last);
+        let expires = options.expires.clone().or(definition.written.expires);
+        definition.written = Written { expires, ..options.to_remember(plan.composer, has_several_numbers) };
+        if batch.is_new || options.at.is_some() || !options.at_columns.is_empty() {
+            (definition.at, definition.not_before_ms) = (options.at.clone(), plan.report.not_before_ms);
+        }
+    }
+    definition.written.has_varied = Some(!batch.is_new && !options.has_conditions_of(&batch.definition));
+    definition
+}
+
+/// Whether this upload changes what later ones inherit, so that it must be saved even if it changes no message.
+pub(super) fn has_new_options(plan: &Plan<'_>, batch: &Batch) -> bool {
+    let (old, new) = (&batch.definition, &redefine(plan, batch));
+    let deadline = |one: &Definition| {
+        let ends_with_day = one.written.expires.as_deref() == Some(SENDING_DAY);
+        (ends_with_day, one.expires_at_ms.filter(|_| !ends_with_day))
+    };
+    let row_times = |one: &Definition| {
+        let options = ListOptions::of_batch(one.clone());
+        (
+            RowTimes::columns(&options, &plan.composer.mailing).ok(),
+            options.before.as_deref().and_then(time::lead_time).map(Span::fieldwise),
+            options.at.as_deref().and_then(time::time_of_day),
+        )
+    };
+    let upcoming_ms = |one: &Definition| one.not_before_ms.filter(|time_ms| *time_ms > plan.now_ms);
+    let differs = old.is_advertising != new.is_advertising
+        || deadline(old) != deadline(new)
+        || row_times(old) != row_times(new)
+        || old.at != new.at && upcoming_ms(old) != upcoming_ms(new);
+    // The lead time of a repeated upload tells which rows the lost one may have reminded.
+    !batch.is_new && (differs || batch.may_lack_rows && old.all_leads() != new.all_leads())
+}

@@ -1,0 +1,58 @@
+//! What later uploads inherit from an update that changes no message.
+
+use super::appointments::{Visit, messages, send, sheet};
+use super::{clinic, json, patients, says, upload, wait_until_sent};
+
+const JON: Visit<'static> = ("Jon", 1, "1 18:00");
+
+#[test]
+fn an_update_that_changes_no_message_saves_its_options() {
+    for (flags, time, expected) in [
+        (&["--expires", "none"][..], "0 23:00", "Bea 23:00 SENT"),
+        (&["--before", "3d"], "3 12:00", "Bea 12:00 SENT"),
+        (&["--at", "17:00"], "1 12:00", "Bea 12:00 PENDING"),
+    ] {
+        let world = clinic("");
+        let _agent = world.start();
+        send(&world, &[JON], &["--expires", "sending-day"]);
+        messages(&world);
+        let upload = |visits: &[Visit<'_>], flags: &[&str]| {
+            world.write("week.csv", &sheet(&world, visits));
+            let file = world.path("week.csv").display().to_string();
+            let update = ["send", &file, "--batch", "week", "--text", "#{Name}: #{Visit}", "--update"];
+            world.command(&[&update[..], flags].concat())
+        };
+        assert_eq!(upload(&[JON], &[]).code, 0);
+        says(&upload(&[JON], flags), 1, "To remember the new options, add --yes");
+        assert_eq!(json(&upload(&[JON], &[flags, &["--yes", "--json"]].concat()))["has_new_options"], true);
+        assert_eq!(upload(&[JON], flags).code, 0);
+        upload(&[JON, ("Bea", 2, time)], &["--yes"]);
+        assert_eq!(messages(&world), [expected, "Jon 18:00 SENT"]);
+    }
+}
+
+#[test]
+fn options_that_mean_the_same_are_not_new() {
+    let world = clinic("");
+    send(&world, &[JON], &[]);
+    let same = ["--update", "--expires", "none", "--before", "1 day", "--at", "09:00", "--at-column", "D"];
+    assert_eq!(send(&world, &[JON], &same)["has_new_options"], false);
+    assert_eq!(send(&world, &[JON], &["--before", "2d"])["has_new_options"], false);
+}
+
+#[test]
+fn a_deadline_in_the_past_is_not_saved() {
+    let world = clinic("");
+    let _agent = world.start();
+    upload(&world, &patients(0..1), &["--yes"]);
+    wait_until_sent(&world, 1);
+    let past = ["--update", "--expires", "2026-01-01 10:00", "--yes"];
+    says(&upload(&world, &patients(0..1), &past), 65, "Give a later one");
+    says(
+        &upload(&world, &patients(0..1), &["--update", "--expires", "2d", "--yes"]),
+        0,
+        "Saved the new options",
+    );
+    upload(&world, &patients(0..2), &["--yes"]);
+    wait_until_sent(&world, 2);
+}
