@@ -132,3 +132,27 @@ fn a_removed_and_erased_row_does_not_return_under_another_deadline() {
     assert_eq!(update(&world, &visits, &[]), [""; 0]);
     assert_eq!(world.rows("inbox", "SELECT name FROM sheet_row"), "Ga");
 }
+
+#[test]
+fn a_restore_keeps_the_former_options_of_both_histories() {
+    for expires in ["sending-day", "6h"] {
+        let (world, visits) = (clinic(""), [OTHER, ("Jon", 1, "3 18:00")]);
+        send(&world, &[OTHER], &[]);
+        back_up(&world, "first");
+        let agent = world.start();
+        send(&world, &visits, &["--before", "3d", "--expires", expires]);
+        assert_eq!(messages(&world)[1], "Jon 18:00 SENT");
+        agent.stop();
+        erase(&world);
+        back_up(&world, "second");
+        world.lose_disk();
+        restore(&world, "first");
+        // This history gets the higher revision.
+        for at in ["10:00", "11:00", "9:00"] {
+            update(&world, &[OTHER], &["--at", at]);
+        }
+        restore(&world, "second");
+        world.skip(Duration::from_secs(86_400));
+        assert_eq!(send(&world, &[("Jon", 1, "2 18:00")], &[])["new"], 0, "{expires}");
+    }
+}

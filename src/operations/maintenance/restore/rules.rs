@@ -86,14 +86,26 @@ const fn table(name: &'static str, rule: Rule) -> Table {
     Table { name, rule }
 }
 
-/// The definition of each batch with the higher revision, in a table of keys and values. If the files have started a batch separately, one
-/// of its two secrets is lost.
+/// Two arguments of `json_set`: the path of an array, and its items in both definitions of a batch.
+macro_rules! items_of_both {
+    ($table:literal, $path:literal) => {
+        concat!(
+            $path, ", json((SELECT json_group_array(json(item)) FROM (SELECT ours.value AS item FROM json_each(", $table, ".value, ", $path, ") AS ours
+                                                                UNION SELECT theirs.value FROM json_each(excluded.value, ", $path, ") AS theirs)))"
+        )
+    };
+}
+
+/// The definition of each batch with the higher revision, in a table of keys and values, with the lead times and deadlines of both. If the
+/// files have started a batch separately, one of its two secrets is lost.
 macro_rules! batches {
     ($table:literal) => {
         concat!(
             "INSERT INTO main.", $table, " (key, value) SELECT key, value FROM replaced.", $table, " WHERE key GLOB 'batch:*' AND json_valid(value)
              ON CONFLICT DO UPDATE SET value = iif(NOT json_valid(value), excluded.value, json_set(
                iif(excluded.value ->> 'secret' = value ->> 'secret' AND excluded.value ->> 'revision' > value ->> 'revision', excluded.value, value),
+               ", items_of_both!($table, "'$.leads'"), ", ", items_of_both!($table, "'$.deadlines_ms'"), ",
+               '$.has_had_sending_day', json(iif(value ->> 'has_had_sending_day' OR excluded.value ->> 'has_had_sending_day', 'true', 'false')),
                '$.has_lost_secret', json(iif(excluded.value ->> 'secret' <> value ->> 'secret' OR value ->> 'has_lost_secret'
                                              OR excluded.value ->> 'has_lost_secret', 'true', 'false'))));"
         )
