@@ -38,6 +38,7 @@ const SCENES: &[Scene] = &[
     ("handled, then resend", Branch::handle_and_resend),
     ("erase", Branch::erase),
     ("erase a household of the sheet", Branch::erase_household),
+    ("change the sheet's lead time and deadline", Branch::change_sheet_times),
     ("rename", Branch::rename),
     ("backup", Branch::back_up),
     ("restore", Branch::restore),

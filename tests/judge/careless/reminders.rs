@@ -13,12 +13,19 @@ const NAMES: [[&str; 3]; 4] = [
     ["Zoe Whitfield", "Zoe Whitfeld", "Zoey Whitfield"],
 ];
 
+/// Under each of these, every reminder is due at once.
+const LEAD_TIMES: [&str; 3] = ["1d", "2d", "30h"];
+/// Each of these outlasts a test, and the last two end before a new appointment.
+const DEADLINES: [&str; 3] = ["none", "20h", "22h"];
+
 #[derive(Default)]
 pub struct Sheet {
     /// A batch that has lost its secret is given up, with its patients.
     week: u32,
     pub version: u32,
     has_key_column: bool,
+    /// The lead time and the deadline, once they have been changed.
+    times: Option<(&'static str, &'static str)>,
     numbers: u32,
     /// The patients up to this number were known before a restore, so their reminders may be in doubt.
     restored: u32,
@@ -136,6 +143,18 @@ impl Branch {
         self.upload();
     }
 
+    /// Twice, so that the backup's times can differ from those of the last upload.
+    pub(super) fn change_sheet_times(&mut self) {
+        self.choose_times();
+        self.work_at_the_desk();
+        self.choose_times();
+        self.upload();
+    }
+
+    fn choose_times(&mut self) {
+        self.sheet.times = self.dice.choice(LEAD_TIMES).zip(self.dice.choice(DEADLINES));
+    }
+
     fn toggle(&mut self, at: usize) {
         let accepted = self.accepted(&self.sheet.patients[at]);
         let patient = &mut self.sheet.patients[at];
@@ -182,8 +201,12 @@ impl Branch {
         self.world.write("week.csv", &format!("Chart,Phone,Visit,Name,Text\n{rows}"));
         let (file, batch) = (self.world.path("week.csv").display().to_string(), format!("week-{week}"));
         let key = if self.sheet.has_key_column { " --key-column Chart" } else { "" };
+        let times = match self.sheet.times {
+            Some((lead, deadline)) => format!("--before {lead} --expires {deadline}"),
+            None => "--before 1d".into(),
+        };
         let options = format!(
-            "--text #{{Text}} --at-column Visit --before 1d --kind ORDER --update --cancel-most --yes{key}"
+            "--text #{{Text}} --at-column Visit {times} --kind ORDER --update --cancel-most --yes{key}"
         );
         let done = self
             .run(&Vec::from_iter(["send", &file, "--batch", &batch].into_iter().chain(options.split(' '))));
