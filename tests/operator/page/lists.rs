@@ -248,6 +248,28 @@ fn a_week_of_appointments_changes_and_each_patient_gets_one_current_reminder() {
 
 #[test]
 #[ignore = "needs chromium and chromedriver"]
+fn the_question_says_that_a_part_of_the_list_will_be_held() {
+    let with_limit = |world: &World| {
+        clinic(world);
+        let settings = std::fs::read_to_string(world.path("onceward.toml")).expect("settings");
+        world.write("onceward.toml", &(settings + "[limits]\ntotal = '3/d'\n"));
+    };
+    let (page, browser) = (Page::with(with_limit), Browser::start());
+    let world = &page.world;
+    browser.open(&format!("http://{}{}?lang=ko", page.address, page.link(&["--send-lists"])));
+    browser.open(&format!("http://{}/send", page.address));
+    let rows = Vec::from_iter((1..=5).map(|number| format!("환자{number},010-2000-{number:04},1월 5일")));
+    choose(&browser, world, "patients.csv", &rows);
+    go(&browser, "main .main", &[]);
+    browser.click("#day [value='']");
+    browser.click("option[value='접종안내']");
+    go(&browser, "main .main", &["5건을 등록할까요? 2건은 확인 대기가 되고, 나머지는 발송됩니다"]);
+    go(&browser, "[name=confirm]", &[]);
+    wait("three are sent, and two held", || [world.count("SENT"), world.count("HELD")] == [3, 2]);
+}
+
+#[test]
+#[ignore = "needs chromium and chromedriver"]
 fn one_message_is_sent_once_and_a_list_that_reached_nobody_says_so() {
     let (page, browser) = on_a_phone();
     let world = &page.world;
