@@ -313,6 +313,17 @@ fn nothing_is_written_to_a_replica_that_is_not_mounted() {
 }
 
 #[test]
+#[ignore = "needs root, mount namespaces and Litestream"]
+fn an_unplugged_disk_gets_no_replica_in_memory() {
+    let world = World::new();
+    let replica = world.path("replica").display().to_string();
+    world.write("litestream.yml", &litestream::settings(&world).replace(&replica, "/run/media/usb"));
+    let done = crate::support::programs::run_with_empty_run_folder(&litestream::script(&world, &["approve"]));
+    assert_eq!(done.status.code(), Some(75), "{done:?}");
+    assert!(String::from_utf8_lossy(&done.stderr).contains("Mount the replica's storage"), "{done:?}");
+}
+
+#[test]
 #[ignore = "needs Litestream"]
 fn a_replica_that_is_already_on_the_own_disk_continues_with_a_warning() {
     let world = World::new();

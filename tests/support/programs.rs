@@ -71,3 +71,17 @@ fn versions(parent: &str, prefix: &str) -> Vec<PathBuf> {
     found.sort_by_key(|path| std::cmp::Reverse(version(path)));
     found
 }
+
+/// Runs a command with a `/run` of its own that is in memory, as under systemd. This needs root.
+pub fn run_with_empty_run_folder(command: &std::process::Command) -> std::process::Output {
+    let mut outer = std::process::Command::new(find("unshare"));
+    let script = r#"mount -t tmpfs tmpfs /run && exec "$@""#;
+    outer.args(["--mount", "--propagation", "private", "sh", "-c", script, "sh"]);
+    for (name, value) in command.get_envs() {
+        match value {
+            Some(value) => outer.env(name, value),
+            None => outer.env_remove(name),
+        };
+    }
+    outer.arg(command.get_program()).args(command.get_args()).output().expect("it runs")
+}

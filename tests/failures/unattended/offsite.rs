@@ -55,7 +55,7 @@ fn only_a_change_is_uploaded() {
 
     world.ends(&world.insert("a"), "SENT", 1);
     let first = store(&world);
-    for part in ["Stored snapshot", "intact, up to turn", "the secret env:ONCEWARD_HOOK", "Keep a copy of"] {
+    for part in ["Stored snapshot", "It is intact.", "the secret env:ONCEWARD_HOOK", "Keep a copy of"] {
         assert!(first.contains(part), "{part}: {first}");
     }
     assert!(!world.command(&["check"]).out.contains(UNPROVEN));
@@ -151,6 +151,17 @@ fn a_branch_is_rebuilt_from_the_repository_alone_and_a_drill_is_silent() {
     );
     let _agent = world.start();
     hurry(&world, "it calls both", || !vendor.with("").is_empty() && monitor.with("/ping").len() > beats);
+}
+
+#[test]
+#[ignore = "needs root, mount namespaces and restic"]
+fn an_unplugged_disk_gets_no_repository_in_memory() {
+    let world = World::new();
+    write_secret(&world, "restic.env", "RESTIC_REPOSITORY=/run/media/usb/onceward\nRESTIC_PASSWORD=hunter2");
+    let done = crate::support::programs::run_with_empty_run_folder(&world.program(&["backup", "--offsite"]));
+    assert_eq!(done.status.code(), Some(69), "{done:?}");
+    assert!(String::from_utf8_lossy(&done.stderr).contains("is mounted"), "{done:?}");
+    assert_eq!(problems(&world), "FAILING copy");
 }
 
 #[test]

@@ -26,7 +26,7 @@ fn read_back(restic: &Restic, snapshot: &Snapshot, locking: Locking) -> Result<(
         if turn != expected {
             return Err(Refusal::new(
                 Kind::BadData,
-                format!("its inbox.db ends at turn {turn} instead of {expected}"),
+                format!("its inbox.db ends at commit {turn} instead of {expected}"),
             ));
         }
         Setup::read(&workspace.contents())

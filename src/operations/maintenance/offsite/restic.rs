@@ -45,12 +45,13 @@ impl Restic {
     }
 
     /// Whether the repository is a folder on the file system of the state or of the operating system, as it is when a mount is missing.
+    /// Removable disks are mounted below `/run`, which is in memory.
     pub(super) fn is_on_local_disk(&self, state_dir: &Path) -> bool {
         let device =
             |path: &Path| path.ancestors().find_map(|path| path.metadata().ok()).map(|found| found.dev());
-        self.0
-            .folder()
-            .is_some_and(|folder| [state_dir, Path::new("/")].map(device).contains(&device(folder)))
+        self.0.folder().is_some_and(|folder| {
+            [state_dir, Path::new("/"), Path::new("/run")].map(device).contains(&device(folder))
+        })
     }
 
     pub(super) fn store(

@@ -204,11 +204,7 @@ impl Run<'_> {
 
     fn prove(&mut self, restic: &Restic, newest: &Snapshot) -> Result<(), Refusal> {
         super::read_back(restic, newest, Locking::Shared)?;
-        (self.say)(format!(
-            "Read snapshot {} back. It is intact, up to turn {}.",
-            newest.short_id(),
-            newest.label.turn
-        ));
+        (self.say)(format!("Read snapshot {} back. It is intact.", newest.short_id()));
         if self.record.proven.replace(newest.id.clone()).is_none() {
             let secrets = restic.0.needed_for_restore();
             (self.say)(format!(
