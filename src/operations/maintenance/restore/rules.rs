@@ -86,12 +86,23 @@ const fn table(name: &'static str, rule: Rule) -> Table {
     Table { name, rule }
 }
 
-/// Two arguments of `json_set`: the path of an array, and its items in both definitions of a batch.
+/// Two arguments of `json_set`: the path of an array, and its items in both definitions of a batch. Release 0.3.0 has stored only the
+/// `$current` item of a `definition`.
 macro_rules! items_of_both {
-    ($table:literal, $path:literal) => {
+    ($table:literal, $path:literal, $current:literal) => {
         concat!(
-            $path, ", json((SELECT json_group_array(json(item)) FROM (SELECT ours.value AS item FROM json_each(", $table, ".value, ", $path, ") AS ours
-                                                                UNION SELECT theirs.value FROM json_each(excluded.value, ", $path, ") AS theirs)))"
+            $path,
+            ", json((WITH side (definition) AS (SELECT ",
+            $table,
+            ".value UNION ALL SELECT excluded.value)
+                            SELECT json_group_array(json(item))
+                              FROM (SELECT former.value AS item FROM side, json_each(definition, ",
+            $path,
+            ") AS former
+                                    UNION SELECT ",
+            $current,
+            " FROM side WHERE definition ->> '$.written.before' IS NOT NULL)
+                             WHERE item IS NOT NULL))"
         )
     };
 }
@@ -104,7 +115,8 @@ macro_rules! batches {
             "INSERT INTO main.", $table, " (key, value) SELECT key, value FROM replaced.", $table, " WHERE key GLOB 'batch:*' AND json_valid(value)
              ON CONFLICT DO UPDATE SET value = iif(NOT json_valid(value), excluded.value, json_set(
                iif(excluded.value ->> 'secret' = value ->> 'secret' AND excluded.value ->> 'revision' > value ->> 'revision', excluded.value, value),
-               ", items_of_both!($table, "'$.leads'"), ", ", items_of_both!($table, "'$.deadlines_ms'"), ",
+               ", items_of_both!($table, "'$.leads'", "json_object('before', definition ->> '$.written.before', 'at', definition ->> 'at')"), ",
+               ", items_of_both!($table, "'$.deadlines_ms'", "definition ->> 'expires_at_ms'"), ",
                '$.has_had_sending_day', json(iif(value ->> 'has_had_sending_day' OR excluded.value ->> 'has_had_sending_day', 'true', 'false')),
                '$.has_lost_secret', json(iif(excluded.value ->> 'secret' <> value ->> 'secret' OR value ->> 'has_lost_secret'
                                              OR excluded.value ->> 'has_lost_secret', 'true', 'false'))));"
