@@ -124,7 +124,7 @@ fn review(
         errln!("Nothing was queued. To {aim}, add --yes, or --confirm {code} for exactly this preview.");
     }
     // A script that forgot --yes must not appear to have sent the list.
-    if has_additions && !args.dry_run { Err(Refusal::new(Kind::No, "")) } else { Ok(None) }
+    if report.has_work_on_rows() && !args.dry_run { Err(Refusal::new(Kind::No, "")) } else { Ok(None) }
 }
 
 /// For an upload that changes no message.

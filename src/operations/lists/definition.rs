@@ -5,8 +5,9 @@ use jiff::Span;
 use super::compose::Composer;
 use super::identity::Batch;
 use super::plan::Plan;
-use super::schedule::RowTimes;
+use super::schedule::{Common, RowTimes};
 use super::{ListOptions, SENDING_DAY};
+use crate::base::text::remark::remark;
 use crate::base::text::time;
 use crate::model::message::Class;
 use crate::store::outbox::batches::{Definition, Lead, Written};
@@ -73,4 +74,23 @@ pub(super) fn has_new_options(plan: &Plan<'_>, batch: &Batch) -> bool {
         || old.at != new.at && upcoming_ms(old) != upcoming_ms(new);
     // The lead time of a repeated upload tells which rows the lost one may have reminded.
     !batch.is_new && (differs || batch.may_lack_rows && old.all_leads() != new.all_leads())
+}
+
+/// An update that has only new options is not saved if no later row could be sent under them. That is no error, because a scheduled job
+/// can run after its own deadline with nothing to do.
+pub(super) fn decline_impossible_times(plan: &mut Plan<'_>, batch: &Definition, times: Common) {
+    let has_only_new_options =
+        plan.options.update && plan.report.has_new_options && !plan.report.has_work_on_rows();
+    let upcoming_ms = times.not_before_ms.filter(|time_ms| *time_ms > plan.now_ms);
+    let has_new_times = times.expires_at_ms != batch.expires_at_ms || upcoming_ms.is_some();
+    let is_impossible =
+        times.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= upcoming_ms.unwrap_or(plan.now_ms));
+    if has_only_new_options && has_new_times && is_impossible {
+        plan.report.has_new_options = false;
+        plan.report.warnings.push(remark!(
+            "PAST_DEADLINE",
+            "the new options are not saved, because the deadline has passed or is not after the send time",
+            "발송 기한이 지났거나 발송 시각보다 빨라 바뀐 설정을 저장하지 않습니다"
+        ));
+    }
 }

@@ -213,7 +213,11 @@ impl UpdateReport {
 impl ListReport {
     /// Whether confirming it would write anything.
     pub(crate) fn has_work(&self) -> bool {
-        self.changes_messages() || self.has_new_options || self.new_duplicates + self.new_doubts > 0
+        self.has_work_on_rows() || self.has_new_options
+    }
+
+    pub(crate) fn has_work_on_rows(&self) -> bool {
+        self.changes_messages() || self.new_duplicates + self.new_doubts > 0
     }
 
     pub(crate) fn changes_messages(&self) -> bool {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::compose::Composer;
-use super::definition::{has_new_options, key_names, redefine};
+use super::definition::{decline_impossible_times, has_new_options, key_names, redefine};
 use super::identity::{self, Batch};
 use super::plan::Plan;
 use super::report::ColumnRoles;
@@ -116,16 +116,12 @@ impl ListOptions {
             )));
         }
         let update = plan.report.update.as_ref();
-        let has_only_new_options =
-            self.update && plan.report.has_new_options && !plan.report.changes_messages();
         if !plan.additions.is_empty()
             || update.is_some_and(|update| {
                 update.returned > 0 || update.updated > 0 && (self.at.is_some() || self.expires.is_some())
             })
         {
             times.require_upcoming(&agent.timezone)?;
-        } else if has_only_new_options && times.expires_at_ms != batch.definition.expires_at_ms {
-            Common { not_before_ms: None, ..times }.require_upcoming(&agent.timezone)?;
         }
         if let Some(update) =
             update.filter(|update| confirmation.is_some() && update.cancels_most && !self.cancel_most)
@@ -141,6 +137,7 @@ impl ListOptions {
         plan.report.warnings = plan.warnings(&*operator.read()?, &excess).map_err(Refusal::from)?;
         let dropped = plan.dropped_condition(&batch.definition.written);
         plan.report.warnings.extend(dropped);
+        decline_impossible_times(&mut plan, &batch.definition, times);
         if self.update && batch.is_new {
             plan.report.warnings.push(warnings::nothing_to_update(&batch.definition.name));
         }

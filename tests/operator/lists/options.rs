@@ -22,10 +22,10 @@ fn an_update_that_changes_no_message_saves_its_options() {
             let update = ["send", &file, "--batch", "week", "--text", "#{Name}: #{Visit}", "--update"];
             world.command(&[&update[..], flags].concat())
         };
-        assert_eq!(upload(&[JON], &[]).code, 0);
-        says(&upload(&[JON], flags), 1, "To remember the new options, add --yes");
+        assert_eq!(json(&upload(&[JON], &["--json"]))["has_new_options"], false);
+        says(&upload(&[JON], flags), 0, "To remember the new options, add --yes");
         assert_eq!(json(&upload(&[JON], &[flags, &["--yes", "--json"]].concat()))["has_new_options"], true);
-        assert_eq!(upload(&[JON], flags).code, 0);
+        assert_eq!(json(&upload(&[JON], &[flags, &["--json"]].concat()))["has_new_options"], false);
         upload(&[JON, ("Bea", 2, time)], &["--yes"]);
         assert_eq!(messages(&world), [expected, "Jon 18:00 SENT"]);
     }
@@ -41,13 +41,18 @@ fn options_that_mean_the_same_are_not_new() {
 }
 
 #[test]
-fn a_deadline_in_the_past_is_not_saved() {
+fn times_at_which_nothing_could_be_sent_are_not_saved() {
     let world = clinic("");
     let _agent = world.start();
     upload(&world, &patients(0..1), &["--yes"]);
     wait_until_sent(&world, 1);
-    let past = ["--update", "--expires", "2026-01-01 10:00", "--yes"];
-    says(&upload(&world, &patients(0..1), &past), 65, "Give a later one");
+    let stored = || world.rows("inbox", "SELECT value FROM meta WHERE key GLOB 'batch:*'");
+    let before = stored();
+    for times in [&["--expires", "2026-01-01 10:00"][..], &["--at", "tomorrow 09:00", "--expires", "2h"]] {
+        let flags = [times, &["--update", "--yes"]].concat();
+        says(&upload(&world, &patients(0..1), &flags), 0, "the new options are not saved");
+        assert_eq!(stored(), before);
+    }
     says(
         &upload(&world, &patients(0..1), &["--update", "--expires", "2d", "--yes"]),
         0,
