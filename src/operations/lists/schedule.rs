@@ -88,6 +88,13 @@ impl Calendar<'_> {
         known.appointment.or_else(|| known.timing.expires_at_ms.map(|ms| self.local(ms)))
     }
 
+    /// Without a stored appointment, there is only the deadline. One from `--expires`, as any at midnight may be, fits many appointments.
+    pub(super) fn may_be_about_another(&self, known: &Known, appointment: Appointment) -> bool {
+        known.appointment.is_none()
+            && self.batch.has_had_expires()
+            && self.appointment_of(known).filter(|at| at.time() != Time::MIN) != Some(appointment.at)
+    }
+
     pub(super) fn is_over(&self, known: &Known) -> bool {
         self.has_passed(known.appointment, known.timing.expires_at_ms)
     }

@@ -384,8 +384,10 @@ fn a_sister_who_is_added_does_not_take_over_a_reminder_that_has_gone() {
         world.open("inbox").execute("DELETE FROM sheet_row", []).expect("deleted");
         let visits = [("Na", 1, "1 09:30"), ("Ga", 1, "1 14:00")];
         let report = send(&world, &visits, &[&text[..], &["--update"]].concat());
-        let expected = if loss == "erasure" { "2 ALREADY_REMINDED" } else { "add Na" };
-        assert_eq!([changes(&report), codes(&report["left_out"])].concat(), [expected]);
+        // The erased reminder may have moved to either time.
+        let expected: &[&str] =
+            if loss == "erasure" { &["2 ALREADY_REMINDED", "3 ALREADY_REMINDED"] } else { &["add Na"] };
+        assert_eq!([changes(&report), codes(&report["left_out"])].concat(), expected);
     }
 
     // Without a column of names, only the text tells them apart.

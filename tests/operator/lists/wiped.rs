@@ -135,15 +135,28 @@ fn a_removed_and_erased_row_does_not_return_under_another_deadline() {
 
 #[test]
 fn a_restore_keeps_the_former_options_of_both_histories() {
-    for expires in ["sending-day", "6h"] {
+    for (expires, is_from_0_3_0) in [("sending-day", false), ("6h", false), ("6h", true)] {
         let (world, visits) = (clinic(""), [OTHER, ("Jon", 1, "3 18:00")]);
         send(&world, &[OTHER], &[]);
         back_up(&world, "first");
         let agent = world.start();
-        send(&world, &visits, &["--before", "3d", "--expires", expires]);
+        let flags = ["--before", "3d", "--expires", expires];
+        if is_from_0_3_0 {
+            update(&world, &visits, &flags);
+        } else {
+            send(&world, &visits, &flags);
+        }
         assert_eq!(messages(&world)[1], "Jon 18:00 SENT");
         agent.stop();
         erase(&world);
+        if is_from_0_3_0 {
+            for (database, table) in [("inbox", "meta"), ("outbox", "outbox_meta")] {
+                let sql = format!(
+                    "UPDATE {table} SET value = json_remove(value, '$.leads', '$.deadlines_ms', '$.has_had_sending_day') WHERE key GLOB 'batch:*'"
+                );
+                assert_eq!(world.open(database).execute(&sql, []), Ok(1));
+            }
+        }
         back_up(&world, "second");
         world.lose_disk();
         restore(&world, "first");
@@ -153,6 +166,38 @@ fn a_restore_keeps_the_former_options_of_both_histories() {
         }
         restore(&world, "second");
         world.skip(Duration::from_secs(86_400));
-        assert_eq!(send(&world, &[("Jon", 1, "2 18:00")], &[])["new"], 0, "{expires}");
+        assert_eq!(send(&world, &[("Jon", 1, "2 18:00")], &[])["new"], 0, "{expires} {is_from_0_3_0}");
     }
+}
+
+#[test]
+fn a_booking_that_only_fits_the_deadline_of_an_erased_reminder_is_listed() {
+    // By a former lead time, by the present one, and by a deadline that all rows share.
+    for (lead, expires, time) in
+        [("7d", "sending-day", "7 11:00"), ("1d", "sending-day", "1 11:00"), ("1d", "6h", "1 11:00")]
+    {
+        let world = clinic("");
+        let _agent = world.start();
+        send(&world, &[OTHER, ("Na", 3, "1 14:00")], &["--before", lead, "--expires", expires]);
+        update(&world, &[("Jon", 1, "1 18:00")], &[]);
+        assert!(messages(&world).contains(&"Jon 18:00 SENT".to_owned()));
+        erase(&world);
+        for flags in [&[][..], &["--update"]] {
+            let report = send(&world, &[("Carl", 1, time)], flags);
+            assert_eq!(codes(&report["left_out"]), ["2 ALREADY_REMINDED"], "{lead} {expires}: {report}");
+            assert_eq!([&report["new"], &report["known"]["sent"]], [0, 0]);
+        }
+    }
+}
+
+#[test]
+fn a_booking_that_only_fits_the_deadline_of_a_recovered_reminder_is_not_called_reminded() {
+    let world = clinic("");
+    let agent = world.start();
+    send(&world, &[("Jon", 1, "1 18:00")], &["--expires", "sending-day"]);
+    messages(&world);
+    agent.stop();
+    world.open("inbox").execute("DELETE FROM sheet_row", []).expect("deleted");
+    let report = send(&world, &[("Carl", 1, "1 11:00")], &["--update"]);
+    assert!(report["left_out"].to_string().contains("If it is a new booking"), "{report}");
 }

@@ -173,6 +173,24 @@ impl<'a> Plan<'a> {
         self.report.leave_out(row, remark);
     }
 
+    /// Whether only a deadline that fits other appointments too connects an upcoming row with its message.
+    pub(super) fn is_paired_by_guess(&self, row: &Checked, known: &Known) -> bool {
+        known.content != Some(row.content)
+            && row.appointment.is_some_and(|appointment| {
+                !self.calendar.has_passed(Some(appointment.at), row.timing.expires_at_ms)
+                    && self.calendar.may_be_about_another(known, appointment)
+            })
+    }
+
+    /// Counts a row under its message's state, or lists it if that would be a guess.
+    pub(super) fn count_known(&mut self, row: &Checked, known: &Known) {
+        if self.is_paired_by_guess(row, known) {
+            self.count_changed(row.row, maybe_reminded());
+        } else {
+            self.report.known.add(known);
+        }
+    }
+
     pub(super) fn count_changed(&mut self, row: u32, remark: Remark) {
         self.report.changed += 1;
         self.report.leave_out(row, remark);
@@ -290,4 +308,12 @@ fn check_size(composer: &Composer<'_>, options: &ListOptions) -> Result<(), Rema
             "{expected}행이 있어야 하는데 {found}행입니다. 파일이 잘렸을 수 있어 아무것도 바꾸지 않았습니다"
         )),
     }
+}
+
+pub(super) fn maybe_reminded() -> Remark {
+    remark!(
+        "ALREADY_REMINDED",
+        "this number has an earlier reminder, and nothing tells whether this row was reminded. If it is a new booking, tell the customer in another way",
+        "이 번호의 이전 알림이 이 예약의 알림인지 알 수 없어 보내지 않습니다. 새 예약이면 고객에게 따로 알려 주세요"
+    )
 }

@@ -146,7 +146,7 @@ impl Plan<'_> {
                 );
                 self.count_changed(row.number, remark);
             }
-            Some(known) if !self.is_outdated(&checked, known) => self.report.known.add(known),
+            Some(known) if !self.is_outdated(&checked, known) => self.count_known(&checked, known),
             Some(_) => {
                 let remark = remark!(
                     "CHANGED",

@@ -105,7 +105,9 @@ impl Plan<'_> {
             self.doubt(&row);
             self.update().changed.push(row);
         } else if row.timing.has_expired(self.now_ms) && self.calendar.is_over(known) {
-            self.report.known.add(known); // the appointment is over, so there is nothing to call about
+            self.count_known(&row, known); // the appointment is over, so there is nothing to call about
+        } else if is_outdated && has_arrived && !is_misleading && self.is_paired_by_guess(&row, known) {
+            self.count_changed(row.row, super::plan::maybe_reminded());
         } else if is_outdated && has_arrived && !is_misleading {
             let remark = remark!(
                 "CHANGED",
@@ -131,7 +133,7 @@ impl Plan<'_> {
             );
             self.count_changed(row.row, remark);
         } else {
-            self.report.known.add(known);
+            self.count_known(&row, known);
         }
         false
     }
