@@ -47,6 +47,7 @@ struct Stored {
     status: Status,
     reason: Option<String>,
     delivery: Option<String>,
+    vendor_ref: Option<String>,
     updated_at_ms: i64,
     is_wiped: bool,
     has_ordering_key: bool,
@@ -64,7 +65,7 @@ impl Stored {
     fn select(schema: &str, condition: &str) -> String {
         format!(
             "SELECT id, message_id, source, dedup_key, status, reason, delivery, updated_at_ms, fingerprint IS NOT NULL AS is_wiped,
-                    ordering_key IS NOT NULL AS has_ordering_key, revision, role, parent,
+                    ordering_key IS NOT NULL AS has_ordering_key, revision, role, parent, vendor_ref,
                     concat_ws(' ', status = 'CANCELLED', iif(not_before_ms > created_at_ms, not_before_ms, 0), class, payload) AS substance,
                     concat_ws(' ', destination, not_before_ms, due_ms, attempts, vendor_ref, limit_state) AS rest,
                     (SELECT cause FROM {schema}.doubt WHERE message = inbox.id) AS doubt
@@ -75,7 +76,7 @@ impl Stored {
     fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<Self> {
         from_row!(row => Stored {
             id, message_id, source, dedup_key, status, reason, delivery, updated_at_ms, is_wiped, has_ordering_key, rest, doubt,
-            revision: row.get("revision")?, substance, role, parent
+            revision: row.get("revision")?, substance, role, parent, vendor_ref
         })
     }
 
@@ -348,6 +349,12 @@ impl Merger<'_> {
             let place =
                 Place { key: ours.dedup_key.clone(), role: ours.role.clone(), parent: ours.parent.clone() };
             self.copy(theirs, ours.id, &ours.message_id, &place)?;
+        }
+        // A copy that was recovered from an outbox, or settled by hand, lacks the id by which its report is requested.
+        if loser.status == Status::Sent && winner.status == Status::Sent && winner.vendor_ref.is_none() {
+            self.turn
+                .prepare_cached("UPDATE main.inbox SET vendor_ref = ?2 WHERE id = ?1 AND ?2 IS NOT NULL")?
+                .execute(params![ours.id, loser.vendor_ref])?;
         }
         if loser.is_removed()
             && matches!(winner.status, Status::Sending | Status::Error)

@@ -154,3 +154,21 @@ fn merging_in_any_order_or_again_leaves_the_same_keys_sendable_held_and_ended() 
     }
     assert_eq!(Vec::from_iter(seen), [Fate::Sendable, Fate::Held, Fate::Ended]);
 }
+
+#[test]
+fn a_sent_message_keeps_the_vendors_id_that_only_its_older_copy_has() {
+    let files = Files { folder: tempfile::tempdir().expect("a folder"), count: 0.into() };
+    let path = files.folder.path().join("first");
+    drop(db::create(&path, db::schema("inbox")).expect("made"));
+    let mut older = open(&path);
+    let turn = older.begin(1, "").expect("begins");
+    let arrival = Arrival { message: Message::for_tests("a"), initial: InitialStatus::Wait };
+    turn.take_over(OWN, &arrival).expect("ingested");
+    turn.execute("UPDATE inbox SET status = 'SENT', vendor_ref = 'V1'", []).expect("sent");
+    turn.commit().expect("committed");
+    let newer = files.fork(&older);
+    newer.connection.execute("UPDATE inbox SET vendor_ref = NULL, updated_at_ms = 2", []).expect("changed");
+    for merged in [files.merge(&older, &newer), files.merge(&newer, &older)] {
+        assert_eq!(all(&merged.connection)[0].vendor_ref.as_deref(), Some("V1"));
+    }
+}

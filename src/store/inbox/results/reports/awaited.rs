@@ -37,13 +37,15 @@ impl Turn<'_> {
         destination: &DestinationName,
         rule: FollowUp,
     ) -> rusqlite::Result<Vec<AwaitedReport>> {
-        let due: Vec<(i64, AwaitedReport)> = self
+        let due: Vec<(i64, Option<AwaitedReport>)> = self
             .prepare_cached(
                 "SELECT id, message_id, vendor_ref FROM awaited_report AS awaited CROSS JOIN inbox ON id = message
                   WHERE awaited.destination = ?1 AND awaited.due_ms <= ?2 ORDER BY awaited.due_ms LIMIT ?3",
             )?
             .query_map(params![destination, self.now_ms, rule.batch], |row| {
-                Ok((row.get("id")?, AwaitedReport { message_id: row.get("message_id")?, vendor_ref: row.get("vendor_ref")? }))
+                // A restore by release 0.3.0 can have dropped the vendor's id.
+                let (message_id, vendor_ref) = (row.get("message_id")?, row.get::<_, Option<String>>("vendor_ref")?);
+                Ok((row.get("id")?, vendor_ref.map(|vendor_ref| AwaitedReport { message_id, vendor_ref })))
             })?
             .collect::<rusqlite::Result<_>>()?;
         for (id, _) in &due {
@@ -54,6 +56,6 @@ impl Turn<'_> {
             )?
             .execute([*id, self.now_ms, INTERVAL_MAX_MS, ms(rule.after)])?;
         }
-        Ok(due.into_iter().map(|(_, awaited)| awaited).collect())
+        Ok(due.into_iter().filter_map(|(_, awaited)| awaited).collect())
     }
 }

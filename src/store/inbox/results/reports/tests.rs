@@ -141,3 +141,22 @@ fn f30_a_report_that_came_while_the_inbox_was_lost_still_counts() {
         assert_eq!(status, Ok(expected), "{id}");
     }
 }
+
+#[test]
+fn a_message_that_has_lost_the_vendors_id_blocks_no_other_report() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("inbox.db");
+    drop(db::create(&path, db::schema("inbox")).expect("made"));
+    let mut inbox = Inbox::open(&path).expect("opens");
+    let turn = inbox.begin(9, "2026-12-17").expect("begins");
+    for id in ["ow-1", "ow-2"] {
+        end(&turn, id, &[Step::Outcome(Status::Sent)]).expect("written");
+    }
+    turn.execute_batch(
+        "UPDATE inbox SET vendor_ref = 'V2' WHERE message_id = 'ow-2'; INSERT INTO awaited_report SELECT id, 'd', 0, id FROM inbox",
+    )
+    .expect("written");
+    let rule = crate::config::FollowUp { after: std::time::Duration::from_secs(1), batch: 1 };
+    let taken = [(); 3].map(|()| turn.take_awaited(&DestinationName::new("d"), rule).expect("read"));
+    assert_eq!(Vec::from_iter(taken.iter().flatten().map(|one| one.vendor_ref.as_str())), ["V2"]);
+}
