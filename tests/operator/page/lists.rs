@@ -263,7 +263,7 @@ fn the_question_says_that_a_part_of_the_list_will_be_held() {
     go(&browser, "main .main", &[]);
     browser.click("#day [value='']");
     browser.click("option[value='접종안내']");
-    go(&browser, "main .main", &["5건을 등록할까요? 2건은 확인 대기가 되고, 나머지는 발송됩니다"]);
+    go(&browser, "main .main", &["5건을 등록할까요? 명단 전체에서 2건은 확인 대기가 되고"]);
     go(&browser, "[name=confirm]", &[]);
     wait("three are sent, and two held", || [world.count("SENT"), world.count("HELD")] == [3, 2]);
 }
