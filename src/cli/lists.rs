@@ -65,6 +65,10 @@ pub(super) fn send(path: &Path, args: &SendArgs) -> Result<(), Refusal> {
     if args.json {
         return print::json(&report);
     }
+    if args.confirm.is_some() {
+        // They may have changed since the preview.
+        report.warnings.iter().for_each(|warning| outln!("Warning: {}.", explain(warning)));
+    }
     if let Some(update) = &report.update {
         let to_call = Vec::from_iter(update.changes.iter().filter(|change| change.action == RowAction::Call));
         print_changes("Call these customers", &to_call, zone);

@@ -76,21 +76,31 @@ pub(super) fn has_new_options(plan: &Plan<'_>, batch: &Batch) -> bool {
     !batch.is_new && (differs || batch.may_lack_rows && old.all_leads() != new.all_leads())
 }
 
-/// An update that has only new options is not saved if no later row could be sent under them. That is no error, because a scheduled job
-/// can run after its own deadline with nothing to do.
-pub(super) fn decline_impossible_times(plan: &mut Plan<'_>, batch: &Definition, times: Common) {
-    let has_only_new_options =
-        plan.options.update && plan.report.has_new_options && !plan.report.has_work_on_rows();
+/// Warns of an update under whose times no later row could be sent, and does not save it unless it has other work. That is no error,
+/// because a scheduled job can run after its own deadline with nothing to do.
+pub(super) fn review_new_times(plan: &mut Plan<'_>, batch: &Definition, times: Common) {
     let upcoming_ms = times.not_before_ms.filter(|time_ms| *time_ms > plan.now_ms);
-    let has_new_times = times.expires_at_ms != batch.expires_at_ms || upcoming_ms.is_some();
-    let is_impossible =
-        times.expires_at_ms.is_some_and(|deadline_ms| deadline_ms <= upcoming_ms.unwrap_or(plan.now_ms));
-    if has_only_new_options && has_new_times && is_impossible {
+    let has_new_times = plan.options.update
+        && plan.report.has_new_options
+        && (times.expires_at_ms != batch.expires_at_ms || upcoming_ms.is_some());
+    let is_possible =
+        times.expires_at_ms.is_none_or(|deadline_ms| deadline_ms > upcoming_ms.unwrap_or(plan.now_ms));
+    if !has_new_times || is_possible {
+        return;
+    }
+    let warning = if plan.report.has_work_on_rows() {
+        remark!(
+            "PAST_DEADLINE",
+            "the deadline has passed or is not after the send time. Later rows need a new one",
+            "발송 기한이 지났거나 발송 시각보다 빠릅니다. 행을 추가하려면 기한을 새로 적어야 합니다"
+        )
+    } else {
         plan.report.has_new_options = false;
-        plan.report.warnings.push(remark!(
+        remark!(
             "PAST_DEADLINE",
             "the new options are not saved, because the deadline has passed or is not after the send time",
             "발송 기한이 지났거나 발송 시각보다 빨라 바뀐 설정을 저장하지 않습니다"
-        ));
-    }
+        )
+    };
+    plan.report.warnings.push(warning);
 }

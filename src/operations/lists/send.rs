@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::compose::Composer;
-use super::definition::{decline_impossible_times, has_new_options, key_names, redefine};
+use super::definition::{has_new_options, key_names, redefine, review_new_times};
 use super::identity::{self, Batch};
 use super::plan::Plan;
 use super::report::ColumnRoles;
@@ -137,7 +137,7 @@ impl ListOptions {
         plan.report.warnings = plan.warnings(&*operator.read()?, &excess).map_err(Refusal::from)?;
         let dropped = plan.dropped_condition(&batch.definition.written);
         plan.report.warnings.extend(dropped);
-        decline_impossible_times(&mut plan, &batch.definition, times);
+        review_new_times(&mut plan, &batch.definition, times);
         if self.update && batch.is_new {
             plan.report.warnings.push(warnings::nothing_to_update(&batch.definition.name));
         }

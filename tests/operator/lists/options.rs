@@ -61,3 +61,24 @@ fn times_at_which_nothing_could_be_sent_are_not_saved() {
     upload(&world, &patients(0..2), &["--yes"]);
     wait_until_sent(&world, 2);
 }
+
+#[test]
+fn a_deadline_that_passes_before_its_confirmation_is_reported() {
+    let world = clinic("");
+    let _agent = world.start();
+    upload(&world, &patients(0..1), &["--yes"]);
+    wait_until_sent(&world, 1);
+    let preview = json(&upload(&world, &patients(0..1), &["--update", "--expires", "1h", "--json"]));
+    world.skip(std::time::Duration::from_secs(7_200));
+    let confirm =
+        ["--update", "--expires", "1h", "--confirm", preview["confirmation"].as_str().expect("a code")];
+    says(&upload(&world, &patients(0..1), &confirm), 0, "the new options are not saved");
+}
+
+#[test]
+fn a_past_deadline_that_is_saved_with_other_changes_is_reported() {
+    let world = clinic("");
+    send(&world, &[JON], &[]);
+    let report = send(&world, &[JON], &["--update", "--cancel-most", "--expires", "2026-01-01 10:00"]);
+    assert!(report["warnings"].to_string().contains("Later rows need a new one"), "{report}");
+}
