@@ -90,9 +90,13 @@ impl Calendar<'_> {
 
     /// Without a stored appointment, there is only the deadline. One from `--expires`, as any at midnight may be, fits many appointments.
     pub(super) fn may_be_about_another(&self, known: &Known, appointment: Appointment) -> bool {
+        let is_shared = known.timing.expires_at_ms.is_some_and(|deadline_ms| {
+            self.batch.expires_at_ms == Some(deadline_ms) || self.batch.deadlines_ms.contains(&deadline_ms)
+        });
         known.appointment.is_none()
             && self.batch.has_had_expires()
-            && self.appointment_of(known).filter(|at| at.time() != Time::MIN) != Some(appointment.at)
+            && self.appointment_of(known).filter(|at| !is_shared && at.time() != Time::MIN)
+                != Some(appointment.at)
     }
 
     pub(super) fn is_over(&self, known: &Known) -> bool {

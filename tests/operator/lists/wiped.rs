@@ -201,3 +201,27 @@ fn a_booking_that_only_fits_the_deadline_of_a_recovered_reminder_is_not_called_r
     let report = send(&world, &[("Carl", 1, "1 11:00")], &["--update"]);
     assert!(report["left_out"].to_string().contains("If it is a new booking"), "{report}");
 }
+
+#[test]
+fn a_booking_at_the_very_deadline_of_an_erased_reminder_is_listed() {
+    let world = clinic("");
+    let _agent = world.start();
+    let deadline = format!("{} 12:00", super::reminders::day(&world, 1));
+    send(&world, &[("Jon", 1, "1 18:00")], &["--expires", &deadline]);
+    messages(&world);
+    erase(&world);
+    assert_eq!(codes(&send(&world, &[("Carl", 1, "1 12:00")], &[])["left_out"]), ["2 ALREADY_REMINDED"]);
+}
+
+#[test]
+fn the_same_text_without_a_time_does_not_prove_that_a_later_booking_was_reminded() {
+    let (world, text, jon) = (clinic(""), ["--text", "Your visit is soon"], ("Jon", 1, "1 18:00"));
+    let agent = world.start();
+    send(&world, &[OTHER], &[text, ["--before", "7d"], ["--expires", "sending-day"]].concat());
+    update(&world, &[OTHER, jon], &text);
+    messages(&world);
+    agent.stop();
+    world.open("inbox").execute("DELETE FROM sheet_row", []).expect("deleted");
+    assert_eq!(codes(&send(&world, &[OTHER, jon], &text)["left_out"]), [""; 0]);
+    assert_eq!(codes(&send(&world, &[("Carl", 1, "7 11:00")], &text)["left_out"]), ["2 ALREADY_REMINDED"]);
+}

@@ -175,7 +175,10 @@ impl<'a> Plan<'a> {
 
     /// Whether only a deadline that fits other appointments too connects an upcoming row with its message.
     pub(super) fn is_paired_by_guess(&self, row: &Checked, known: &Known) -> bool {
-        known.content != Some(row.content)
+        let day = |timing: Timing| self.calendar.day(timing.not_before_ms);
+        let is_same_message = known.content == Some(row.content)
+            && (self.composer.shows_time() || known.may_still_go() || day(known.timing) == day(row.timing));
+        !is_same_message
             && row.appointment.is_some_and(|appointment| {
                 !self.calendar.has_passed(Some(appointment.at), row.timing.expires_at_ms)
                     && self.calendar.may_be_about_another(known, appointment)
